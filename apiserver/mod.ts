@@ -2,5 +2,6 @@
 export { apiServerRole, type ApiServerRoleOptions, IDENTITIES, resolveIdentity, TOKEN_IDENTITIES } from "./role.ts";
 export { servedKinds } from "./served_kinds.ts";
 export { findRender } from "./convoy/renders/mod.ts";
-export { type RunningApiServer, startApiServer, type StartApiServerOptions } from "./start.ts";
+export type { RunningApiServer, StartApiServerOptions } from "./contract.ts";
+export { startApiServer } from "./start.ts";
 export type { KeyOptions } from "./credentials.ts";

@@ -1,8 +1,9 @@
 /** Runs the API server as a role and writes kubeconfigs for its clients. @module */
+import type { StartApiServerOptions } from "./contract.ts";
 import { whenAborted } from "../shared/kube/controller/mod.ts";
 import type { ServerRole } from "../shared/role/mod.ts";
 import { inProcessTransport } from "./generic/mod.ts";
-import { startApiServer, type StartApiServerOptions } from "./start.ts";
+import { startApiServer } from "./start.ts";
 
 /** The identities that `--issue` accepts, with their RBAC groups. */
 export const IDENTITIES: Record<string, string[]> = {

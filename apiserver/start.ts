@@ -1,61 +1,39 @@
 /** Assembles an API server from storage, authentication, admission, the served kinds and TLS. @module */
+import { listCertificateHosts, toClientHost } from "./listen_hosts.ts";
+import { instrumentAuthenticator, openInstrumentedStorage } from "./instrumentation.ts";
+import type { RunningApiServer, StartApiServerOptions } from "./contract.ts";
 import { releaseSourceRead } from "./convoy/mod.ts";
 import { hostname } from "node:os";
+import { createMetrics, parseListenAddress, silentLogger, systemClock } from "../shared/base/runtime/mod.ts";
+import { type ApiServer, type ApiServerOptions, type Authorizer, createApiHandler } from "./generic/mod.ts";
 import {
-  type Clock,
-  createMetrics,
-  type Logger,
-  type Metrics,
-  parseListenAddress,
-  silentLogger,
-  systemClock,
-} from "../shared/base/runtime/mod.ts";
-import {
-  type ApiHandler,
-  type ApiServer,
-  type ApiServerOptions,
-  type Authorizer,
-  createApiHandler,
-} from "./generic/mod.ts";
-import {
-  type Authenticator,
   certificateAuthenticator,
   isHealthOrVersion,
   serveHttps,
   unionAuthenticator,
   withImpersonation,
 } from "./serving/mod.ts";
-import {
-  findUnservedResources,
-  loadEncryptionFile,
-  openStorage,
-  type OpenStorageOptions,
-  type Storage,
-} from "./storage/mod.ts";
+import { findUnservedResources, loadEncryptionFile } from "./storage/mod.ts";
 import { openAdmission, openRecorder } from "./convoy/admission/mod.ts";
 import { openRestoreGate, serveBackups } from "./backup/mod.ts";
 import { expireEvents } from "./expire_events.ts";
 import { withFencing } from "./fencing.ts";
 import {
-  type AuditOptions,
   bearerAuthenticator,
   countDecisions,
   createAuthFailureLog,
   createRequestLimiter,
   DEFAULT_MAX_TOKEN_SECONDS,
-  type LimitOptions,
   maintainTokenFile,
   openAccess,
   openAudit,
   openTokens,
-  type TlsOptions,
-  type TokenOptions,
 } from "./auth/mod.ts";
 import { createOuterHandler } from "./outer_handler.ts";
 import { SYSTEM_NAMESPACE } from "../shared/api/mod.ts";
 import { isWebhookPath, openWebhookReceiver } from "./convoy/webhooks/mod.ts";
 import { createKubeClient } from "../shared/kube/client/mod.ts";
-import { Credentials, type KeyOptions } from "./credentials.ts";
+import { Credentials } from "./credentials.ts";
 import { awaitStorage } from "./await_storage.ts";
 import { servedKinds } from "./served_kinds.ts";
 import { createNamespaces, maintainDefaultAccounts } from "./namespaces.ts";
@@ -75,85 +53,6 @@ import {
   withStaleColumns,
   withStaleWarnings,
 } from "./stale_results.ts";
-
-export interface StartApiServerOptions {
-  /** Listen address as `HOST:PORT`. Port 0 selects a free port. @default "127.0.0.1:0" */
-  listen?: string;
-  /** Storage backend: `memory`, `sqlite:FILE`, `sqlite::memory:` or `etcd:https://HOST:PORT,…`. @default "memory" */
-  storage?: string;
-  etcd?: OpenStorageOptions["etcd"];
-  /** Namespace of Convoy's own Secrets and ServiceAccounts. @default "convoy-system" */
-  systemNamespace?: string;
-  /** Number of changes retained so that watches can resume. The default depends on the storage backend. */
-  history?: number;
-  /** Time from the last change of an Event until it is deleted. @default 3600 */
-  eventTtlSeconds?: number | undefined;
-  /** Path of an EncryptionConfiguration that selects the resources to encrypt at rest. @default no encryption */
-  encryptionProviderConfig?: string;
-  /** Wraps the storage so that tests can observe it or inject faults. */
-  wrapStorage?(storage: Storage): Storage;
-  /** Path of the host cluster's kubeconfig. @default the pod's ServiceAccount */
-  hostKubeconfig?: string;
-  /** Serves only Convoy's group, behind the host's kube-apiserver. @default false */
-  aggregated?: boolean;
-  /** Follows the observer's heartbeats, and shows stale results in tables and warnings. @default false */
-  monitorObserver?: boolean;
-  /** Name of a Cluster for the host, which is created in the system namespace if it is missing. */
-  localCluster?: string;
-  /** Path of a CSV file with static bearer tokens. */
-  tokenFile?: string;
-  /** Settings for ServiceAccount and OpenID Connect tokens. */
-  tokens?: Omit<TokenOptions, "tokenFile">;
-  /** Externally issued certificates. By default the server generates its own. */
-  tls?: TlsOptions;
-  /** Audit log settings. Auditing is disabled when this is unset. */
-  audit?: AuditOptions;
-  limits?: LimitOptions;
-  /** Allows system:anonymous on every path. By default it reaches only health, version and webhooks. */
-  anonymousAuth?: boolean;
-  /** Certificates are stored in `pki/` under this directory. If unset, they are generated at every start. */
-  dataDir?: string;
-  /** Additional DNS names and IP addresses for the serving certificate. */
-  hosts?: readonly string[];
-  /** Server URL in issued kubeconfigs. @default the listen address */
-  advertiseUrl?: string;
-  keys?: KeyOptions;
-  /** Clock for object timestamps and Event expiry. Sockets always use real time. @default systemClock */
-  clock?: Clock;
-  logger?: Logger;
-  /** Registry for the server's metrics. By default the server creates its own. */
-  metrics?: Metrics;
-  /** Cancels the wait for etcd during startup, which then rejects with the signal's reason. */
-  signal?: AbortSignal;
-  /** Makes /readyz fail once it aborts, while requests are still served. */
-  draining?: AbortSignal;
-}
-
-export interface RunningApiServer {
-  /** URL at which clients on this machine can reach the server. */
-  url: string;
-  /** PEM certificates that clients must trust to verify the server. */
-  caPem: string;
-  /** Handles requests from the same process without authentication. Callers set `request.user` themselves. */
-  handler: ApiHandler;
-  /** Returns a kubeconfig with full permissions. It contains a credential, so write it with mode 0600. */
-  adminKubeconfig(): Promise<string>;
-  /** Returns a kubeconfig with a new client certificate that is valid for one year. */
-  kubeconfigFor(user: string, groups: readonly string[]): Promise<string>;
-  /** Writes a kubeconfig with a new client certificate, with mode 0600, and renews it while the server runs. */
-  writeKubeconfig(file: string, identity: { user: string; groups: readonly string[] }): Promise<void>;
-  /**
-   * Writes a kubeconfig for a ServiceAccount in the system namespace. Its token is stored in FILE.token and refreshed
-   * while the server runs.
-   */
-  writeTokenKubeconfig(file: string, serviceAccount: string): Promise<void>;
-  /** Rejects if the storage cannot be read. */
-  checkStorage(): Promise<void>;
-  /** Resolves when background workers have caught up with all writes made so far. */
-  settled(): Promise<void>;
-  /** Ends watches and requests, stops the background workers, then closes the storage. */
-  close(): Promise<void>;
-}
 
 /** Starts the API server. @throws Error if the address, storage, certificates or token file cannot be used */
 export async function startApiServer(options: StartApiServerOptions = {}): Promise<RunningApiServer> {
@@ -391,61 +290,5 @@ async function start(
       await access?.settled();
     },
     close: stop,
-  };
-}
-
-function openInstrumentedStorage(url: string, clock: Clock, metrics: Metrics, extra: OpenStorageOptions): Storage {
-  const writes = metrics.counter("convoy_storage_writes_total", "Number of writes committed to storage");
-  const seconds = metrics.histogram(
-    "convoy_storage_commit_seconds",
-    "Duration of storage transactions in seconds. One transaction can contain many writes",
-    [],
-    [0.0001, 0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1],
-  );
-  return openStorage(url, {
-    ...extra,
-    clock,
-    onCommit(count, duration) {
-      writes.inc({}, count);
-      seconds.observe(duration);
-    },
-  });
-}
-
-const WILDCARDS = new Set(["0.0.0.0", "::"]);
-
-/** Returns the subject alternative names of the serving certificate. */
-function listCertificateHosts(host: string, { hosts = [], advertiseUrl }: StartApiServerOptions): string[] {
-  const names = ["localhost", "127.0.0.1", "::1", hostname(), ...hosts];
-  if (advertiseUrl) names.push(new URL(advertiseUrl).hostname.replace(/^\[|\]$/g, ""));
-  if (!WILDCARDS.has(host)) names.push(host);
-  return [...new Set(names.filter((name) => name !== ""))];
-}
-
-/** Returns the host for client URLs. A wildcard listen address is replaced by the loopback address. */
-function toClientHost(host: string): string {
-  if (WILDCARDS.has(host)) return "127.0.0.1";
-  return host.includes(":") ? `[${host}]` : host;
-}
-
-/** Wraps an authenticator to count its results and log why credentials were rejected. */
-function instrumentAuthenticator(
-  authenticator: Authenticator,
-  metrics: Metrics,
-  logRejection: (reason: string) => void,
-): Authenticator {
-  const results = metrics.counter(
-    "convoy_apiserver_authentication_total",
-    "Number of authentication attempts, by result",
-    ["result"],
-  );
-  return {
-    async authenticate(credentials) {
-      let reason: string | undefined;
-      const result = await authenticator.authenticate({ ...credentials, onRejected: (text) => reason ??= text });
-      if (result === "invalid") logRejection(reason ?? "the credential type is not recognized");
-      results.inc({ result: result === "invalid" ? "invalid" : result ? "user" : "none" });
-      return result;
-    },
   };
 }
