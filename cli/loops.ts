@@ -10,7 +10,7 @@ import { createEventRecorder, type Lease, LEASES, type StoppableRecorder } from 
 import {
   createInformerFactory,
   dropManagedFields,
-  hasReason,
+  ignoreNotFound,
   inClusterTransport,
   type InformerFactory,
   type InformerFactoryOptions,
@@ -111,8 +111,7 @@ export async function startLoops(
   const heartbeats = new HeartbeatMonitor({
     ...shared,
     readLease: (name) =>
-      shared.client.get<Lease>(LEASES, { namespace: options.systemNamespace, name }, { signal })
-        .catch((error) => hasReason(error, "NotFound") ? undefined : Promise.reject(error)),
+      ignoreNotFound(shared.client.get<Lease>(LEASES, { namespace: options.systemNamespace, name }, { signal })),
     listLeases: async (label, value) =>
       (await shared.client.list<Lease>(LEASES, {
         namespace: options.systemNamespace,

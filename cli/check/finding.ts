@@ -22,8 +22,3 @@ export function notChecked(check: string, error: unknown): Finding {
     : 'Check the API server\'s log, and run "convoy check" again';
   return { check, result: "unknown", message: formatError(error), fix };
 }
-
-/** For `catch`: turns NotFound into undefined. */
-export function ignoreNotFound(error: unknown): undefined {
-  if (!hasReason(error, "NotFound")) throw error;
-}

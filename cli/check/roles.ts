@@ -1,4 +1,5 @@
 /** Checks that each loop role is running, from its Leases and the API server's metrics. @module */
+import { ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import { BUCKETS, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
 import { findRoleHolder, type Lease, LEASES } from "../../shared/kube/controller/mod.ts";
 import type { Role } from "../../shared/role/mod.ts";
@@ -11,13 +12,10 @@ import {
 } from "../../shared/status/heartbeat/mod.ts";
 import type { ApiConnection } from "../connect.ts";
 import { isLoopRole, selectRoles } from "../roles.ts";
-import { listShardHolders, type ShardHolder } from "../shard_holders.ts";
+import { isRecent, listShardHolders, observeHolders, RENEWAL_MS, type ShardHolder } from "../shard_holders.ts";
 import { poll } from "../wait/poll.ts";
-import { type Finding, ignoreNotFound, notChecked, passed } from "./finding.ts";
+import { type Finding, notChecked, passed } from "./finding.ts";
 import { findSystemNamespace } from "./server.ts";
-
-/** Longer than the renewal interval of every Lease. */
-const RENEWAL_MS = 7_000;
 
 interface RoleOptions {
   systemNamespace: string;
@@ -45,7 +43,7 @@ export async function checkRoles(
 
 async function checkRole(api: ApiConnection, role: Role, metrics: string, options: RoleOptions): Promise<Finding> {
   const check = role.name, namespace = options.systemNamespace, loop = LOOPS.find((name) => name === check);
-  const readLease = (name: string) => api.client.get<Lease>(LEASES, { namespace, name }).catch(ignoreNotFound);
+  const readLease = (name: string) => ignoreNotFound(api.client.get<Lease>(LEASES, { namespace, name }));
   const describeFix = (flags: string) =>
     options.isStandalone
       ? `Start it with "convoy run --role=${role.group}${flags}", or check the log of its process`
@@ -85,16 +83,10 @@ async function checkRole(api: ApiConnection, role: Role, metrics: string, option
 
 /** Passes once running shards cover all buckets. A bucket that is moving has no owner for a moment. */
 async function checkShards(check: string, listShards: () => Promise<ShardHolder[]>, fix: string): Promise<Finding> {
-  const first = new Set((await listShards()).map(({ renewTime }) => renewTime));
-  let running = "", missing = BUCKETS;
-  await poll(async () => {
-    const live = (await listShards()).filter(({ renewTime }) => isRecent(renewTime) || !first.has(renewTime));
-    running = live.length === 1 ? "1 shard is running" : `${live.length} shards are running`;
-    missing = BUCKETS - new Set(live.flatMap(({ buckets }) => [...buckets])).size;
-    return missing === 0 ? { done: true } : { pending: "" };
-  }, { timeoutMs: RENEWAL_MS, timeoutMessage: "" }).catch(() => {});
-  if (missing === 0) return passed(check, `${running}, and all Clusters have an owner`);
-  const message = `${running}, and ${missing} of ${BUCKETS} buckets of Clusters have no running owner`;
+  const { running: { length }, uncovered } = await observeHolders(listShards);
+  const running = length === 1 ? "1 shard is running" : `${length} shards are running`;
+  if (uncovered === 0) return passed(check, `${running}, and all Clusters have an owner`);
+  const message = `${running}, and ${uncovered} of ${BUCKETS} buckets of Clusters have no running owner`;
   return { check, result: "failed", message, fix };
 }
 
@@ -105,9 +97,4 @@ async function listHeartbeats(api: ApiConnection, namespace: string, loop: LoopN
     renewTime: lease.spec?.renewTime ?? "",
     buckets: new Set(listCoveredBuckets(lease)),
   }));
-}
-
-/** The holder's clock may differ from this machine's, so a time that is not recent only counts if it stays unchanged. */
-function isRecent(renewTime: string | undefined): boolean {
-  return Math.abs(Date.now() - Date.parse(renewTime ?? "")) < RENEWAL_MS;
 }

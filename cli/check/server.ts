@@ -1,11 +1,11 @@
 /** Checks the API server: its APIService, its version and the user's permissions. @module */
 import { customResourceDefinitions } from "../../apiserver/convoy/mod.ts";
 import { API_SERVICES, API_VERSION, GROUP, SYSTEM_NAMESPACE, VERSION } from "../../shared/api/mod.ts";
-import type { Condition, KubeClient, KubeObject } from "../../shared/kube/client/mod.ts";
+import { type Condition, ignoreNotFound, type KubeClient, type KubeObject } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import type { ApiConnection } from "../connect.ts";
 import { checkCaBundle } from "./certificates.ts";
-import { type Finding, ignoreNotFound, passed } from "./finding.ts";
+import { type Finding, passed } from "./finding.ts";
 
 interface ApiService extends KubeObject {
   spec?: { service?: { namespace: string; name: string }; caBundle?: string };
@@ -13,7 +13,7 @@ interface ApiService extends KubeObject {
 }
 
 function readApiService(client: KubeClient): Promise<ApiService | undefined> {
-  return client.get<ApiService>(API_SERVICES, { name: `${VERSION}.${GROUP}` }).catch(ignoreNotFound);
+  return ignoreNotFound(client.get<ApiService>(API_SERVICES, { name: `${VERSION}.${GROUP}` }));
 }
 
 /** Checks how a host cluster reaches Convoy's API server in aggregated mode. */

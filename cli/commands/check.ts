@@ -1,12 +1,11 @@
 import type { Command } from "commander";
-import { SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
 import type { Finding } from "../check/finding.ts";
 import { runChecks } from "../check/run_checks.ts";
 import type { ConnectOptions } from "../connect.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
 import { ExitCodeError, parseFormat, serialize, wrapText } from "../output.ts";
 import { parseTimeout } from "../wait/poll.ts";
-import { addConnectOptions, type Print } from "./shared.ts";
+import { addConnectOptions, createSystemNamespaceOption, type Print } from "./shared.ts";
 
 const HELP: CommandHelp = {
   group: "operate",
@@ -29,10 +28,7 @@ export function addCheck(program: Command, print: Print): void {
       "Check the connection, certificates, version, permissions, roles, Clusters and sources. " +
         "Exit with code 1 if a check fails, or else with 3 if a check could not be made.",
     )
-    .option(
-      "--system-namespace <name>",
-      `namespace of Convoy's Leases (default: the APIService's, or ${SYSTEM_NAMESPACE})`,
-    )
+    .addOption(createSystemNamespaceOption())
     .option("--timeout <seconds>", "time limit of each check, in seconds or as a duration such as 1m", "20")
     .option("-o, --output <format>", "output format: table|json|yaml", "table")
     .action(async (options: Options) => {

@@ -1,19 +1,24 @@
 /** `convoy cluster shards` shows which replicas work on each Cluster. @module */
+import { ignoreNotFound, type KubeClient, type ObjectKey } from "../../shared/kube/client/mod.ts";
 import type { Command } from "commander";
-import { clusterBucket, CLUSTERS, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
+import { BUCKETS, clusterBucket, CLUSTERS } from "../../shared/api/mod.ts";
 import { findRoleHolder, type Lease, LEASES } from "../../shared/kube/controller/mod.ts";
-import { ignoreNotFound } from "../check/finding.ts";
 import { findSystemNamespace } from "../check/server.ts";
 import { type ConnectOptions, withConnection } from "../connect.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
 import { formatRows, parseFormat, serialize } from "../output.ts";
-import { listShardHolders } from "../shard_holders.ts";
+import { listShardHolders, observeHolders } from "../shard_holders.ts";
 import { addTargetArguments, isSingleName, parseSelection, type SelectOptions, selectTargets } from "../targets.ts";
-import { addConnectOptions, type Print } from "./shared.ts";
+import { addConnectOptions, createSystemNamespaceOption, type Print } from "./shared.ts";
 
 interface Options extends ConnectOptions, SelectOptions {
   systemNamespace?: string;
   output: string;
+}
+
+interface Owner {
+  identity: string;
+  running: boolean;
 }
 
 const HELP: CommandHelp = {
@@ -29,12 +34,9 @@ export function addClusterShards(cluster: Command, print: Print): void {
     .description(
       "Show the controller manager and the observer that hold each Cluster in their Leases. " +
         "A process without --leader-elect or --sharded holds none. " +
-        'A holder\'s name starts with its pod or host name. "convoy check" reports whether they are running.',
+        'A holder\'s name starts with its pod or host name. One that no longer renews its Lease is marked "(stopped)".',
     )
-    .option(
-      "--system-namespace <name>",
-      `namespace of Convoy's Leases (default: the APIService's, or ${SYSTEM_NAMESPACE})`,
-    )
+    .addOption(createSystemNamespaceOption())
     .option("-o, --output <format>", "output format: table|json|yaml", "table")
     .action(async (names: string[], options: Options) => {
       const format = parseFormat(options.output, ["table", "json", "yaml"]);
@@ -44,27 +46,46 @@ export function addClusterShards(cluster: Command, print: Print): void {
         // Every name has a bucket, so a mistyped one would get a result too.
         if (isSingleName(selection)) await api.client.get(CLUSTERS, targets[0]!);
         const systemNamespace = options.systemNamespace ?? await findSystemNamespace(api.client);
-        const readOwners = async (name: string, role: string) =>
-          mapOwners(
-            await api.client.get<Lease>(LEASES, { namespace: systemNamespace, name }).catch(ignoreNotFound),
-            role,
-          );
-        const controllerOf = await readOwners("convoy-controller-manager", "release");
-        const observerOf = await readOwners("convoy-observer", "health");
+        const [controllerOf, observerOf] = await Promise.all([
+          readOwners(api.client, { namespace: systemNamespace, name: "convoy-controller-manager" }, "release"),
+          readOwners(api.client, { namespace: systemNamespace, name: "convoy-observer" }, "health"),
+        ]);
         const clusters = targets.map(({ namespace, name }) => {
           const bucket = clusterBucket(`${namespace}/${name}`);
           return { namespace, name, bucket, controllerManager: controllerOf(bucket), observer: observerOf(bucket) };
         });
         if (format !== "table") return print(serialize({ clusters }, format));
-        const rows = clusters.map((row) => Object.values(row).map((cell) => String(cell ?? "<none>")));
+        const rows = clusters.map((
+          row,
+        ) => [
+          row.namespace,
+          row.name,
+          String(row.bucket),
+          formatOwner(row.controllerManager),
+          formatOwner(row.observer),
+        ]);
         print(formatRows([["NAMESPACE", "NAME", "BUCKET", "CONTROLLER-MANAGER", "OBSERVER"], ...rows]));
       });
     });
 }
 
-/** Returns a function that names the holder of a bucket. An unsharded leader holds all of them. */
-function mapOwners(lease: Lease | undefined, role: string): (bucket: number) => string | null {
-  const shards = listShardHolders(lease, role),
-    leader = lease && shards.length === 0 ? findRoleHolder(lease, role) : undefined;
-  return (bucket) => (leader ?? shards.find(({ buckets }) => buckets.has(bucket)))?.identity ?? null;
+/** Returns a function that finds the holder of a bucket. An unsharded leader holds all of them. */
+async function readOwners(
+  client: KubeClient,
+  key: ObjectKey,
+  role: string,
+): Promise<(bucket: number) => Owner | null> {
+  const { running, stopped } = await observeHolders(async () => {
+    const lease = await ignoreNotFound(client.get<Lease>(LEASES, key)), shards = listShardHolders(lease, role);
+    const leader = lease && shards.length === 0 && findRoleHolder(lease, role);
+    return leader ? [{ ...leader, buckets: new Set(Array(BUCKETS).keys()) }] : shards;
+  });
+  return (bucket) => {
+    const holder = [...running, ...stopped].find(({ buckets }) => buckets.has(bucket));
+    return holder ? { identity: holder.identity, running: running.includes(holder) } : null;
+  };
+}
+
+function formatOwner(owner: Owner | null): string {
+  return !owner ? "<none>" : owner.running ? owner.identity : `${owner.identity} (stopped)`;
 }

@@ -1,6 +1,6 @@
 /** Flags and helpers shared by several commands. @module */
-import type { Command } from "commander";
-import { RELEASES } from "../../shared/api/mod.ts";
+import { type Command, Option } from "commander";
+import { RELEASES, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
 import type { Confirm } from "../confirm.ts";
 import { findKind, parseName } from "../targets.ts";
 
@@ -22,6 +22,11 @@ export function addConnectOptions(command: Command): Command {
     .option("--kubeconfig <file>", KUBECONFIG_HELP)
     .option("--context <name>", "kubeconfig context to use (default: the current context)")
     .option("-n, --namespace <name>", "namespace to use (default: the context's namespace)");
+}
+
+export function createSystemNamespaceOption(): Option {
+  const description = `namespace of Convoy's Leases (default: the APIService's, or ${SYSTEM_NAMESPACE})`;
+  return new Option("--system-namespace <name>", description);
 }
 
 export function releasePath(namespace: string, name: string): string {

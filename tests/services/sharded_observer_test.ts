@@ -98,10 +98,13 @@ Deno.test("the Releases of a dead shard are stale, and convoy check fails", asyn
     await untilOutput(kubeconfig, `get ${resource} -o json`, /Healthy is stale: a shard of the health loop/);
   }
   await untilOutput(kubeconfig, "get releases live -o json", /^(?!.*Healthy is stale).*"name": "live"/);
-  await untilOutput(
-    kubeconfig,
-    "check",
-    /FAILED roles: 0 shards are running, and 256 of 256 buckets [^(]* \(cluster, release\)/,
-    /FAILED roles: 1 shard is running, and 255 of 256 buckets of Clusters have no running owner \(health\)/,
-  );
+  await Promise.all([
+    untilOutput(
+      kubeconfig,
+      "check",
+      /FAILED roles: 0 shards are running, and 256 of 256 buckets [^(]* \(cluster, release\)/,
+      /FAILED roles: 1 shard is running, and 255 of 256 buckets of Clusters have no running owner \(health\)/,
+    ),
+    untilOutput(kubeconfig, "cluster shards c2", /c2 \d+ stopped \(stopped\) stopped \(stopped\) $/),
+  ]);
 });
