@@ -29,6 +29,7 @@ export interface StoppableRecorder extends EventRecorder {
 }
 
 interface Entry {
+  objectKey: string;
   event: CoreEvent;
   /** Whether the Event has been created on the server. */
   sent: boolean;
@@ -37,6 +38,8 @@ interface Entry {
 
 const MAX_MESSAGE_LENGTH = 1024;
 const MAX_ATTEMPTS = 4;
+/** While more Events than the backlog are queued, a batch of them is sent concurrently. */
+const BACKLOG = 100, BATCH = 32;
 
 /** Creates a recorder. Events with the same object, type, reason and message are merged into one Event with a count. */
 export function createEventRecorder(options: EventRecorderOptions): StoppableRecorder {
@@ -66,7 +69,7 @@ export function createEventRecorder(options: EventRecorderOptions): StoppableRec
       entry.event.count++;
       entry.event.lastTimestamp = rfc3339(options.clock.now());
     } else {
-      entry = { event: newEvent(involved, type, reason, text), sent: false, queued: false };
+      entry = { objectKey, event: newEvent(involved, type, reason, text), sent: false, queued: false };
     }
     if (entry.queued) return;
     if (queue.length >= (options.queueSize ?? 1000)) return void counter?.inc({ result: "dropped" });
@@ -107,7 +110,14 @@ export function createEventRecorder(options: EventRecorderOptions): StoppableRec
   }
 
   async function drain(): Promise<void> {
-    for (let entry = queue.shift(); entry; entry = queue.shift()) {
+    while (queue.length > 0) {
+      const batch = queue.splice(0, queue.length > BACKLOG ? BATCH : 1);
+      await Promise.all(Map.groupBy(batch, ({ objectKey }) => objectKey).values().map(sendInOrder));
+    }
+  }
+
+  async function sendInOrder(entries: readonly Entry[]): Promise<void> {
+    for (const entry of entries) {
       entry.queued = false;
       try {
         await send(entry);

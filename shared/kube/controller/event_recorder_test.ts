@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { createMetrics } from "../../base/runtime/mod.ts";
+import { createMetrics, sleep } from "../../base/runtime/mod.ts";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
 import { failure, type KubeObject, TransportError } from "../client/mod.ts";
 import { captureLogger, createTinyServer } from "../../../tests/support/base/mod.ts";
@@ -100,6 +100,23 @@ Deno.test("createEventRecorder() drops and counts events when its queue is full"
   await clock.advance(1000);
   await stopped;
   assert.equal(clock.pending, 0);
+});
+
+Deno.test("createEventRecorder() keeps up with many objects on a slow server, in order for each object", async () => {
+  const clock = new FakeClock(), { client, objects } = createTinyServer();
+  const create: typeof client.create = (...args) => sleep(clock, 100).then(() => client.create(...args));
+  const { recorder } = setUp({ clock, client: { ...client, create } });
+  // The server takes 10 requests per second in a row, and 60 arrive.
+  for (let i = 0; i < 900; i++) {
+    const release = { ...shop, metadata: { namespace: "team", name: `app-${i}` } };
+    for (const reason of ["First", "Second"]) recorder.event(release, "Normal", reason, "");
+    if (i % 3 === 0) await clock.advance(100);
+  }
+  await clock.advance(60_000);
+  const byObject = Map.groupBy([...objects.values()] as CoreEvent[], (event) => event.involvedObject.name);
+  const sequences = [...byObject.values()].map((events) => events.map(({ reason }) => reason).join());
+  assert.deepEqual(sequences, Array(900).fill("First,Second"));
+  await recorder.stop();
 });
 
 Deno.test("createEventRecorder() retries connection errors but not rejected requests", async () => {
