@@ -6,7 +6,7 @@
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import type { Clock, Logger } from "../../shared/base/runtime/mod.ts";
 import type { OpenApiSchema } from "../../shared/kube/ssa/mod.ts";
-import type { Storage } from "../storage/mod.ts";
+import type { Storage, StoredValue } from "../storage/mod.ts";
 
 /** An authenticated user. Users in the `system:masters` group bypass authorization. */
 export interface UserInfo {
@@ -231,7 +231,7 @@ export interface KindDefinition {
   ttlSeconds?: number;
   strategy?: KindStrategy;
   /** Returns a filter for lists and watches from query parameters of this kind. @throws StatusError 400 */
-  parseFilter?(query: URLSearchParams): ((object: JsonObject) => boolean) | undefined;
+  parseFilter?(query: URLSearchParams): ObjectFilter | undefined;
   /**
    * Retains objects that the finalizers of other objects may need. In a terminating namespace, they are deleted after
    * all other kinds. During foreground deletion, they outlive an owner whose deletion they do not block.
@@ -320,3 +320,6 @@ export interface ReadHandler {
   /** The kind that discovery and OpenAPI report for the subresource. */
   kind: { group: string; version: string; kind: string };
 }
+
+/** Selects objects. A list also passes the immutable stored value, by which the filter may cache its work. */
+export type ObjectFilter = (parse: () => JsonObject, stored?: StoredValue) => boolean;

@@ -30,14 +30,12 @@ export function getBucket(object: KubeObject): number | undefined {
   return cluster === undefined ? undefined : clusterBucket(cluster);
 }
 
-/** Whether the shard with these buckets must cache the object. */
-export function isCachedByShard(object: KubeObject, buckets: ReadonlySet<number>): boolean {
-  const bucket = getBucket(object);
-  if (bucket === undefined || buckets.has(bucket)) return true;
-  if (object.kind !== RELEASES.kind || !object.metadata.deletionTimestamp) return false;
+/** Returns the bucket whose shard must cache the object, or undefined if every shard must. */
+export function getCachingBucket(object: KubeObject): number | undefined {
+  if (object.kind !== RELEASES.kind || !object.metadata.deletionTimestamp) return getBucket(object);
   // The deletion of a Release on any cluster may have to wait for this one.
   const { dependsOn, clusterWave } = (object as Release).spec;
-  return !!dependsOn?.length || clusterWave > 0;
+  return dependsOn?.length || clusterWave > 0 ? undefined : getBucket(object);
 }
 
 /** Returns a hexadecimal number in which bit N is set for bucket N. */

@@ -170,7 +170,7 @@ export async function listObjects(
   const addItem = (item: StoredValue): void => {
     let object: JsonObject | undefined;
     const parse = () => object ??= parseStored(kind, version, item.value, item.revision);
-    if (!matchesListSelector(selector, item.value, parse)) return;
+    if (!matchesListSelector(selector, item.value, parse, item)) return;
     const toJson = () => storedToJson(kind, version, item.value, item.revision);
     if (format.dropManagedFields) delete (parse().metadata as JsonObject).managedFields;
     if (format.as === "object") parts.push(toListItem(kind, toJson()));

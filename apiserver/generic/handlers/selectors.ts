@@ -1,4 +1,6 @@
 /** Label and field selectors. @module */
+import type { ObjectFilter } from "../contract.ts";
+import type { StoredValue } from "../../storage/mod.ts";
 import { isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
 import { badRequest } from "../errors.ts";
 import { goQuote } from "../go_text.ts";
@@ -121,7 +123,7 @@ export interface Selector {
   hints: string[];
   /** The name required by a `metadata.name=` term, if any. */
   name?: string;
-  filter?: ((object: JsonObject) => boolean) | undefined;
+  filter?: ObjectFilter | undefined;
 }
 
 /** Parses the label and field selectors of a request. Returns undefined if it selects all objects. @throws StatusError 400 */
@@ -145,11 +147,17 @@ export function parseSelector(query: URLSearchParams, { kind, version }: ServedR
 }
 
 /** Reports whether an object matches the selector. `parse` is called only if the JSON text contains all hints. */
-export function matchesListSelector(selector: Selector | undefined, text: string, parse: () => JsonObject): boolean {
+export function matchesListSelector(
+  selector: Selector | undefined,
+  text: string,
+  parse: () => JsonObject,
+  stored?: StoredValue,
+): boolean {
   if (!selector) return true;
   for (const hint of selector.hints) if (!text.includes(hint)) return false;
+  if (selector.filter?.(parse, stored) === false) return false;
+  if (selector.labels.length === 0 && selector.fields.length === 0) return true;
   const object = parse();
   const labels = isObject(object.metadata) ? object.metadata.labels : undefined;
-  return matchesLabels(selector.labels, labels) && matchesFields(selector.fields, object) &&
-    selector.filter?.(object) !== false;
+  return matchesLabels(selector.labels, labels) && matchesFields(selector.fields, object);
 }

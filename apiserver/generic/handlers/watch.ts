@@ -10,7 +10,7 @@ import { parseInt64Parameter, parseResourceVersion } from "./read.ts";
 import type { ServedResource } from "../registry.ts";
 import { isTrue } from "../request_info.ts";
 import { matchesListSelector, parseSelector, type Selector } from "./selectors.ts";
-import { type Storage, StorageCompacted, type StorageEvent } from "../../storage/mod.ts";
+import { type Storage, StorageCompacted, type StorageEvent, type StoredValue } from "../../storage/mod.ts";
 import { listPages, parseStored, storedToJson } from "../stored.ts";
 import { type IncludeObject, parseIncludeObject, partialMetadata, serializeTable, serializeTableRow } from "./table.ts";
 import { forbiddenField, notSupported } from "../field_error.ts";
@@ -138,7 +138,7 @@ async function* streamInitialEvents(stream: WatchStream): AsyncGenerator<string>
       revision = page.revision;
       let text = "";
       for (const item of page.items) {
-        if (exactKey === undefined || item.key === exactKey) text += encoder.added(item.value, item.revision);
+        if (exactKey === undefined || item.key === exactKey) text += encoder.added(item);
       }
       if (text) yield text;
       if (closed) return;
@@ -221,11 +221,11 @@ class EventEncoder {
   }
 
   /** Encodes an initial ADDED event. Returns an empty string if the object does not match the selector. */
-  added(text: string, revision: number): string {
-    const { kind, version } = this.served;
+  added(stored: StoredValue): string {
+    const { kind, version } = this.served, { value: text, revision } = stored;
     let object: JsonObject | undefined;
     const parse = () => object ??= parseStored(kind, version, text, revision);
-    if (!matchesListSelector(this.selector, text, parse)) return "";
+    if (!matchesListSelector(this.selector, text, parse, stored)) return "";
     return `{"type":"ADDED","object":${
       this.#encodeObject(() => storedToJson(kind, version, text, revision), parse)
     }}\n`;
