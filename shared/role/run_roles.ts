@@ -94,7 +94,8 @@ export async function runRoles(roles: readonly Role[], ctx: RoleContext, options
       roles: elected.map((role) => role.name),
       choose(others) {
         const free = elected.filter((role) => !role.shardable || listShards(others).size === 0);
-        return new Map([...free.map(({ name }) => [name, undefined] as const), ...candidate?.choose(others) ?? []]);
+        const claims = candidate?.choose(others, free.some(({ name }) => !others.has(name)));
+        return new Map([...free.map(({ name }) => [name, undefined] as const), ...claims ?? []]);
       },
       onRenewed: (held) => candidate?.onRenewed(held),
       identity: ctx.options.identity,

@@ -176,9 +176,9 @@ export class Simulation {
   }
 
   /** Starts a process with leader election, which is not restarted. Its Lease is never idle, so use {@link runFor} with it. */
-  startReplica(kind: "manager" | "observer", isSharded = true): ConvoyProcess {
-    const name = `${kind}-${this.#processes.size}`;
-    this.#startProcess(name, { roles: ROLES[kind]!, election: { namespace: NS, isSharded }, onKilled() {} });
+  startReplica(kind: "manager" | "observer", isSharded = true, otherRoles: Role[] = []): ConvoyProcess {
+    const name = `${kind}-${this.#processes.size}`, roles = [...ROLES[kind]!, ...otherRoles];
+    this.#startProcess(name, { roles, election: { namespace: NS, isSharded }, onKilled() {} });
     return this.#processes.get(name)!;
   }
 

@@ -1,4 +1,5 @@
 /** Tests sharded replicas on a virtual clock. All Cluster objects lead to one simulated cluster. */
+import type { Role } from "../../shared/role/mod.ts";
 import assert from "node:assert/strict";
 import * as api from "../../shared/api/mod.ts";
 import { sleep } from "../../shared/base/runtime/mod.ts";
@@ -101,6 +102,32 @@ Deno.test("a replica caches only its share, and one that joins takes buckets wit
     }
     assert.equal(replica.shard!.listedReleases.size, share.length);
   }
+  assert.deepEqual(simulation.logs.programmingErrors, []);
+});
+
+Deno.test("shares are even, and smaller for the replica that also runs the unsharded roles", async () => {
+  await using simulation = await Simulation.start({ withoutProcesses: true });
+  const unsharded: Role = { name: "other", group: "controller-manager", run: ({ signal }) => whenAborted(signal) };
+  const replicas: ConvoyProcess[] = [];
+  const settle = async (ms: number) => {
+    await simulation.runFor(ms, () => assertOneOwner(replicas));
+    assert.equal(assertOneOwner(replicas), api.BUCKETS);
+    return replicas.filter(({ dead }) => !dead).map((replica) => bucketsOf(replica).size);
+  };
+  const join = async () => {
+    const before = replicas.map(bucketsOf);
+    replicas.push(simulation.startReplica("manager", true, [unsharded]));
+    const sizes = await settle(JOIN_MS);
+    for (const [i, buckets] of before.entries()) assert.ok(bucketsOf(replicas[i]!).isSubsetOf(buckets));
+    return sizes;
+  };
+  assert.deepEqual(await join(), [256]);
+  assert.deepEqual(await join(), [112, 144]);
+  assert.deepEqual(await join(), [64, 96, 96]);
+  replicas[0]!.die();
+  assert.deepEqual((await settle(20_000)).sort(), [112, 144]);
+  while (replicas.length < 10) await join();
+  assert.deepEqual((await settle(0)).sort(), [0, ...Array(8).fill(32)]);
   assert.deepEqual(simulation.logs.programmingErrors, []);
 });
 

@@ -1,7 +1,10 @@
 /** Decides which buckets a shard claims in its group's Lease. @module */
-import { createHash } from "node:crypto";
 import { BUCKETS, parseBuckets } from "../../api/mod.ts";
 import type { RoleHolder } from "../../kube/controller/mod.ts";
+
+const SHARD_ROLE = /^shard-(0|[1-9]\d{0,5})$/;
+/** The unsharded roles cache every Release, which takes about as much memory as owning this many buckets. */
+const LEADER_LOAD = 32;
 
 /** Returns the name of the role that a shard holds in the Lease. */
 export function shardRole(index: number): string {
@@ -13,21 +16,36 @@ export function listShards(
   holders: ReadonlyMap<string, RoleHolder>,
 ): Map<number, RoleHolder & { buckets: ReadonlySet<number> }> {
   return new Map([...holders].flatMap(([role, holder]) => {
-    const index = /^shard-(0|[1-9]\d{0,5})$/.exec(role)?.[1];
+    const index = SHARD_ROLE.exec(role)?.[1];
     return index ? [[Number(index), { ...holder, buckets: parseBuckets(holder.claim) ?? new Set<number>() }]] : [];
   }));
 }
 
-/**
- * Returns the buckets that belong to a shard while the others are running. This is rendezvous hashing: a bucket belongs
- * to the shard with the highest score for it, so a shard that joins or leaves moves no bucket between the others.
- */
-export function assignBuckets(index: number, others: readonly number[]): Set<number> {
-  const own = scoreBuckets(index), rivals = others.map(scoreBuckets);
-  return new Set(Array(BUCKETS).keys().filter((bucket) => rivals.every((rival) => own[bucket]! > rival[bucket]!)));
+/** Returns the shards whose processes also hold an unsharded role. */
+export function findLeaders(holders: ReadonlyMap<string, RoleHolder>): Set<number> {
+  const identities = new Set([...holders].flatMap(([role, { identity }]) => SHARD_ROLE.test(role) ? [] : [identity]));
+  return new Set([...listShards(holders)].flatMap(([index, { identity }]) => identities.has(identity) ? [index] : []));
 }
 
-function scoreBuckets(index: number): BigUint64Array {
-  const bytes = createHash("shake256", { outputLength: 8 * BUCKETS }).update(shardRole(index)).digest();
-  return BigUint64Array.from({ length: BUCKETS }, (_, bucket) => bytes.readBigUInt64BE(8 * bucket));
+/**
+ * Returns the number of buckets that a shard should own. The buckets are dealt to the shard with the least load, so a
+ * shard that joins increases no other quota.
+ * @param leaders the shards whose processes also run unsharded roles
+ */
+export function computeQuota(index: number, others: Iterable<number>, leaders: ReadonlySet<number>): number {
+  const shards = [index, ...others].sort((a, b) => a - b)
+    .map((index) => ({ index, load: leaders.has(index) ? LEADER_LOAD : 0 }));
+  let quota = 0;
+  for (let dealt = 0; dealt < BUCKETS; dealt++) {
+    const next = shards.reduce((least, shard) => shard.load < least.load ? shard : least);
+    next.load++;
+    if (next.index === index) quota++;
+  }
+  return quota;
+}
+
+/** Returns up to `quota` buckets that are not taken. Those that the shard already owns come first. */
+export function selectBuckets(quota: number, owned: ReadonlySet<number>, taken: ReadonlySet<number>): Set<number> {
+  const free = new Set([...owned, ...Array(BUCKETS).keys()]).difference(taken);
+  return new Set(free.values().take(quota));
 }

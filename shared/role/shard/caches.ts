@@ -97,6 +97,10 @@ export class ShardCaches implements Shard, InformerFactory {
     return () => void this.#handlers.delete(handler);
   }
 
+  get assigned(): ReadonlySet<number> {
+    return this.#assigned;
+  }
+
   /** The buckets that no other shard may take yet. */
   get inUse(): ReadonlySet<number> {
     return new Set([...this.#assigned, ...this.#shown.keys()]);

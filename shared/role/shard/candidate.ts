@@ -1,7 +1,7 @@
 /** Competes for a shard in a group's Lease, and passes the buckets that it holds to the caches. @module */
 import { formatBuckets } from "../../api/mod.ts";
 import { type Claims, LeadershipLostError, type RoleHolder } from "../../kube/controller/mod.ts";
-import { assignBuckets, listShards, shardRole } from "./assignment.ts";
+import { computeQuota, findLeaders, listShards, selectBuckets, shardRole } from "./assignment.ts";
 import type { ShardCaches } from "./caches.ts";
 
 export class ShardCandidate {
@@ -13,8 +13,11 @@ export class ShardCandidate {
   /** @param roles the names of the roles that the shards divide */
   constructor(private readonly caches: ShardCaches, private readonly roles: readonly string[]) {}
 
-  /** Returns the shard role to hold, if any. A bucket is claimed only when no other shard claims it. */
-  choose(others: ReadonlyMap<string, RoleHolder>): Claims {
+  /**
+   * Returns the shard role to hold, if any. A bucket is claimed only when no other shard claims it.
+   * @param isLeader whether this process holds an unsharded role of the same Lease
+   */
+  choose(others: ReadonlyMap<string, RoleHolder>, isLeader: boolean): Claims {
     const isHeldUnsharded = this.roles.some((role) => others.has(role));
     if (isHeldUnsharded || this.#term?.reason instanceof LeadershipLostError) return new Map();
     const shards = listShards(others);
@@ -24,10 +27,12 @@ export class ShardCandidate {
       this.#proposal = { index, buckets: new Set() };
       return new Map([[shardRole(index), formatBuckets([])]]);
     }
-    const { index, inUse } = this.caches, taken = new Set(shards.values().flatMap(({ buckets }) => buckets));
+    const { index, assigned, inUse } = this.caches, taken = new Set(shards.values().flatMap(({ buckets }) => buckets));
     // Claims overlap only if the Lease was deleted or edited.
     if (!inUse.isDisjointFrom(taken)) return new Map();
-    const buckets = assignBuckets(index, [...shards.keys()]).difference(taken);
+    const leaders = findLeaders(others);
+    if (isLeader) leaders.add(index);
+    const buckets = selectBuckets(computeQuota(index, shards.keys(), leaders), assigned, taken);
     this.#proposal = { index, buckets };
     return new Map([[shardRole(index), formatBuckets(buckets.union(inUse))]]);
   }
