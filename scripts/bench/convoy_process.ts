@@ -1,6 +1,6 @@
 /** Runs the benchmarks' child processes and measures their resource usage. @module */
 import { join } from "node:path";
-import { convoyCommand } from "../../cli/self.ts";
+import { bundleCommand, convoyCommand } from "../../cli/self.ts";
 import {
   createKubeClient,
   type KubeClient,
@@ -8,6 +8,7 @@ import {
   type Transport,
 } from "../../shared/kube/client/mod.ts";
 import { goProgram } from "../../tests/kube/binaries.ts";
+import { buildBundle } from "../build/bundle.ts";
 
 export interface MeasuredProcess {
   pid: number;
@@ -59,14 +60,24 @@ export interface ConvoyProcess extends MeasuredProcess {
   metrics(): Promise<Samples>;
 }
 
-/** Starts Convoy with default worker counts and data in `dir`. `inspect` is the V8 inspector's `HOST:PORT`. */
+let bundle: Promise<string> | undefined;
+
+/** Builds the bundle once and returns its command. It is what users run, and needs less memory than the sources. */
+export async function packagedCommand(): Promise<string[]> {
+  return bundleCommand(await (bundle ??= buildBundle()));
+}
+
+/**
+ * Starts Convoy with default worker counts and data in `dir`.
+ * @param inspect the V8 inspector's `HOST:PORT`. Convoy then runs from source, so that profiles name its files.
+ */
 export async function startConvoy(
   dir: string,
   inspect?: string,
   env: Record<string, string> = {},
   flags = ["--role=all"],
 ): Promise<ConvoyProcess> {
-  const [program, verb, ...rest] = convoyCommand();
+  const [program, verb, ...rest] = inspect ? convoyCommand() : await packagedCommand();
   const started = await startMeasured([
     ...[program!, verb!, ...(inspect ? [`--inspect=${inspect}`] : []), ...rest],
     ...["run", ...flags, "--listen=127.0.0.1:0", `--data-dir=${join(dir, "data")}`],

@@ -1,6 +1,6 @@
 /** Measures the observer in its own process: memory, the time from a change to its condition, and writes. @module */
 import { join } from "node:path";
-import { convoyCommand, V8_FLAGS } from "../../../cli/self.ts";
+import { V8_FLAGS } from "../../../cli/self.ts";
 import { type Release, RELEASE_INVENTORIES, RELEASES } from "../../../shared/api/mod.ts";
 import { silentLogger, systemClock } from "../../../shared/base/runtime/mod.ts";
 import {
@@ -11,7 +11,7 @@ import {
 } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { eventually } from "../../../tests/support/base/mod.ts";
-import { readUsage, startMeasured, wait } from "../convoy_process.ts";
+import { packagedCommand, readUsage, startMeasured, wait } from "../convoy_process.ts";
 import { NAMESPACE } from "../rollout/apps.ts";
 import { createRow, type Row } from "../rows.ts";
 import { type Fleet, objectNames, OBJECTS_PER_RELEASE, setReady } from "./fleet.ts";
@@ -35,7 +35,7 @@ export async function benchObserver(fleet: Fleet, seconds: number, progress: (li
   progress("waiting for the observer to assess all objects");
   const startedAt = performance.now();
   const observer = await start(
-    ...convoyCommand(),
+    ...await packagedCommand(),
     ...["run", "--role=observer", `--kubeconfig=${fleet.kubeconfigs.observer}`, "--log-level=error"],
     `--data-dir=${join(fleet.dir, "observer")}`,
   );

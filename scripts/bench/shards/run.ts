@@ -1,11 +1,18 @@
 /** Rolls out a fleet with one process and with several shards, of which one is killed. @module */
 import { join } from "node:path";
-import { convoyCommand } from "../../../cli/self.ts";
 import { API_VERSION, BUCKETS, RELEASE_INVENTORIES, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 import { TestRepository } from "../../../tests/support/sources/repository.ts";
 import { startEtcd } from "../../../tests/support/storage/etcd.ts";
-import { type MeasuredProcess, readUsage, Samples, startConvoy, startMeasured, wait } from "../convoy_process.ts";
+import {
+  type MeasuredProcess,
+  packagedCommand,
+  readUsage,
+  Samples,
+  startConvoy,
+  startMeasured,
+  wait,
+} from "../convoy_process.ts";
 import { OBJECTS } from "../rollout/apps.ts";
 import { createObjects } from "../rollout/scenario.ts";
 import { createRow, type Row } from "../rows.ts";
@@ -44,7 +51,14 @@ async function rollOut(options: ShardsOptions, count: number): Promise<{ rows: R
   const startReplica = async (id: number) => {
     const flags = ["--role=controller-manager,observer", count === 1 ? "--leader-elect" : "--sharded"];
     const paths = [`--kubeconfig=${api.ready.kubeconfig}`, `--data-dir=${join(dir, `replica-${id}`)}`];
-    const command = [...convoyCommand(), "run", ...flags, ...paths, "--allow-file-repositories", "--log-level=error"];
+    const command = [
+      ...await packagedCommand(),
+      "run",
+      ...flags,
+      ...paths,
+      "--allow-file-repositories",
+      "--log-level=error",
+    ];
     return stack.adopt(await startMeasured(command), (replica) => replica.stop());
   };
   const startedAt = performance.now(), rows: Row[] = [];
