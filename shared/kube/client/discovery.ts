@@ -1,4 +1,6 @@
 /** Maps kinds to REST resources with cached API discovery. @module */
+import { createHash } from "node:crypto";
+import { LRUCache } from "lru-cache";
 import { isObject, type JsonValue } from "../../base/json/mod.ts";
 import type { Clock } from "../../base/runtime/mod.ts";
 import type { KubeClient } from "./contract.ts";
@@ -48,6 +50,9 @@ const AGGREGATED = ["v2", "v2beta1"]
 
 /** Number of concurrent requests to a server that does not support aggregated discovery. */
 const CONCURRENCY = 8;
+
+/** The clusters of a fleet mostly serve the same resources, so equal results are stored once, by their digest. */
+const sharedResults = new LRUCache<string, Snapshot["byKind"]>({ max: 32 });
 
 export function createRestMapper(client: KubeClient, options: RestMapperOptions): RestMapper {
   const { clock, refreshMs = 10_000, maxAgeMs = 600_000 } = options;
@@ -129,6 +134,9 @@ async function discover(client: KubeClient, at: number): Promise<Snapshot> {
     else rest.push(...groupVersions(response));
   }
   await readResourceLists(client, snapshot, rest);
+  const digest = createHash("sha256").update(JSON.stringify([...snapshot.byKind.values()])).digest("hex");
+  snapshot.byKind = sharedResults.get(digest) ?? snapshot.byKind;
+  sharedResults.set(digest, snapshot.byKind);
   return snapshot;
 }
 
