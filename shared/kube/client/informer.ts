@@ -3,7 +3,7 @@ import { orAbort } from "./abort.ts";
 import type { Informer } from "./contract.ts";
 import { InformerCache } from "./informer_cache.ts";
 import { deepFreeze } from "./store.ts";
-import { type ReflectorOptions, runReflector } from "./reflector.ts";
+import { type ReflectorOptions, type ReflectorPosition, runReflector } from "./reflector.ts";
 import { isOlder, keyOf, type KubeObject } from "./types.ts";
 import { startResync } from "./resync.ts";
 
@@ -28,6 +28,14 @@ export interface StartableInformer<T extends KubeObject> extends Informer<T> {
   start(): void;
   /** Replaces the watch with a new list and watch. Resolves when the cache contains that list. */
   relist(): Promise<void>;
+  /**
+   * Restarts the watch without a list, after the selection of its client has changed. The informer must be synced.
+   * @param keep whether a cached object is still selected
+   * @param added a synced informer that selects all the other objects
+   */
+  reselect(keep: (object: T) => boolean, added?: StartableInformer<T>): void;
+  /** Returns the resource version up to which the cache contains every change. */
+  getVersion(): string;
   /** Resolves when the informer has stopped after its signal was aborted. */
   readonly done: Promise<void>;
 }
@@ -94,13 +102,15 @@ export function createInformer<T extends KubeObject>(options: InformerOptions<T>
 
   /** Stops the running reflector. It is undefined until the informer is started. */
   let reflector: AbortController | undefined;
-  const reflect = async () => {
+  let position: ReflectorPosition = { version: "", replayUntil: "" };
+  const reflect = async (version = "", replayUntil = "") => {
     const abort = new AbortController(), stop = () => abort.abort(options.signal.reason);
     reflector?.abort();
     reflector = abort;
+    position = { version, replayUntil };
     if (options.signal.aborted) stop();
     options.signal.addEventListener("abort", stop);
-    await runReflector<T>(options, sink, abort.signal);
+    await runReflector<T>(options, sink, position, abort.signal);
     options.signal.removeEventListener("abort", stop);
     if (reflector === abort) ended.resolve();
   };
@@ -130,5 +140,17 @@ export function createInformer<T extends KubeObject>(options: InformerOptions<T>
       else start();
       return orAbort(nextList.promise, options.signal);
     },
+    reselect(keep: (object: T) => boolean, added?: StartableInformer<T>) {
+      for (const object of [...cache.keys()].map((key) => cache.get(key)!)) if (!keep(object)) cache.remove(object);
+      for (const object of added?.list() ?? []) {
+        const old = cache.get(keyOf(object))?.metadata.resourceVersion;
+        if (old === undefined || isOlder(old, object.metadata.resourceVersion ?? "")) cache.set(object);
+      }
+      // The two caches are at different versions. The watch resumes from the older one, so that neither misses a change.
+      const { version, replayUntil } = position, other = added?.getVersion() ?? version;
+      const [older, newer] = isOlder(other, version) ? [other, version] : [version, other];
+      void reflect(older, isOlder(newer, replayUntil) ? replayUntil : newer);
+    },
+    getVersion: () => position.version,
   });
 }

@@ -274,3 +274,20 @@ Deno.test("informer resumes a silent watch from its last version without reporti
   assert.equal((await s.script.watch()).options.resourceVersion, "150");
   assert.deepEqual(s.events, []);
 });
+
+Deno.test("reselect() relists if the server lacks the version that the cache has seen", async () => {
+  using s = await setupSynced();
+  using added = setup();
+  (await added.script.list()).respond("40", [createTestObject("c", "30")]);
+  await added.clock.advance(0);
+  s.informer.reselect(({ metadata }) => metadata.name === "a", added.informer);
+  const resumed = await s.script.watch();
+  assert.equal(resumed.options.resourceVersion, "40");
+  resumed.open().send(bookmark("45"));
+  const list = s.script.list();
+  await advanceUntil(s, list);
+  (await list).respond("45", [createTestObject("c", "30")]);
+  (await s.script.watch()).open().send(event("ADDED", createTestObject("d", "46")));
+  await s.clock.advance(0);
+  assert.deepEqual(s.events.filter((t) => !"!*".includes(t)), ["-b", "+c@30", "-a", "+d@46"]);
+});

@@ -32,6 +32,14 @@ interface ReflectorSink<T> {
   onLive?(): void;
 }
 
+/** Where a reflector is in the history of its resource. The reflector updates it, so that another one can continue. */
+export interface ReflectorPosition {
+  /** The last observed resource version, or "" before the first list. */
+  version: string;
+  /** The sink may already contain changes up to this later version, so their intermediate states are not delivered. */
+  replayUntil: string;
+}
+
 export interface ReflectorOptions {
   client: KubeClient;
   resource: Resource;
@@ -81,13 +89,14 @@ export class ServerChangedError extends Error {
   override readonly name = "ServerChangedError";
 }
 
-/** Runs until the signal is aborted; never throws. */
+/** Runs until the signal is aborted; never throws. It starts with a list, unless the position has a version. */
 export async function runReflector<T extends KubeObject>(
   options: ReflectorOptions,
   sink: ReflectorSink<T>,
+  position: ReflectorPosition,
   signal: AbortSignal,
 ): Promise<void> {
-  await new Reflector(options, sink, signal).run();
+  await new Reflector(options, sink, position, signal).run();
 }
 
 class Reflector<T extends KubeObject> {
@@ -95,21 +104,23 @@ class Reflector<T extends KubeObject> {
   readonly #sink: ReflectorSink<T>;
   readonly #signal: AbortSignal;
   readonly #backoff: Backoff;
-  /** The last observed resource version, or "" before the first list. */
-  #version = "";
-  #mustList = true;
+  readonly #position: ReflectorPosition;
+  #mustList: boolean;
   #watchList: boolean;
   /** Forces the next snapshot to come from a list, even if the server supports `sendInitialEvents`. */
   #listOnce = false;
   #watchFailures = 0;
   #staleLists = 0;
   /** The time of the next periodic relist, in milliseconds since the epoch. */
-  #relistAt = 0;
+  #relistAt: number;
 
-  constructor(options: ReflectorOptions, sink: ReflectorSink<T>, signal: AbortSignal) {
+  constructor(options: ReflectorOptions, sink: ReflectorSink<T>, position: ReflectorPosition, signal: AbortSignal) {
     this.#options = options;
     this.#sink = sink;
     this.#signal = signal;
+    this.#position = position;
+    this.#mustList = position.version === "";
+    this.#relistAt = this.#mustList ? 0 : this.#nextRelistTime();
     this.#watchList = options.watchList ?? true;
     this.#backoff = new Backoff({ random: options.random ?? Math.random, ...options.backoff });
   }
@@ -139,7 +150,7 @@ class Reflector<T extends KubeObject> {
     if (!(error instanceof StatusError)) {
       if (error instanceof InitialEventsTimeoutError) this.#watchList = false;
       if (error instanceof ServerChangedError) {
-        this.#version = "";
+        this.#position.version = "";
         this.#mustList = true;
       }
       if (error instanceof OverdueWatchError) this.#mustList = this.#listOnce = true;
@@ -204,28 +215,34 @@ class Reflector<T extends KubeObject> {
   #accept(objects: T[], version: string): void {
     // A list that was canceled is incomplete.
     this.#signal.throwIfAborted();
-    if (isOlder(version, this.#version)) {
+    if (isOlder(version, this.#position.version)) {
       if (++this.#staleLists < MAX_STALE_LISTS) {
-        throw new StaleListError(this.#options.resource.plural, version, this.#version);
+        throw new StaleListError(this.#options.resource.plural, version, this.#position.version);
       }
       this.#options.logger.info(
         "Accepting an older resource version because the server appears to have been restored from a backup",
-        { resource: this.#options.resource.plural, version, seen: this.#version },
+        { resource: this.#options.resource.plural, version, seen: this.#position.version },
       );
     }
-    const { clock, relistMs = 3_600_000, random = Math.random } = this.#options;
-    this.#relistAt = clock.now() + relistMs * (1 + random());
+    this.#relistAt = this.#nextRelistTime();
     this.#staleLists = 0;
     this.#listOnce = false;
-    this.#version = version;
+    this.#position.version = version;
+    this.#position.replayUntil = "";
     this.#mustList = false;
     this.#sink.replace(objects, version);
+  }
+
+  #nextRelistTime(): number {
+    const { clock, relistMs = 3_600_000, random = Math.random } = this.#options;
+    return clock.now() + relistMs * (1 + random());
   }
 
   async #watch(): Promise<void> {
     const { client, resource, clock, idleMs, timeoutSeconds = 300, random = Math.random } = this.#options;
     const seconds = Math.round(timeoutSeconds * (1 + random()));
     const initial = this.#mustList ? new Map<string, T>() : undefined;
+    const replayed = new Map<string, WatchEvent<T>>();
     const abort = new AbortController();
     const onAbort = () => abort.abort(this.#signal.reason);
     this.#signal.addEventListener("abort", onAbort, { once: true });
@@ -251,7 +268,7 @@ class Reflector<T extends KubeObject> {
         signal: abort.signal,
         ...(initial
           ? { sendInitialEvents: true, resourceVersionMatch: "NotOlderThan" as const }
-          : { resourceVersion: this.#version }),
+          : { resourceVersion: this.#position.version }),
       });
       open = true;
       stopOverdue();
@@ -268,6 +285,8 @@ class Reflector<T extends KubeObject> {
             stopInitial();
             this.#sink.onLive?.();
           }
+        } else if (isOlder(this.#position.version, this.#position.replayUntil)) {
+          this.#handleReplayedEvent(event, replayed);
         } else this.#handleEvent(event);
       }
       // An aborted watch ends without an error, so throw the timeout that caused the abort.
@@ -312,12 +331,27 @@ class Reflector<T extends KubeObject> {
     }
   }
 
+  /** Collects the last event of each object, and delivers them all when the replay is complete. */
+  #handleReplayedEvent(event: WatchEvent<T>, into: Map<string, WatchEvent<T>>): void {
+    if (event.type === "ERROR") throw toWatchError(event);
+    const { resourceVersion = "" } = event.object.metadata, { replayUntil } = this.#position;
+    into.set(event.type === "BOOKMARK" ? "" : keyOf(event.object), event);
+    if (!isOlder(resourceVersion, replayUntil)) {
+      for (const last of into.values()) this.#handleEvent(last);
+      into.clear();
+    } else if (event.type === "BOOKMARK") {
+      // The server lacks a version that the sink has seen, as it would after a restore from a backup.
+      this.#mustList = true;
+      throw new StaleListError(this.#options.resource.plural, resourceVersion, replayUntil);
+    }
+  }
+
   #handleEvent(event: WatchEvent<T>): void {
     if (event.type === "ERROR") throw toWatchError(event);
     const version = event.object.metadata.resourceVersion;
     if (event.type === "DELETED") this.#sink.delete(event.object);
     else if (event.type !== "BOOKMARK") this.#sink.set(event.object);
-    if (version && !isOlder(version, this.#version)) this.#version = version;
+    if (version && !isOlder(version, this.#position.version)) this.#position.version = version;
   }
 
   #selection(): { namespace?: string; labelSelector?: string; fieldSelector?: string } {

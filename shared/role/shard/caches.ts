@@ -6,20 +6,18 @@
 import * as api from "../../api/mod.ts";
 import { sleep } from "../../base/runtime/mod.ts";
 import {
-  createInformerFactory,
   type Informer,
   InformerCache,
   type InformerFactory,
   type InformerFactoryOptions,
   keyOf,
-  type KubeClient,
   type KubeObject,
   orAbort,
   type Resource,
-  type StartableInformer,
 } from "../../kube/client/mod.ts";
 import { RECONCILE_GRACE_MS } from "../../kube/controller/mod.ts";
 import type { Shard } from "../role.ts";
+import { BucketSources } from "./sources.ts";
 
 /** Reconciles are canceled after the grace period. One that outlasts the limit restarts the shard. */
 const DRAIN_LIMIT_MS = 15_000;
@@ -28,7 +26,7 @@ const LATE_REQUEST_MS = 5_000;
 
 /** The objects that the API server sends for one resource, and those that the roles see. */
 interface View {
-  source: StartableInformer<KubeObject>;
+  source: Informer<KubeObject>;
   cache: InformerCache<KubeObject>;
   informer: Informer<KubeObject>;
 }
@@ -43,13 +41,12 @@ interface ShownBucket {
 export class ShardCaches implements Shard, InformerFactory {
   index = 0;
   buckets: ReadonlySet<number> = new Set();
-  /** The buckets that the Lease gives to this shard, and those for which the watches ask. */
+  /** The buckets that the Lease gives to this shard. */
   #assigned: ReadonlySet<number> = new Set();
-  #requested = api.formatBuckets([]);
   #onAssigned = () => {};
   readonly #shown = new Map<number, ShownBucket>();
   readonly #handlers = new Set<() => void>();
-  readonly #sources: ReturnType<typeof createInformerFactory>;
+  readonly #sources: BucketSources;
   readonly #views: ReadonlyMap<Resource, View>;
 
   /** @param shared provides the informers of all other resources */
@@ -58,20 +55,7 @@ export class ShardCaches implements Shard, InformerFactory {
     private readonly shared: InformerFactory,
     private readonly options: InformerFactoryOptions,
   ) {
-    const { client, readiness } = options, rename = (check: string) => `${check} for the ${group} shard`;
-    const selecting: KubeClient = {
-      ...client,
-      list: (resource, query) => client.list(resource, { ...query, buckets: this.#requested }),
-      watch: (resource, query) => client.watch(resource, { ...query, buckets: this.#requested }),
-    };
-    this.#sources = createInformerFactory({
-      ...options,
-      client: selecting,
-      readiness: {
-        expect: (check) => readiness?.expect(rename(check)),
-        report: (check, error) => readiness?.report(rename(check), error),
-      },
-    });
+    this.#sources = new BucketSources(group, options);
     this.#views = new Map(api.BUCKETED.map((resource) => [resource, this.#createView(resource)]));
     this.#publish(this.buckets);
   }
@@ -81,15 +65,15 @@ export class ShardCaches implements Shard, InformerFactory {
   }
 
   async whenSynced(signal?: AbortSignal): Promise<void> {
-    await Promise.all([this.#sources.whenSynced(signal), this.shared.whenSynced(signal)]);
+    await Promise.all([this.#sources.informers.whenSynced(signal), this.shared.whenSynced(signal)]);
   }
 
   get done(): Promise<void> {
-    return this.#sources.done;
+    return this.#sources.informers.done;
   }
 
   get listedReleases(): Informer<api.Release> {
-    return this.#sources.for(api.RELEASES);
+    return this.#sources.informers.for(api.RELEASES);
   }
 
   onChange(handler: () => void): () => void {
@@ -121,8 +105,7 @@ export class ShardCaches implements Shard, InformerFactory {
       followed = this.#assigned;
       await this.#drain([...this.#shown.keys()].filter((bucket) => !followed.has(bucket)), signal);
       // The list starts after the claim was stored, so it has everything that the previous owner wrote.
-      this.#requested = api.formatBuckets(followed);
-      await orAbort(Promise.all(this.#views.values().map(({ source }) => source.relist())), signal);
+      await this.#sources.select(followed, new Set(this.#shown.keys()), signal);
       if (followed === this.#assigned) this.#show(followed);
     }
   }
@@ -182,7 +165,7 @@ export class ShardCaches implements Shard, InformerFactory {
   }
 
   #createView(resource: Resource): View {
-    const source = this.#sources.for(resource), cache = new InformerCache(resource, this.options.logger);
+    const source = this.#sources.informers.for(resource), cache = new InformerCache(resource, this.options.logger);
     const update = (object: KubeObject) => this.#isShown(object) ? cache.set(object) : cache.remove(object);
     source.addHandler({ onAdd: update, onUpdate: (_old, object) => update(object), onDelete: (o) => cache.remove(o) });
     const informer = cache.toInformer(source);
