@@ -22,10 +22,16 @@ export interface ShardsOptions {
   releases: number;
   clusters: number;
   shards: number;
+  /** Runs a shard of the controller manager and one of the observer in the same process. The chart separates them. */
+  combined: boolean;
   progress(line: string): void;
 }
 
-const GROUPS = 2, POLL_MS = 15_000, STUCK_MS = 300_000;
+interface Replica extends MeasuredProcess {
+  role: string;
+}
+
+const GROUPS = ["controller-manager", "observer"], POLL_MS = 15_000, STUCK_MS = 300_000;
 /** The share of the Releases that has rolled out when a shard is killed. */
 const KILL_AT = 0.15;
 
@@ -48,9 +54,10 @@ async function rollOut(options: ShardsOptions, count: number): Promise<{ rows: R
   stack.defer(api.stop);
   await createObjects(api.client, repository.url, fleet.kubeconfigs, perCluster);
 
-  const startReplica = async (id: number) => {
-    const flags = ["--role=controller-manager,observer", count === 1 ? "--leader-elect" : "--sharded"];
-    const paths = [`--kubeconfig=${api.ready.kubeconfig}`, `--data-dir=${join(dir, `replica-${id}`)}`];
+  let started = 0;
+  const startReplica = async (role: string): Promise<Replica> => {
+    const flags = [`--role=${role}`, count === 1 ? "--leader-elect" : "--sharded"];
+    const paths = [`--kubeconfig=${api.ready.kubeconfig}`, `--data-dir=${join(dir, `replica-${started++}`)}`];
     const command = [
       ...await packagedCommand(),
       "run",
@@ -59,28 +66,29 @@ async function rollOut(options: ShardsOptions, count: number): Promise<{ rows: R
       "--allow-file-repositories",
       "--log-level=error",
     ];
-    return stack.adopt(await startMeasured(command), (replica) => replica.stop());
+    return { ...stack.adopt(await startMeasured(command), (replica) => replica.stop()), role };
   };
+  const roles = count === 1 || options.combined ? [GROUPS.join()] : GROUPS;
   const startedAt = performance.now(), rows: Row[] = [];
   const add = (work: string, figure: number, unit: string, max?: number) => {
     rows.push(createRow(`${name}: ${work}`, figure, unit, max));
     options.progress(`${name}: ${work}: ${+figure.toFixed(1)} ${unit}`);
   };
   const waitFor = (goal: number) => waitForRollouts(api.client, goal, (line) => options.progress(`${name}: ${line}`));
-  const replicas = await Promise.all(Array.from({ length: count }, (_, id) => startReplica(id)));
+  const replicas = await Promise.all(roles.flatMap((role) => Array(count).fill(role)).map(startReplica));
   if (count > 1) {
     await waitFor(total * KILL_AT);
-    add("takeover after SIGKILL", await killLeader(replicas), "s", 30);
-    replicas.push(await startReplica(count));
+    add("takeover after SIGKILL", await killShards(replicas), "s", 30);
+    replicas.push(...await Promise.all(roles.map(startReplica)));
   }
   await waitFor(total);
   add(`time until ${total} Releases have four True conditions`, (performance.now() - startedAt) / 1000, "s");
 
   const usages = await Promise.all(replicas.map(({ pid }) => readUsage(pid)));
   for (const [i, { peak, cpu }] of usages.entries()) {
-    const role = count > 1 && await isLeader(replicas[i]!) ? ", which also runs the unsharded roles" : "";
-    add(`peak memory of replica ${i + 1}${role}`, peak, "MiB");
-    add(`CPU time of replica ${i + 1}`, cpu, "s");
+    const replica = `replica ${i + 1} (${replicas[i]!.role}${await isLeader(replicas[i]!) ? ", elected" : ""})`;
+    add(`peak memory of ${replica}`, peak, "MiB");
+    add(`CPU time of ${replica}`, cpu, "s");
   }
   for (const [server, pid] of [["the API server", api.pid], ["etcd", etcd.pid()]] as const) {
     const { peak, cpu } = await readUsage(pid);
@@ -97,14 +105,21 @@ async function rollOut(options: ShardsOptions, count: number): Promise<{ rows: R
   return { rows, peaks: usages.map(({ peak }) => peak) };
 }
 
-/** Kills and removes the replica that also fetches the sources. Returns the seconds until all buckets are worked on. */
-async function killLeader(replicas: MeasuredProcess[]): Promise<number> {
-  const leaders = await Promise.all(replicas.map(isLeader)), [killed] = replicas.splice(leaders.indexOf(true), 1);
-  Deno.kill(killed!.pid, "SIGKILL");
+/**
+ * Kills and removes one shard of each group, including the replica that fetches the sources.
+ * @returns the seconds until all buckets are worked on
+ */
+async function killShards(replicas: Replica[]): Promise<number> {
+  const leaders = await Promise.all(replicas.map(isLeader));
+  const killed = [replicas[leaders.indexOf(true)], replicas.find(({ role }) => role === "observer")];
+  for (const replica of killed.filter((replica) => replica !== undefined)) {
+    replicas.splice(replicas.indexOf(replica), 1);
+    Deno.kill(replica.pid, "SIGKILL");
+  }
   for (const start = performance.now(); performance.now() - start < STUCK_MS; await wait(500)) {
     const metrics = await Promise.all(replicas.map(readMetrics));
     const owned = metrics.reduce((sum, samples) => sum + samples.sum("convoy_shard_buckets"), 0);
-    if (owned === GROUPS * BUCKETS) return (performance.now() - start) / 1000;
+    if (owned === GROUPS.length * BUCKETS) return (performance.now() - start) / 1000;
   }
   throw new Error("The other shards did not take over");
 }
