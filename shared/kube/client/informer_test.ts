@@ -291,3 +291,14 @@ Deno.test("reselect() relists if the server lacks the version that the cache has
   await s.clock.advance(0);
   assert.deepEqual(s.events.filter((t) => !"!*".includes(t)), ["-b", "+c@30", "-a", "+d@46"]);
 });
+
+Deno.test("reselect() delivers a missed deletion when the server then stays silent", async () => {
+  using s = await setupSynced({ idleMs: 10_000 });
+  using added = setup();
+  (await added.script.list()).respond("200", []);
+  await added.clock.advance(0);
+  s.informer.reselect(() => true, added.informer);
+  (await s.script.watch()).open().send(event("DELETED", createTestObject("b", "150")));
+  await advanceUntil(s, s.script.watch());
+  assert.deepEqual(s.events.filter((t) => !"!*".includes(t)), ["-b"]);
+});

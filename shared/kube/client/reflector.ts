@@ -289,6 +289,8 @@ class Reflector<T extends KubeObject> {
           this.#handleReplayedEvent(event, replayed);
         } else this.#handleEvent(event);
       }
+      // kube-apiserver sends bookmarks only every minute, so silence also ends a replay.
+      if (isIdle && !this.#signal.aborted) this.#endReplay(replayed);
       // An aborted watch ends without an error, so throw the timeout that caused the abort.
       if (abort.signal.aborted && !isIdle && !this.#signal.aborted) throw abort.signal.reason;
     } finally {
@@ -336,14 +338,17 @@ class Reflector<T extends KubeObject> {
     if (event.type === "ERROR") throw toWatchError(event);
     const { resourceVersion = "" } = event.object.metadata, { replayUntil } = this.#position;
     into.set(event.type === "BOOKMARK" ? "" : keyOf(event.object), event);
-    if (!isOlder(resourceVersion, replayUntil)) {
-      for (const last of into.values()) this.#handleEvent(last);
-      into.clear();
-    } else if (event.type === "BOOKMARK") {
+    if (!isOlder(resourceVersion, replayUntil)) this.#endReplay(into);
+    else if (event.type === "BOOKMARK") {
       // The server lacks a version that the sink has seen, as it would after a restore from a backup.
       this.#mustList = true;
       throw new StaleListError(this.#options.resource.plural, resourceVersion, replayUntil);
     }
+  }
+
+  #endReplay(replayed: Map<string, WatchEvent<T>>): void {
+    for (const event of replayed.values()) this.#handleEvent(event);
+    replayed.clear();
   }
 
   #handleEvent(event: WatchEvent<T>): void {
