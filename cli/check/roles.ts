@@ -52,12 +52,13 @@ async function checkRole(api: ApiConnection, role: Role, metrics: string, option
   const readGroupLease = () => readLease(`convoy-${role.group}`);
   // The metrics can show a running role to a user who may not read Leases.
   const groupLease = await readGroupLease().catch((error) => local === "1" ? undefined : Promise.reject(error));
-  if (role.shardable && listShardHolders(groupLease, check).length > 0) {
-    const fix = describeFix(" --sharded");
+  // An unsharded replica would keep the shards of its group from working.
+  const isSharded = listShardHolders(groupLease, role.shardable ? check : "release").length > 0;
+  const fix = describeFix(isSharded ? " --sharded" : groupLease ? " --leader-elect" : "");
+  if (role.shardable && isSharded) {
     if (loop) return await checkShards(check, () => listHeartbeats(api, namespace, loop), fix);
     return await checkShards(check, async () => listShardHolders(await readGroupLease(), check), fix);
   }
-  const fix = describeFix(groupLease ? " --leader-elect" : "");
   const heartbeat = loop && await readLease(heartbeatLeaseName(loop));
   if (!heartbeat && local === "1") return passed(check, "running in the API server's process");
 

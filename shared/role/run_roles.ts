@@ -86,7 +86,7 @@ export async function runRoles(roles: readonly Role[], ctx: RoleContext, options
     await Promise.race([allowed.promise, monitoring]);
     const sharded = members.filter((role) => shard && role.shardable);
     const elected = members.filter((role) => !sharded.includes(role));
-    const candidate = shard && new ShardCandidate(shard, sharded.map((role) => role.name));
+    const candidate = shard && new ShardCandidate(shard, sharded.map((role) => role.name), ctx.logger);
     await runLeaderElection({
       ...ctx,
       ...leaderElect,

@@ -103,6 +103,7 @@ Deno.test("the Releases of a dead shard are stale, and convoy check fails", asyn
       kubeconfig,
       "check",
       /FAILED roles: 0 shards are running, and 256 of 256 buckets [^(]* \(cluster, release\)/,
+      /^(?!.*--leader-elect).*--role=controller-manager --sharded/,
       /FAILED roles: 1 shard is running, and 255 of 256 buckets of Clusters have no running owner \(health\)/,
     ),
     untilOutput(kubeconfig, "cluster shards c2", /c2 \d+ stopped \(stopped\) stopped \(stopped\) $/),

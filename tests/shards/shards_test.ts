@@ -223,6 +223,7 @@ Deno.test("shards and unsharded replicas never run a role at the same time", asy
   const sharded = simulation.startReplica("manager");
   await simulation.runFor(30_000);
   assert.equal(bucketsOf(sharded).size, 0);
+  assert.equal(simulation.logs.lines.filter((line) => line.includes("runs without --sharded")).length, 1);
   first.terminate();
   await simulation.runFor(JOIN_MS);
   assert.equal(bucketsOf(sharded).size, api.BUCKETS);

@@ -1,4 +1,5 @@
 /** Competes for a shard in a group's Lease, and passes the buckets that it holds to the caches. @module */
+import type { Logger } from "../../base/runtime/mod.ts";
 import { formatBuckets } from "../../api/mod.ts";
 import { type Claims, LeadershipLostError, type RoleHolder } from "../../kube/controller/mod.ts";
 import { computeQuota, findLeaders, listShards, selectBuckets, shardRole } from "./assignment.ts";
@@ -9,9 +10,14 @@ export class ShardCandidate {
   #proposal = { index: 0, buckets: new Set<number>() };
   /** The signal of the running term. */
   #term: AbortSignal | undefined;
+  #isStandingBy = false;
 
   /** @param roles the names of the roles that the shards divide */
-  constructor(private readonly caches: ShardCaches, private readonly roles: readonly string[]) {}
+  constructor(
+    private readonly caches: ShardCaches,
+    private readonly roles: readonly string[],
+    private readonly logger: Logger,
+  ) {}
 
   /**
    * Returns the shard role to hold, if any. A bucket is claimed only when no other shard claims it.
@@ -19,6 +25,12 @@ export class ShardCandidate {
    */
   choose(others: ReadonlyMap<string, RoleHolder>, isLeader: boolean): Claims {
     const isHeldUnsharded = this.roles.some((role) => others.has(role));
+    if (isHeldUnsharded && !this.#isStandingBy) {
+      this.logger.info("Standing by until the replica that runs without --sharded has exited", {
+        roles: this.roles.join(),
+      });
+    }
+    this.#isStandingBy = isHeldUnsharded;
     if (isHeldUnsharded || this.#term?.reason instanceof LeadershipLostError) return new Map();
     const shards = listShards(others);
     if (!this.#term) {
