@@ -204,7 +204,8 @@ export function describeWaits(
     const { waitsFor, reason } = decision, cause = DELAY_MESSAGES[reason] ?? `it reports ${reason}`;
     const text =
       `${names} waits for Release ${waitsFor} to take it over or proceed without it at ${revision} (${cause})`;
-    const fix = "fix or resume that Release, or set spec.pruneHandover: None to delete the object and any data in it";
+    const fix =
+      "if that Release is stuck, fix or resume it, or set spec.pruneHandover: None to delete the object and any data in it";
     if (reason === "NotReadYet") pending.push(text);
     else held.push(`${text}: ${fix}`);
   }
