@@ -35,7 +35,7 @@ export async function observeHolders(
     const running = holders.filter(isRunning), stopped = holders.filter((holder) => !running.includes(holder));
     return { running, stopped, uncovered: BUCKETS - new Set(running.flatMap(({ buckets }) => [...buckets])).size };
   };
-  if (holders.length === 0 || classify().uncovered === 0) return classify();
+  if (classify().uncovered === 0) return classify();
   await poll(async () => {
     holders = await read();
     return classify().uncovered === 0 ? { done: true } : { pending: "" };

@@ -55,15 +55,9 @@ export function addClusterShards(cluster: Command, print: Print): void {
           return { namespace, name, bucket, controllerManager: controllerOf(bucket), observer: observerOf(bucket) };
         });
         if (format !== "table") return print(serialize({ clusters }, format));
-        const rows = clusters.map((
-          row,
-        ) => [
-          row.namespace,
-          row.name,
-          String(row.bucket),
-          formatOwner(row.controllerManager),
-          formatOwner(row.observer),
-        ]);
+        const rows = clusters.map(({ namespace, name, bucket, controllerManager, observer }) => {
+          return [namespace, name, String(bucket), formatOwner(controllerManager), formatOwner(observer)];
+        });
         print(formatRows([["NAMESPACE", "NAME", "BUCKET", "CONTROLLER-MANAGER", "OBSERVER"], ...rows]));
       });
     });
@@ -75,11 +69,14 @@ async function readOwners(
   key: ObjectKey,
   role: string,
 ): Promise<(bucket: number) => Owner | null> {
-  const { running, stopped } = await observeHolders(async () => {
+  const read = async () => {
     const lease = await ignoreNotFound(client.get<Lease>(LEASES, key)), shards = listShardHolders(lease, role);
     const leader = lease && shards.length === 0 && findRoleHolder(lease, role);
     return leader ? [{ ...leader, buckets: new Set(Array(BUCKETS).keys()) }] : shards;
-  });
+  };
+  // A process without leader election holds nothing, so there is no renewal to wait for.
+  if ((await read()).length === 0) return () => null;
+  const { running, stopped } = await observeHolders(read);
   return (bucket) => {
     const holder = [...running, ...stopped].find(({ buckets }) => buckets.has(bucket));
     return holder ? { identity: holder.identity, running: running.includes(holder) } : null;
