@@ -28,21 +28,21 @@ export class BucketSources {
   }
 
   /**
-   * Changes the selection. Resolves when every bucket that is not kept has been listed anew.
-   * @param kept the part of `buckets` that is already selected and that no other shard has owned since it was listed
+   * Changes the selection. Resolves when all buckets except the retained ones have been listed.
+   * @param retained the buckets that this shard has owned without interruption since they were listed
    */
-  async select(buckets: ReadonlySet<number>, kept: ReadonlySet<number>, signal: AbortSignal): Promise<void> {
-    await Promise.all(BUCKETED.map((resource) => this.#select(resource, buckets, kept, signal)));
+  async select(buckets: ReadonlySet<number>, retained: ReadonlySet<number>, signal: AbortSignal): Promise<void> {
+    await Promise.all(BUCKETED.map((resource) => this.#select(resource, buckets, retained, signal)));
   }
 
   async #select(
     resource: Resource,
     buckets: ReadonlySet<number>,
-    kept: ReadonlySet<number>,
+    retained: ReadonlySet<number>,
     signal: AbortSignal,
   ): Promise<void> {
-    const source = this.informers.for(resource), gained = buckets.difference(kept), listed = new AbortController();
-    const added = kept.size === 0 || gained.size === 0 ? undefined : createInformer({
+    const source = this.informers.for(resource), gained = buckets.difference(retained), listed = new AbortController();
+    const added = retained.size === 0 || gained.size === 0 ? undefined : createInformer({
       ...this.options,
       ...this.options.optionsFor?.(resource),
       resource,
@@ -55,8 +55,8 @@ export class BucketSources {
       await added?.whenSynced(signal);
       signal.throwIfAborted();
       this.#selected.set(resource, buckets);
-      if (kept.size === 0 || source.isLost) return await orAbort(source.relist(), signal);
-      source.reselect((object) => isInBuckets(object, kept), added);
+      if (retained.size === 0 || source.isLost) return await orAbort(source.relist(), signal);
+      source.reselect((object) => isInBuckets(object, retained), added);
     } finally {
       listed.abort();
     }
