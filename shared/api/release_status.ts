@@ -31,6 +31,7 @@ const healthSummary = z.object({
   suspended: count("that are suspended"),
   missing: count("that do not exist on the cluster"),
   unknown: count("that cannot be assessed"),
+  unverified: count("among the healthy ones whose status no health rule recognizes").optional(),
 }).describe("Object counts by health state.");
 
 /** Each status field has exactly one writer. See docs/status-ownership.md. */
@@ -186,6 +187,7 @@ export const releaseStatus = z.object({
   next: z.object(retainedRender).optional().describe(
     "The Render that is pending while the Release is suspended, pinned, observe-only or waiting.",
   ),
+  warnings: atomicList(z.string()).optional().describe("Input of the deployed Render that has no effect."),
   healthSummary: healthSummary.optional(),
 }).describe("Observed state of the Release. Written by Convoy.");
 

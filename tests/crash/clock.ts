@@ -6,13 +6,19 @@ interface Timer {
   f: () => void;
 }
 
+const START = Date.UTC(2026, 0, 1);
+
 /** The clock that all components of a simulation share. */
 export class VirtualClock implements Clock {
-  #now = Date.UTC(2026, 0, 1);
+  #now = START;
   readonly #timers = new Set<Timer>();
 
   now(): number {
     return this.#now;
+  }
+
+  monotonic(): number {
+    return this.#now - START;
   }
 
   after(ms: number, f: () => void): () => void {
@@ -40,10 +46,20 @@ export class VirtualClock implements Clock {
 export class ProcessClock implements Clock {
   readonly #cancels = new Set<() => void>();
   #dead = false;
+  #wallOffset = 0;
   constructor(private readonly shared: Clock) {}
 
   now(): number {
-    return this.shared.now();
+    return this.shared.now() + this.#wallOffset;
+  }
+
+  monotonic(): number {
+    return this.shared.monotonic();
+  }
+
+  /** Moves only the wall clock of this process. A negative value sets it back. */
+  shiftWallClock(ms: number): void {
+    this.#wallOffset += ms;
   }
 
   after(ms: number, f: () => void): () => void {

@@ -19,6 +19,7 @@ Deno.test("O3: the results of a dead observer are shown as stale, and no gate ac
   // Time can jump ahead, and the intervals at which loops poll are shortened.
   const createClock = (skew = 0): Clock => ({
     now: () => Date.now() + offset + skew,
+    monotonic: () => performance.now() + offset,
     after: (ms, callback) => systemClock.after([1_000, 5_000].includes(ms) ? 200 : ms, callback),
   });
   const until = (on: string, check: () => Promise<unknown>) =>

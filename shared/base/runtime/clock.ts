@@ -1,9 +1,12 @@
 /** An injectable clock, so that tests do not have to sleep. @module */
 import { setImmediate } from "node:timers/promises";
 
-/** Provides timers and the current time in milliseconds since the Unix epoch. */
+/** Provides timers and two measures of time, both in milliseconds. */
 export interface Clock {
+  /** The wall-clock time since the Unix epoch. It can jump in both directions, so use it only for timestamps. */
   now(): number;
+  /** The time since an arbitrary origin. It never jumps, so use it for intervals. It is valid only in this process. */
+  monotonic(): number;
   /** Calls `callback` once after `ms` milliseconds. Returns a function that cancels the timer. */
   after(ms: number, callback: () => void): () => void;
   /**
@@ -20,6 +23,7 @@ let turn: { startedAt: number; ended: Promise<void> } | undefined;
 /** The real clock. Timer delays are capped at 2^31−1 milliseconds, the limit of `setTimeout`. */
 export const systemClock: Clock = {
   now: () => Date.now(),
+  monotonic: () => performance.now(),
   after(ms, callback) {
     const id = setTimeout(callback, Math.min(ms, 2 ** 31 - 1));
     return () => clearTimeout(id);

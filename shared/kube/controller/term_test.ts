@@ -14,7 +14,11 @@ const LOST = { name: "LeadershipLostError" };
 async function startLeader() {
   const timers = new FakeClock(), server = createTinyServer(), stop = new AbortController();
   let pausedMs = 0;
-  const clock: Clock = { now: () => timers.now() + pausedMs, after: (ms, callback) => timers.after(ms, callback) };
+  const clock: Clock = {
+    now: () => timers.now() + pausedMs,
+    monotonic: () => timers.monotonic() + pausedMs,
+    after: (ms, callback) => timers.after(ms, callback),
+  };
   const started = Promise.withResolvers<AbortSignal>(), task = Promise.withResolvers<() => Promise<void>>();
   const done = runLeaderElection({
     client: server.client,

@@ -51,7 +51,11 @@ Deno.test("runWorkerPool() replaces a blocked worker, which exits after finishin
 Deno.test("runWorkerPool() adds no overflow workers while the process is CPU-bound", async () => {
   const clock = new FakeClock();
   // Late timers simulate a busy event loop.
-  const busy: Clock = { now: () => clock.now(), after: (ms, f) => clock.after(ms + 100, f) };
+  const busy: Clock = {
+    now: () => clock.now(),
+    monotonic: () => clock.monotonic(),
+    after: (ms, f) => clock.after(ms + 100, f),
+  };
   const { work, end } = startPool(busy);
   await clock.advance(60_000);
   assert.equal(work.length, 2);

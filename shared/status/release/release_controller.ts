@@ -41,7 +41,7 @@ const OWNED_FIELDS = [
   "resolvedRetentionPolicy",
 ] as const;
 /** Owned lists that are omitted when they are empty. */
-const OWNED_LISTS = ["corrections", "degradedBeforeRollout", "waves", "renders", "history"] as const;
+const OWNED_LISTS = ["corrections", "degradedBeforeRollout", "warnings", "waves", "renders", "history"] as const;
 
 /** Returns the owned fields that have a value. Server-side apply clears the others, such as `pin` after an unpin. */
 function ownedFields(status: ReleaseStatus): ReleaseStatus {

@@ -79,6 +79,7 @@ export function httpsTarget(url: string, token: string, sockets: number): Target
 
 /** A clock that only changes when `ms` is set. Its timers never fire. */
 export class FrozenClock implements Clock {
+  readonly monotonic = (): number => performance.now();
   ms = 0;
   now(): number {
     return this.ms;

@@ -14,6 +14,9 @@ export function pastClock(daysAgo: number): Clock & { time: number } {
     now() {
       return this.time;
     },
+    monotonic() {
+      return this.time;
+    },
     after: (ms, callback) => systemClock.after(ms / 20, callback),
   };
 }

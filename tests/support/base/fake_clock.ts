@@ -3,12 +3,22 @@ import type { Clock } from "../../../shared/base/runtime/mod.ts";
 /** A clock for tests. Time passes only when {@link FakeClock.advance} is called. */
 export class FakeClock implements Clock {
   #now: number;
+  #wallOffset = 0;
+  readonly #origin: number;
   #timers = new Set<{ at: number; callback: () => void }>();
   constructor(now = Date.UTC(2026, 0, 1)) {
     this.#now = now;
+    this.#origin = now;
   }
   now(): number {
-    return this.#now;
+    return this.#now + this.#wallOffset;
+  }
+  monotonic(): number {
+    return this.#now - this.#origin;
+  }
+  /** Moves only the wall clock, as a correction by NTP does. A negative value sets it back. */
+  shiftWallClock(ms: number): void {
+    this.#wallOffset += ms;
   }
   after(ms: number, callback: () => void): () => void {
     const timer = { at: this.#now + ms, callback };
