@@ -26,7 +26,7 @@ export interface EntryHealth {
 /** Counts the entries in each state. Entries that have never been assessed count as unknown. */
 export function summarizeHealth(entries: readonly EntryHealth[]): HealthSummary {
   const summary = { healthy: 0, progressing: 0, degraded: 0, suspended: 0, missing: 0, unknown: 0 };
-  for (const { state } of entries) summary[(state ?? "Unknown").toLowerCase() as keyof HealthSummary]++;
+  for (const { state } of entries) summary[(state ?? "Unknown").toLowerCase() as Lowercase<HealthState>]++;
   return summary;
 }
 

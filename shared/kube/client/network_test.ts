@@ -212,7 +212,10 @@ Deno.test("P19 the client waits until the date in Retry-After", async () => {
     if (ms === 7000) queueMicrotask(() => clock.advance(ms));
     return clock.after(ms, callback);
   };
-  const options = { clock: { now: () => clock.now(), after }, responseLimits: TARGET_LIMITS };
+  const options = {
+    clock: { now: () => clock.now(), monotonic: () => clock.monotonic(), after },
+    responseLimits: TARGET_LIMITS,
+  };
   await withClient("http", handler, options, async (client) => {
     assert.deepEqual(await client.raw({ method: "GET", path: "/" }), {});
   });
