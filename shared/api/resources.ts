@@ -8,6 +8,8 @@ export const API_VERSION = `${GROUP}/${VERSION}`;
 export const SYNC_REQUESTED_AT = "convoy.kumodo.io/sync-requested-at";
 /** Changing this annotation triggers a fetch of the source. Push webhooks, /sync and users set it. */
 export const FETCH_REQUESTED_AT = "convoy.kumodo.io/fetch-requested-at";
+/** Release annotation with a `RestoreState`. The controller removes it when the Release has caught up. */
+export const RESTORED = "convoy.kumodo.io/restored";
 /** Release label that names the owning ReleaseSet. Setting it manually makes the ReleaseSet adopt the Release. */
 export const RELEASE_SET = "convoy.kumodo.io/release-set";
 /** Label of a Release: the name of its item, if its ReleaseSet has `spec.items`. */

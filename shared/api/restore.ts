@@ -1,9 +1,8 @@
 /** How `convoy restore` reports to the Release controller that a Release may be outdated. @module */
 import { z } from "zod";
 import type { KubeObject } from "../kube/client/mod.ts";
+import { RESTORED } from "./resources.ts";
 
-/** Release annotation with a {@link RestoreState}. The controller removes it when the Release has caught up. */
-export const RESTORED = "convoy.kumodo.io/restored";
 /** Setting this Release annotation to "true" accepts the changes that `RestoreBlocked` reports. */
 export const RESTORE_CONFIRMED = "convoy.kumodo.io/restore-confirmed";
 

@@ -1,0 +1,10 @@
+/**
+ * The model of a Release's state. It is computed on read and never stored. These modules are pure and import no
+ * schemas, so the web UI can use them.
+ * @module
+ */
+export * from "./applied_reasons.ts";
+export * from "./is_current.ts";
+export * from "./mode.ts";
+export * from "./questions.ts";
+export * from "./release_state.ts";

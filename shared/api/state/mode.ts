@@ -1,0 +1,11 @@
+/** Selects what the Release controller does with a Release. @module */
+import type { Release } from "../types.ts";
+
+export type Mode = "Delete" | "Retire" | "Observe" | "Manage";
+
+/** An observe-only Release changes nothing on its cluster, so a retirement waits until the observation ends. */
+export function selectMode({ metadata, spec }: Pick<Release, "metadata" | "spec">): Mode {
+  if (metadata.deletionTimestamp !== undefined) return "Delete";
+  if (spec.observeOnly) return "Observe";
+  return spec.desiredState === "Retired" ? "Retire" : "Manage";
+}

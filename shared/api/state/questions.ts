@@ -1,0 +1,56 @@
+/** The questions that readers ask about a Release. Every intended difference between their answers is in this file. @module */
+import type { ReleaseState, StoredCondition } from "./release_state.ts";
+
+/** What a Release must have reached. `RolledOut` is `Healthy` and a successful rollout. */
+export type Milestone = "Applied" | "Healthy" | "RolledOut";
+
+/** Whether a loop's condition is not needed, because the Release has no objects for it to check. */
+export function hasNothingToCheck({ isEmpty, conditions }: ReleaseState, type: "InSync" | "Healthy"): boolean {
+  const { stored } = conditions[type];
+  return isEmpty && (!stored || stored.status === "True" || ["NotAssessed", "NotChecked"].includes(stored.reason));
+}
+
+/** Returns why the objects of the active Render are not known to be healthy, or undefined if they are. */
+export function describeUnhealthy(state: ReleaseState): string | undefined {
+  if (hasNothingToCheck(state, "Healthy")) return undefined;
+  const { stored, current, staleCause } = state.conditions.Healthy;
+  if (staleCause) return `Healthy is stale: ${staleCause}`;
+  if (stored?.status !== "True") return describeCondition("Healthy", stored);
+  // The condition names no Render, so it may describe the previous one. status.waves counts only the active one.
+  const wave = state.mode === "Observe"
+    ? undefined
+    : state.release.status?.waves?.find(({ healthy, objects }) => healthy < objects);
+  if (wave) return `${wave.healthy} of ${wave.objects} objects assessed as healthy`;
+  return current ? undefined : "its new spec is not assessed yet";
+}
+
+/**
+ * For `spec.dependsOn` and cluster waves: returns why other Releases cannot build on this one, or undefined if they can.
+ * Drift does not count. Neither does a failed rollout for `Applied` and `Healthy`, unless it may be rolled back.
+ */
+export function describeNotReady(state: ReleaseState, until: Milestone = "Healthy"): string | undefined {
+  const { release: { metadata, spec }, conditions: { Applied: applied, RolloutSucceeded: { stored: rollout } } } =
+    state;
+  // Another tool applies the objects, so only their health is known.
+  if (spec.observeOnly) return describeUnhealthy(state);
+  if (spec.suspend) return "it is suspended; set its spec.suspend: false";
+  if (applied.stored?.reason === "PruneBlocked") {
+    return `its pruning is not confirmed (PruneBlocked); ` +
+      `convoy sync ${metadata.name} --confirm-prune deletes those objects and their data`;
+  }
+  if (applied.stored?.status !== "True") return describeCondition("Applied", applied.stored);
+  if (!applied.current) return "its new spec is not applied yet";
+  if (until !== "Applied") {
+    // Workloads that are scaled to zero are reported as healthy, but serve nothing.
+    if (state.holds.includes("Stopped")) return `it is stopped; convoy resume ${metadata.name} starts its workloads`;
+    const unhealthy = describeUnhealthy(state);
+    if (unhealthy) return unhealthy;
+  }
+  const needsSuccess = until === "RolledOut" || (until === "Healthy" && spec.remediation);
+  const isUnfinished = needsSuccess ? rollout?.status !== "True" : spec.remediation && rollout?.status === "False";
+  return isUnfinished ? describeCondition("RolloutSucceeded", rollout) : undefined;
+}
+
+function describeCondition(type: string, condition: StoredCondition | undefined): string {
+  return `${type} is ${condition ? `${condition.status}, ${condition.reason}` : "not reported yet"}`;
+}

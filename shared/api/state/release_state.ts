@@ -1,0 +1,93 @@
+/** Reads the state of a Release from its spec and status. @module */
+import { appliedRender } from "../active_render.ts";
+import { RESTORED } from "../resources.ts";
+import type { Release } from "../types.ts";
+import { isCurrent } from "./is_current.ts";
+import { type Mode, selectMode } from "./mode.ts";
+
+/** The conditions that every Release reports. */
+export const CONDITION_TYPES = ["Applied", "InSync", "Healthy", "RolloutSucceeded"] as const;
+export type ConditionType = typeof CONDITION_TYPES[number] | "LifecycleSucceeded";
+
+/** Why the results of the drift or health loop are stale, by condition type. */
+export type Staleness = Partial<Record<string, string | undefined>>;
+
+export interface ConditionState {
+  type: ConditionType;
+  /** `Outdated` describes an earlier spec. `Stale` comes from a loop that is down or behind. */
+  freshness: "Current" | "Outdated" | "Stale" | "Absent";
+  /** The condition as stored, whatever its freshness. */
+  stored: StoredCondition | undefined;
+  /** The stored condition, if it is current. */
+  current: StoredCondition | undefined;
+  staleCause?: string | undefined;
+}
+
+export type StoredCondition = NonNullable<NonNullable<Release["status"]>["conditions"]>[number];
+
+/** What keeps a Release from running the newest revision of its source as it was rendered. */
+export const HOLDS = ["Paused", "Stopped", "Retired", "Observed", "Pinned", "Mutated", "Behind"] as const;
+export type Hold = typeof HOLDS[number];
+
+export interface ReleaseState {
+  release: Release;
+  mode: Mode;
+  /** In the order of {@link HOLDS}. */
+  holds: Hold[];
+  conditions: Record<ConditionType, ConditionState>;
+  /** The applied Render has no object that the drift and health loops could check. */
+  isEmpty: boolean;
+}
+
+/** @param staleness omitted by a caller that checks the heartbeats itself, or that does not rely on the loops */
+export function readReleaseState(release: Release, staleness: Staleness = {}): ReleaseState {
+  const { metadata, spec, status } = release;
+  const find = (type: ConditionType) => status?.conditions?.find((condition) => condition.type === type);
+  const applied = find("Applied");
+  // A success in a restored Release describes the time of the backup.
+  const isFromBackup = applied?.status === "True" && metadata.annotations?.[RESTORED] !== undefined;
+  const isReconciled = isCurrent(applied, release) && !isFromBackup;
+  const read = (type: ConditionType): ConditionState => {
+    const stored = find(type);
+    const staleCause = staleness[type];
+    if (staleCause !== undefined) return { type, freshness: "Stale", stored, current: undefined, staleCause };
+    if (!stored) return { type, freshness: "Absent", stored, current: undefined };
+    // The result of a rollout or an action stands if the controller has seen the new spec and started no other.
+    const isValid = type === "InSync" || type === "Healthy" || !applied ? isCurrent(stored, release) : isReconciled;
+    return { type, freshness: isValid ? "Current" : "Outdated", stored, current: isValid ? stored : undefined };
+  };
+  const mode = selectMode(release);
+  const holds: Record<Hold, unknown> = {
+    Paused: spec.suspend,
+    Stopped: mode === "Manage" && spec.desiredState === "Suspended",
+    Retired: mode === "Retire",
+    Observed: mode === "Observe",
+    Pinned: status?.pin,
+    Mutated: status?.mutations?.length,
+    Behind: mode === "Manage" && findPendingRevision(release) !== undefined,
+  };
+  return {
+    release,
+    mode,
+    holds: HOLDS.filter((hold) => holds[hold]),
+    conditions: {
+      Applied: read("Applied"),
+      InSync: read("InSync"),
+      Healthy: read("Healthy"),
+      RolloutSucceeded: read("RolloutSucceeded"),
+      LifecycleSucceeded: read("LifecycleSucceeded"),
+    },
+    isEmpty: isReconciled && applied?.status === "True" && !status?.waves?.length &&
+      (spec.allowEmpty === true || appliedRender(status) !== undefined),
+  };
+}
+
+/** Returns the revision that a deployed Release has read from its source, and that is held back or has failed. */
+export function findPendingRevision({ status }: Release): string | undefined {
+  if (!status?.source) return undefined;
+  if (status.next) return status.next.revision;
+  const hasFailed = status.conditions?.some(({ type, status }) => type === "Applied" && status === "False");
+  return hasFailed && !status.pin && status.attemptedRevision !== status.source.revision
+    ? status.attemptedRevision
+    : undefined;
+}
