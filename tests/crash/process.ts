@@ -2,20 +2,22 @@
 import type { ArtifactStore } from "../../shared/render/artifact/mod.ts";
 import { createEventRecorder, type Lease, LEASES } from "../../shared/kube/controller/mod.ts";
 import { createInformerFactory, createKubeClient, hasReason, type Transport } from "../../shared/kube/client/mod.ts";
-import { createMetrics, type Logger } from "../../shared/base/runtime/mod.ts";
-import { type Role, type RoleContext, runRoles, ShardCaches } from "../../shared/role/mod.ts";
+import { type Clock, createMetrics, type Logger } from "../../shared/base/runtime/mod.ts";
+import { type Role, type RoleContext, type RoleOptions, runRoles, ShardCaches } from "../../shared/role/mod.ts";
 import { createTargets } from "../../shared/cluster/target/mod.ts";
 import { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
-import { ProcessClock, type VirtualClock } from "./clock.ts";
+import { ProcessClock } from "./clock.ts";
 import { delayWrites, type WriteDelay } from "./delay_writes.ts";
 import type { FaultInjector } from "./fault_injector.ts";
 
 export interface ProcessOptions {
   name: string;
   roles: readonly Role[];
-  clock: VirtualClock;
+  clock: Clock;
   logger: Logger;
-  injector: FaultInjector;
+  injector: Pick<FaultInjector, "transport">;
+  /** Replaces defaults of the options that the roles receive. */
+  roleOptions?: Partial<RoleOptions>;
   artifacts: ArtifactStore;
   /** The informer resync interval. */
   resyncMs: number;
@@ -43,9 +45,11 @@ export class ConvoyProcess {
 
   constructor(private readonly options: ProcessOptions) {
     const clock = this.#clock = new ProcessClock(options.clock);
-    const { logger } = options, { metrics } = this, { signal } = this.#abort;
+    const { logger, election } = options;
+    const { metrics } = this;
+    const { signal } = this.#abort;
     const client = createKubeClient(this.#intercept("convoy", options.connect()), { clock });
-    const group = options.roles[0]!.group, { election } = options;
+    const group = options.roles[0]!.group;
     const informerOptions = { client, clock, logger, signal, freeze: true, resyncMs: options.resyncMs };
     const informers = createInformerFactory(informerOptions);
     this.shard = election?.isSharded ? new ShardCaches(group, informers, informerOptions) : undefined;
@@ -76,6 +80,7 @@ export class ConvoyProcess {
         healthWriteMs: 1000,
         driftSweepMs: 600_000,
         allowExecPlugins: false,
+        ...options.roleOptions,
       },
     };
     const namespace = options.heartbeatNamespace;
@@ -94,6 +99,11 @@ export class ConvoyProcess {
       context.heartbeats.run(signal);
     }
     this.#running = runRoles(options.roles, context, election ? { leaderElect: election, shard: this.shard } : {});
+  }
+
+  /** Moves only the wall clock of this process. A negative value sets it back. */
+  shiftWallClock(ms: number): void {
+    this.#clock.shiftWallClock(ms);
   }
 
   /** Simulates SIGTERM. */

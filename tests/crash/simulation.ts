@@ -177,7 +177,8 @@ export class Simulation {
 
   /** Starts a process with leader election, which is not restarted. Its Lease is never idle, so use {@link runFor} with it. */
   startReplica(kind: "manager" | "observer", isSharded = true, otherRoles: Role[] = []): ConvoyProcess {
-    const name = `${kind}-${this.#processes.size}`, roles = [...ROLES[kind]!, ...otherRoles];
+    const name = `${kind}-${this.#processes.size}`;
+    const roles = [...ROLES[kind]!, ...otherRoles];
     this.#startProcess(name, { roles, election: { namespace: NS, isSharded }, onKilled() {} });
     return this.#processes.get(name)!;
   }
@@ -213,6 +214,11 @@ export class Simulation {
     this.#downMs = ms;
     this.#processes.get(name)!.die();
     this.#downMs = RESTART_MS;
+  }
+
+  /** Moves the wall clock of a running process. A negative value sets it back. */
+  shiftWallClock(name: "manager" | "observer", ms: number): void {
+    this.#processes.get(name)!.shiftWallClock(ms);
   }
 
   /** Simulates a controller on the target cluster that removes the test finalizer from terminating objects. */
