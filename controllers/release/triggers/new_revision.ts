@@ -1,10 +1,10 @@
 /** Enqueues the Releases of a GitRepository so that those whose files changed do not wait for the others. @module */
-import { type GitRepository, type Release, sourceObjectKey } from "../../shared/api/mod.ts";
-import type { Clock } from "../../shared/base/runtime/mod.ts";
-import { keyOf } from "../../shared/kube/client/mod.ts";
-import type { Enqueue } from "../../shared/kube/controller/mod.ts";
-import type { ArtifactRef, ArtifactStore } from "../../shared/render/artifact/mod.ts";
-import { digestSourcePath } from "./render/source.ts";
+import { type GitRepository, type Release, sourceObjectKey } from "../../../shared/api/mod.ts";
+import type { Clock } from "../../../shared/base/runtime/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
+import type { Enqueue } from "../../../shared/kube/controller/mod.ts";
+import type { ArtifactRef, ArtifactStore } from "../../../shared/render/artifact/mod.ts";
+import { digestSourcePath } from "../render/source.ts";
 
 /** Up to this many Releases are reconciled so quickly that their order does not matter. */
 const FEW_RELEASES = 32;
@@ -26,7 +26,8 @@ export async function enqueueChangedFirst(
   const add = (keys: Iterable<string>, priority = false) => {
     for (const key of keys) if (remaining.delete(key)) enqueue.add(key, priority);
   };
-  const before = old.status?.artifact, after = repository.status?.artifact;
+  const before = old.status?.artifact;
+  const after = repository.status?.artifact;
   if (releases.length <= FEW_RELEASES || !before || !after || before.digest === after.digest) return add(remaining);
   const cancel = clock.after(HEAD_START_MS, () => add(remaining));
   const hasChanged = async (release: Release): Promise<boolean> => {

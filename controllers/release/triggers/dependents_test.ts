@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { type Release, RELEASES } from "../../shared/api/mod.ts";
-import { createInformerFactory } from "../../shared/kube/client/mod.ts";
-import { silentLogger, systemClock } from "../../shared/base/runtime/mod.ts";
-import { eventually } from "../../tests/support/base/mod.ts";
-import { startSystem } from "../../tests/support/system/system.ts";
-import { addIndexes } from "./common/indexes.ts";
+import { type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { createInformerFactory } from "../../../shared/kube/client/mod.ts";
+import { silentLogger, systemClock } from "../../../shared/base/runtime/mod.ts";
+import { eventually } from "../../../tests/support/base/mod.ts";
+import { startSystem } from "../../../tests/support/system/system.ts";
+import { addIndexes } from "../common/indexes.ts";
 import { enqueueOnDependencyChange } from "./dependents.ts";
 
 Deno.test("a status write enqueues the dependents, but never its own Release, also in a cycle", async () => {

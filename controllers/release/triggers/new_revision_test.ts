@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import type { GitRepository, Release } from "../../shared/api/mod.ts";
-import { type ArtifactStore, DiskArtifactStore } from "../../shared/render/artifact/mod.ts";
-import { FakeClock } from "../../tests/support/base/fake_clock.ts";
+import type { GitRepository, Release } from "../../../shared/api/mod.ts";
+import { type ArtifactStore, DiskArtifactStore } from "../../../shared/render/artifact/mod.ts";
+import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
 import { enqueueChangedFirst } from "./new_revision.ts";
 
 const NAMES = Array.from({ length: 40 }, (_, i) => `app-${i}`);

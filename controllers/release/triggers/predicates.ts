@@ -1,0 +1,143 @@
+/** Decides which changes of other objects enqueue a Release. @module */
+import {
+  type Cluster,
+  type GitRepository,
+  type HelmRegistry,
+  type OCIRegistry,
+  type Release,
+  type ReleaseInventory,
+  requestedArtifact,
+  RESTORE_CONFIRMED,
+  RESTORED,
+} from "../../../shared/api/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { findCondition } from "../../../shared/kube/controller/mod.ts";
+import { entryId, hookId } from "../../../shared/status/inventory/mod.ts";
+import { describeNotReady } from "../desired/readiness.ts";
+
+/** Whether the status of `Applied` or `Healthy` changed, which enqueues the higher cluster waves. */
+export function appliedOrHealthyChanged(old: Release, release: Release): boolean {
+  return ["Applied", "Healthy"].some((type) =>
+    findCondition(old.status?.conditions, type)?.status !== findCondition(release.status?.conditions, type)?.status
+  );
+}
+
+/** Whether a change can end, start or alter the wait of the Releases that name this one in `spec.dependsOn`. */
+export function readinessChanged(old: Release, release: Release): boolean {
+  const summarize = (one: Release): unknown => [
+    one.metadata.generation ?? 0,
+    one.status?.source ?? null,
+    findCondition(one.status?.conditions, "Applied")?.reason ?? "",
+    ...(["Applied", "RolledOut"] as const).map((until) => describeNotReady(one, until) === undefined),
+  ];
+  return appliedOrHealthyChanged(old, release) || !equalJson(summarize(old), summarize(release));
+}
+
+/** Whether a Release has applied another revision or spec, or its apply has ended in another way. */
+export function applyChanged(old: Release, release: Release): boolean {
+  const summarize = ({ status }: Release): unknown => {
+    const applied = findCondition(status?.conditions, "Applied");
+    return [status?.source ?? null, applied ? [applied.status, applied.reason, applied.observedGeneration ?? 0] : null];
+  };
+  return !equalJson(summarize(old), summarize(release));
+}
+
+/** Whether the entries, or an entry's `state` or `assessedRenderRef`, changed. The controller's own fields do not count. */
+export function healthChanged(old: ReleaseInventory, inventory: ReleaseInventory): boolean {
+  if ((old.inventory?.length ?? 0) !== (inventory.inventory?.length ?? 0)) return true;
+  const before = new Map(old.inventory?.map((entry) => [entryId(entry), entry]));
+  return (inventory.inventory ?? []).some((entry) => {
+    const previous = before.get(entryId(entry));
+    return !previous || previous.state !== entry.state || previous.assessedRenderRef !== entry.assessedRenderRef;
+  });
+}
+
+/** Whether a hook's `state` or `assessedRun` changed. */
+export function hooksChanged(old: ReleaseInventory, inventory: ReleaseInventory): boolean {
+  const before = new Map(old.hooks?.map((hook) => [hookId(hook), hook]));
+  return (inventory.hooks ?? []).some((hook) => {
+    const previous = before.get(hookId(hook));
+    return previous?.state !== hook.state || previous?.assessedRun !== hook.assessedRun;
+  });
+}
+
+/** Whether any field of an entry's `drift` changed. */
+export function driftChanged(old: ReleaseInventory, inventory: ReleaseInventory): boolean {
+  const before = new Map(old.inventory?.map((entry) => [entryId(entry), entry.drift]));
+  return (inventory.inventory ?? []).some((entry) => !equalJson(before.get(entryId(entry)), entry.drift));
+}
+
+/** Whether the `message` or `cause` of an entry or hook that is not healthy changed. */
+export function healthMessagesChanged(old: ReleaseInventory, inventory: ReleaseInventory): boolean {
+  const summarize = (one: ReleaseInventory): string =>
+    [...one.inventory ?? [], ...one.hooks ?? []]
+      .flatMap(({ state, message, cause }) => state && state !== "Healthy" ? [message, cause] : []).join("\n");
+  return summarize(old) !== summarize(inventory);
+}
+
+export function restoreChanged(old: Release, { metadata }: Release): boolean {
+  return [RESTORED, RESTORE_CONFIRMED].some((name) =>
+    old.metadata.annotations?.[name] !== metadata.annotations?.[name]
+  );
+}
+
+export function sourceChanged(old: GitRepository, source: GitRepository): boolean {
+  const a = old.status;
+  const b = source.status;
+  return a?.artifact?.digest !== b?.artifact?.digest || a?.artifact?.revision !== b?.artifact?.revision ||
+    a?.observedGeneration !== b?.observedGeneration ||
+    !equalJson(summarizeReady(old), summarizeReady(source));
+}
+
+export function dependenciesChanged(old: Pick<GitRepository | HelmRegistry, "status">, source: typeof old): boolean {
+  return !equalJson(old.status?.dependencies, source.status?.dependencies);
+}
+
+function summarizeReady({ status }: GitRepository): unknown {
+  const ready = findCondition(status?.conditions, "Ready");
+  return ready && [ready.status, ready.reason, ready.message];
+}
+
+/**
+ * Returns a predicate for the Releases whose artifact changed in the registry's status.
+ * A new version of one chart enqueues only the Releases that use it.
+ */
+export function entryChanged(
+  old: HelmRegistry | OCIRegistry,
+  registry: HelmRegistry | OCIRegistry,
+): (release: Release) => boolean {
+  const a = old.status;
+  const b = registry.status;
+  // Whether the status is up to date affects every artifact.
+  const affectsAll = (a?.observedGeneration === old.metadata.generation) !==
+      (b?.observedGeneration === registry.metadata.generation) ||
+    findCondition(a?.conditions, "Ready")?.observedGeneration !==
+      findCondition(b?.conditions, "Ready")?.observedGeneration;
+  if (affectsAll) return () => true;
+  const before = new Map((a?.artifacts ?? []).map((e) => [entryKey(e), e]));
+  const changed = new Set<string>();
+  for (const entry of b?.artifacts ?? []) {
+    const previous = before.get(entryKey(entry));
+    before.delete(entryKey(entry));
+    if (
+      previous?.digest !== entry.digest || previous?.revision !== entry.revision || previous?.reason !== entry.reason ||
+      previous?.message !== entry.message
+    ) changed.add(entryKey(entry));
+  }
+  for (const removed of before.keys()) changed.add(removed);
+  return (release) => {
+    const requested = changed.size > 0 ? requestedArtifact(release.spec) : undefined;
+    return requested !== undefined && changed.has(entryKey(requested));
+  };
+}
+
+function entryKey({ name, reference }: { name: string; reference: string }): string {
+  return `${name}\n${reference}`;
+}
+
+export function clusterChanged(old: Cluster, cluster: Cluster): boolean {
+  return old.metadata.generation !== cluster.metadata.generation ||
+    old.status?.clusterID !== cluster.status?.clusterID ||
+    findCondition(old.status?.conditions, "Reachable")?.status !==
+      findCondition(cluster.status?.conditions, "Reachable")?.status;
+}
