@@ -1,2 +1,2 @@
 /** The `gitrepository` role, which fetches Git repositories. @module */
-export { gitRepositoryRole } from "./role.ts";
+export { createGitRepositoryRole, gitRepositoryRole } from "./role.ts";

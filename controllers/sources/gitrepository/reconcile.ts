@@ -42,6 +42,8 @@ interface GitSourceDeps extends SourceDeps {
   /** Returns the pending sync requests of the Releases that use this repository. */
   syncRequests?(key: string): SyncRequest[];
   fetch: Omit<FetchContext, "artifacts">;
+  /** Reads a repository. @default the function that runs git */
+  fetchSource?: typeof fetchSource | undefined;
   /** Called after the artifact of a source has changed. */
   onNewArtifact?: () => void;
 }
@@ -157,7 +159,7 @@ export class GitSourceReconciler {
       secrets.login,
       spec.url,
       signal,
-      (login) => fetchSource(spec, { ...secrets, login }, previous, context, signal),
+      (login) => (this.deps.fetchSource ?? fetchSource)(spec, { ...secrets, login }, previous, context, signal),
     );
   }
 

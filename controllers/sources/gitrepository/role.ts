@@ -10,33 +10,40 @@ import {
   SyncRequests,
   watchFetchRequests,
 } from "../common/mod.ts";
+import type { fetchSource } from "../git/mod.ts";
 import { GitSourceReconciler } from "./reconcile.ts";
 
-export const gitRepositoryRole: Role = withDependencies({
-  name: "gitrepository",
-  group: "controller-manager",
-  async run(ctx) {
-    const { options } = ctx, logger = ctx.logger.with({ role: "gitrepository" });
-    const repositories = ctx.informers.for<GitRepository>(GIT_REPOSITORIES);
-    const grants = followSourceGrants(ctx, GIT_REPOSITORIES);
-    const syncRequests = new SyncRequests(ctx.informers.for<Release>(RELEASES), GIT_REPOSITORIES.kind, grants.mayUse);
-    const workDir = join(options.dataDir, "git");
-    await cleanWorkDir(workDir);
-    await runSourceController({ ...ctx, logger }, {
-      name: "gitrepository",
-      informer: repositories,
-      waitForInformers: [grants.informer],
-      addHandlers: (
-        enqueue,
-      ) => [watchFetchRequests(repositories, enqueue), syncRequests.watch(enqueue), grants.watch(enqueue)],
-    }, (onNewArtifact) =>
-      new GitSourceReconciler({
-        ...ctx,
-        get: (key) => repositories.get(key),
-        syncRequests: (key) => syncRequests.list(key),
-        fetch: { workDir, allowFile: options.allowFileProtocol ?? false },
-        artifactUrl: options.artifactUrl,
-        onNewArtifact,
-      }));
-  },
-}, "GitRepository");
+export const gitRepositoryRole: Role = createGitRepositoryRole();
+
+/** @param fetch replaces git, for simulations that keep their repositories in memory */
+export function createGitRepositoryRole(fetch?: typeof fetchSource): Role {
+  return withDependencies({
+    name: "gitrepository",
+    group: "controller-manager",
+    async run(ctx) {
+      const { options } = ctx, logger = ctx.logger.with({ role: "gitrepository" });
+      const repositories = ctx.informers.for<GitRepository>(GIT_REPOSITORIES);
+      const grants = followSourceGrants(ctx, GIT_REPOSITORIES);
+      const syncRequests = new SyncRequests(ctx.informers.for<Release>(RELEASES), GIT_REPOSITORIES.kind, grants.mayUse);
+      const workDir = join(options.dataDir, "git");
+      await cleanWorkDir(workDir);
+      await runSourceController({ ...ctx, logger }, {
+        name: "gitrepository",
+        informer: repositories,
+        waitForInformers: [grants.informer],
+        addHandlers: (
+          enqueue,
+        ) => [watchFetchRequests(repositories, enqueue), syncRequests.watch(enqueue), grants.watch(enqueue)],
+      }, (onNewArtifact) =>
+        new GitSourceReconciler({
+          ...ctx,
+          get: (key) => repositories.get(key),
+          syncRequests: (key) => syncRequests.list(key),
+          fetch: { workDir, allowFile: options.allowFileProtocol ?? false },
+          artifactUrl: options.artifactUrl,
+          fetchSource: fetch,
+          onNewArtifact,
+        }));
+    },
+  }, "GitRepository");
+}
