@@ -1,6 +1,6 @@
 /** Rejects late writes of a process that no longer holds the role for which it sent them. @module */
 import { stringifyJson } from "../shared/base/json/mod.ts";
-import type { Clock } from "../shared/base/runtime/mod.ts";
+import { type Clock, startExpiryTimer } from "../shared/base/runtime/mod.ts";
 import { failure, hasReason, type StatusError } from "../shared/kube/client/mod.ts";
 import {
   FENCING_HEADER,
@@ -51,8 +51,10 @@ export function withFencing(api: ApiHandler, { systemNamespace, readLease, clock
 }
 
 interface Reading {
-  /** When the read started. */
+  /** When the read started, on the monotonic clock. */
   at: number;
+  /** Returns the time since then, including any sleep of the machine. */
+  getAge(): number;
   /** Undefined if the Lease does not exist or this server may not read it. */
   lease: Lease | undefined;
 }
@@ -61,7 +63,7 @@ interface Reading {
 class LeaseFence {
   /** The readings of the last PROOF_MS, oldest first, and at most two per REFRESH_MS. */
   #readings: Reading[] = [];
-  #lastReadAt = -Infinity;
+  #getLastReadAge = (): number => Infinity;
 
   constructor(private readonly readLease: () => Promise<Lease | undefined>, private readonly clock: Clock) {}
 
@@ -70,40 +72,35 @@ class LeaseFence {
       const lease = await this.#read();
       return !lease || isHolder(lease, token);
     }
-    if (this.#age(this.#lastReadAt) >= REFRESH_MS) this.#read().catch(() => {});
+    if (this.#getLastReadAge() >= REFRESH_MS) this.#read().catch(() => {});
     return true;
   }
 
   /** A renewal that an earlier reading lacks was stored after that read started, so it cannot have expired yet. */
   #isKnownToAllow(token: FencingToken): boolean {
     const latest = this.#readings.at(-1);
-    if (!latest?.lease) return latest !== undefined && this.#age(latest.at) < 2 * REFRESH_MS;
+    if (!latest?.lease) return latest !== undefined && latest.getAge() < 2 * REFRESH_MS;
     if (!isHolder(latest.lease, token)) return false;
     const { renewTime } = findRoleHolder(latest.lease, token.role)!;
-    return this.#readings.some(({ at, lease }) => {
-      const earlier = lease && this.#age(at) < PROOF_MS ? findRoleHolder(lease, token.role) : undefined;
+    return this.#readings.some(({ getAge, lease }) => {
+      const earlier = lease && getAge() < PROOF_MS ? findRoleHolder(lease, token.role) : undefined;
       return earlier?.identity === token.identity && earlier.renewTime < renewTime;
     });
   }
 
   async #read(): Promise<Lease | undefined> {
-    const at = this.#lastReadAt = this.clock.now();
+    const at = this.clock.monotonic();
+    const getAge = this.#getLastReadAge = startExpiryTimer(this.clock);
     const lease = await this.readLease().catch((error) =>
       hasReason(error, "Forbidden") ? undefined : Promise.reject(error)
     );
     // Concurrent reads can finish in any order.
     const latestAt = this.#readings.at(-1)?.at ?? -Infinity;
-    if (at < latestAt && latestAt <= this.clock.now()) return lease;
-    const readings = this.#readings.filter((reading) => this.#age(reading.at) < PROOF_MS);
+    if (at < latestAt) return lease;
+    const readings = this.#readings.filter((reading) => reading.getAge() < PROOF_MS);
     if (at - (readings.at(-2)?.at ?? -Infinity) < REFRESH_MS) readings.pop();
-    this.#readings = [...readings, { at, lease }];
+    this.#readings = [...readings, { at, getAge, lease }];
     return lease;
-  }
-
-  /** A time in the future counts as old, because the clock was set back. */
-  #age(time: number): number {
-    const age = this.clock.now() - time;
-    return age < 0 ? Infinity : age;
   }
 }
 

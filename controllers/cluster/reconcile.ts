@@ -48,9 +48,9 @@ export interface ClusterReconcilerDeps {
 }
 
 export class ClusterReconciler {
-  /** The time of each Cluster's next probe in ms, with the generation and UID that were last probed. */
+  /** The monotonic time of each Cluster's next probe, with the generation and UID that were last probed. */
   readonly #probes = new Map<string, { due: number; generation: number | undefined; uid: string | undefined }>();
-  /** The time of each Cluster's last status write, in ms. */
+  /** The monotonic time of each Cluster's last status write. */
   readonly #lastWrites = new Map<string, number>();
 
   constructor(private readonly deps: ClusterReconcilerDeps) {}
@@ -92,14 +92,15 @@ export class ClusterReconciler {
     const scheduled = this.#probes.get(key);
     const due = scheduled?.generation === cluster.metadata.generation && scheduled?.uid === cluster.metadata.uid
       ? scheduled!.due
-      : 0;
-    const probe = clock.now() >= due ? await this.#probe(cluster) : undefined;
+      : -Infinity;
+    const probe = clock.monotonic() >= due ? await this.#probe(cluster) : undefined;
     if (probe) this.#schedule(key, cluster, probe.reachable);
     const deletion = cluster.metadata.deletionTimestamp ? formatDeletionMessage(referencing) : undefined;
     const expiry = this.deps.targets.getExpiry(key);
     const now = clock.now();
+    const elapsed = clock.monotonic();
     const countAt = (this.#lastWrites.get(key) ?? -Infinity) + COUNT_INTERVAL_MS;
-    const updateCount = probe !== undefined || deletion !== undefined || now >= countAt;
+    const updateCount = probe !== undefined || deletion !== undefined || elapsed >= countAt;
     const status = computeStatus(cluster, {
       releases: updateCount ? referencing.length : cluster.status?.releases ?? 0,
       untracked: this.deps.getUntracked?.(cluster),
@@ -114,16 +115,16 @@ export class ClusterReconciler {
     });
     if (written !== cluster) {
       writeCache.record(written);
-      this.#lastWrites.set(key, now);
+      this.#lastWrites.set(key, elapsed);
     }
     this.#emitEvents(cluster, written);
     const next = [
       // The entry is missing if the connection changed during this reconcile, which makes another probe due.
-      this.#probes.get(key)?.due ?? now,
-      expiry && now < expiryWarningTime(expiry) ? expiryWarningTime(expiry) : Infinity,
+      this.#probes.get(key)?.due ?? elapsed,
+      expiry && now < expiryWarningTime(expiry) ? elapsed + expiryWarningTime(expiry) - now : Infinity,
       written.status?.releases === referencing.length ? Infinity : countAt,
     ];
-    return { after: Math.max(1000, Math.min(...next) - clock.now()) };
+    return { after: Math.max(1000, Math.min(...next) - clock.monotonic()) };
   }
 
   async #probe(cluster: Cluster): Promise<Probe> {
@@ -141,12 +142,13 @@ export class ClusterReconciler {
 
   #schedule(key: string, cluster: Cluster, reachable: boolean): void {
     const jitter = 0.9 + 0.2 * (this.deps.random ?? Math.random)();
-    const due = this.deps.clock.now() + (reachable ? PROBE_MS : RETRY_MS) * jitter;
+    const due = this.deps.clock.monotonic() + (reachable ? PROBE_MS : RETRY_MS) * jitter;
     this.#probes.set(key, { due, generation: cluster.metadata.generation, uid: cluster.metadata.uid });
   }
 
   #emitEvents(before: Cluster, after: Cluster): void {
-    const oldId = before.status?.clusterID, newId = after.status?.clusterID;
+    const oldId = before.status?.clusterID;
+    const newId = after.status?.clusterID;
     if (oldId !== undefined && oldId !== newId) {
       const text = `The cluster was replaced: the UID of namespace kube-system changed from ${oldId} to ${newId}`;
       this.deps.events.event(after, "Warning", "ClusterReplaced", text);
@@ -154,8 +156,8 @@ export class ClusterReconciler {
     const untracked = describeNewUntracked(before.status?.untracked, after.status?.untracked);
     if (untracked) this.deps.events.event(after, "Warning", "UntrackedObjects", untracked);
     for (const type of ["Reachable", "Deleting", "CredentialsExpiring", "InClusterUnapproved"]) {
-      const old = findCondition(before.status?.conditions, type),
-        current = findCondition(after.status?.conditions, type);
+      const old = findCondition(before.status?.conditions, type);
+      const current = findCondition(after.status?.conditions, type);
       if (!current || (old?.status === current.status && old.reason === current.reason)) continue;
       const isNormal = current.status === "True" && ["Reachable", "Deleting"].includes(type);
       this.deps.events.event(after, isNormal ? "Normal" : "Warning", current.reason, current.message);
@@ -168,7 +170,8 @@ function describeNewUntracked(
   old: ClusterStatus["untracked"],
   current: ClusterStatus["untracked"],
 ): string | undefined {
-  const known = new Set(old?.objects.map(formatObjectRef)), names = current?.objects.map(formatObjectRef) ?? [];
+  const known = new Set(old?.objects.map(formatObjectRef));
+  const names = current?.objects.map(formatObjectRef) ?? [];
   if (!current || current.count <= (old?.count ?? 0) && names.every((name) => known.has(name))) return undefined;
   return `Found ${formatCount(current.count, "object")} with Convoy's owner label but in no inventory` +
     `${current.count === 1 ? ":" : ", including"} ${

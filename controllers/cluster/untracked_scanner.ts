@@ -38,30 +38,32 @@ export class UntrackedScanner {
   }
 
   async reconcile(key: string, signal: AbortSignal): Promise<Action> {
-    const { clock, clusters, search, onResult } = this.deps, cluster = clusters.get(key);
+    const { clock, clusters, search, onResult } = this.deps;
+    const cluster = clusters.get(key);
     if (!cluster) {
       this.#scans.delete(key);
       return { await: "change" };
     }
-    const { uid, annotations } = cluster.metadata, request = annotations?.[SYNC_REQUESTED_AT];
+    const { uid, annotations } = cluster.metadata;
+    const request = annotations?.[SYNC_REQUESTED_AT];
     const interval = Math.max(MIN_INTERVAL_MS, clusters.size * INTERVAL_PER_CLUSTER_MS);
     let scan = this.#scans.get(key);
     if (!scan || scan.uid !== uid) {
-      const due = clock.now() + interval * (0.2 + 0.8 * Math.random());
+      const due = clock.monotonic() + interval * (0.2 + 0.8 * Math.random());
       this.#scans.set(key, scan = { uid, due, request: cluster.status?.handledSyncRequest });
     }
-    if (clock.now() >= scan.due || request && request !== scan.request) {
+    if (clock.monotonic() >= scan.due || request && request !== scan.request) {
       // Reschedule first, so that a search that fails or times out is not repeated immediately.
       scan.request = request;
-      scan.due = clock.now() + interval;
+      scan.due = clock.monotonic() + interval;
       try {
         scan.result = await search(cluster, signal);
         onResult(key);
       } catch (error) {
         if (!(error instanceof TargetError || error instanceof TransportError)) throw error;
-        scan.due = clock.now() + RETRY_MS + interval * 0.2 * Math.random();
+        scan.due = clock.monotonic() + RETRY_MS + interval * 0.2 * Math.random();
       }
     }
-    return { after: Math.max(1, scan.due - clock.now()) };
+    return { after: Math.max(1, scan.due - clock.monotonic()) };
   }
 }

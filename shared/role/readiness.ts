@@ -19,7 +19,8 @@ export class Readiness {
 
   /** Records a success, or a failure if `error` is set. A check that keeps failing is logged once a minute. */
   report(check: string, error?: unknown): void {
-    const now = this.clock.now(), wasReady = !this.#problems.has(check);
+    const now = this.clock.monotonic();
+    const wasReady = !this.#problems.has(check);
     if (error === undefined) this.#problems.delete(check);
     else {
       this.#problems.set(check, redactText(error instanceof Error ? error.message : String(error)));

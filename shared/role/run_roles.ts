@@ -36,10 +36,11 @@ export async function runRoles(roles: readonly Role[], ctx: RoleContext, options
   const crashes = ctx.metrics.counter("convoy_role_crashes_total", "Number of times the role has crashed", ["role"]);
 
   async function supervise(role: Role, signal: AbortSignal, shard?: ShardCaches): Promise<void> {
-    const logger = ctx.logger.with({ role: role.name }), check = `role ${role.name}`;
+    const logger = ctx.logger.with({ role: role.name });
+    const check = `role ${role.name}`;
     const backoff = new Backoff({ minMs: 1_000, maxMs: 60_000, ...options.backoff });
     while (!signal.aborted) {
-      const started = ctx.clock.now();
+      const started = ctx.clock.monotonic();
       // Each run has its own signal, so that a crash also stops the background tasks of that run.
       const run = new AbortController();
       const onAbort = () => run.abort(signal.reason);
@@ -56,7 +57,7 @@ export async function runRoles(roles: readonly Role[], ctx: RoleContext, options
         cancelRecovery?.();
         readiness?.report(check, "it crashed; see the log");
         crashes.inc({ role: role.name });
-        if (ctx.clock.now() - started >= STABLE_MS) backoff.reset();
+        if (ctx.clock.monotonic() - started >= STABLE_MS) backoff.reset();
         const restartMs = Math.round(backoff.next());
         logger.error("Role crashed", error, { restartMs });
         gauge.set(0, { role: role.name });
@@ -75,7 +76,8 @@ export async function runRoles(roles: readonly Role[], ctx: RoleContext, options
   for (const role of roles) gauge.set(0, { role: role.name });
   await Promise.all([...Map.groupBy(roles, (role) => role.group)].map(async ([group, members]) => {
     const lease = { namespace: leaderElect.namespace, name: `convoy-${group}` };
-    const leaseCheck = `Lease ${lease.namespace}/${lease.name}`, accessCheck = `API access of ${group}`;
+    const leaseCheck = `Lease ${lease.namespace}/${lease.name}`;
+    const accessCheck = `API access of ${group}`;
     for (const check of [leaseCheck, accessCheck]) readiness?.expect(check);
     const allowed = Promise.withResolvers<void>();
     const monitoring = readiness && monitorAccess(ctx, group, lease, (error) => {

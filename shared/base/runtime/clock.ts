@@ -50,6 +50,21 @@ export function sleep(clock: Clock, ms: number, signal?: AbortSignal): Promise<v
   });
 }
 
+/**
+ * Returns a function that gives an upper bound of the time since this call. The monotonic clock stops while the machine
+ * sleeps, and the wall clock can be set back, so it takes the larger of the two. Use it where expiring late is unsafe.
+ */
+export function startExpiryTimer(clock: Clock): () => number {
+  const wall = clock.now();
+  const monotonic = clock.monotonic();
+  return () => Math.max(clock.now() - wall, clock.monotonic() - monotonic);
+}
+
+/** Returns the `perf` option of an LRUCache. That library never expires an entry that was added at time 0. */
+export function cacheClock(clock: Clock): { now(): number } {
+  return { now: () => clock.monotonic() + 1 };
+}
+
 /** Formats a timestamp like metav1.Time, as RFC 3339 in UTC with second precision. */
 export function rfc3339(ms: number): string {
   return new Date(ms).toISOString().replace(/\.\d{3}Z$/, "Z");

@@ -36,8 +36,8 @@ export class AdaptiveLimit {
   #limit = INITIAL_LIMIT;
   #slowStreak = 0;
   #decreases = 0;
-  #holdUntil = 0;
-  #cautiousUntil = 0;
+  #holdUntil = -Infinity;
+  #cautiousUntil = -Infinity;
 
   constructor(options: AdaptiveLimitOptions) {
     this.#options = options;
@@ -47,16 +47,18 @@ export class AdaptiveLimit {
   /** Waits for a slot, in order of arrival. Rejects with the signal's reason if aborted. */
   async acquire(signal?: AbortSignal): Promise<Slot> {
     const release = await this.#semaphore.acquire(signal);
-    const { clock } = this.#options, sentAt = clock.now(), decreases = this.#decreases;
+    const { clock } = this.#options;
+    const sentAt = clock.monotonic();
+    const decreases = this.#decreases;
     // A request that was sent before the last decrease does not show the effect of the current limit.
     const isCurrent = () => decreases === this.#decreases;
     return {
       release,
       recordResponse: (type) => {
-        if (isCurrent()) this.#onResponse(type, clock.now() - sentAt);
+        if (isCurrent()) this.#onResponse(type, clock.monotonic() - sentAt);
       },
       recordThrottled: () => {
-        this.#holdUntil = clock.now() + HOLD_MS;
+        this.#holdUntil = clock.monotonic() + HOLD_MS;
         if (isCurrent()) this.#halve(1);
       },
     };
@@ -68,7 +70,7 @@ export class AdaptiveLimit {
 
   #onResponse(type: string | undefined, latencyMs: number): void {
     if (type !== undefined) {
-      const baseline = Math.min(this.#baselines.get(type) ?? Infinity, Math.max(0, latencyMs));
+      const baseline = Math.min(this.#baselines.get(type) ?? Infinity, latencyMs);
       this.#baselines.set(type, baseline);
       this.#slowStreak = latencyMs > 2 * baseline + LATENCY_SLACK_MS ? this.#slowStreak + 1 : 0;
     }
@@ -82,14 +84,15 @@ export class AdaptiveLimit {
   }
 
   #grow(): void {
-    const now = this.#options.clock.now(), isNeeded = this.#semaphore.waiting > 0 && now >= this.#holdUntil;
+    const now = this.#options.clock.monotonic();
+    const isNeeded = this.#semaphore.waiting > 0 && now >= this.#holdUntil;
     this.#set(this.#limit + (!isNeeded ? 0 : now < this.#cautiousUntil ? 1 / Math.floor(this.#limit) : 1));
   }
 
   #halve(min: number): void {
     this.#decreases++;
     this.#slowStreak = 0;
-    this.#cautiousUntil = this.#options.clock.now() + CAUTION_MS;
+    this.#cautiousUntil = this.#options.clock.monotonic() + CAUTION_MS;
     this.#set(Math.max(min, Math.floor(this.#limit / 2)));
   }
 

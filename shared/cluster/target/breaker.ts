@@ -40,7 +40,7 @@ export class CircuitBreaker {
   }
   /** The time until the next probe, or 0 if the breaker is closed or a probe is running. */
   get retryInMs(): number {
-    return this.#open ? Math.max(0, this.#nextProbe - this.#options.clock.now()) : 0;
+    return this.#open ? Math.max(0, this.#nextProbe - this.#options.clock.monotonic()) : 0;
   }
 
   /** Records a response from the cluster, which closes the breaker. */
@@ -81,7 +81,7 @@ export class CircuitBreaker {
 
   #schedule(): void {
     const delay = this.#backoff.next();
-    this.#nextProbe = this.#options.clock.now() + delay;
+    this.#nextProbe = this.#options.clock.monotonic() + delay;
     this.#cancel = this.#options.clock.after(delay, async () => {
       try {
         await this.#options.probe();

@@ -244,7 +244,7 @@ export class ClusterTarget implements Target {
     if (!this.#loadedFrom || this.#loadedFrom.generation !== cluster.metadata.generation) return false;
     const version = this.#secretVersion(cluster);
     if (version !== undefined) return version === this.#loadedFrom.secretVersion;
-    return this.#options.clock.now() - this.#loadedFrom.at < RECHECK_MS;
+    return this.#options.clock.monotonic() - this.#loadedFrom.at < RECHECK_MS;
   }
 
   #secretVersion(cluster: Cluster): string | undefined {
@@ -261,7 +261,7 @@ export class ClusterTarget implements Target {
   async #refresh(cluster: Cluster): Promise<KubeClient> {
     // Record the version before reading the Secret, so that a concurrent change triggers another read.
     const secretVersion = this.#secretVersion(cluster);
-    const loadedFrom = { generation: cluster.metadata.generation, secretVersion, at: this.#options.clock.now() };
+    const loadedFrom = { generation: cluster.metadata.generation, secretVersion, at: this.#options.clock.monotonic() };
     let connection: Connection;
     try {
       connection = await connectToCluster(cluster, this.#connection, this.#options, {

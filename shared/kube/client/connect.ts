@@ -93,7 +93,8 @@ type TransportOptions = ConnectOptions & { defaultProxy?: URL | undefined };
 /** Creates a transport that reconnects when the context or its certificate files change. */
 function fileTransport(initial: KubeconfigContext, options: TransportOptions, reread = () => initial): Transport {
   const reload = (): LoadedContext => {
-    const context = readPemFiles(reread(), options.label), { cert, key } = context;
+    const context = readPemFiles(reread(), options.label);
+    const { cert, key } = context;
     // The two files are not replaced at the same instant.
     if (cert && key && !new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) {
       throw new KubeconfigError(
@@ -183,10 +184,10 @@ function impersonationHeaders(
 function staticCredentials({ user, cert, key }: LoadedContext, clock: Clock, label: string): CredentialSource {
   let cached: { text: string; at: number } | undefined;
   async function read(file: string): Promise<string> {
-    if (cached && clock.now() - cached.at < FILE_CACHE_MS) return cached.text;
+    if (cached && clock.monotonic() - cached.at < FILE_CACHE_MS) return cached.text;
     try {
       const text = await readTextFile(file);
-      cached = { text, at: clock.now() };
+      cached = { text, at: clock.monotonic() };
       return text;
     } catch (error) {
       // The file can be missing briefly during a rotation, so keep using its previous contents.
@@ -227,7 +228,8 @@ interface InClusterOptions extends Omit<ConnectOptions, keyof KubeconfigOptions>
 export function inClusterTransport(options: InClusterOptions = {}): Transport {
   const env = options.env ?? process.env;
   const folder = options.folder ?? SERVICE_ACCOUNT;
-  const host = env.KUBERNETES_SERVICE_HOST, port = env.KUBERNETES_SERVICE_PORT;
+  const host = env.KUBERNETES_SERVICE_HOST;
+  const port = env.KUBERNETES_SERVICE_PORT;
   if (!host || !port) {
     throw new KubeconfigError(
       "Cannot load the in-cluster configuration: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not " +

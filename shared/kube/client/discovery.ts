@@ -64,7 +64,7 @@ export function createRestMapper(client: KubeClient, options: RestMapperOptions)
     loading ??= (async () => {
       stale = false;
       try {
-        return snapshot = await discover(client, clock.now());
+        return snapshot = await discover(client, clock.monotonic());
       } catch (error) {
         stale = true;
         throw error;
@@ -77,7 +77,7 @@ export function createRestMapper(client: KubeClient, options: RestMapperOptions)
 
   async function current(): Promise<Snapshot> {
     if (!snapshot || stale) return await load();
-    if (clock.now() - snapshot.at < maxAgeMs) return snapshot;
+    if (clock.monotonic() - snapshot.at < maxAgeMs) return snapshot;
     // If the refresh fails, fall back to the outdated snapshot.
     return await load().catch(() => snapshot!);
   }
@@ -91,7 +91,7 @@ export function createRestMapper(client: KubeClient, options: RestMapperOptions)
     async resourceFor(groupKind) {
       let known = await current();
       let found = find(known, groupKind);
-      if (!found && clock.now() - known.at >= refreshMs) {
+      if (!found && clock.monotonic() - known.at >= refreshMs) {
         known = await load();
         found = find(known, groupKind);
       }

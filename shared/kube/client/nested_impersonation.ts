@@ -1,18 +1,19 @@
 /** Keeps a request that impersonates a user within the permissions of the kubeconfig's own `as`. @module */
 import { LRUCache } from "lru-cache";
-import type { Clock } from "../../base/runtime/mod.ts";
+import { cacheClock, type Clock } from "../../base/runtime/mod.ts";
 import type { Transport, TransportResponse } from "./contract.ts";
 import { failure } from "./status.ts";
 
 /** How long a review is reused. These are the times of k8s.io/apiserver's delegated authorization. */
-const ALLOW_TTL_MS = 10_000, DENY_TTL_MS = 1_000;
+const ALLOW_TTL_MS = 10_000;
+const DENY_TTL_MS = 1_000;
 
 /**
  * Kubernetes cannot chain impersonations: a request's own identity replaces `as`. The returned transport sends such a
  * request only if the cluster confirms that `as` may impersonate that identity, and otherwise responds with 403.
  */
 export function limitImpersonation(transport: Transport, as: string, clock: Clock): Transport {
-  const reviews = new LRUCache<string, boolean>({ max: 1000, perf: { now: () => clock.now() }, ttlResolution: 0 });
+  const reviews = new LRUCache<string, boolean>({ max: 1000, perf: cacheClock(clock), ttlResolution: 0 });
   return {
     ...transport,
     async request(request) {

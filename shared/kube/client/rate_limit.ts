@@ -16,7 +16,7 @@ export class RateLimiter {
     this.#burst = Math.max(1, burst);
     this.#clock = clock;
     this.#tokens = this.#burst;
-    this.#refilledAt = clock.now();
+    this.#refilledAt = clock.monotonic();
   }
 
   /** Takes a token if one is available, and reports whether it did. */
@@ -42,8 +42,8 @@ export class RateLimiter {
   }
 
   #refill(): void {
-    const now = this.#clock.now();
-    this.#tokens = Math.min(this.#burst, this.#tokens + Math.max(0, now - this.#refilledAt) / 1000 * this.#qps);
+    const now = this.#clock.monotonic();
+    this.#tokens = Math.min(this.#burst, this.#tokens + (now - this.#refilledAt) / 1000 * this.#qps);
     this.#refilledAt = now;
   }
 }

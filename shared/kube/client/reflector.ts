@@ -111,7 +111,7 @@ class Reflector<T extends KubeObject> {
   #listOnce = false;
   #watchFailures = 0;
   #staleLists = 0;
-  /** The time of the next periodic relist, in milliseconds since the epoch. */
+  /** The time of the next periodic relist, on the monotonic clock. */
   #relistAt: number;
 
   constructor(options: ReflectorOptions, sink: ReflectorSink<T>, position: ReflectorPosition, signal: AbortSignal) {
@@ -235,7 +235,7 @@ class Reflector<T extends KubeObject> {
 
   #nextRelistTime(): number {
     const { clock, relistMs = 3_600_000, random = Math.random } = this.#options;
-    return clock.now() + relistMs * (1 + random());
+    return clock.monotonic() + relistMs * (1 + random());
   }
 
   async #watch(): Promise<void> {
@@ -251,11 +251,14 @@ class Reflector<T extends KubeObject> {
     const stopInitial = initial
       ? clock.after(INITIAL_MS, () => abort.abort(new InitialEventsTimeoutError(resource.plural)))
       : () => {};
-    const started = clock.now();
+    const started = clock.monotonic();
     let events = 0;
-    let open = false, isIdle = false, activeAt = started, stopIdle = () => {};
+    let open = false;
+    let isIdle = false;
+    let activeAt = started;
+    let stopIdle = () => {};
     const checkIdle = (limitMs: number): void => {
-      const remainingMs = activeAt + limitMs - clock.now();
+      const remainingMs = activeAt + limitMs - clock.monotonic();
       isIdle = remainingMs <= 0;
       if (isIdle) abort.abort();
       else stopIdle = clock.after(remainingMs, () => checkIdle(limitMs));
@@ -273,13 +276,13 @@ class Reflector<T extends KubeObject> {
       open = true;
       stopOverdue();
       stopOverdue = clock.after(overdueMs, () => abort.abort(new OverdueWatchError()));
-      activeAt = clock.now();
+      activeAt = clock.monotonic();
       if (idleMs) checkIdle(idleMs);
       if (!initial) this.#sink.onLive?.();
       for await (const event of stream) {
         if (this.#signal.aborted) return;
         events++;
-        activeAt = clock.now();
+        activeAt = clock.monotonic();
         if (this.#mustList) {
           if (this.#handleInitialEvent(event, initial!)) {
             stopInitial();
@@ -298,16 +301,16 @@ class Reflector<T extends KubeObject> {
       stopIdle();
       stopInitial();
       this.#signal.removeEventListener("abort", onAbort);
-      if (open && !this.#mustList && clock.now() - started >= STABLE_MS) this.#backoff.reset();
+      if (open && !this.#mustList && clock.monotonic() - started >= STABLE_MS) this.#backoff.reset();
     }
     if (this.#signal.aborted) return;
-    const durationMs = clock.now() - started;
+    const durationMs = clock.monotonic() - started;
     if (this.#mustList) throw new ShortWatchError(resource.plural);
     if (events === 0 && !isIdle && durationMs < Math.min(EARLY_MS, seconds * 500)) {
       throw new ShortWatchError(resource.plural);
     }
     this.#watchFailures = 0;
-    if (clock.now() >= this.#relistAt) this.#mustList = true;
+    if (clock.monotonic() >= this.#relistAt) this.#mustList = true;
     // Back off to avoid a busy loop with a server that closes the watch after every event.
     if (durationMs < 1000) await sleep(clock, this.#backoff.next(), this.#signal).catch(() => {});
   }
@@ -336,7 +339,8 @@ class Reflector<T extends KubeObject> {
   /** Collects the last event of each object, and delivers them all when the replay is complete. */
   #handleReplayedEvent(event: WatchEvent<T>, into: Map<string, WatchEvent<T>>): void {
     if (event.type === "ERROR") throw toWatchError(event);
-    const { resourceVersion = "" } = event.object.metadata, { replayUntil } = this.#position;
+    const { resourceVersion = "" } = event.object.metadata;
+    const { replayUntil } = this.#position;
     into.set(event.type === "BOOKMARK" ? "" : keyOf(event.object), event);
     if (!isOlder(resourceVersion, replayUntil)) this.#endReplay(into);
     else if (event.type === "BOOKMARK") {

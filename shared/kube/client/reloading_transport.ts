@@ -26,11 +26,11 @@ export function reloadingTransport<Config>(
   { clock = systemClock, logger, metrics }: ReloadOptions,
 ): Transport {
   const draining = new Map<Transport, () => void>();
-  let current = open(initial),
-    loaded = JSON.stringify(initial),
-    checkedAt = clock.now(),
-    lastError = "",
-    closed = false;
+  let current = open(initial);
+  let loaded = JSON.stringify(initial);
+  let checkedAt = clock.monotonic();
+  let lastError = "";
+  let closed = false;
 
   function open(config: Config): Transport {
     const transport = connect(config);
@@ -50,9 +50,10 @@ export function reloadingTransport<Config>(
   }
 
   function refresh(): Transport {
-    checkedAt = clock.now();
+    checkedAt = clock.monotonic();
     try {
-      const config = reload(), previous = current;
+      const config = reload();
+      const previous = current;
       lastError = "";
       if (closed || JSON.stringify(config) === loaded) return current;
       current = open(config);
@@ -71,7 +72,7 @@ export function reloadingTransport<Config>(
       return current.server!;
     },
     async request(request) {
-      const used = Math.abs(clock.now() - checkedAt) < FILE_CACHE_MS ? current : refresh();
+      const used = clock.monotonic() - checkedAt < FILE_CACHE_MS ? current : refresh();
       try {
         const response = await used.request(request);
         if (response.status !== 401 || refresh() === used) return response;

@@ -22,18 +22,18 @@ export function startResync({ clock, periodMs, keys, emit }: ResyncOptions): () 
   let stop = () => {};
   let stopped = false;
   const startPeriod = () => {
-    const start = clock.now();
+    const start = clock.monotonic();
     const all = [...keys()];
     let next = 0;
     const dueAt = (i: number) => start + ((i + 0.5) / all.length) * periodMs;
     const schedule = () => {
       if (stopped) return;
       if (next >= all.length) {
-        stop = clock.after(Math.max(0, start + periodMs - clock.now()), startPeriod);
+        stop = clock.after(Math.max(0, start + periodMs - clock.monotonic()), startPeriod);
         return;
       }
-      stop = clock.after(Math.max(periodMs / MAX_BATCHES, dueAt(next) - clock.now()), () => {
-        while (next < all.length && dueAt(next) <= clock.now()) emit(all[next++]!);
+      stop = clock.after(Math.max(periodMs / MAX_BATCHES, dueAt(next) - clock.monotonic()), () => {
+        while (next < all.length && dueAt(next) <= clock.monotonic()) emit(all[next++]!);
         schedule();
       });
     };

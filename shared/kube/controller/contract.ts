@@ -3,6 +3,8 @@ import type { KubeObject } from "../client/mod.ts";
 
 /** The result of a reconcile: requeue after a delay in ms, or wait for the object to change. */
 export type Action = ({ after: number } | { await: "change" }) & {
+  /** Requeues the key ahead of keys whose work has not started. */
+  priority?: boolean | undefined;
   /**
    * A cheap check of cached state whose changes trigger no reconcile. It is polled at least once per second until the next
    * reconcile starts. Once it is true, the key is requeued with priority.

@@ -1,6 +1,14 @@
 /** Sends core/v1 Events in the background, with aggregation, rate limiting and a bounded queue. @module */
 import { LRUCache } from "lru-cache";
-import { backoffDelay, type Clock, type Logger, type Metrics, rfc3339, sleep } from "../../base/runtime/mod.ts";
+import {
+  backoffDelay,
+  cacheClock,
+  type Clock,
+  type Logger,
+  type Metrics,
+  rfc3339,
+  sleep,
+} from "../../base/runtime/mod.ts";
 import { hasReason, type KubeClient, type KubeObject, RateLimiter, StatusError } from "../client/mod.ts";
 import type { EventRecorder } from "./contract.ts";
 import { type CoreEvent, EVENTS } from "./resources.ts";
@@ -39,12 +47,13 @@ interface Entry {
 const MAX_MESSAGE_LENGTH = 1024;
 const MAX_ATTEMPTS = 4;
 /** While more Events than the backlog are queued, a batch of them is sent concurrently. */
-const BACKLOG = 100, BATCH = 32;
+const BACKLOG = 100;
+const BATCH = 32;
 
 /** Creates a recorder. Events with the same object, type, reason and message are merged into one Event with a count. */
 export function createEventRecorder(options: EventRecorderOptions): StoppableRecorder {
   const abort = new AbortController();
-  const recent = new LRUCache<string, Entry>({ max: 4096, ttl: 3_600_000, perf: { now: () => options.clock.now() } });
+  const recent = new LRUCache<string, Entry>({ max: 4096, ttl: 3_600_000, perf: cacheClock(options.clock) });
   const limiters = new LRUCache<string, RateLimiter>({ max: 4096 });
   const queue: Entry[] = [];
   const counter = options.metrics?.counter(

@@ -1,5 +1,5 @@
 /** Elects one leader for each role of a Lease, with the timing of client-go. @module */
-import { type Clock, type Logger, sleep } from "../../base/runtime/mod.ts";
+import { type Clock, type Logger, sleep, startExpiryTimer } from "../../base/runtime/mod.ts";
 import type { KubeClient } from "../client/mod.ts";
 import { type Choose, type Claims, LeaseLock } from "./lease_lock.ts";
 import { runInTerm, type Term } from "./term.ts";
@@ -54,18 +54,24 @@ export async function runLeaderElection(options: LeaderElectionOptions): Promise
     throw new RangeError("Cannot elect a leader: renewDeadlineMs must be less than leaseDurationMs");
   }
   if (signal.aborted) return;
-  const lease = `${options.namespace}/${options.name}`, logger = options.logger.with({ lease, identity });
-  const lock = new LeaseLock(options, leaseDurationMs), finished = new AbortController();
+  const lease = `${options.namespace}/${options.name}`;
+  const logger = options.logger.with({ lease, identity });
+  const lock = new LeaseLock(options, leaseDurationMs);
+  const finished = new AbortController();
   const terms = new Map<string, { abort: AbortController; end: AbortController; done: Promise<void> }>();
+  // The end of the terms as a timestamp, which the API server compares with the Lease.
   let deadline = -Infinity;
+  let getRenewalAge = (): number => Infinity;
+  const isExpired = (): boolean => getRenewalAge() >= renewDeadlineMs;
 
   const startTerm = (role: string): void => {
     logger.info("Acquired leadership", { role });
-    const abort = new AbortController(), end = new AbortController();
+    const abort = new AbortController();
+    const end = new AbortController();
     const term: Term = {
       ended: end.signal,
       getToken: () => ({ lease, role, identity, deadline }),
-      endIfExpired: () => void (clock.now() >= deadline && expire()),
+      endIfExpired: () => void (isExpired() && expire()),
     };
     const done = runInTerm(term, () => options.lead(abort.signal, role)).catch((error) => {
       if (!abort.signal.aborted) logger.error("Leader task failed", error, { role });
@@ -90,7 +96,9 @@ export async function runLeaderElection(options: LeaderElectionOptions): Promise
     Promise.all([...terms.values()].map(({ done }) => done)).then(() => finished.abort());
   }, { once: true });
 
-  let held: readonly string[] = [], standby = "", cancelDeadline = () => {};
+  let held: readonly string[] = [];
+  let standby = "";
+  let cancelDeadline = () => {};
   const choose: Choose = (others) => {
     const chosen = options.choose?.(others) ?? new Map(roles.map((role) => [role, undefined]));
     return signal.aborted ? new Map([...chosen].filter(([role]) => held.includes(role))) : chosen;
@@ -98,15 +106,17 @@ export async function runLeaderElection(options: LeaderElectionOptions): Promise
   while (!finished.signal.aborted) {
     // Other candidates may see the renewal before its response arrives, so the deadline counts from the request.
     const nextDeadline = clock.now() + renewDeadlineMs;
+    const getAge = startExpiryTimer(clock);
     try {
       const claims = await lock.hold(choose, renewDeadlineMs, finished.signal);
       held = [...claims.keys()];
       deadline = nextDeadline;
+      getRenewalAge = getAge;
       cancelDeadline();
-      cancelDeadline = clock.after(Math.max(0, deadline - clock.now()), expire);
+      cancelDeadline = clock.after(Math.max(0, renewDeadlineMs - getAge()), expire);
       endTermsExcept(held, "The leader Lease is held by another process");
-      for (const role of held) if (!terms.has(role) && !signal.aborted && clock.now() < deadline) startTerm(role);
-      if (clock.now() < deadline) options.onRenewed?.(claims);
+      for (const role of held) if (!terms.has(role) && !signal.aborted && !isExpired()) startTerm(role);
+      if (!isExpired()) options.onRenewed?.(claims);
       const others = roles.filter((role) => !held.includes(role)).join();
       if (others && others !== standby) {
         logger.info("Standing by for roles that another process holds", { roles: others });

@@ -166,9 +166,12 @@ Deno.test("runLeaderElection() renews the Lease during shutdown until the leader
 });
 
 Deno.test("P10: overlapping role sets run each role once, and never next to a holder of the entire Lease", async () => {
-  const clock = new FakeClock(), server = createTinyServer(), running = new Set<string>();
+  const clock = new FakeClock();
+  const server = createTinyServer();
+  const running = new Set<string>();
   const compete = (identity: string, roles: string[]) => {
-    const abort = new AbortController(), client = { ...server.client };
+    const abort = new AbortController();
+    const client = { ...server.client };
     const done = runLeaderElection({
       client,
       clock,
@@ -210,4 +213,24 @@ Deno.test("P10: overlapping role sets run each role once, and never next to a ho
   await expectAfter(2_000, ["y@b", "z@b"]);
   for (const { abort } of [a, b]) abort.abort();
   await Promise.all([a.done, b.done]);
+});
+
+Deno.test("runLeaderElection() neither takes a role early nor late when the wall clock jumps", async () => {
+  for (const jumpMs of [3_600_000, -3_600_000]) {
+    const clock = new FakeClock();
+    const server = createTinyServer();
+    // The leader's clock stands still, so it never renews.
+    const leader = startCandidate(server, new FakeClock(), "a");
+    await clock.advance(0);
+    const standby = startCandidate(server, clock, "b");
+    await clock.advance(0);
+    clock.shiftWallClock(jumpMs);
+    await clock.advance(14_000);
+    assert.equal(standby.leading, false);
+    await clock.advance(2_000);
+    assert.equal(standby.leading, true);
+    leader.stop();
+    standby.stop();
+    await Promise.all([leader.done, standby.done]);
+  }
 });

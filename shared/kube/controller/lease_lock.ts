@@ -22,14 +22,15 @@ const MAX_CONFLICTS = 8;
 export class LeaseLock {
   /** Whether a write was sent. It may have been stored even if its response was lost. */
   hasWritten = false;
-  /** Expiry is measured from when a renewal was first seen locally, to tolerate clock skew. */
+  /** Expiry is measured from when a renewal was first seen locally, on the monotonic clock, to tolerate clock skew. */
   #observed = new Map<string, RoleHolder & { expiresAt: number }>();
 
   constructor(private readonly options: LeaseLockOptions, private readonly durationMs: number) {}
 
   /** Acquires or renews the chosen roles that no other candidate holds, and returns them. Releases all other roles. */
   async hold(choose: Choose, timeoutMs: number, signal?: AbortSignal): Promise<Claims> {
-    const abort = new AbortController(), onAbort = () => abort.abort(signal!.reason);
+    const abort = new AbortController();
+    const onAbort = () => abort.abort(signal!.reason);
     signal?.addEventListener("abort", onAbort, { once: true });
     const onTimeout = () => abort.abort(new Error(`No response within ${timeoutMs / 1000} s`));
     const cancel = this.options.clock.after(timeoutMs, onTimeout);
@@ -51,12 +52,14 @@ export class LeaseLock {
 
   /** Returns the time until the next role expires, or Infinity. */
   msUntilExpiry(): number {
-    const now = this.options.clock.now();
+    const now = this.options.clock.monotonic();
     return Math.min(...[...this.#observed.values()].map(({ expiresAt }) => expiresAt - now).filter((ms) => ms > 0));
   }
 
   async #tryHold(choose: Choose, signal: AbortSignal): Promise<Claims> {
-    const { client, clock, namespace, name, identity } = this.options, now = clock.now();
+    const { client, clock, namespace, name, identity } = this.options;
+    const now = clock.monotonic();
+    const renewTime = new Date(clock.now()).toISOString().replace("Z", "000Z");
     const stored = await client.get<Lease>(LEASES, { namespace, name }, { signal })
       .catch((error) => hasReason(error, "NotFound") ? undefined : Promise.reject(error));
     // The holders of a deleted Lease are still running, so their last observed renewals stay valid.
@@ -66,7 +69,6 @@ export class LeaseLock {
     );
     const free = new Map(holders.has(ALL_ROLES) ? [] : [...choose(holders)].filter(([role]) => !holders.has(role)));
     if (free.size === 0 && !this.#observed.values().some((holder) => holder.identity === identity)) return free;
-    const renewTime = new Date(now).toISOString().replace("Z", "000Z");
     for (const [role, claim] of free) holders.set(role, { identity, renewTime, ...(claim && { claim }) });
     const lease = withRoleHolders(
       stored ?? { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: { namespace, name } },
@@ -86,7 +88,7 @@ export class LeaseLock {
   }
 
   #observe(lease: Lease): void {
-    const expiresAt = this.options.clock.now() + this.durationMs;
+    const expiresAt = this.options.clock.monotonic() + this.durationMs;
     this.#observed = new Map([...readRoleHolders(lease)].map(([role, holder]) => {
       const known = this.#observed.get(role);
       const isSame = known?.identity === holder.identity && known.renewTime === holder.renewTime;

@@ -75,7 +75,8 @@ export interface ControllerOptions<T extends KubeObject> {
 /** Runs a controller until its signal aborts and all running reconciles have finished. */
 export async function runController<T extends KubeObject>(options: ControllerOptions<T>): Promise<void> {
   const logger = options.logger.with({ loop: options.name });
-  const workers = options.workers ?? options.defaultWorkers ?? 8, overflow = options.workers === undefined;
+  const workers = options.workers ?? options.defaultWorkers ?? 8;
+  const overflow = options.workers === undefined;
   const queue = createQueue(options, workers, overflow);
   const poller = new CachePoller(options.clock, (key) => queue.add(key, true));
   const removeSources = options.sources?.({
@@ -148,12 +149,13 @@ function createKeyHandler<T extends KubeObject>(
   ]);
   return async (key: string): Promise<void> => {
     poller.set(key, undefined);
-    const started = options.clock.now(), retained = options.informer.retain?.(key);
+    const started = options.clock.monotonic();
+    const retained = options.informer.retain?.(key);
     if (options.informer.retain && !retained) return queue.done(key);
     const { result, ended, when } = await reconcileOne(options, queue, key, logger.with({ key }), retained?.signal);
     if (retained) ended.then(retained.release);
     poller.set(key, when);
-    seconds?.observe((options.clock.now() - started) / 1000, { loop: options.name });
+    seconds?.observe((options.clock.monotonic() - started) / 1000, { loop: options.name });
     results?.inc({ loop: options.name, result });
     if (result === "abandoned") {
       // Free the worker, but keep the key locked until the abandoned reconcile returns.
@@ -184,7 +186,7 @@ async function reconcileOne<T extends KubeObject>(
   try {
     const action = await Promise.race([work, deadline.abandoned]);
     queue.forget(key);
-    queue.setNext(key, "after" in action ? action.after : undefined);
+    queue.setNext(key, "after" in action ? action.after : undefined, action.priority);
     return { result: "after" in action ? "requeue" : "success", ended, when: action.when };
   } catch (error) {
     if (move?.aborted) return { result: "stopped", ended };
@@ -213,7 +215,9 @@ function handleFailure(
     queue.setNext(key, error.retryMs);
     return "requeue";
   }
-  const isTransient = error instanceof TransientError, isConflict = isStaleWrite(error), now = options.clock.now();
+  const isTransient = error instanceof TransientError;
+  const isConflict = isStaleWrite(error);
+  const now = options.clock.monotonic();
   // A conflict often follows an outage, when the backoff has already grown and the cache is still behind.
   const retryMs = Math.round(queue.retry(key, isTransient || isConflict ? MAX_TRANSIENT_RETRY_MS : Infinity));
   if (isConflict) return "conflict";
@@ -235,7 +239,8 @@ function startDeadline(
   options: { clock: Clock; signal: AbortSignal; timeoutMs?: number; graceMs?: number },
   move?: AbortSignal,
 ) {
-  const timeoutMs = options.timeoutMs ?? 300_000, graceMs = options.graceMs ?? RECONCILE_GRACE_MS;
+  const timeoutMs = options.timeoutMs ?? 300_000;
+  const graceMs = options.graceMs ?? RECONCILE_GRACE_MS;
   const abort = new AbortController();
   const abandoned = Promise.withResolvers<never>();
   abandoned.promise.catch(() => {});

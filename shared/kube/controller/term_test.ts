@@ -12,14 +12,17 @@ const LOST = { name: "LeadershipLostError" };
 
 /** Elects a leader, and returns functions to run code as part of its role and to pause its process. */
 async function startLeader() {
-  const timers = new FakeClock(), server = createTinyServer(), stop = new AbortController();
+  const timers = new FakeClock();
+  const server = createTinyServer();
+  const stop = new AbortController();
   let pausedMs = 0;
   const clock: Clock = {
     now: () => timers.now() + pausedMs,
     monotonic: () => timers.monotonic() + pausedMs,
     after: (ms, callback) => timers.after(ms, callback),
   };
-  const started = Promise.withResolvers<AbortSignal>(), task = Promise.withResolvers<() => Promise<void>>();
+  const started = Promise.withResolvers<AbortSignal>();
+  const task = Promise.withResolvers<() => Promise<void>>();
   const done = runLeaderElection({
     client: server.client,
     clock,
@@ -59,7 +62,9 @@ function recordRequests(): Transport & { sent: TransportRequest[] } {
 const write = (transport: Transport) => transport.request({ method: "DELETE", path: "/" });
 
 Deno.test("writes of a role name its term to Convoy's API only", async () => {
-  const leader = await startLeader(), wire = recordRequests(), api = fencedTransport(wire, { sendsToken: true });
+  const leader = await startLeader();
+  const wire = recordRequests();
+  const api = fencedTransport(wire, { sendsToken: true });
   await leader.lead(async () => {
     await write(api);
     await write(fencedTransport(wire));
@@ -73,8 +78,11 @@ Deno.test("writes of a role name its term to Convoy's API only", async () => {
 });
 
 Deno.test("after a pause, the first write ends the term before any timer runs, and shared work continues", async () => {
-  const leader = await startLeader(), wire = recordRequests(), transport = fencedTransport(wire);
-  const client = createKubeClient(transport), identity = { component: "test", instance: "a" };
+  const leader = await startLeader();
+  const wire = recordRequests();
+  const transport = fencedTransport(wire);
+  const client = createKubeClient(transport);
+  const identity = { component: "test", instance: "a" };
   const events = createEventRecorder({ client, clock: leader.timers, logger: captureLogger(), ...identity });
   await leader.lead(async () => {
     leader.pause(9_999);
@@ -91,7 +99,9 @@ Deno.test("after a pause, the first write ends the term before any timer runs, a
 });
 
 Deno.test("a role may write while it shuts down, but only as long as its term lasts", async () => {
-  const leader = await startLeader(), wire = recordRequests(), transport = fencedTransport(wire);
+  const leader = await startLeader();
+  const wire = recordRequests();
+  const transport = fencedTransport(wire);
   await leader.lead(async () => {
     leader.stop();
     await leader.timers.advance(20_000);
@@ -109,7 +119,8 @@ Deno.test("a role may write while it shuts down, but only as long as its term la
 });
 
 Deno.test("work that a role leaves behind cannot write", async () => {
-  const leader = await startLeader(), released = Promise.withResolvers<void>();
+  const leader = await startLeader();
+  const released = Promise.withResolvers<void>();
   let late: Promise<unknown> | undefined;
   await leader.lead(async () => void (late = released.promise.then(() => write(fencedTransport(recordRequests())))));
   released.resolve();
@@ -118,8 +129,11 @@ Deno.test("work that a role leaves behind cannot write", async () => {
 
 for (const protocol of ["HTTP/2", "HTTP/1.1"]) {
   Deno.test(`a write that waits for its ${protocol} connection during a pause is not sent`, async () => {
-    const authority = await createTestCa(), certificate = await authority.server("127.0.0.1");
-    const leader = await startLeader(), received: string[] = [], sockets: Socket[] = [];
+    const authority = await createTestCa();
+    const certificate = await authority.server("127.0.0.1");
+    const leader = await startLeader();
+    const received: string[] = [];
+    const sockets: Socket[] = [];
     const respond = (request: { method?: string | undefined }, response: { end(): void }): void => {
       received.push(request.method!);
       response.end();
@@ -142,3 +156,17 @@ for (const protocol of ["HTTP/2", "HTTP/1.1"]) {
     }
   });
 }
+
+Deno.test("a term ends after the machine slept, and after a pause in which the clock was set back", async () => {
+  // A sleeping machine advances only its wall clock.
+  for (const [pausedMs, jumpMs] of [[0, 10_000], [10_000, -3_600_000]] as const) {
+    const leader = await startLeader();
+    const wire = recordRequests();
+    await leader.lead(async () => {
+      leader.pause(pausedMs);
+      leader.timers.shiftWallClock(jumpMs);
+      await assert.rejects(write(fencedTransport(wire)), LOST);
+    });
+    assert.deepEqual(wire.sent, []);
+  }
+});

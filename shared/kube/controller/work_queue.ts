@@ -71,7 +71,8 @@ export class WorkQueue {
 
   constructor(options: WorkQueueOptions) {
     this.#options = options;
-    const { metrics } = options, labels = ["queue"];
+    const { metrics } = options;
+    const labels = ["queue"];
     this.#depth = metrics?.gauge("convoy_queue_depth", "Number of keys waiting in the work queue", labels);
     this.#adds = metrics?.counter("convoy_queue_adds_total", "Number of keys enqueued, excluding duplicates", labels);
     this.#retries = metrics?.counter("convoy_queue_retries_total", "Number of keys requeued after a failure", labels);
@@ -116,7 +117,7 @@ export class WorkQueue {
   addAfter(key: string, ms: number): void {
     if (ms <= 0) return this.add(key);
     if (this.#closed) return;
-    const at = this.#options.clock.now() + ms;
+    const at = this.#options.clock.monotonic() + ms;
     const old = this.#delayed.get(key);
     if (old && old.at <= at) return;
     if (!old && this.#dropIfFull()) return;
@@ -129,16 +130,16 @@ export class WorkQueue {
   }
 
   /** Schedules the key's next reconcile, replacing the previous schedule. Passing undefined cancels it. */
-  setNext(key: string, ms: number | undefined): void {
+  setNext(key: string, ms: number | undefined, priority = false): void {
     this.#next.get(key)?.();
     this.#next.delete(key);
     if (ms === undefined || this.#closed) return;
-    if (ms <= 0) return this.add(key);
+    if (ms <= 0) return this.add(key, priority);
     this.#next.set(
       key,
       this.#options.clock.after(ms, () => {
         this.#next.delete(key);
-        this.add(key);
+        this.add(key, priority);
       }),
     );
   }
@@ -196,7 +197,7 @@ export class WorkQueue {
   #adjustBudget(partition: Partition, key: string, startedAt: number): void {
     const { growth, clock, partitionBudget = Infinity } = this.#options;
     if (!growth) return;
-    const grows = this.#idleWorkers.length > growth.reservedWorkers && clock.now() - startedAt < SLOW_KEY_MS;
+    const grows = this.#idleWorkers.length > growth.reservedWorkers && clock.monotonic() - startedAt < SLOW_KEY_MS;
     partition.budget = Math.max(partitionBudget, Math.min(partition.running + (grows ? 2 : 0), growth.maxBudget(key)));
   }
 
@@ -215,7 +216,7 @@ export class WorkQueue {
       this.#partitions.set(name, partition);
     }
     partition[priority ? "priority" : "waiting"].add(key);
-    this.#waiting.set(key, { partition: name, since: this.#options.clock.now() });
+    this.#waiting.set(key, { partition: name, since: this.#options.clock.monotonic() });
     this.#adds?.inc({ queue: this.#options.name });
     this.#depth?.set(this.#waiting.size, { queue: this.#options.name });
     this.#schedulePartition(name, partition);
@@ -251,10 +252,15 @@ export class WorkQueue {
       partition.running++;
       const { since } = this.#waiting.get(key)!;
       this.#waiting.delete(key);
-      this.#running.set(key, { partition: name, again: false, priority: false, since: this.#options.clock.now() });
+      this.#running.set(key, {
+        partition: name,
+        again: false,
+        priority: false,
+        since: this.#options.clock.monotonic(),
+      });
       this.#schedulePartition(name, partition);
       this.#depth?.set(this.#waiting.size, { queue: this.#options.name });
-      this.#latency?.observe((this.#options.clock.now() - since) / 1000, { queue: this.#options.name });
+      this.#latency?.observe((this.#options.clock.monotonic() - since) / 1000, { queue: this.#options.name });
       return key;
     }
     return undefined;

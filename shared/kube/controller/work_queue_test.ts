@@ -212,3 +212,16 @@ Deno.test("WorkQueue never hands out a key twice, loses a key or exceeds a budge
     queue.close();
   }));
 });
+
+Deno.test("WorkQueue keeps the earlier of two delays when the wall clock jumps between them", async () => {
+  for (const jumpMs of [3_600_000, -3_600_000]) {
+    const { queue, clock } = setUp();
+    queue.addAfter("shortened", 60_000);
+    queue.addAfter("unchanged", 1_000);
+    clock.shiftWallClock(jumpMs);
+    queue.addAfter("shortened", 1_000);
+    queue.addAfter("unchanged", 60_000);
+    await clock.advance(1_000);
+    assert.deepEqual(takeAll(queue).sort(), ["shortened", "unchanged"]);
+  }
+});

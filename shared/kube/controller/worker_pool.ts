@@ -36,12 +36,14 @@ export async function runWorkerPool(options: WorkerPoolOptions): Promise<void> {
   const processKeys = async () => {
     for (let key = await take(); key !== undefined; key = await take()) {
       if (clock.awaitTimeSlice) await clock.awaitTimeSlice();
-      let isReplaced = false, cancel = () => {};
+      let isReplaced = false;
+      let cancel = () => {};
       const scheduleReplacement = () => {
-        const due = clock.now() + BLOCKED_MS;
+        const due = clock.monotonic() + BLOCKED_MS;
         cancel = clock.after(BLOCKED_MS, () => {
           if (
-            clock.now() - due > MAX_TIMER_LAG_MS || overflowWorkers >= MAX_OVERFLOW_WORKERS || options.isSaturated?.()
+            clock.monotonic() - due > MAX_TIMER_LAG_MS || overflowWorkers >= MAX_OVERFLOW_WORKERS ||
+            options.isSaturated?.()
           ) {
             return scheduleReplacement();
           }

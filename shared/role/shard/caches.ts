@@ -119,11 +119,13 @@ export class ShardCaches implements Shard, InformerFactory {
   async #drain(buckets: readonly number[], signal: AbortSignal): Promise<void> {
     const moving = buckets.map((bucket) => this.#shown.get(bucket)!);
     for (const { move } of moving) move.abort(new DOMException("The Cluster moves to another shard", "AbortError"));
-    const drained = Promise.all(moving.flatMap(({ reconciles }) => [...reconciles])), late = new AbortController();
+    const drained = Promise.all(moving.flatMap(({ reconciles }) => [...reconciles]));
+    const late = new AbortController();
     const giveUp = () => late.abort(new Error("A reconcile did not end when its Cluster had to move to another shard"));
-    const { clock } = this.options, startedAt = clock.now();
+    const { clock } = this.options;
+    const startedAt = clock.monotonic();
     await orAbort(orAbort(drained, late.signal), signal).finally(clock.after(DRAIN_LIMIT_MS, giveUp));
-    if (clock.now() - startedAt >= RECONCILE_GRACE_MS) await sleep(clock, LATE_REQUEST_MS, signal);
+    if (clock.monotonic() - startedAt >= RECONCILE_GRACE_MS) await sleep(clock, LATE_REQUEST_MS, signal);
     this.#hide(buckets);
   }
 
@@ -165,12 +167,14 @@ export class ShardCaches implements Shard, InformerFactory {
   }
 
   #createView(resource: Resource): View {
-    const source = this.#sources.informers.for(resource), cache = new InformerCache(resource, this.options.logger);
+    const source = this.#sources.informers.for(resource);
+    const cache = new InformerCache(resource, this.options.logger);
     const update = (object: KubeObject) => this.#isShown(object) ? cache.set(object) : cache.remove(object);
     source.addHandler({ onAdd: update, onUpdate: (_old, object) => update(object), onDelete: (o) => cache.remove(o) });
     const informer = cache.toInformer(source);
     informer.retain = (key) => {
-      const object = cache.get(key), bucket = object && this.#shown.get(api.getBucket(object) ?? -1);
+      const object = cache.get(key);
+      const bucket = object && this.#shown.get(api.getBucket(object) ?? -1);
       if (!bucket) return { signal: new AbortController().signal, release() {} };
       if (bucket.move.signal.aborted) return undefined;
       const { promise, resolve } = Promise.withResolvers<void>();
