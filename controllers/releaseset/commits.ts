@@ -13,16 +13,22 @@ import {
   ORIGINAL_REPOSITORY_ANNOTATION,
   type ReleaseSet,
 } from "../../shared/api/mod.ts";
-import { ArtifactError, type ArtifactStore } from "../../shared/render/artifact/mod.ts";
-import { digestValuesFiles } from "../../shared/render/pipeline/mod.ts";
+import { ArtifactError } from "../../shared/render/artifact/mod.ts";
+import {
+  digestSourceInputs,
+  digestValuesInputs,
+  type InputStore,
+  selectFileSettings,
+} from "../../shared/render/pipeline/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { equalJson } from "../../shared/base/json/mod.ts";
+import { canonicalJson, equalJson } from "../../shared/base/json/mod.ts";
 import { type Condition, hasReason, type Informer, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import type { ReleaseContent } from "../../shared/api/releaseset/mod.ts";
 import { findUsableSource } from "./granted.ts";
 import { listSnapshots } from "./indexes.ts";
 import { SNAPSHOT_OWNER, truncateName } from "./names.ts";
 import {
+  pinKey,
   type ResolvedSources,
   type SourcePin,
   type SourcePins,
@@ -40,24 +46,24 @@ const BASELINE = "convoy.kumodo.io/baseline-commit";
 
 export interface CommitDeps {
   client: KubeClient;
-  artifacts: Pick<ArtifactStore, "pathDigest">;
+  artifacts: InputStore;
   repositories: Informer<GitRepository>;
   listGrants: GrantLister;
 }
 
 /** Selects the snapshots of one set, and creates those that are missing. */
 export class CommitResolver {
-  /** Path digests of the last reconcile, by artifact and pin key. */
-  #digests = new Map<string, string>();
-
-  /** Resolves the Git sources among `contents`, which are keyed by `pinKey`, and the repositories in `values`. */
+  /** Resolves the Git sources and the values repositories of the contents. */
   async resolve(
     { client, artifacts, repositories, listGrants }: CommitDeps,
     set: ReleaseSet,
-    contents: ReadonlyMap<string, ReleaseContent>,
+    all: readonly ReleaseContent[],
     signal: AbortSignal,
-    values: ReadonlyMap<string, ReleaseContent> = new Map(),
   ): Promise<ResolvedSources> {
+    // Releases with the same pin can still read different files, for example from other Jsonnet libraries.
+    const readers = Map.groupBy(all, pinKey);
+    const contents = sortByKey(readers).map(([key, group]) => [key, group.at(-1)!] as const);
+    const values = listValuesContents(all);
     // Oldest first, so that a Release whose files did not change keeps its snapshot.
     const snapshots = listSnapshots(repositories, set).sort((a, b) =>
       creationOrderKey(a) < creationOrderKey(b) ? -1 : 1
@@ -74,7 +80,7 @@ export class CommitResolver {
         namespace: namespace ?? set.metadata.namespace ?? "",
         name,
       });
-    const digests = new Map<string, string>(), sources = new Map<string, ResolvedSources["sources"][number]>();
+    const sources = new Map<string, ResolvedSources["sources"][number]>();
     const pins = new Map<string, SourcePin | SourceProblem>();
     const requested = new Set<GitRepository>();
     let waiting: string | undefined;
@@ -82,17 +88,15 @@ export class CommitResolver {
     for (const [key, { spec: { source: { git, namespace }, render } }] of [...contents, ...values]) {
       if (!git) continue;
       const isValues = values.has(key);
-      const computeDigest = async ({ status }: GitRepository, valuesFiles = render.helm?.valuesFiles ?? []) => {
-        const id = `${status!.artifact!.digest}\n${key}\n${valuesFiles.length}`;
-        const digest = this.#digests.get(id) ??
-          await (isValues
-            ? digestValuesFiles(artifacts, status!.artifact!, render.helm)
-            : artifacts.pathDigest(status!.artifact!, git.path, [
-              ...valuesFiles,
-              ...render.kustomize?.components ?? [],
-            ]));
-        digests.set(id, digest);
-        return digest;
+      const variants = listFileSettings(readers.get(key) ?? []);
+      const computeDigest = async ({ status }: GitRepository, valuesFiles = render.helm?.valuesFiles) => {
+        const artifact = status!.artifact!;
+        if (isValues) return await digestValuesInputs(artifacts, artifact, render.helm);
+        const digests: string[] = [];
+        for (const settings of variants) {
+          digests.push(await digestSourceInputs(artifacts, artifact, git.path, { ...settings, helm: { valuesFiles } }));
+        }
+        return digests.join();
       };
       const block = (message: string) => pins.set(key, { reason: "SourceNotReady", message });
       const waitFor = (repository: GitRepository | undefined, message: string) => {
@@ -100,7 +104,8 @@ export class CommitResolver {
         if (ready?.status === "False") block(`${message}: ${ready.reason}: ${ready.message}`);
         else waiting ??= message;
       };
-      const source = findFollowed(namespace, git.repository), title = `GitRepository ${git.repository}`;
+      const source = findFollowed(namespace, git.repository);
+      const title = `GitRepository ${git.repository}`;
       if (typeof source === "string") {
         block(source);
         continue;
@@ -150,11 +155,11 @@ export class CommitResolver {
         await writeSnapshot(client, set, source, commit, undefined, signal);
       }
     }
-    this.#digests = digests;
 
     // Snapshots use the current URL and credentials of the followed repository.
     for (const snapshot of snapshots) {
-      const { namespace, annotations } = snapshot.metadata, commit = snapshot.spec.ref?.commit;
+      const { namespace, annotations } = snapshot.metadata;
+      const commit = snapshot.spec.ref?.commit;
       const source = findFollowed(namespace, annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] ?? "");
       if (typeof source === "string" || !commit) continue;
       if (!snapshot.metadata.annotations?.[BASELINE] || !equalJson(snapshot.spec, snapshotSpec(source, commit))) {
@@ -166,13 +171,18 @@ export class CommitResolver {
 }
 
 /** Returns one content per `valuesPinKey`, with the values repository as its source. */
-export function listValuesContents(contents: readonly ReleaseContent[]): Map<string, ReleaseContent> {
+function listValuesContents(contents: readonly ReleaseContent[]): Map<string, ReleaseContent> {
   const found = new Map<string, ReleaseContent>();
   for (const content of contents) {
     const key = valuesPinKey(content);
     if (key !== undefined && !found.has(key)) found.set(key, getValuesUse(content)!);
   }
   return new Map(sortByKey(found));
+}
+
+function listFileSettings(contents: readonly ReleaseContent[]): ReturnType<typeof selectFileSettings>[] {
+  const all = contents.map(({ spec }) => selectFileSettings(spec.render));
+  return [...new Map(all.map((settings) => [canonicalJson(settings), settings])).values()];
 }
 
 function parseCommit({ status }: GitRepository): string | undefined {

@@ -102,6 +102,7 @@ Deno.test("addContentDigest() reports artifact errors and requeues only those th
   const artifact = { digest: "sha256:x", revision: "r", lastUpdateTime: "" };
   const release = { spec: { render: {} } } as unknown as Release;
   const failing = (problem: "FetchFailed" | "Unsafe") => ({
+    files: () => Promise.reject(new ArtifactError(problem, "no connection")),
     pathDigest: () => Promise.reject(new ArtifactError(problem, "no connection")),
   });
   const found = { artifact, path: "." };

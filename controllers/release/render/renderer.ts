@@ -5,7 +5,7 @@ import { canonicalJson, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { type Clock, limitEntries, type Metrics } from "../../../shared/base/runtime/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { type Informer, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
-import { ArtifactError, type ArtifactRef, type ArtifactStore } from "../../../shared/render/artifact/mod.ts";
+import { ArtifactError, type ArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import {
   computeRenderRef,
   createEngines,
@@ -14,10 +14,12 @@ import {
   evictRender,
   getRender,
   getRenderDefaults,
+  ignoresOverlay,
   type InstallState,
   installState,
   isPrerequisite,
   isSyncHook,
+  listArtifact,
   ListedFiles,
   mountRemotes,
   nextRevision,
@@ -79,7 +81,7 @@ interface CachedRender {
 
 /** Identifies the inputs of a render without reading its files. */
 export function renderInputs(release: Release, source: Source, inputs: RenderInputs): string {
-  const digest = sha256(canonicalJson([inputs, source.valuesContent ?? ""]));
+  const digest = sha256(canonicalJson([inputs, source.valuesContent ?? "", ignoresOverlay(release)]));
   return canonicalJson([release.metadata.uid, source.content, source.path, release.spec.render, digest]);
 }
 
@@ -101,8 +103,6 @@ export class Renderer {
   readonly #contents = new LRUCache<string, RenderContent>({ maxSize: CACHE_BYTES, max: 4096 });
   /** Secret data among the inputs, by {@link renderInputs}. */
   readonly #secrets = new LRUCache<string, SecretTexts>({ maxSize: CACHE_BYTES });
-  /** File lists by the artifact's digest. Many Releases read the same repository. */
-  readonly #files = new LRUCache<string, Promise<SourceFiles>>({ max: 8 });
 
   constructor(
     deps: {
@@ -320,23 +320,13 @@ export class Renderer {
     if (!listed) return await prepareRender(new ListedFiles([]), source.path, { type: "Manifests" }, context);
     const mounted = await mountRemotes(listed, source.remotes, this.#artifacts);
     const files = meter.files(addCharts(mounted, source.charts, this.#artifacts));
-    const valuesRepository = source.values && meter.files(await this.#listArtifact(source.values));
+    const valuesRepository = source.values && meter.files(await listArtifact(this.#artifacts, source.values));
     return await prepareRender(files, source.path, release.spec.render, { ...context, valuesRepository });
-  }
-
-  #listArtifact(artifact: ArtifactRef): Promise<SourceFiles> {
-    let files = this.#files.get(artifact.digest);
-    if (!files) {
-      files = this.#artifacts.files(artifact, ".", { linked: true }).then((all) => new ListedFiles(all));
-      this.#files.set(artifact.digest, files);
-      files.catch(() => this.#files.delete(artifact.digest));
-    }
-    return files;
   }
 
   /** Returns undefined if the path does not exist and `spec.allowEmpty` permits that. */
   async #listFiles({ artifact, path }: Source, { spec }: Release): Promise<SourceFiles | undefined> {
-    const found = await this.#listArtifact(artifact);
+    const found = await listArtifact(this.#artifacts, artifact);
     if (found.file(path) || found.isFolder(path)) return found;
     if (spec.allowEmpty) return undefined;
     try {

@@ -12,9 +12,13 @@ import {
 } from "../../../shared/api/mod.ts";
 import type { KubeObject } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
-import { ArtifactError, type ArtifactRef, type ArtifactStore } from "../../../shared/render/artifact/mod.ts";
-import { digestValuesFiles } from "../../../shared/render/pipeline/mod.ts";
-import type { FetchedRemote } from "../../../shared/render/pipeline/mod.ts";
+import { ArtifactError, type ArtifactRef } from "../../../shared/render/artifact/mod.ts";
+import {
+  digestSourceInputs,
+  digestValuesInputs,
+  type FetchedRemote,
+  type InputStore,
+} from "../../../shared/render/pipeline/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { POLL_MS } from "../common/requeue.ts";
 
@@ -34,7 +38,7 @@ export interface FoundSource {
 
 /** A source that is ready to be rendered. */
 export interface Source extends FoundSource {
-  /** Digest of all files that a render of the path can read. */
+  /** Digest of the files that a render of the path reads or looks for. */
   content: string;
   /** Digest of the files that a render reads from the values repository. */
   valuesContent?: string;
@@ -142,31 +146,31 @@ export function describeApplied(release: Release): string {
 }
 
 /**
- * Adds the digest of the files that a render can read, so that a revision that changes none of them is not rendered.
+ * Adds the digest of the files that a render depends on, so that a revision that changes none of them is not rendered.
  * @returns Blocked with SourceFailed if the artifact is unavailable
  */
 export async function addContentDigest(
   found: FoundSource,
   { spec }: Pick<Release, "spec">,
-  artifacts: Pick<ArtifactStore, "pathDigest">,
+  artifacts: InputStore,
 ): Promise<Source | Blocked> {
   try {
     const content = await digestSourcePath(artifacts, found, { spec });
     if (!found.values) return { ...found, content };
-    return { ...found, content, valuesContent: await digestValuesFiles(artifacts, found.values, spec.render.helm) };
+    return { ...found, content, valuesContent: await digestValuesInputs(artifacts, found.values, spec.render.helm) };
   } catch (error) {
     if (error instanceof ArtifactError) return sourceFailed(error);
     throw error;
   }
 }
 
-/** Returns the digest of the source's files that a render can read. @throws ArtifactError */
+/** Returns the digest of the source's files that a render depends on. @throws ArtifactError */
 export function digestSourcePath(
-  artifacts: Pick<ArtifactStore, "pathDigest">,
+  artifacts: InputStore,
   { artifact, path }: FoundSource,
-  { spec: { render: { helm, kustomize } } }: Pick<Release, "spec">,
+  { spec }: Pick<Release, "spec">,
 ): Promise<string> {
-  return artifacts.pathDigest(artifact, path, [...helm?.valuesFiles ?? [], ...kustomize?.components ?? []]);
+  return digestSourceInputs(artifacts, artifact, path, spec.render);
 }
 
 /** Converts the error to `Blocked`. An unavailable artifact is retried, but an invalid one awaits a new revision. */

@@ -21,6 +21,8 @@ export interface ArtifactFile {
   linkedAt?: string;
   /** The size in bytes, if it is known without reading the file. */
   size?: number;
+  /** Identifies the content, if it is known without reading the file. */
+  digest?: string;
   read(): Promise<Uint8Array>;
 }
 
@@ -46,8 +48,8 @@ export interface ArtifactStore {
    */
   files(ref: ArtifactRef, path: string, options?: { linked?: boolean }): Promise<ArtifactFile[]>;
   /**
-   * Returns a digest of every file that a render of `path` can read, including files outside `path`. `extraPaths`
-   * lists additional files and directories, relative to `path`.
+   * Returns the digest for which the version ranges and moving remotes of `path` are resolved once. It does not identify
+   * the inputs of a render. `extraPaths` lists additional files and directories, relative to `path`.
    */
   pathDigest(ref: ArtifactRef, path: string, extraPaths?: readonly string[]): Promise<string>;
   /** Deletes all artifacts except those in `keep` and those stored recently. */

@@ -1,9 +1,9 @@
 /**
- * Computes a digest per path, so that a commit to a monorepo re-renders only the applications that it affects.
+ * Computes `status.dependencies[].content` of a source: a version range or a moving remote is resolved once for each
+ * value. The values are stored, so any change to this computation would move the dependencies of deployed Releases.
  *
- * The digest includes files outside the path: symlink targets, and files that kustomizations and charts reference with
- * `..`, such as bases, components, generator inputs and `file://` dependencies. Any string that could be such a path
- * is treated as one. An extra file only costs a redundant render, but a missing file would hide a change.
+ * The digest covers the path, its symlink targets, and every string with `..` in a kustomization or chart that names a
+ * file. That is an approximation, which must never decide whether to render. `digestSourceInputs` decides that.
  * @module
  */
 import { Buffer } from "node:buffer";
@@ -38,7 +38,7 @@ export class PathDigests {
   constructor(private readonly read: ReadBlob) {}
 
   /**
-   * Returns a digest of every file that a render of `path` can read, or undefined if `path` does not exist.
+   * Returns the digest of `path`, or undefined if `path` does not exist.
    * @param extraPaths additional files and directories, relative to `path`
    */
   async get(tree: Tree, path: string, extraPaths: readonly string[] = []): Promise<string | undefined> {

@@ -138,6 +138,7 @@ export class DiskArtifactStore implements ArtifactStore {
     return {
       path: entry.path,
       size: known && "file" in known ? known.file.size : 0,
+      digest: known && "file" in known ? known.file.sha256 : `symlink ${entry.sha256}`,
       read: async () => {
         const target = known ?? tree.resolve(entry.path);
         if (!target || !("file" in target)) {

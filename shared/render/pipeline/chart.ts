@@ -4,14 +4,13 @@ import { defaultLimits, resolvePath } from "../artifact/mod.ts";
 import { equalJson, isObject, type JsonObject } from "../../base/json/mod.ts";
 import { formatCount, ParseBudget } from "../../base/yaml/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../kube/client/mod.ts";
-import type { Decryptor } from "./decryption.ts";
 import { readDependencies, scalarToString } from "./dependencies.ts";
 import { addDocument, type LocatedObject, type ManifestFile, parseManifests } from "./documents.ts";
 import type { EngineFile, HelmOutput } from "./engine/contract.ts";
 import { createFileError, createProblem, type RenderProblem } from "./error.ts";
 import { hasHookAnnotation } from "./hooks.ts";
 import { rejectLfsPointers } from "./lfs_pointers.ts";
-import { cleanPath, readFiles, type SourceFiles } from "./source_files.ts";
+import { cleanPath, type FileDecryptor, readFiles, type SourceFiles } from "./source_files.ts";
 
 const HOOK_ANNOTATION = "helm.sh/hook";
 /** Hooks that `helm test` runs. */
@@ -32,7 +31,7 @@ const READ_BY_HELM =
 export async function collectChart(
   files: SourceFiles,
   folder: string,
-  decryption: Decryptor,
+  decryption: FileDecryptor,
 ): Promise<EngineFile[]> {
   const chart = new Map<string, ManifestFile>(), root = cleanPath(folder);
   const add = (from: string, to: string) => {

@@ -3,18 +3,16 @@ import { createHash } from "node:crypto";
 import { sha256 } from "../artifact/mod.ts";
 import { isHubOnly, type Release, type ReleaseSpec } from "../../api/mod.ts";
 import { canonicalJson, stringifyJson } from "../../base/json/mod.ts";
-import { collectChart } from "./chart.ts";
+import { collectFiles } from "./collect_files.ts";
 import { type DecryptionKeys, Decryptor } from "./decryption.ts";
 import type { EngineFile, HelmJob, KustomizeJob } from "./engine/contract.ts";
-import { createFileError } from "./error.ts";
-import { KUSTOMIZATION_NAMES } from "./kustomization_file.ts";
-import { createKustomizeJob, createPostRenderJob } from "./overlay.ts";
-import { type PlainFolder, readPlainFolder } from "./plain_folder.ts";
+import { ignoresOverlay } from "./ignored_overlay.ts";
+import type { PlainFolder } from "./plain_folder.ts";
 import { cleanPath, type SourceFiles } from "./source_files.ts";
 import { mergeVariables, substituteValues, type Variable } from "./substitute/mod.ts";
 import { type ChartValues, SecretTexts } from "./secret_texts.ts";
 import { resolveTargetPaths } from "./target_path.ts";
-import { readValuesFiles, withoutValuesRepository } from "./values_files.ts";
+import { withoutValuesRepository } from "./values_files.ts";
 
 export type RenderSettings = Partial<ReleaseSpec["render"]>;
 
@@ -42,12 +40,20 @@ export interface RenderContext extends DecryptionKeys {
   rollout?: number;
   /** Whether to render the first rollout as an upgrade. @default false */
   isUpgrade?: boolean;
+  /** Whether plain manifests are rendered without `render.kustomize`, as earlier versions did. @default false */
+  ignoresOverlay?: boolean;
 }
 
-/** Returns the release name and namespace to use if a Release's settings have none. */
-export function getRenderDefaults(release: Release): Pick<RenderContext, "releaseName" | "namespace"> {
+/** Returns the part of the context that follows from the Release itself. */
+export function getRenderDefaults(
+  release: Release,
+): Pick<RenderContext, "releaseName" | "namespace" | "ignoresOverlay"> {
   const { name, namespace = "default" } = release.metadata;
-  return { releaseName: name, namespace: isHubOnly(release) ? namespace : "default" };
+  return {
+    releaseName: name,
+    namespace: isHubOnly(release) ? namespace : "default",
+    ignoresOverlay: ignoresOverlay(release),
+  };
 }
 
 interface CommonJob {
@@ -96,36 +102,32 @@ export async function prepareRender(
   context: RenderContext,
 ): Promise<RenderJob> {
   const path = cleanPath(folder);
-  const type = resolveRenderType(files, path, settings);
   const namespace = settings.targetNamespace ?? context.namespace ?? "default";
-  const secrets = new SecretTexts(), decryption = new Decryptor(context, secrets);
+  const secrets = new SecretTexts();
+  const decryption = new Decryptor(context, secrets);
   secrets.addValues(context.values ?? []);
   const resolved = settings.substitute && resolveVariables(settings.substitute, context, secrets);
-  const isForValues = settings.substitute?.target === "Values", variables = isForValues ? undefined : resolved;
+  const isForValues = settings.substitute?.target === "Values";
+  const variables = isForValues ? undefined : resolved;
   const common: CommonJob = { folder: path || ".", settings: withoutValuesRepository(settings), namespace, variables };
   const unreadable = new Map(context.variables?.map(({ name, problem }) => [name, problem]));
   for (const name of Object.keys(settings.substitute?.variables ?? {})) unreadable.delete(name);
+  const collected = await collectFiles(files, path, settings, { ...context, decryption });
+  const { type } = collected;
   if (type === "Manifests") {
-    const plain = await readPlainFolder(files, path, settings, decryption);
-    const read = [...plain.files, ...plain.jsonnet?.files ?? [], ...plain.postRender?.files ?? []];
-    const digest = computeDigest(type, common, read, plain.jsonnet?.paths);
-    return { type, digest, ...common, secrets, unreadable, ...plain };
-  }
-  if (settings.include?.length || settings.exclude?.length) {
-    const problem = `render.include and render.exclude select plain manifests, but this path is rendered with ${type}`;
-    throw createFileError(path || ".", `${problem}: remove them, or set render.type: Manifests`);
+    const read = [...collected.files, ...collected.jsonnet?.files ?? [], ...collected.postRender?.files ?? []];
+    const digest = computeDigest(type, common, read, collected.jsonnet?.paths);
+    return { ...collected, digest, ...common, secrets, unreadable };
   }
   if (type === "Kustomize") {
-    const job = await createKustomizeJob(files, path, settings.kustomize, decryption);
-    return { type, digest: computeDigest(type, common, job.files), ...common, secrets, unreadable, job };
+    return { ...collected, digest: computeDigest(type, common, collected.job.files), ...common, secrets, unreadable };
   }
-  const inSource = await readValuesFiles(files, path, settings.helm, context.valuesRepository);
+  const { postRender } = collected;
   const helm = resolved && isForValues ? substituteValues(settings, resolved, unreadable) : settings.helm;
-  const job = await createHelmJob(await collectChart(files, path, decryption), { ...settings, helm }, namespace, {
+  const job = await createHelmJob(collected.chart, { ...settings, helm }, namespace, {
     ...context,
-    values: await decryption.decryptValues([...inSource, ...context.values ?? []]),
+    values: await decryption.decryptValues([...collected.values, ...context.values ?? []]),
   });
-  const postRender = await createPostRenderJob(files, path, settings.kustomize, decryption);
   const sourceDigest = computeDigest(
     type,
     { ...common, folder: "" },
@@ -170,23 +172,6 @@ function resolveVariables(
 ): ReadonlyMap<string, string> {
   for (const { value, isSecret } of variables) if (isSecret) secrets.add([value, value.replaceAll("\n", "")]);
   return mergeVariables([...variables, ...Object.entries(inline).map(([name, value]) => ({ name, value }))]);
-}
-
-export function resolveRenderType(files: SourceFiles, path: string, settings: RenderSettings): RenderJob["type"] {
-  const { type = "Auto" } = settings;
-  if (type === "Auto") return detectRenderType(files.listFiles(path).map((f) => f.path), path);
-  if (type === "Helm" && !files.file(path ? `${path}/Chart.yaml` : "Chart.yaml")) {
-    throw createFileError(path || ".", "there is no Chart.yaml: correct the source path or render.type");
-  }
-  return type;
-}
-
-/** Selects Helm if the directory contains `Chart.yaml`, Kustomize if it contains a kustomization, or else Manifests. */
-export function detectRenderType(paths: readonly string[], folder: string): "Helm" | "Kustomize" | "Manifests" {
-  const prefix = folder.replace(/^(\.?\/)+|\/+$/g, "").replace(/^\.$/, "");
-  const names = new Set(paths.map((p) => prefix ? p.startsWith(`${prefix}/`) ? p.slice(prefix.length + 1) : "" : p));
-  if (names.has("Chart.yaml")) return "Helm";
-  return KUSTOMIZATION_NAMES.some((n) => names.has(n)) ? "Kustomize" : "Manifests";
 }
 
 async function createHelmJob(

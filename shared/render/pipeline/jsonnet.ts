@@ -5,14 +5,9 @@ import { resolvePath } from "../artifact/mod.ts";
 import type { ManifestFile } from "./documents.ts";
 import type { EngineFile, JsonnetJob } from "./engine/contract.ts";
 import { createFileError } from "./error.ts";
+import { listImports } from "./jsonnet_imports.ts";
 import { rejectLfsPointers } from "./lfs_pointers.ts";
 import { readFiles, type SourceFiles } from "./source_files.ts";
-
-/**
- * The path of an import is always a literal. A match in a comment only adds a file to the job, and an import that does
- * not match fails the render.
- */
-const IMPORT = /(?<=\bimport(?:str|bin)?\s{0,200}@?["'])[^"'\n]{1,1024}(?=["'])/g;
 
 /** Returns undefined if there is nothing to evaluate. @throws RenderError if a library is outside the source */
 export async function createJsonnetJob(
@@ -24,18 +19,25 @@ export async function createJsonnetJob(
   if (programs.length === 0) return undefined;
   // Like Argo CD, search the Release's directory after the libraries.
   const libraries = [folder, ...(settings.libraries ?? []).map((library) => resolveLibrary(source, library))];
-  const collected = new Map(programs.map((file) => [file.path, file])), files: EngineFile[] = [];
+  const collected = new Map(programs.map((file) => [file.path, file]));
+  const addImports = (code: string, directory: string): void => {
+    for (const name of listImports(code)) {
+      for (const searched of [directory, ...libraries]) {
+        const imported = source.file(resolvePath(searched, name) ?? "");
+        if (imported && !collected.has(imported.path)) collected.set(imported.path, imported);
+      }
+    }
+  };
+  for (const { value, code } of [...settings.externalVariables ?? [], ...settings.topLevelArguments ?? []]) {
+    if (code) addImports(value, "");
+  }
+  const files: EngineFile[] = [];
   let bytes = 0;
   for (const file of collected.values()) {
     const { path, data } = (await readFiles([file], bytes))[0]!;
     files.push({ path, data });
     bytes += data.length;
-    for (const [name] of new TextDecoder().decode(data).matchAll(IMPORT)) {
-      for (const directory of [posix.dirname(path), ...libraries]) {
-        const imported = source.file(resolvePath(directory, name) ?? "");
-        if (imported && !collected.has(imported.path)) collected.set(imported.path, imported);
-      }
-    }
+    addImports(new TextDecoder().decode(data), posix.dirname(path));
   }
   return { ...settings, libraries, paths: programs.map(({ path }) => path), files: rejectLfsPointers(files) };
 }

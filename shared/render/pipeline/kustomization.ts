@@ -4,14 +4,13 @@ import { isObject, type JsonValue } from "../../base/json/mod.ts";
 import { ParseBudget } from "../../base/yaml/mod.ts";
 import type { EngineFile } from "./engine/contract.ts";
 import type { ManifestFile } from "./documents.ts";
-import type { Decryptor } from "./decryption.ts";
 import { createProblem, MAX_PROBLEMS, RenderError, type RenderProblem } from "./error.ts";
 import { findKustomization, parseText, PLUGIN_FIELDS } from "./kustomization_file.ts";
 import { prepareChartFile } from "./kustomize_charts.ts";
 import { rejectLfsPointers } from "./lfs_pointers.ts";
 import { Localizer, MissingRemoteError } from "./localizer.ts";
 import { redactUrl } from "./remote_url.ts";
-import { readFiles, type SourceFiles } from "./source_files.ts";
+import { type FileDecryptor, readFiles, type SourceFiles } from "./source_files.ts";
 import { decodeFile } from "./text_encoding.ts";
 
 /** The kustomization fields whose entries must be existing files or directories. */
@@ -24,7 +23,7 @@ const RESOURCE_FIELDS = ["resources", "bases", "components"];
 export async function collectKustomization(
   files: SourceFiles,
   folders: readonly string[],
-  decryption: Decryptor,
+  decryption: FileDecryptor,
 ): Promise<EngineFile[]> {
   const localizer = new Localizer(files);
   await localizer.localize(folders);

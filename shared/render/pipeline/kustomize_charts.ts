@@ -4,13 +4,12 @@ import * as z from "zod";
 import { canonicalJson, isObject, type JsonObject, stringifyJson } from "../../base/json/mod.ts";
 import { ParseBudget } from "../../base/yaml/mod.ts";
 import { collectChart, hookEvents, isKnownHook, isTestHook, splitLikeHelm } from "./chart.ts";
-import type { Decryptor } from "./decryption.ts";
 import type { EngineFile, HelmJob, HelmOutput } from "./engine/contract.ts";
 import { createFileError } from "./error.ts";
 import { mergeInlineValues } from "./inline_values.ts";
 import { parseText } from "./kustomization_file.ts";
 import { rejectLfsPointers } from "./lfs_pointers.ts";
-import { readFiles, type SourceFiles } from "./source_files.ts";
+import { type FileDecryptor, readFiles, type SourceFiles } from "./source_files.ts";
 import { decodeFile } from "./text_encoding.ts";
 
 const text = z.string().default(""), flag = z.boolean().default(false), texts = z.array(z.string()).default([]);
@@ -114,7 +113,7 @@ export async function prepareChartFile(
   path: string,
   { entry, file, folder, valuesFile, additionalValuesFiles }: ChartRequest,
   source: SourceFiles,
-  decryption: Decryptor,
+  decryption: FileDecryptor,
 ): Promise<ChartFile> {
   const requireFile = (name: string) => {
     const found = source.file(name);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { renderManifests } from "../../../tests/support/render/manifests.ts";
 import { RenderError } from "./error.ts";
-import { detectRenderType } from "./job.ts";
+import { detectRenderType } from "./collect_files.ts";
 
 const files = (texts: Record<string, string | Uint8Array>) =>
   Object.entries(texts).map(([path, text]) => ({

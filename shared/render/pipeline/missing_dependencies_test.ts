@@ -128,13 +128,10 @@ Deno.test("MissingDependencyCache does not reread a chart that is unchanged in a
       }
       return { digest: await putDirectory(store, join(folder, "source")), revision: "r", lastUpdateTime: "" };
     };
-    let listed = 0;
+    let reads = 0;
     const needs = new MissingDependencyCache({
       pathDigest: (...args) => store.pathDigest(...args),
-      files: (ref, path, options) => {
-        listed++;
-        return store.files(ref, path, options);
-      },
+      files: async (...args) => (await store.files(...args)).map((f) => ({ ...f, read: () => (reads++, f.read()) })),
     });
     const yaml = chart(`- {name: redis, version: 17.x, repository: "${HOST}"}`);
     const first = await put({ "apps/web/Chart.yaml": yaml, "plain/a.yaml": "a: 1" });
@@ -142,10 +139,10 @@ Deno.test("MissingDependencyCache does not reread a chart that is unchanged in a
     assert.deepEqual([redis!.name, redis!.reference], ["redis", "17.x"]);
     assert.deepEqual(await needs.get(first, "plain"), []);
     assert.deepEqual(await needs.get(first, "none"), []);
-    const before = listed;
+    const before = reads;
     const second = await put({ "plain/a.yaml": "a: 2" });
     assert.deepEqual(await needs.get(second, "apps/web"), [redis]);
-    assert.equal(listed, before);
+    assert.equal(reads, before);
     const third = await put({ "apps/web/values.yaml": "a: 1" });
     assert.notEqual((await needs.get(third, "apps/web"))[0]!.content, redis!.content);
   } finally {

@@ -1,34 +1,36 @@
-/** Caches what must be fetched for a path of an artifact, so that an unchanged directory is read only once. @module */
-import { LRUCache } from "lru-cache";
+/** Caches what must be fetched for a path of an artifact, so that unchanged files are read only once. @module */
 import { canonicalJson } from "../../base/json/mod.ts";
-import { limitEntries } from "../../base/runtime/mod.ts";
-import { ArtifactError, type ArtifactRef, type ArtifactStore, sha256 } from "../artifact/mod.ts";
+import { type ArtifactRef, sha256 } from "../artifact/mod.ts";
 import { RenderError } from "./error.ts";
+import type { InputStore } from "./input_digest.ts";
 import { getDependencyKey, type MissingDependency, readMissingDependencies } from "./missing_dependencies.ts";
+import { ReadCache } from "./read_cache.ts";
 import { findRemotes, getRemoteSettings, type RemoteSettings } from "./remote_finder.ts";
-import { type FetchedRemote, mountRemotes } from "./remote_mounts.ts";
-import { cleanPath, ListedFiles, type SourceFiles } from "./source_files.ts";
+import { type FetchedRemote, getMountPath, mountRemotes } from "./remote_mounts.ts";
+import { cleanPath, type SourceFiles } from "./source_files.ts";
 
-const CHART = /(^|\/)Chart\.yaml$/, KUSTOMIZATION = /(^|\/)(kustomization\.ya?ml|Kustomization)$/;
-
-type Dependencies = Promise<readonly MissingDependency[]>;
+type Dependencies = readonly MissingDependency[];
 
 export class MissingDependencyCache {
-  readonly #cache = new LRUCache<string, Dependencies>(limitEntries(100_000));
-  readonly #files = new LRUCache<string, Promise<SourceFiles>>({ max: 2 });
+  readonly #cache: ReadCache<Dependencies | RenderError>;
 
-  constructor(private readonly artifacts: Pick<ArtifactStore, "files" | "pathDigest">) {}
+  constructor(private readonly artifacts: InputStore) {
+    this.#cache = new ReadCache(artifacts);
+  }
 
   /**
    * Returns the missing dependencies of the chart at `path`, or an empty list if there is no chart.
    * @throws RenderError if the chart is invalid, or ArtifactError if the artifact cannot be read
    */
-  async get(artifact: ArtifactRef, path: string): Dependencies {
-    const content = await this.artifacts.pathDigest(artifact, path);
-    return await this.#memoize(content, async () => {
-      if (!await this.#contains(artifact, path, CHART)) return [];
-      return await readMissingDependencies(await this.#listAll(artifact), cleanPath(path), content);
-    });
+  async get(artifact: ArtifactRef, path: string): Promise<Dependencies> {
+    const folder = cleanPath(path);
+    const found = await this.#read(
+      artifact,
+      [folder],
+      async (files) =>
+        files.file(cleanPath(`${folder}/Chart.yaml`)) ? await readMissingDependencies(files, folder, "") : [],
+    );
+    return await this.#withContent(found, artifact, path);
   }
 
   /**
@@ -41,52 +43,54 @@ export class MissingDependencyCache {
     path: string,
     render: RemoteSettings,
     findFetched: (dependency: MissingDependency) => Promise<ArtifactRef | undefined> | ArtifactRef | undefined,
-  ): Dependencies {
-    const settings = getRemoteSettings(render), components = settings.kustomize?.components;
-    const content = await this.artifacts.pathDigest(artifact, path, components), fetched: FetchedRemote[] = [];
+  ): Promise<Dependencies> {
+    const settings = getRemoteSettings(render);
+    const fetched: FetchedRemote[] = [];
     const seen = new Set<string>();
     while (true) {
-      const key = sha256(canonicalJson([content, settings, fetched.map((f) => [f.dependency, f.artifact.digest])]));
-      const remotes = await this.#memoize(key, async () => {
-        if (!components && !await this.#contains(artifact, path, KUSTOMIZATION)) return [];
-        const files = await mountRemotes(await this.#listAll(artifact), fetched, this.artifacts);
-        return await findRemotes(files, path, settings, content);
-      });
-      const count = fetched.length;
+      const mounts = fetched.map((remote) => [getMountPath(remote.dependency), remote.artifact.digest]);
+      const found = await this.#read(
+        artifact,
+        [path, settings, mounts],
+        async (files) => await findRemotes(await mountRemotes(files, fetched, this.artifacts), path, settings, ""),
+      );
+      const remotes = await this.#withContent(found, artifact, path, settings.kustomize?.components);
       for (const dependency of remotes.filter((remote) => !seen.has(getDependencyKey(remote)))) {
         seen.add(getDependencyKey(dependency));
-        const found = await findFetched(dependency);
-        if (found) fetched.push({ dependency, artifact: found });
+        const remote = await findFetched(dependency);
+        if (remote) fetched.push({ dependency, artifact: remote });
       }
-      if (fetched.length === count) return remotes;
+      if (fetched.length === mounts.length) return remotes;
     }
   }
 
-  #memoize(key: string, read: () => Dependencies): Dependencies {
-    let dependencies = this.#cache.get(key);
-    if (!dependencies) {
-      this.#cache.set(key, dependencies = read());
-      dependencies.catch((error) => !(error instanceof RenderError) && this.#cache.delete(key));
-    }
-    return dependencies;
+  async #read(
+    artifact: ArtifactRef,
+    key: unknown[],
+    read: (files: SourceFiles) => Promise<Dependencies>,
+  ): Promise<Dependencies> {
+    const { value } = await this.#cache.get(
+      artifact,
+      sha256(canonicalJson(key)),
+      (files) =>
+        read(files).catch((error) => {
+          if (error instanceof RenderError) return error;
+          throw error;
+        }),
+    );
+    if (value instanceof RenderError) throw value;
+    return value;
   }
 
-  async #contains(artifact: ArtifactRef, path: string, pattern: RegExp): Promise<boolean> {
-    const own = await this.artifacts.files(artifact, path).catch((error) => {
-      if (error instanceof ArtifactError && error.problem === "NotFound") return [];
-      throw error;
-    });
-    return own.some((file) => pattern.test(file.path));
-  }
-
-  /** Symlinks and bases can point anywhere, so they need a listing of the entire artifact. */
-  #listAll(artifact: ArtifactRef): Promise<SourceFiles> {
-    let files = this.#files.get(artifact.digest);
-    if (!files) {
-      files = this.artifacts.files(artifact, ".", { linked: true }).then((all) => new ListedFiles(all));
-      this.#files.set(artifact.digest, files);
-      files.catch(() => this.#files.delete(artifact.digest));
-    }
-    return files;
+  /** Adds the path digest to the references that can move. */
+  async #withContent(
+    dependencies: Dependencies,
+    artifact: ArtifactRef,
+    path: string,
+    components?: readonly string[],
+  ): Promise<Dependencies> {
+    if (dependencies.every(({ content }) => content === undefined)) return dependencies;
+    const content = await this.artifacts.pathDigest(artifact, path, components);
+    return dependencies.map((dependency) => dependency.content === undefined ? dependency : { ...dependency, content });
   }
 }

@@ -46,7 +46,10 @@ export {
 } from "./hooks.ts";
 export { cleanPath, ListedFiles, MAX_SOURCE_BYTES, type SourceFiles } from "./source_files.ts";
 export { decodeVariable, Substitution, SubstitutionLimitError, type Variable } from "./substitute/mod.ts";
-export { digestValuesFiles, listValuesPaths } from "./values_files.ts";
+export { digestSourceInputs, digestValuesInputs, type InputStore, selectFileSettings } from "./input_digest.ts";
+export { ignoresOverlay, overlayIgnoredGeneration } from "./ignored_overlay.ts";
+export { listArtifact } from "./read_cache.ts";
+export { listValuesPaths } from "./values_files.ts";
 export { decodeEntry } from "./text_encoding.ts";
 export { type ChartValues, SecretTexts } from "./secret_texts.ts";
 export {

@@ -2,11 +2,10 @@
 import type { ReleaseSpec } from "../../api/mod.ts";
 import { stringifyJson } from "../../base/json/mod.ts";
 import { resolvePath } from "../artifact/mod.ts";
-import type { Decryptor } from "./decryption.ts";
 import type { KustomizeJob } from "./engine/contract.ts";
 import { createFileError } from "./error.ts";
 import { collectKustomization } from "./kustomization.ts";
-import type { SourceFiles } from "./source_files.ts";
+import type { FileDecryptor, SourceFiles } from "./source_files.ts";
 
 type Overlay = ReleaseSpec["render"]["kustomize"];
 
@@ -22,7 +21,7 @@ export async function createKustomizeJob(
   files: SourceFiles,
   path: string,
   overlay: Overlay,
-  decryption: Decryptor,
+  decryption: FileDecryptor,
 ): Promise<KustomizeJob> {
   if (hasChanges(overlay)) return await createOverlayJob(files, path, overlay, decryption, { bases: [path] });
   return { files: await collectKustomization(files, [path], decryption), path: path || "." };
@@ -36,7 +35,7 @@ export async function createPostRenderJob(
   files: SourceFiles,
   path: string,
   overlay: Overlay,
-  decryption: Decryptor,
+  decryption: FileDecryptor,
   bases: readonly string[] = [],
 ): Promise<KustomizeJob | undefined> {
   if (!hasChanges(overlay) && bases.length === 0) return undefined;
@@ -51,7 +50,7 @@ async function createOverlayJob(
   files: SourceFiles,
   path: string,
   overlay: Overlay,
-  decryption: Decryptor,
+  decryption: FileDecryptor,
   { bases, rendered = [] }: { bases: readonly string[]; rendered?: readonly string[] },
 ): Promise<KustomizeJob> {
   const { namePrefix, nameSuffix, patches, images = [], components: _, ...rest } = overlay ?? {};

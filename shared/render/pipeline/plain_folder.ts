@@ -1,22 +1,21 @@
 /** Reads a directory that is neither a chart nor a kustomization: its manifests, Jsonnet files and kustomizations. @module */
 import { posix } from "node:path";
-import type { ReleaseSpec } from "../../api/mod.ts";
 import { compileGlobs, GlobError } from "../../base/globs/mod.ts";
 import { isObject } from "../../base/json/mod.ts";
 import { ParseBudget } from "../../base/yaml/mod.ts";
-import type { Decryptor } from "./decryption.ts";
+import type { FileSettings } from "./collect_files.ts";
 import { isManifest, type ManifestFile } from "./documents.ts";
 import type { EngineFile, JsonnetJob, KustomizeJob } from "./engine/contract.ts";
 import { createFileError, createProblem, RenderError, type RenderProblem } from "./error.ts";
 import { createJsonnetJob } from "./jsonnet.ts";
 import { KUSTOMIZATION_NAMES, parseText } from "./kustomization_file.ts";
 import { createPostRenderJob, hasChanges } from "./overlay.ts";
-import { readFiles, type SourceFiles } from "./source_files.ts";
+import { type FileDecryptor, readFiles, type SourceFiles } from "./source_files.ts";
 import { decodeFile } from "./text_encoding.ts";
 
 const KUSTOMIZE_GROUP = "kustomize.config.k8s.io/";
 
-type Settings = Partial<ReleaseSpec["render"]>;
+type Settings = Omit<FileSettings, "helm">;
 
 export interface PlainFolder {
   /** The manifests, decrypted. */
@@ -33,23 +32,26 @@ export async function readPlainFolder(
   source: SourceFiles,
   path: string,
   settings: Settings,
-  decryption: Decryptor,
+  decryption: FileDecryptor,
+  ignoresOverlay = false,
 ): Promise<PlainFolder> {
-  const selected = selectFiles(source, path, settings), notes: RenderProblem[] = [];
+  const selected = selectFiles(source, path, settings);
+  const notes: RenderProblem[] = [];
   const bases = await findKustomizations(selected, path);
   const loose = selected.filter((file) => !isInside(file.path, bases));
   const manifests = loose.filter((file) => isManifest(file.path));
   const programs = loose.filter((file) => file.path.endsWith(".jsonnet"));
 
-  // Version 0.1.0 ignored Jsonnet files, and render.kustomize for type Auto. An upgrade must not change what is deployed.
+  // Version 0.1.0 ignored Jsonnet files. An upgrade must not change what is deployed.
   if (!settings.jsonnet) {
     const message = "Jsonnet is not evaluated: set render.jsonnet: {}, or add the file to render.exclude";
     notes.push(...programs.map((file) => createProblem(file.path, 0, message)));
     if (notes.length > 0 && manifests.length + bases.size === 0) throw new RenderError(notes);
   }
-  const usesOverlay = appliesOverlay(settings, bases.size);
+  const usesOverlay = !ignoresOverlay || bases.size > 0;
   if (!usesOverlay && hasChanges(settings.kustomize)) {
-    const message = "render.kustomize was ignored: set render.type: Manifests to apply it to plain manifests";
+    const message = "render.kustomize is ignored, as it was before Convoy was upgraded. The next change of the spec " +
+      "applies it: set render.type: Manifests to apply it now, or remove render.kustomize";
     notes.push(createProblem(path || ".", 0, message));
   }
   return {
@@ -60,14 +62,6 @@ export async function readPlainFolder(
     ]),
     notes,
   };
-}
-
-/** Whether `render.kustomize` takes effect in a directory with this number of kustomizations. */
-export function appliesOverlay(
-  { type, kustomize }: Pick<Settings, "type"> & { kustomize?: { patches?: unknown } | undefined },
-  bases: number,
-): boolean {
-  return type === "Manifests" || kustomize?.patches !== undefined || bases > 0;
 }
 
 /** Returns the subdirectories that are built with Kustomize. */

@@ -1,28 +1,29 @@
 /** Finds the remotes that the kustomizations of a Release reference. @module */
 import { resolvePath } from "../artifact/mod.ts";
+import { resolveRenderType } from "./collect_files.ts";
 import { RenderError } from "./error.ts";
-import { type RenderSettings, resolveRenderType } from "./job.ts";
+import type { RenderSettings } from "./job.ts";
 import { Localizer } from "./localizer.ts";
 import type { MissingDependency } from "./missing_dependencies.ts";
-import { appliesOverlay, listKustomizations } from "./plain_folder.ts";
+import { listKustomizations } from "./plain_folder.ts";
 import { cleanPath, type SourceFiles } from "./source_files.ts";
 
 /** The settings that determine which kustomizations are built. */
 export type RemoteSettings = Pick<RenderSettings, "type" | "include" | "exclude" | "recurse"> & {
-  kustomize?: { components?: string[] | undefined; patches?: unknown[] | undefined } | undefined;
+  kustomize?: { components?: string[] | undefined } | undefined;
 };
 
 /** Returns only the settings that {@link findRemotes} reads, so that equal results can be shared. */
 export function getRemoteSettings(
   { type = "Auto", include, exclude, recurse, kustomize }: RemoteSettings,
 ): RemoteSettings {
-  const { components = [], patches } = kustomize ?? {};
+  const { components = [] } = kustomize ?? {};
   return {
     type,
     ...(include && { include }),
     ...(exclude && { exclude }),
     ...(recurse === false && { recurse }),
-    ...(components.length > 0 && { kustomize: { components, ...(patches && { patches: [] }) } }),
+    ...(components.length > 0 && { kustomize: { components } }),
   };
 }
 
@@ -37,7 +38,9 @@ export async function findRemotes(
   settings: RemoteSettings,
   content: string,
 ): Promise<MissingDependency[]> {
-  const localizer = new Localizer(files, content), path = cleanPath(folder), { kustomize, ...selection } = settings;
+  const localizer = new Localizer(files, content);
+  const path = cleanPath(folder);
+  const { kustomize, ...selection } = settings;
   try {
     const type = resolveRenderType(files, path, selection);
     const bases = type === "Manifests"
@@ -45,8 +48,7 @@ export async function findRemotes(
       : type === "Helm"
       ? []
       : [path];
-    const usesOverlay = type !== "Manifests" || appliesOverlay(settings, bases.length);
-    const components = usesOverlay ? kustomize?.components ?? [] : [];
+    const components = kustomize?.components ?? [];
     await localizer.localize([...bases, ...components.flatMap((component) => resolvePath(path, component) ?? [])]);
   } catch (error) {
     if (!(error instanceof RenderError)) throw error;

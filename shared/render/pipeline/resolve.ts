@@ -38,6 +38,7 @@ export interface ResolvedRender extends RenderContent {
   inputs: string;
   /** The value of `.Release.Revision` that the objects were rendered with. */
   rollout: number;
+  /** Warnings for the user. Undefined if they are unknown, because a stored Render was used without rendering. */
   notes: readonly string[];
   /** The digests to record in `status.renders[].inputs`. Set only for charts. */
   digests?: RenderRow["inputs"];
@@ -86,7 +87,9 @@ class Resolver {
   async resolve(): Promise<ResolvedRender> {
     const { state } = this.context, next = nextRevision(this.#status);
     const installRevision = this.#isPerRollout ? 1 : next;
-    if (state === "Installed") return await this.#reuseActive() ?? await this.#resolveChanged(next);
+    if (state === "Installed") {
+      return await this.#reuseActive() ?? await this.#findRolledBack() ?? await this.#resolveChanged(next);
+    }
     if (state === "Installing") return await this.#reuseActive() ?? await this.#resolveChanged(installRevision);
     const installed = await this.#findInstalled();
     if (installed === undefined) return { ...await this.#resolveChanged(installRevision), action: "Install" };
@@ -132,9 +135,9 @@ class Resolver {
   async #reuseActive(): Promise<ResolvedRender | undefined> {
     const { active } = this;
     if (!active || await this.#wouldUndoRotation(active)) return undefined;
-    const job = atRevision(this.job, active.rollout), recorded = active.row.inputs;
-    const isSameJob = recorded ? recorded.job === shorten(job.digest) : active.inputs === job.digest;
-    if (isSameJob || (job.type === "Helm" && await this.#isEquivalent(job, active))) {
+    const job = atRevision(this.job, active.rollout);
+    const recorded = active.row.inputs;
+    if (this.#isSameJob(active) || (job.type === "Helm" && await this.#isEquivalent(job, active))) {
       return await this.#toResult(active, active.rollout, { recorded });
     }
     // The render below repeats the install, so it would miss a change that only applies if `.Release.IsUpgrade`.
@@ -145,6 +148,22 @@ class Resolver {
     const rendered = await this.#tryRender(active.rollout);
     if (!rendered || !haveSameObjects(rendered, active)) return undefined;
     return await this.#toResult(active, active.rollout, { rendered });
+  }
+
+  /** Finds the Render that was rolled back if the job is the same, so that new generated values do not pass for a fix. */
+  async #findRolledBack(): Promise<ResolvedRender | undefined> {
+    const { remediation, renders = [] } = this.#status;
+    if (!remediation?.rollback || remediation.attemptRequested) return undefined;
+    const row = renders.find(({ renderRef }) => renderRef === remediation.renderRef);
+    const stored = row && await this.context.load(row.renderRef);
+    const rollout = row?.rollout ?? 1;
+    if (!stored || !this.#isSameJob({ ...stored, row, rollout })) return undefined;
+    return await this.#toResult(stored, rollout, { recorded: row.inputs });
+  }
+
+  #isSameJob({ row, rollout, inputs }: ActiveRender): boolean {
+    const { digest } = atRevision(this.job, rollout);
+    return row.inputs ? row.inputs.job === shorten(digest) : inputs === digest;
   }
 
   /** Whether applying the active Render would overwrite live Secret data that the chart would preserve in a new Render. */
@@ -192,7 +211,8 @@ class Resolver {
    * A Render that depends on the cluster may be stale and is only used if it is identical.
    */
   async #findStored(rendered: RenderedRelease, rollout: number): Promise<ResolvedRender | undefined> {
-    const { next } = this.#status, newest = newestRender(this.#status), { state, load } = this.context;
+    const { next } = this.#status, newest = newestRender(this.#status);
+    const { state, load } = this.context;
     const candidates = [
       newest && (state === "Installed" || !this.#isPerRollout) && { ...newest, rollout: newest.rollout ?? 1 },
       next && { ...next, rollout },

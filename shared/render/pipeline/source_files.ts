@@ -1,5 +1,6 @@
 /** Indexes and reads the source files of a render. @module */
 import { resolvePath } from "../artifact/mod.ts";
+import type { Decryptor } from "./decryption.ts";
 import type { EngineFile } from "./engine/contract.ts";
 import type { ManifestFile } from "./documents.ts";
 import { createFileError } from "./error.ts";
@@ -14,6 +15,8 @@ export interface SourceFiles {
   /** Lists the files under a directory recursively. For a file path, returns only that file. */
   listFiles(path: string): ManifestFile[];
 }
+
+export type FileDecryptor = Pick<Decryptor, "decryptFiles" | "decryptValues">;
 
 /** Implements {@link SourceFiles} for a list of files, preserving their order. */
 export class ListedFiles implements SourceFiles {

@@ -1,6 +1,6 @@
 /** Reads `helm.valuesFiles` from the source and from the values repository. @module */
 import type { ReleaseSpec } from "../../api/mod.ts";
-import { type ArtifactRef, type ArtifactStore, resolvePath, sha256 } from "../artifact/mod.ts";
+import { resolvePath } from "../artifact/mod.ts";
 import { createProblem, RenderError, type RenderProblem } from "./error.ts";
 import type { ManifestFile } from "./documents.ts";
 import { rejectLfsPointers } from "./lfs_pointers.ts";
@@ -8,10 +8,17 @@ import { readFiles, type SourceFiles } from "./source_files.ts";
 import type { ChartValues } from "./secret_texts.ts";
 import { decodeFile } from "./text_encoding.ts";
 
-type HelmSettings = Partial<ReleaseSpec["render"]["helm"]>;
+export interface ValuesFileSettings {
+  valuesFiles?: readonly string[] | undefined;
+  ignoreMissingValuesFiles?: boolean | undefined;
+}
 
 /** Marks an entry of `valuesFiles` that is relative to the root of the values repository. */
 const PREFIX = "$values/";
+
+export function isInValuesRepository(name: string): boolean {
+  return name.startsWith(PREFIX);
+}
 
 /**
  * Reads the files in `helm.valuesFiles`, relative to the chart's directory or to the root of `repository`.
@@ -20,10 +27,11 @@ const PREFIX = "$values/";
 export async function readValuesFiles(
   files: SourceFiles,
   folder: string,
-  { valuesFiles = [], ignoreMissingValuesFiles }: HelmSettings = {},
+  { valuesFiles = [], ignoreMissingValuesFiles }: ValuesFileSettings = {},
   repository?: Pick<SourceFiles, "file">,
 ): Promise<ChartValues[]> {
-  const found: ManifestFile[] = [], problems: RenderProblem[] = [];
+  const found: ManifestFile[] = [];
+  const problems: RenderProblem[] = [];
   for (const name of valuesFiles) {
     const report = (reason: string) =>
       problems.push(createProblem(folder || ".", 0, `render.helm.valuesFiles references "${name}", ${reason}`));
@@ -51,21 +59,6 @@ export function withoutValuesRepository<T extends Partial<ReleaseSpec["render"]>
 }
 
 /** Returns the paths in the values repository that a render reads. */
-export function listValuesPaths({ valuesFiles = [] }: HelmSettings = {}): string[] {
+export function listValuesPaths({ valuesFiles = [] }: ValuesFileSettings = {}): string[] {
   return valuesFiles.flatMap((name) => name.startsWith(PREFIX) ? resolvePath("", name.slice(PREFIX.length)) ?? [] : []);
-}
-
-/** Returns a digest of the files that a render reads from the values repository. @throws ArtifactError */
-export async function digestValuesFiles(
-  artifacts: Pick<ArtifactStore, "pathDigest">,
-  artifact: ArtifactRef,
-  helm: HelmSettings,
-): Promise<string> {
-  const digests: string[] = [];
-  for (const path of listValuesPaths(helm)) {
-    const digest = await artifacts.pathDigest(artifact, path);
-    // The store returns the artifact's own digest for a missing path, and that changes with every commit.
-    digests.push(digest === artifact.digest ? "missing" : digest);
-  }
-  return sha256(digests.join());
 }

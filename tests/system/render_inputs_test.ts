@@ -1,0 +1,35 @@
+/** A commit is deployed whichever of a render's files it changes. */
+import assert from "node:assert/strict";
+import { CONFIG_MAPS, startSystem } from "../support/system/system.ts";
+
+function program(name: string, value: string): string {
+  return `{apiVersion: 'v1', kind: 'ConfigMap', metadata: {name: '${name}'}, data: {v: ${value}}}`;
+}
+
+Deno.test("S1, C60: a commit to an imported Jsonnet file is deployed", async () => {
+  await using system = await startSystem();
+  const first = await system.repository.commit({
+    "relative/main.jsonnet": program("relative", "import '../lib/v.libsonnet'"),
+    "library/main.jsonnet": program("library", "import 'v.libsonnet'"),
+    "shadowed/main.jsonnet": program("shadowed", "import 'w.libsonnet'"),
+    "lib/v.libsonnet": "'1'",
+    "lib/w.libsonnet": "'1'",
+    "vendor/README": "",
+  });
+  await system.addRepository();
+  const names = ["relative", "library", "shadowed"];
+  for (const name of names) {
+    await system.addRelease(name, { path: name, spec: { render: { jsonnet: { libraries: ["lib", "vendor"] } } } });
+  }
+  const client = await system.cluster().client();
+  const expectValue = async (commit: string, v: string): Promise<void> => {
+    for (const name of names) {
+      await system.until(name, ({ status }) => status?.source?.revision.endsWith(commit) === true, commit);
+      await system.untilRolledOut(name);
+      const live = await client.get(CONFIG_MAPS, { namespace: "default", name });
+      assert.deepEqual((live as { data?: object }).data, { v }, name);
+    }
+  };
+  await expectValue(first, "1");
+  await expectValue(await system.repository.commit({ "lib/v.libsonnet": "'2'", "vendor/w.libsonnet": "'2'" }), "2");
+});
