@@ -57,13 +57,13 @@ export class CommitResolver {
   async resolve(
     { client, artifacts, repositories, listGrants }: CommitDeps,
     set: ReleaseSet,
-    all: readonly ReleaseContent[],
+    contents: ReadonlyMap<string, ReleaseContent>,
     signal: AbortSignal,
+    values: ReadonlyMap<string, ReleaseContent>,
+    all: readonly ReleaseContent[] = [...contents.values()],
   ): Promise<ResolvedSources> {
     // Releases with the same pin can still read different files, for example from other Jsonnet libraries.
     const readers = Map.groupBy(all, pinKey);
-    const contents = sortByKey(readers).map(([key, group]) => [key, group.at(-1)!] as const);
-    const values = listValuesContents(all);
     // Oldest first, so that a Release whose files did not change keeps its snapshot.
     const snapshots = listSnapshots(repositories, set).sort((a, b) =>
       creationOrderKey(a) < creationOrderKey(b) ? -1 : 1
@@ -171,7 +171,7 @@ export class CommitResolver {
 }
 
 /** Returns one content per `valuesPinKey`, with the values repository as its source. */
-function listValuesContents(contents: readonly ReleaseContent[]): Map<string, ReleaseContent> {
+export function listValuesContents(contents: readonly ReleaseContent[]): Map<string, ReleaseContent> {
   const found = new Map<string, ReleaseContent>();
   for (const content of contents) {
     const key = valuesPinKey(content);

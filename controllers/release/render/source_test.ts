@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { HelmRegistry, OCIRegistry, Release } from "../../../shared/api/mod.ts";
 import { assertBlocked, unblocked } from "../../../tests/support/release/blocked.ts";
-import { entryChanged } from "../predicates.ts";
+import { entryChanged } from "../triggers/predicates.ts";
 import { findSource } from "./source.ts";
 
 const release = (source: object, status?: object) =>
