@@ -121,7 +121,9 @@ export class ClusterReconciler {
     const next = [
       // The entry is missing if the connection changed during this reconcile, which makes another probe due.
       this.#probes.get(key)?.due ?? elapsed,
-      expiry && now < expiryWarningTime(expiry) ? elapsed + expiryWarningTime(expiry) - now : Infinity,
+      ...(expiry ? [expiryWarningTime(expiry), expiry.notAfter] : []).filter((at) => at > now).map((at) =>
+        elapsed + at - now
+      ),
       written.status?.releases === referencing.length ? Infinity : countAt,
     ];
     return { after: Math.max(1000, Math.min(...next) - clock.monotonic()) };

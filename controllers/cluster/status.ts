@@ -61,7 +61,8 @@ export function computeStatus(cluster: Cluster, observed: ObservedState, now: nu
     if (probe.id !== undefined) status.clusterID = probe.id;
   } else if (probe) set("Reachable", "False", probe.reason, probe.message.slice(0, 4096));
   if (expiring) {
-    const message = `The ${expiring.type} in ${expiring.source} expires at ${rfc3339(expiring.notAfter)}`;
+    const verb = now >= expiring.notAfter ? "expired" : "expires";
+    const message = `The ${expiring.type} in ${expiring.source} ${verb} at ${rfc3339(expiring.notAfter)}`;
     const reason = expiring.type === "token" ? "TokenExpires" : "ClientCertificateExpires";
     set("CredentialsExpiring", "True", reason, `${message}; renew the kubeconfig`);
   }

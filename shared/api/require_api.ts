@@ -1,5 +1,5 @@
 /** Distinguishes a missing API from a missing object. @module */
-import { failure, parseErrorResponse, type Transport } from "../kube/client/mod.ts";
+import { failure, parseErrorResponse, readErrorBody, type Transport } from "../kube/client/mod.ts";
 import { GROUP, VERSION } from "./resources.ts";
 
 /**
@@ -13,7 +13,8 @@ export function requireConvoyApi(transport: Transport): Transport {
     async request(request) {
       const response = await transport.request(request);
       if (response.status !== 404 || !request.path.startsWith(`/apis/${GROUP}/`)) return response;
-      const text = await response.text(), { message, details } = parseErrorResponse(404, text, "").status;
+      const text = await readErrorBody(response);
+      const { message, details } = parseErrorResponse(404, text, "").status;
       const isUnserved = message?.startsWith("the server could not find the requested resource") ||
         details?.causes?.some(({ reason }) => reason === "UnexpectedServerResponse");
       if (!isUnserved) return { ...response, text: () => Promise.resolve(text) };

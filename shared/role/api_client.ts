@@ -2,6 +2,7 @@
 import { Semaphore } from "../base/runtime/mod.ts";
 import {
   createKubeClient,
+  isAuthenticationError,
   type KubeClient,
   type KubeClientOptions,
   StatusError,
@@ -22,7 +23,7 @@ export const API_MAX_IN_FLIGHT = 16;
 const UNAVAILABLE: readonly number[] = [429, 502, 503, 504];
 
 /**
- * Creates a client that throws TransientError while the API is unavailable. Reconcilers attribute a TransportError or
+ * Creates a client that throws TransientError while the API is unavailable or rejects its credentials. Reconcilers attribute a TransportError or
  * StatusError to the target cluster, and would report it in a condition. Watches keep their errors for the reflector.
  * Watches and requests for Leases do not count toward `maxInFlight`.
  */
@@ -42,7 +43,7 @@ export function createApiClient(
   });
   const guard = <A extends unknown[], R>(send: (...args: A) => Promise<R>) => (...args: A): Promise<R> =>
     limit(args, () => send(...args)).catch((cause) => {
-      const isOutage = cause instanceof TransportError ||
+      const isOutage = cause instanceof TransportError || isAuthenticationError(cause) ||
         cause instanceof StatusError && UNAVAILABLE.includes(cause.code);
       throw isOutage ? new TransientError(`Convoy's API is unavailable: ${cause.message}`, { cause }) : cause;
     });

@@ -4,6 +4,9 @@ import { createMetrics, sleep } from "../../base/runtime/mod.ts";
 import type { TransportResponse } from "../../kube/client/mod.ts";
 import { createFixture, MAPS } from "../../../tests/support/cluster/target.ts";
 
+/** A body that has the form of an object, a list, a version and a discovery document. */
+const ANY_RESULT = { kind: "APIGroupDiscoveryList", metadata: { name: "x" }, items: [], gitVersion: "v1" };
+
 const GADGETS = { ...MAPS, group: "example.com", plural: "gadgets", kind: "Gadget" };
 
 /** Connects to a simulated API server, whose latency and number of seats the test controls. */
@@ -24,7 +27,10 @@ async function setUp(spec: Partial<Cluster["spec"]> = {}, hasFairness = true) {
     text: () => Promise.resolve(text),
     async *lines() {},
   });
-  const metrics = createMetrics(), abort = new AbortController(), { signal } = abort, errors: unknown[] = [];
+  const metrics = createMetrics();
+  const abort = new AbortController();
+  const { signal } = abort;
+  const errors: unknown[] = [];
   const env = createFixture({
     metrics,
     connect: () => ({
@@ -36,7 +42,7 @@ async function setUp(spec: Partial<Cluster["spec"]> = {}, hasFairness = true) {
         server.peak = Math.max(server.peak, ++server.inFlight);
         await sleep(env.clock, server.latency(path), signal).finally(() => server.inFlight--);
         server.served++;
-        return respond(200, "{}");
+        return respond(200, JSON.stringify(ANY_RESULT));
       },
       close() {},
     }),
@@ -109,7 +115,8 @@ for (const [spec, qps, burst] of FIXED) {
     await using t = await setUp(spec);
     t.server.latency = () => 0;
     t.load(50);
-    const served = await t.run(4_000), allowed = burst + 4 * qps;
+    const served = await t.run(4_000);
+    const allowed = burst + 4 * qps;
     assert(served <= allowed && served > 0.9 * allowed, `${served} requests were served`);
     assert(await t.limit() <= 10);
   });
@@ -122,7 +129,8 @@ for (const seats of [1, 6]) {
     t.load(40);
     await t.run(10_000);
     t.server.rejectedAt = [];
-    const served = await t.run(20_000), rejected = t.server.rejectedAt.length;
+    const served = await t.run(20_000);
+    const rejected = t.server.rejectedAt.length;
     assert(served > 0.5 * seats * 200 && rejected < 40, `${served} were served and ${rejected} rejected`);
     t.server.rejects = () => false;
     await t.run(8_000);

@@ -1,4 +1,11 @@
-import { type KubeClient, type Resource, StatusError, TransportError } from "../../kube/client/mod.ts";
+import {
+  DISCOVERY_CHANGED,
+  isAuthenticationError,
+  type KubeClient,
+  type Resource,
+  StatusError,
+  TransportError,
+} from "../../kube/client/mod.ts";
 import type { Clock } from "../../base/runtime/mod.ts";
 import type { AdaptiveLimit } from "./adaptive_limit.ts";
 import type { CircuitBreaker } from "./breaker.ts";
@@ -17,6 +24,10 @@ interface GuardOptions {
   reloadCredentials(rejected: KubeClient): Promise<KubeClient | undefined>;
   /** Describes the source of the credentials for an error message. */
   describeCredentials(): string;
+  /** Called when the server has rejected the credentials, and when it has served a request that needs them. */
+  onAuthentication(isRejected: boolean): void;
+  /** Called when a response shows that the cached discovery is out of date. */
+  onDiscoveryChanged(): void;
 }
 
 interface GuardedRequest<T> {
@@ -49,11 +60,15 @@ export function guardedClient(guard: GuardOptions): KubeClient {
       if (!isAuthenticationError(error)) throw error;
       // Retrying is safe, because the server does not process a request that fails authentication.
       const renewed = await guard.reloadCredentials(client);
-      if (!renewed) throw credentialsError(guard, error);
+      if (!renewed) return rejectCredentials(error);
       return await send(renewed, request, isRetry).catch((e) =>
-        Promise.reject(isAuthenticationError(e) ? credentialsError(guard, e) : e)
+        isAuthenticationError(e) ? rejectCredentials(e) : Promise.reject(e)
       );
     }
+  }
+  function rejectCredentials(error: StatusError): never {
+    guard.onAuthentication(true);
+    throw credentialsError(guard, error);
   }
   async function send<T>(client: KubeClient, request: GuardedRequest<T>, isRetry: boolean): Promise<T> {
     const { call, signal, verb, resource } = request;
@@ -63,11 +78,16 @@ export function guardedClient(guard: GuardOptions): KubeClient {
       throwIfOpen(guard);
       const result = await call(client);
       guard.breaker.recordSuccess();
+      // Anonymous users may read `/version`.
+      if (verb !== "raw") guard.onAuthentication(false);
       slot?.recordResponse(resource && `${verb} ${resource.plural}.${resource.group}`);
       return result;
     } catch (error) {
       // A request that is always rejected, such as one of a ServiceAccount without seats, must not starve the others.
       if (isThrottled(error) && !isRetry) slot?.recordThrottled();
+      if (error instanceof StatusError && error.status.details?.causes?.[0]?.reason === DISCOVERY_CHANGED) {
+        guard.onDiscoveryChanged();
+      }
       throw classifyError(guard, error, signal);
     } finally {
       slot?.release();
@@ -98,12 +118,6 @@ export function unreachableError(name: string, cause: Error | undefined, retryIn
   });
 }
 
-/** Whether authentication failed. A client certificate that is no longer accepted can cause an anonymous 403. */
-export function isAuthenticationError(error: unknown): error is StatusError {
-  return error instanceof StatusError && !isFromProxy(error) &&
-    (error.code === 401 || (error.code === 403 && error.message.includes('"system:anonymous"')));
-}
-
 /** Whether the credentials lack a permission, or the resource lacks the verb. A narrower request may succeed. */
 export function isDenied(error: unknown): error is StatusError {
   return error instanceof StatusError && (error.code === 403 || error.code === 405);
@@ -128,20 +142,10 @@ export function classifyError(
   signal?: AbortSignal,
 ): unknown {
   if (error instanceof TargetError || signal?.aborted) return error;
-  if (error instanceof TransportError || error instanceof StatusError && isFromProxy(error)) {
+  if (error instanceof TransportError) {
     guard.breaker.recordFailure(error);
     return unreachableError(guard.name, error);
   }
   if (error instanceof StatusError) guard.breaker.recordSuccess();
   return error;
-}
-
-/** Matches the plain-text responses of kube-apiserver for an unknown path or an unavailable extension server. */
-const API_SERVER_RESPONSES = /^(404 page not found|service unavailable|error trying to reach service: .*)\s*$/s;
-
-/** Whether a proxy responded instead of the API server. A proxy's 404 must not be taken as proof of deletion. */
-export function isFromProxy({ code, status }: StatusError): boolean {
-  const response = status.details?.causes?.find((cause) => cause.reason === "UnexpectedServerResponse");
-  return response !== undefined && [404, 502, 503, 504].includes(code) &&
-    !API_SERVER_RESPONSES.test(response.message ?? "");
 }

@@ -2,6 +2,7 @@ import { type Cluster, getRateLimit } from "../../api/mod.ts";
 import {
   apiVersionOf,
   createRestMapper,
+  isAuthenticationError,
   type KubeClient,
   type Resource,
   type RestMapper,
@@ -24,14 +25,7 @@ import {
   type WatchScope,
 } from "./contract.ts";
 import type { ManagedFieldsPool } from "./managed_fields_pool.ts";
-import {
-  classifyError,
-  credentialsError,
-  guardedClient,
-  isAuthenticationError,
-  isFromProxy,
-  unreachableError,
-} from "./guarded_client.ts";
+import { classifyError, credentialsError, guardedClient, unreachableError } from "./guarded_client.ts";
 import { ClusterIdentity, type Replacement } from "./identity.ts";
 import type { SecretWatch } from "./secret_watch.ts";
 import { SharedWatch } from "./shared_watch.ts";
@@ -50,6 +44,8 @@ export interface TargetOptions extends ConnectionOptions {
   /** Watch handlers are not notified of a disconnect that is shorter than this. @default 5_000 */
   lostGraceMs?: number;
   onReachable: (reachable: boolean) => void;
+  /** Called when the server begins or ceases to reject the credentials. */
+  onAuthenticationChange: () => void;
   /** Called with the limit on concurrent requests, initially and when it changes. */
   onLimit: (limit: number) => void;
   /** Called when the cluster was replaced or restored from a backup. */
@@ -60,6 +56,8 @@ export interface TargetOptions extends ConnectionOptions {
 const RECHECK_MS = 30_000;
 /** The time that a replaced connection has to finish its in-flight requests. */
 const DRAIN_MS = 30_000;
+/** Delays the report of rejected or accepted credentials, which triggers requests that could change it again. */
+const AUTHENTICATION_DELAY_MS = 2_000;
 /** A server with API Priority and Fairness sets this header. It then protects its other clients from Convoy. */
 const FAIRNESS_HEADER = "x-kubernetes-pf-flowschema-uid";
 /** Bounds on concurrent requests. Without fairness, all clients share 200 concurrent writes by default. */
@@ -84,6 +82,8 @@ export class ClusterTarget implements Target {
   #refreshing: Promise<KubeClient> | undefined;
   #hasFairness = false;
   #closed = false;
+  #isRejected = false;
+  #cancelAuthenticationReport: (() => void) | undefined;
 
   constructor(key: string, options: TargetOptions) {
     this.key = key;
@@ -110,6 +110,8 @@ export class ClusterTarget implements Target {
       current: () => this.current(),
       reloadCredentials: (client) => this.#reloadCredentials(client),
       describeCredentials: () => this.#describeCredentials(),
+      onAuthentication: (isRejected) => this.#recordAuthentication(isRejected),
+      onDiscoveryChanged: () => this.#mapper.invalidate(),
     });
     this.#mapper = createRestMapper(this.client, { clock: options.clock });
     this.#identity = new ClusterIdentity(this.client, (replacement) => {
@@ -126,6 +128,10 @@ export class ClusterTarget implements Target {
   /** False while the circuit breaker is open or the Cluster is misconfigured. */
   get reachable(): boolean {
     return !this.#breaker.open && this.#problem === undefined;
+  }
+  /** Whether the server rejected the credentials of the last request. */
+  get isRejected(): boolean {
+    return this.#isRejected;
   }
   get ignoreRules(): Target["ignoreRules"] {
     return this.#options.cluster()?.spec.drift?.ignore;
@@ -232,6 +238,15 @@ export class ClusterTarget implements Target {
     return client === rejected ? undefined : client;
   }
 
+  #recordAuthentication(isRejected: boolean): void {
+    if (isRejected === this.#isRejected || this.#closed) return;
+    this.#isRejected = isRejected;
+    this.#cancelAuthenticationReport ??= this.#options.clock.after(AUTHENTICATION_DELAY_MS, () => {
+      this.#cancelAuthenticationReport = undefined;
+      this.#options.onAuthenticationChange();
+    });
+  }
+
   #describeCredentials(): string {
     const { label = "", expiry } = this.#connection ?? {};
     const expired = expiry && expiry.notAfter <= this.#options.clock.now()
@@ -332,23 +347,27 @@ export class ClusterTarget implements Target {
     try {
       const version = await retryThrottled(
         { name: this.name, clock: this.#options.clock },
-        () => client.raw<{ gitVersion?: unknown }>({ method: "GET", path: "/version" }),
+        () => client.raw<{ gitVersion: string }>({ method: "GET", path: "/version" }),
       );
       this.#breaker.recordSuccess();
       this.#mapper.invalidate();
       const resources = await this.#mapper.resources();
       this.#identity.invalidate();
       await this.#identity.check();
+      this.#recordAuthentication(false);
       const { id } = this.#identity;
       return {
-        version: String(version?.gitVersion ?? "unknown"),
+        version: version.gitVersion,
         resources: resources.length,
         ...(id === undefined ? {} : { id }),
       };
     } catch (error) {
       const classified = classifyError(guard, error);
       if (classified instanceof TargetError) throw classified;
-      if (isAuthenticationError(error)) throw credentialsError(guard, error);
+      if (isAuthenticationError(error)) {
+        this.#recordAuthentication(true);
+        throw credentialsError(guard, error);
+      }
       const detail = error instanceof Error ? error.message : String(error);
       throw new TargetError("ClusterUnreachable", `${this.name} cannot be used: ${detail}`, { cause: error });
     }
@@ -362,7 +381,7 @@ export class ClusterTarget implements Target {
     try {
       await client.raw({ method: "GET", path: "/version" });
     } catch (error) {
-      const isReachable = error instanceof StatusError && error.code < 500 && !isFromProxy(error);
+      const isReachable = error instanceof StatusError && error.code < 500;
       if (!isReachable) throw error instanceof TransportError ? error : new Error(String(error), { cause: error });
     }
   }
@@ -372,6 +391,7 @@ export class ClusterTarget implements Target {
     if (this.#closed) return;
     this.#closed = true;
     this.#breaker.stop();
+    this.#cancelAuthenticationReport?.();
     for (const { watch, cancelIdle } of this.#watches.values()) {
       cancelIdle();
       watch.stop(reason);

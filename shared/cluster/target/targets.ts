@@ -40,7 +40,7 @@ export function createTargets(options: TargetsOptions): Targets {
   options.signal.addEventListener("abort", onStop, { once: true });
 
   const notify: TargetChangeHandler = (key, reachable, removed) => {
-    gauge?.set(reachable ? 1 : 0, { cluster: key });
+    gauge?.set(reachable && !targets.get(key)?.isRejected ? 1 : 0, { cluster: key });
     for (const handler of [...handlers]) {
       try {
         handler(key, reachable, removed);
@@ -100,6 +100,7 @@ export function createTargets(options: TargetsOptions): Targets {
           else options.logger.info("Cluster is unreachable", { cluster: key });
           notify(key, reachable);
         },
+        onAuthenticationChange: () => notify(key, target!.reachable),
         onReplaced(replacement) {
           options.logger.info("Cluster was replaced", { cluster: key, answers: replacement });
           notify(key, true);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type KubeObject, TransportError } from "../../kube/client/mod.ts";
+import { failure, type KubeObject, TransportError } from "../../kube/client/mod.ts";
 import { OWNER_LABEL, type TargetsOptions } from "./mod.ts";
 
 import { CONFIG_MAP_KEY, createFixture, type FakeCluster, MAPS } from "../../../tests/support/cluster/target.ts";
@@ -33,6 +33,8 @@ function listener() {
     },
   };
 }
+
+const FORBIDDEN = JSON.stringify(failure(403, "Forbidden", "forbidden").status);
 
 async function startWatch(options: Partial<TargetsOptions> = {}, response?: FakeCluster["plainResponse"]) {
   const env = createFixture(options);
@@ -112,7 +114,7 @@ Deno.test("Target.watch() hides a short disconnect, and reports a long one and i
   await env.clock.advance(120_000);
   assert.equal(env.first.log.length, 1);
   env.fake.down = undefined;
-  await env.clock.advance(100_000);
+  for (let i = 0; i < 100; i++) await env.clock.advance(1_000);
   assert.equal(env.first.log[1], "synced");
   assert.equal(env.target.cached(MAPS, "n/a")?.metadata.name, "a");
   await env.end();
@@ -131,7 +133,7 @@ Deno.test("Target.watch() does not resume a watch that stays open and silent bey
 });
 
 Deno.test("Target.watch() relists after a disconnect if the cluster's identity cannot be read", async () => {
-  const env = await startWatch({}, { code: 403, text: "forbidden", path: "/namespaces?" });
+  const env = await startWatch({}, { code: 403, text: FORBIDDEN, path: "/namespaces?" });
   env.stream.send(mapEvent("ADDED", "a", "99"));
   env.stream.send(initialEnd("100"));
   await env.clock.advance(0);
@@ -144,7 +146,8 @@ Deno.test("Target.watch() relists after a disconnect if the cluster's identity c
 });
 
 Deno.test("Target.watch() reports a denial to a later handler, and retries once a minute", async () => {
-  const env = await startWatch({}, { code: 403, text: "forbidden", path: "/configmaps" }), second = listener();
+  const env = await startWatch({}, { code: 403, text: FORBIDDEN, path: "/configmaps" });
+  const second = listener();
   for (let i = 0; i < 100; i++) await env.clock.advance(1_000);
   env.target.watch(MAPS, second.handler);
   assert.match(second.log.join(), /^lost: /);
@@ -233,10 +236,11 @@ Deno.test("Target.watch() treats an unserved kind as empty until it is served ag
   assert.equal(env.target.cached(MAPS, "n/a"), undefined);
   env.fake.requests.length = 0;
   for (let i = 0; i < 300; i++) await env.clock.advance(1_000);
-  assert(
-    env.fake.requests.length >= 5 && env.fake.requests.length <= 12,
-    `${env.fake.requests.length} requests for an unserved kind`,
-  );
+  for (const path of ["/api/v1/configmaps", "/api/v1"]) {
+    const { length } = env.fake.requests.filter((request) => request.startsWith(`GET ${path} `));
+    assert(length >= 5 && length <= 12, `${length} requests to ${path} for an unserved kind`);
+  }
+  assert(env.fake.requests.length <= 24);
   assert.deepEqual(env.first.log, ["-a"]);
   env.fake.unserved = false;
   for (let i = 0; i < 40 && env.fake.streams.length === 1; i++) await env.clock.advance(1_000);

@@ -15,8 +15,8 @@ import { type Clock, sleep } from "../../base/runtime/mod.ts";
 const RECHECK_MS = 30_000;
 
 /**
- * Wraps a client so that an unserved resource (404) appears empty. A starting server returns 503, so its objects are
- * not mistaken for deleted. A watch of an unserved resource periodically ends with 410 to force a relist.
+ * Wraps a client so that an unserved resource appears empty. The client reports 404 only if discovery lacks the
+ * resource. A watch of an unserved resource periodically ends with 410 to force a relist.
  */
 export function emptyWhenUnserved(client: KubeClient, clock: Clock): KubeClient {
   return {

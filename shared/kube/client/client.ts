@@ -10,14 +10,16 @@ import {
   TransportError,
   type TransportRequest,
   type TransportResponse,
+  UnexpectedResponseError,
   type WatchEvent,
   type WriteOptions,
 } from "./contract.ts";
 import { collectionPath, formatQuery, listQuery, objectPath, watchQuery } from "./paths.ts";
 import { RateLimiter } from "./rate_limit.ts";
-import { discardBody, parseErrorResponse, readJsonResponse } from "./response.ts";
+import { discardBody, parseErrorResponse, readErrorBody, readJsonResponse } from "./response.ts";
 import { type ListSize, ResponseLimiter, ResponseLimitError, type ResponseLimits } from "./response_limits.ts";
 import type { KubeList, KubeObject, ObjectKey, Resource } from "./types.ts";
+import { type Exchange, OriginVerifier } from "./verify_origin.ts";
 import { parseWarnings } from "./warnings.ts";
 
 export interface KubeClientOptions {
@@ -59,25 +61,54 @@ export function createKubeClient(transport: Transport, options: KubeClientOption
     new ResponseLimiter(transport.server ?? "the API server", options.responseLimits);
   const limited = (...args: Parameters<ResponseLimiter["limit"]>) => limiter?.limit(...args) ?? args[0];
 
-  async function requestJson<T>(request: TransportRequest, operation: string): Promise<T> {
-    return await send(request, async (response) => await readJsonResponse(limited(response), operation) as T);
+  const verifier = new OriginVerifier((path, signal) =>
+    requestJson({ method: "GET", path, ...(signal && { signal }) }, `GET ${path}`)
+  );
+
+  async function readError(exchange: Exchange): Promise<Error> {
+    const { response, operation } = exchange;
+    const error = parseErrorResponse(response.status, await readErrorBody(response), operation, response.headers);
+    return await verifier.verifyError(error, exchange);
+  }
+
+  async function readResult<T>(exchange: Exchange): Promise<T> {
+    const { response, operation } = exchange;
+    if (response.status < 200 || response.status > 299) throw await readError(exchange);
+    const body = await readJsonResponse(response, operation);
+    verifier.verifyResult(body, exchange);
+    return body as T;
+  }
+
+  async function requestJson<T>(
+    request: TransportRequest,
+    operation: string,
+    onWarning?: WriteOptions["onWarning"],
+  ): Promise<T> {
+    return await send(request, (response) => {
+      if (onWarning) { for (const text of parseWarnings(response.headers.warning)) onWarning(text); }
+      return readResult<T>({ request, response: limited(response), operation });
+    });
   }
 
   async function list<T extends KubeObject>(resource: Resource, options: ListOptions = {}): Promise<KubeList<T>> {
     const path = collectionPath(resource, options.namespace) + listQuery(options);
     const request = { method: "GET" as const, path, headers: impersonationHeaders(options), ...pickSignal(options) };
-    const size = limiter?.resumeList(options.continue), isIndivisible = (options.limit ?? 0) <= 1;
+    const size = limiter?.resumeList(options.continue);
+    const isIndivisible = (options.limit ?? 0) <= 1;
     let page: KubeList<T>;
     try {
-      const read = (response: TransportResponse) =>
-        readJsonResponse(limited(response, size, isIndivisible), `list ${resource.plural}`);
-      page = await send(request, read) as KubeList<T>;
+      const operation = `list ${resource.plural}`;
+      page = await send(
+        request,
+        (response) => readResult<KubeList<T>>({ request, response: limited(response, size, isIndivisible), operation }),
+      );
+      page.items ??= [];
     } catch (error) {
       if (!(error instanceof ResponseLimitError) || isIndivisible) throw error;
       // Large objects fit in smaller pages. Callers already accept fewer items than they requested.
       return await list(resource, { ...options, limit: Math.ceil(options.limit! / 8) });
     }
-    if (size) limiter!.addObjects(size, Array.isArray(page?.items) ? page.items.length : 0, page?.metadata?.continue);
+    if (size) limiter!.addObjects(size, page.items.length, page.metadata.continue);
     return page;
   }
 
@@ -99,7 +130,7 @@ export function createKubeClient(transport: Transport, options: KubeClientOption
     options: WriteOptions & { force?: boolean },
     operation: string,
   ): Promise<T> {
-    return await send({
+    const request = {
       method,
       path: path + formatQuery({
         fieldManager: options.fieldManager,
@@ -110,10 +141,8 @@ export function createKubeClient(transport: Transport, options: KubeClientOption
       headers: { "content-type": contentType, ...impersonationHeaders(options) },
       body: stringifyJson(body),
       ...pickSignal(options),
-    }, async (response) => {
-      if (options.onWarning) { for (const text of parseWarnings(response.headers.warning)) options.onWarning(text); }
-      return await readJsonResponse(limited(response), operation) as T;
-    });
+    };
+    return await requestJson<T>(request, operation, (text) => options.onWarning?.(text));
   }
 
   // The methods are async so that invalid arguments reject the promise, like every other error.
@@ -130,11 +159,11 @@ export function createKubeClient(transport: Transport, options: KubeClientOption
     async watch<T extends KubeObject>(resource: Resource, options: Parameters<KubeClient["watch"]>[1] = {}) {
       const operation = `watch ${resource.plural}`;
       const path = collectionPath(resource, options.namespace) + watchQuery(options);
-      const headers = impersonationHeaders(options);
-      return await send({ method: "GET", path, headers, ...pickSignal(options) }, async (response, release) => {
-        if (response.status !== 200) {
-          throw parseErrorResponse(response.status, await limited(response).text(), operation, response.headers);
-        }
+      const request = { method: "GET" as const, path, headers: impersonationHeaders(options), ...pickSignal(options) };
+      return await send(request, async (response, release) => {
+        const exchange = { request, response: limited(response), operation };
+        if (response.status !== 200) throw await readError(exchange);
+        await verifier.verifyWatch(exchange);
         const size = options.sendInitialEvents ? limiter?.resumeList(undefined) : undefined;
         const events = watchEvents<T>(limited(response, size), operation, options.signal, release);
         return size ? limitInitialEvents(events, size) : events;
@@ -253,7 +282,9 @@ function createSender(transport: Transport, options: KubeClientOptions) {
         watching = stream;
         return result;
       } catch (error) {
-        if (error instanceof TransportError) requests?.inc({ server, verb, code: "none" });
+        if (error instanceof TransportError && !(error instanceof UnexpectedResponseError)) {
+          requests?.inc({ server, verb, code: "none" });
+        }
         throw error;
       } finally {
         // An open watch has no timeout, but the caller's signal must still be able to abort it.
@@ -295,10 +326,10 @@ async function* watchEvents<T extends KubeObject>(
       try {
         event = parseJson(line);
       } catch {
-        throw new TransportError(`Cannot ${operation}: the server sent an event that is not JSON`);
+        throw new UnexpectedResponseError(operation, response.status, "with an event that is not JSON");
       }
       if (!isObject(event) || typeof event.type !== "string" || !isObject(event.object)) {
-        throw new TransportError(`Cannot ${operation}: the server sent JSON that is not a watch event`);
+        throw new UnexpectedResponseError(operation, response.status, "with JSON that is not a watch event");
       }
       yield event as unknown as WatchEvent<T>;
     }

@@ -34,6 +34,9 @@ const release: KubeObject = {
   metadata: { namespace: "team", name: "shop" },
 };
 
+/** A body that has the form of an object, a list and a version. */
+const ANY_RESULT = JSON.stringify({ metadata: { name: "x" }, items: [], gitVersion: "v1" });
+
 /** Returns a handler that records each request and delegates to `respond`. */
 function createHandler(
   respond: (request: ServerRequest) => Partial<ServerResponse> | Promise<Partial<ServerResponse>>,
@@ -42,7 +45,7 @@ function createHandler(
   const handler: ApiHandler = {
     async handle(request) {
       requests.push(request);
-      return { status: 200, headers: {}, body: "{}", ...await respond(request) };
+      return { status: 200, headers: {}, body: ANY_RESULT, ...await respond(request) };
     },
     close: () => Promise.resolve(),
   };
@@ -108,7 +111,7 @@ Deno.test("createKubeClient() reports warnings from both successful and failed r
       Promise.resolve({
         status,
         headers: { warning: '299 - "deprecated", 299 - "unknown field \\"spec.x\\""' },
-        text: () => Promise.resolve(JSON.stringify({ kind: "Status", status: "Failure", code: status, message: "no" })),
+        text: () => Promise.resolve(status === 200 ? ANY_RESULT : JSON.stringify(failure(status, "", "no").status)),
         async *lines() {},
       }),
     close() {},

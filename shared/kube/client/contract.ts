@@ -56,6 +56,16 @@ export class TransportError extends Error {
   override readonly name = "TransportError";
 }
 
+/** A response that is not the API server's answer to the request, such as a proxy's error page. */
+export class UnexpectedResponseError extends TransportError {
+  /** @param detail what is wrong with the response, such as `without a Status` */
+  constructor(operation: string, readonly code: number, detail: string) {
+    super(
+      `Cannot ${operation}: the server returned ${code} ${detail}; check the server address and any proxy in front of it`,
+    );
+  }
+}
+
 export interface WriteOptions {
   fieldManager?: string;
   dryRun?: boolean;
@@ -109,7 +119,8 @@ interface DeleteOptions extends Pick<WriteOptions, "dryRun" | "signal" | "impers
 
 /**
  * A client for one API server. Methods throw a StatusError for an error response and a {@link TransportError} when
- * there was no response. Callers may modify the returned objects.
+ * there was no response from the API server itself. A 404 proves that the object or its kind does not exist. Callers
+ * may modify the returned objects.
  */
 export interface KubeClient {
   get<T extends KubeObject>(

@@ -14,7 +14,8 @@ export { inClusterTransport, kubeconfigFileTransport, kubeconfigTransport } from
 export { parseKubeconfig } from "./kubeconfig.ts";
 export { KubeconfigError, parseKubeconfigDocument } from "./kubeconfig_document.ts";
 export { TARGET_LIMITS } from "./response_limits.ts";
-export { parseErrorResponse } from "./response.ts";
+export { parseErrorResponse, readErrorBody } from "./response.ts";
+export { DISCOVERY_CHANGED } from "./verify_origin.ts";
 export { createRestMapper, DiscoveryError, type RestMapper } from "./discovery.ts";
 export { collectionPath, listQuery } from "./paths.ts";
 export { orAbort } from "./abort.ts";

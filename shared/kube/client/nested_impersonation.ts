@@ -1,7 +1,9 @@
 /** Keeps a request that impersonates a user within the permissions of the kubeconfig's own `as`. @module */
 import { LRUCache } from "lru-cache";
+import { isObject } from "../../base/json/mod.ts";
 import { cacheClock, type Clock } from "../../base/runtime/mod.ts";
-import type { Transport, TransportResponse } from "./contract.ts";
+import { type Transport, type TransportResponse, UnexpectedResponseError } from "./contract.ts";
+import { isStatus, readJsonResponse } from "./response.ts";
 import { failure } from "./status.ts";
 
 /** How long a review is reused. These are the times of k8s.io/apiserver's delegated authorization. */
@@ -34,9 +36,9 @@ export function limitImpersonation(transport: Transport, as: string, clock: Cloc
           }),
           ...(request.signal && { signal: request.signal }),
         });
-        // The caller handles an outage, throttling and rejected credentials. A 404 must not reach it as "not found".
+        // The caller handles an outage, throttling and rejected credentials.
         if (response.status >= 500 || [401, 429].includes(response.status)) return response;
-        allowed = isAllowed(await response.text());
+        allowed = await readDecision(response);
         reviews.set(user, allowed, { ttl: allowed ? ALLOW_TTL_MS : DENY_TTL_MS });
       }
       return allowed ? await transport.request(request) : forbidden(as, user);
@@ -44,12 +46,13 @@ export function limitImpersonation(transport: Transport, as: string, clock: Cloc
   };
 }
 
-function isAllowed(review: string): boolean {
-  try {
-    return JSON.parse(review)?.status?.allowed === true;
-  } catch {
-    return false;
-  }
+/** A Status that forbids the review counts as a denial. @throws TransportError if the API server did not decide */
+async function readDecision(response: TransportResponse): Promise<boolean> {
+  const operation = "review the permission to impersonate";
+  const body = await readJsonResponse(response, operation);
+  if (isStatus(body) && response.status === 403) return false;
+  if (isObject(body) && isObject(body.status)) return body.status.allowed === true;
+  throw new UnexpectedResponseError(operation, response.status, "without a decision");
 }
 
 function forbidden(as: string, user: string): TransportResponse {

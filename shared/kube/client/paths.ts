@@ -1,4 +1,5 @@
 /** Request paths of the Kubernetes API. @module */
+import { unescape } from "node:querystring";
 import type { ObjectKey, Resource } from "./types.ts";
 import type { ListOptions, WatchOptions } from "./contract.ts";
 
@@ -66,4 +67,24 @@ export function watchQuery(options: WatchOptions): string {
     allowWatchBookmarks: options.allowWatchBookmarks,
     timeoutSeconds: options.timeoutSeconds,
   });
+}
+
+/** What a request path below `/api` or `/apis` addresses. A discovery path has no `plural`. */
+export interface ApiPath {
+  group: string;
+  version?: string | undefined;
+  namespace?: string | undefined;
+  plural?: string | undefined;
+  name?: string | undefined;
+  subresource?: string | undefined;
+}
+
+/** Returns undefined for `/api` and `/apis` themselves, and for paths outside them. */
+export function parseApiPath(path: string): ApiPath | undefined {
+  const [, root, ...segments] = path.split("?")[0]!.split("/").map((segment) => unescape(segment));
+  if (root !== "api" && root !== "apis" || !segments[0]) return undefined;
+  const [group = "", version, ...rest] = root === "api" ? ["", ...segments] : segments;
+  const isNamespaced = rest[0] === "namespaces" && rest.length > 2 && !["status", "finalize"].includes(rest[2]!);
+  const [plural, name, subresource] = isNamespaced ? rest.slice(2) : rest;
+  return { group, version, namespace: isNamespaced ? rest[1] : undefined, plural, name, subresource };
 }

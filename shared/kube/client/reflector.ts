@@ -13,7 +13,7 @@
  */
 import { MAX_RETRY_AFTER_MS } from "../../base/net/mod.ts";
 import { Backoff, type BackoffOptions, type Clock, type Logger, sleep } from "../../base/runtime/mod.ts";
-import type { KubeClient, WatchEvent } from "./contract.ts";
+import { type KubeClient, UnexpectedResponseError, type WatchEvent } from "./contract.ts";
 import { isStatus, toStatusError } from "./response.ts";
 import { StatusError } from "./status.ts";
 import { isOlder, keyOf, type KubeObject, type Resource } from "./types.ts";
@@ -154,7 +154,10 @@ class Reflector<T extends KubeObject> {
         this.#mustList = true;
       }
       if (error instanceof OverdueWatchError) this.#mustList = this.#listOnce = true;
-      if (error instanceof ShortWatchError && ++this.#watchFailures >= MAX_WATCH_FAILURES) {
+      // A watch can open on a proxy's page. Only a list then shows whether the API server responds.
+      const isFruitless = error instanceof ShortWatchError ||
+        error instanceof UnexpectedResponseError && error.code === 200;
+      if (isFruitless && ++this.#watchFailures >= MAX_WATCH_FAILURES) {
         this.#watchFailures = 0;
         this.#mustList = true;
         this.#listOnce = true;

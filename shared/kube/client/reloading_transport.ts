@@ -1,6 +1,7 @@
 /** A transport that reconnects when its configuration files change. @module */
 import { type Clock, type Logger, type Metrics, systemClock } from "../../base/runtime/mod.ts";
 import type { Transport } from "./contract.ts";
+import { discardBody } from "./response.ts";
 
 /** How long credential files are cached. They can be rotated while the process runs. */
 export const FILE_CACHE_MS = 10_000;
@@ -76,7 +77,7 @@ export function reloadingTransport<Config>(
       try {
         const response = await used.request(request);
         if (response.status !== 401 || refresh() === used) return response;
-        await response.text();
+        await discardBody(response);
       } catch (error) {
         // A write is not repeated, because the server may have processed it.
         if (request.signal?.aborted || refresh() === used || request.method !== "GET") throw error;

@@ -1,7 +1,7 @@
 /** Converts HTTP responses to objects and errors. @module */
 import { isObject, type JsonObject, parseJson } from "../../base/json/mod.ts";
 import { parseRetryAfter } from "../../base/net/mod.ts";
-import { TransportError, type TransportResponse } from "./contract.ts";
+import { TransportError, type TransportResponse, UnexpectedResponseError } from "./contract.ts";
 import { isLostConnection } from "./http_errors.ts";
 import { type ApiStatus, failure, StatusError } from "./status.ts";
 
@@ -37,7 +37,7 @@ export function toStatusError(status: JsonObject, httpCode?: number): StatusErro
 }
 
 /** kube-apiserver sets this header on every response. Proxies in front of it do not set it on their own errors. */
-const AUDIT_ID_HEADER = "audit-id";
+export const AUDIT_ID_HEADER = "audit-id";
 
 /**
  * Converts an HTTP error response to a StatusError. As in client-go, a body that is not a Status, such as a proxy's
@@ -72,26 +72,35 @@ export function parseErrorResponse(
   });
 }
 
+/** Returns the start of the body if the error is from a response without a Status. */
+export function findUnexpectedBody({ status }: StatusError): string | undefined {
+  const causes = status.details?.causes;
+  return Array.isArray(causes) ? causes.find((c) => c?.reason === "UnexpectedServerResponse")?.message : undefined;
+}
+
+/**
+ * Reads the body of an error response, or returns "" if the connection is lost, because the status code still counts.
+ * kube-apiserver closes an HTTP/2 connection with its 401.
+ */
+export function readErrorBody(response: TransportResponse): Promise<string> {
+  return response.text().catch((error) => isLostConnection(error) ? "" : Promise.reject(error));
+}
+
 /**
  * Reads and parses the JSON body of a successful response.
- * @throws StatusError for an HTTP error code.
  * @throws TransportError if the response is truncated or is not JSON.
  */
 export async function readJsonResponse(response: TransportResponse, operation: string): Promise<unknown> {
   const text = await response.text().catch((error) => {
     if (!isLostConnection(error)) throw error;
-    throw new TransportError(`Cannot ${operation}: the response was truncated`, { cause: error });
+    const message = `Cannot ${operation}: the response was truncated after its status code ${response.status}`;
+    throw new TransportError(message, { cause: error });
   });
-  if (response.status < 200 || response.status > 299) {
-    throw parseErrorResponse(response.status, text, operation, response.headers);
-  }
   if (text === "") return undefined;
   try {
     return parseJson(text);
   } catch {
-    throw new TransportError(
-      `Cannot ${operation}: the server returned ${response.status} with a body that is not JSON`,
-    );
+    throw new UnexpectedResponseError(operation, response.status, "with a body that is not JSON");
   }
 }
 

@@ -56,6 +56,12 @@ export function hasReason(error: unknown, reason: string): error is StatusError 
   return error instanceof StatusError && error.reason === reason;
 }
 
+/** Whether authentication failed. Credentials that are no longer accepted can also cause a 403 for an anonymous user. */
+export function isAuthenticationError(error: unknown): error is StatusError {
+  return error instanceof StatusError &&
+    (error.code === 401 || error.code === 403 && /"system:(anonymous|unauthenticated)"/.test(error.message));
+}
+
 /** Resolves with undefined if the request fails with NotFound. */
 export async function ignoreNotFound<T>(request: Promise<T>): Promise<T | undefined> {
   try {

@@ -385,9 +385,8 @@ Deno.test("createKubeClient() distinguishes a plain-text error page from a Statu
   });
   const client = createKubeClient(connect(server.url));
   await assert.rejects(client.raw({ method: "GET", path: "/apis/x/v1" }), (error: unknown) => {
-    assert(error instanceof StatusError);
-    assert.equal(error.code, 404);
-    assert.equal(error.status.details?.causes?.[0]?.reason, "UnexpectedServerResponse");
+    assert(error instanceof TransportError);
+    assert.match(error.message, /returned 404 without a Status/);
     return true;
   });
   client.close();

@@ -84,6 +84,10 @@ export class FakeCluster {
             items: [{ metadata: {}, versions: [{ version: "v1", resources }] }],
           }));
         }
+        if (request.path === "/api/v1") {
+          const resources = this.unserved ? [] : [{ name: "configmaps", kind: "ConfigMap", namespaced: true }];
+          return Promise.resolve(jsonResponse(200, { kind: "APIResourceList", resources }));
+        }
         if (request.path === "/apis") {
           return Promise.resolve(jsonResponse(200, { kind: "APIGroupDiscoveryList", items: [] }));
         }
