@@ -16,10 +16,17 @@ function respond(request: Request, revision: number): Response {
     const start = Number(searchParams.get("resourceVersion"));
     // The object's own resourceVersion has been compacted.
     if (start < 10) return new Response("too old resource version", { status: 410 });
-    return new Response(start < 11 ? `${JSON.stringify({ type: "DELETED", object })}\n` : "");
+    return new Response(start < 11 ? `${JSON.stringify({ type: "DELETED", object })}\n` : "\n", {
+      headers: { "content-type": "application/json" },
+    });
   }
   const body = pathname.endsWith("/web") ? object : { metadata: { resourceVersion: `${revision}` }, items: [object] };
-  const table = { metadata: body.metadata, columnDefinitions: [{ name: "Name" }], rows: [{ cells: ["web"] }] };
+  const table = {
+    kind: "Table",
+    metadata: body.metadata,
+    columnDefinitions: [{ name: "Name" }],
+    rows: [{ cells: ["web"] }],
+  };
   return Response.json(request.headers.get("accept")?.includes("as=Table") ? table : body);
 }
 
@@ -30,7 +37,8 @@ for (const target of ["configmaps", "configmaps web"]) {
     const command = `get ${target} --watch -o ${format}`;
     Deno.test(`convoy ${command} reports a change made right after its initial output`, () =>
       withTempDir(async (dir) => {
-        const lines: string[] = [], print = (text: string) => void lines.push(text);
+        const lines: string[] = [];
+        const print = (text: string) => void lines.push(text);
         await using server = Deno.serve(
           { hostname: "127.0.0.1", port: 0, onListen() {} },
           (request) => respond(request, lines.length === 0 ? 10 : 11),

@@ -31,7 +31,8 @@ async function writeKubeconfig(file: string, cluster: object, user: object = {})
 
 Deno.test("convoy check in one process", async (t) => {
   await using system = await startSystem();
-  const kubeconfig = system.ready.kubeconfig!, cluster = { server: system.ready.url, "insecure-skip-tls-verify": true };
+  const kubeconfig = system.ready.kubeconfig!;
+  const cluster = { server: system.ready.url, "insecure-skip-tls-verify": true };
   await system.repository.commit({ "a.txt": "" });
   await system.addRepository();
 
@@ -49,7 +50,8 @@ Deno.test("convoy check in one process", async (t) => {
       roleRef: { apiGroup: rbac, kind: "ClusterRole", name: "view" },
       subjects: [{ apiGroup: rbac, kind: "User", name: "tenant" }],
     });
-    const tenant = join(system.dir, "tenant"), admin = await Deno.readTextFile(kubeconfig);
+    const tenant = join(system.dir, "tenant");
+    const admin = await Deno.readTextFile(kubeconfig);
     await Deno.writeTextFile(tenant, admin.replace(/^( +)client-key-data:/m, "$1as: tenant\n$&"));
     const patterns = [/^unknown roles/m, /^unknown clusters: 1 of 1 .* "default"/m, /^warning permissions: .* sync/m];
     assert.doesNotMatch(await expectCheck(tenant, 3, patterns), /^ok roles/m);
@@ -93,7 +95,7 @@ Deno.test("convoy check does not report stopped roles as running", async () => {
 Deno.test("convoy check reports an older server, a missing APIService and a server that is down", () =>
   withTempDir(async (dir) => {
     const release = { "x-kubernetes-group-version-kind": [{ group: GROUP, kind: "Release" }], properties: {} };
-    const responses: Record<string, unknown> = { "/version": { gitVersion: "v1.36.0" } };
+    const responses: Record<string, unknown> = { "/version": { gitVersion: "v1.36.0" }, "/apis": { groups: [] } };
     const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, (request) => {
       const body = responses[new URL(request.url).pathname];
       return body ? Response.json(body) : new Response("404 page not found", { status: 404 });
@@ -101,7 +103,7 @@ Deno.test("convoy check reports an older server, a missing APIService and a serv
     const file = await writeKubeconfig(join(dir, "kubeconfig"), { server: `http://127.0.0.1:${server.addr.port}` });
     try {
       await expectCheck(file, 1, [/^failed APIService: .* not registered/m, /^failed API: /m]);
-      responses[`/apis/${API_VERSION}`] = {};
+      responses[`/apis/${API_VERSION}`] = { resources: [] };
       responses[`/openapi/v3/apis/${API_VERSION}`] = { components: { schemas: { release } } };
       await expectCheck(file, 1, [/^warning version: the server is older .* Release\.spec/m]);
     } finally {
