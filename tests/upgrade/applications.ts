@@ -1,4 +1,5 @@
 /** The applications in an upgrade fixture. Each has a folder, a namespace and a Release of its name. @module */
+import { API_VERSION } from "../../shared/api/mod.ts";
 import { configMap, deployment, namespace } from "../support/system/manifests.ts";
 
 type Files = Record<string, string>;
@@ -130,5 +131,55 @@ spec:
   return Object.assign(
     {},
     ...[...Object.keys(UNHEALTHY_RELEASES), "fleet"].map((name) => inFolder(name, application(name))),
+  );
+}
+
+/** The Releases that follow the branch in {@link holdFiles}, so each of them reports every commit. */
+export const FOLLOWING_RELEASES: readonly string[] = ["parent", "child", "chart", "jsonnet", "overlay", "mutated"];
+
+/** The Releases that only have a workload in {@link holdFiles}. */
+const WORKLOADS = [
+  "pinned",
+  "mutated",
+  "observed",
+  "unclaimed",
+  "manual",
+  "manual-new",
+  "paused",
+  "stopped",
+  "retired",
+];
+
+/** The files of Releases that are held in different ways. The folder `rolled-back` is broken in version 2. */
+export function holdFiles(version: number): Files {
+  const source = (path: string) => ({ git: { repository: "apps", path } });
+  const hubObject = (kind: string, name: string, spec: object) =>
+    JSON.stringify({ apiVersion: API_VERSION, kind, metadata: { name }, spec });
+  return Object.assign(
+    inFolder("parent", {
+      "child.json": hubObject("Release", "child", {
+        cluster: { name: "c1" },
+        source: source("child"),
+        allowEmpty: true,
+      }),
+      "fleet.json": hubObject("ReleaseSet", "fleet", {
+        clusters: { names: ["c1"] },
+        onUnmatch: "Delete",
+        template: { spec: { source: source("fleet"), allowEmpty: true } },
+      }),
+    }),
+    inFolder("chart", chart("chart", version)),
+    inFolder("jsonnet", {
+      // The released version skips a commit that changes only the library.
+      "ns.yaml": `# Version ${version}\n${namespace("jsonnet")}`,
+      "web.jsonnet": `std.parseYaml(${JSON.stringify(deployment("web", { namespace: "jsonnet", image: "IMAGE" }))})`
+        .replace("IMAGE", `" + (import 'image.libsonnet') + "`),
+    }),
+    { "lib/image.libsonnet": `"web:${version}"\n` },
+    inFolder("rolled-back", {
+      ...workload("rolled-back", version),
+      "check.yaml": job(version === 2 ? "broken" : "check", "convoy.kumodo.io/hook: PostApply"),
+    }),
+    ...[...WORKLOADS, "overlay", "child", "fleet", "stepped"].map((name) => inFolder(name, workload(name, version))),
   );
 }

@@ -2,7 +2,8 @@
  * Records an upgrade fixture: `deno run -A tests/upgrade/record.ts CHECKOUT NAME` deploys the applications with the
  * Convoy in CHECKOUT and writes `fixtures/NAME.tar.gz`. The archive holds the store, the source artifacts, the objects
  * as that version served them, the simulated target cluster and the Git repository. A NAME that ends in
- * `-unhealthy` records applications that later versions no longer assess as Healthy.
+ * `-unhealthy` records applications that later versions no longer assess as Healthy. One that ends in `-holds` records
+ * Releases that are pinned, observed, waiting, stopped or rolled back.
  *
  * @module
  */
@@ -28,11 +29,14 @@ import { startGitHttp } from "../support/sources/git_http.ts";
 import { TestRepository } from "../support/sources/repository.ts";
 import { NS, targetResource } from "../support/system/system.ts";
 import { applicationFiles, UNHEALTHY_RELEASES, unhealthyFiles } from "./applications.ts";
+import { deployHolds } from "./deploy_holds.ts";
 import { listObjects, STORED_KINDS, waitForCommit } from "./state.ts";
 
 const [checkout, fixtureName] = Deno.args;
 if (!checkout || !fixtureName) throw new Error("Usage: deno run -A tests/upgrade/record.ts CHECKOUT NAME");
 const isUnhealthy = fixtureName.endsWith("-unhealthy");
+const hasHolds = fixtureName.endsWith("-holds");
+const clusterNames = hasHolds ? ["c1", "c2"] : ["c1"];
 const program = ["run", "-A", "--quiet", resolve(checkout, "mod.ts")];
 // The checkout's own storage code must write the fixture. Release 433a236 has it under shared/server.
 const storageModule = ["apiserver", "shared/server"].map((path) => resolve(checkout, path, "storage/mod.ts")).find(
@@ -108,7 +112,8 @@ async function deployUnhealthy(
 ): Promise<void> {
   for (const name of Object.keys(UNHEALTHY_RELEASES)) await addRelease(name);
   for (const { spec } of await waitForCommit(client, commit)) {
-    const namespace = spec.source.git!.path, body = { status: { phase: "Failed" } };
+    const namespace = spec.source.git!.path;
+    const body = { status: { phase: "Failed" } };
     const databases = targetResource(`${namespace}.example.com`, "v1", "databases", "Database");
     await target.patch(databases, { namespace, name: "failed" }, { type: "merge", body }, { subresource: "status" });
   }
@@ -118,13 +123,23 @@ async function deployUnhealthy(
 async function record(): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const delays = { ready: 20, job: 20 };
-  const sim = await startSimClusters({ names: ["c1"], dataDir: join(dir, "target"), token: "dummy", delays });
+  const sim = await startSimClusters({ names: clusterNames, dataDir: join(dir, "target"), token: "dummy", delays });
   stack.defer(() => sim.close());
   const git = stack.adopt(await startGitHttp(dir), (git) => git.close());
-  await withConvoy("all", (client) => deploy(client, sim.cluster("c1"), `${git.url}/repository`));
+  const url = `${git.url}/repository`;
+  await withConvoy(
+    "all",
+    (client) =>
+      hasHolds ? deployHolds({ client, sim, repository, url, convoy, dir }) : deploy(client, sim.cluster("c1"), url),
+  );
   await withConvoy("apiserver", async (client) => {
     // Events contain the recording machine's host name.
     for (const { metadata } of (await client.list(api.EVENTS)).items) await client.delete(api.EVENTS, metadata);
+    // So do the holders of the observer's heartbeats.
+    const leases = targetResource("coordination.k8s.io", "v1", "leases", "Lease");
+    for (const lease of (await client.list(leases)).items) {
+      await client.update(leases, JSON.parse(JSON.stringify(lease).replaceAll(`${hostname()}_`, "recorder_")));
+    }
     const generated = await client.list<KubeObject & { data: object }>(api.SECRETS, { namespace: "convoy-system" });
     for (const secret of generated.items) {
       const data = Object.fromEntries(Object.keys(secret.data).map((key) => [key, btoa("dummy".padEnd(32, "0"))]));
@@ -147,7 +162,7 @@ try {
   await run("git", "init", "--quiet", "--initial-branch=main", "repository");
   await record();
   await repository.git("bundle", "create", "../repository.bundle", "main");
-  const stores = ["data/convoy.db", "target/c1.sqlite"];
+  const stores = ["data/convoy.db", ...clusterNames.map((name) => `target/${name}.sqlite`)];
   const { openStorage } = await import(pathToFileURL(storageModule).href);
   for (const store of stores) {
     // Drop the change history, as a running server does after ten minutes.

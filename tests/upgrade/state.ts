@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import * as api from "../../shared/api/mod.ts";
 import type { KubeClient, KubeObject, Resource } from "../../shared/kube/client/mod.ts";
 import { eventually } from "../support/base/mod.ts";
-import { hasCondition } from "../support/system/system.ts";
+import { condition, hasCondition, NS } from "../support/system/system.ts";
 
 /** The kinds that a fixture's store contains. */
 export const STORED_KINDS: readonly Resource[] = [
@@ -42,4 +42,48 @@ export async function waitForCommit(client: KubeClient, commit: string, except: 
     }
     return items;
   }, { timeout: 90_000, every: 100, on: `commit ${commit}` });
+}
+
+/** The reason of `Applied` that a Release has, and optionally the commit that it follows or that waits in `status.next`. */
+export interface ExpectedState {
+  reason?: string;
+  at?: string;
+  next?: string;
+}
+
+/** Waits until each named Release is in its state. Without a reason, its rollout must have succeeded. */
+export async function waitForStates(client: KubeClient, states: Record<string, ExpectedState>): Promise<void> {
+  await eventually(async () => {
+    const { items } = await client.list<api.Release>(api.RELEASES);
+    for (const [name, { reason, at, next }] of Object.entries(states)) {
+      const release = items.find(({ metadata }) => metadata.name === name);
+      const status = release?.status;
+      assert.ok(
+        release && status?.observedGeneration === release.metadata.generation &&
+          (reason
+            ? condition(release, "Applied")?.reason === reason
+            : ["Applied", "RolloutSucceeded"].every((type) => hasCondition(release, type, "True"))) &&
+          (!at || status?.source?.revision.includes(at)) && (!next || status?.next?.revision?.includes(next)),
+        `Release ${name} is not ${JSON.stringify(states[name])}: ` +
+          JSON.stringify([status?.source?.revision, status?.next, status?.conditions]),
+      );
+    }
+    return true;
+  }, { timeout: 60_000, every: 100 });
+}
+
+/** Gives several Releases the same expected state. */
+export function allIn(names: readonly string[], state: ExpectedState): Record<string, ExpectedState> {
+  return Object.fromEntries(names.map((name) => [name, state]));
+}
+
+/** Waits until a ReleaseSet rolls out `commit` and its `RolloutSucceeded` has this reason, or else is True. */
+export async function waitForSet(client: KubeClient, name: string, commit: string, reason?: string): Promise<void> {
+  await eventually(async () => {
+    const { status } = await client.get<api.ReleaseSet>(api.RELEASE_SETS, { namespace: NS, name });
+    const result = status?.conditions?.find(({ type }) => type === "RolloutSucceeded");
+    const hasResult = reason ? result?.reason === reason : result?.status === "True";
+    assert.ok(hasResult && JSON.stringify(status?.sources).includes(commit), `${name}: ${JSON.stringify(status)}`);
+    return true;
+  }, { timeout: 60_000, every: 100 });
 }

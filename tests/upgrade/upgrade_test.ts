@@ -1,72 +1,12 @@
 /** Starts this version on the data directories that released versions wrote (see record.ts). */
 import assert from "node:assert/strict";
-import { dirname, join } from "node:path";
-import { type RunningProcess, startProcess } from "../../cli/process.ts";
-import { completeRunOptions } from "../../cli/run_options.ts";
 import { type Release, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
-import type { KubeClient, KubeObject } from "../../shared/kube/client/mod.ts";
-import { silentLogger } from "../../shared/base/runtime/mod.ts";
-import { openStorage } from "../../apiserver/storage/mod.ts";
-import { startSimClusters } from "../../apiserver/simcluster/mod.ts";
+import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { eventually } from "../support/base/mod.ts";
-import { readArchive } from "../support/sources/archive.ts";
-import { startGitHttp } from "../support/sources/git_http.ts";
-import { TestRepository } from "../support/sources/repository.ts";
-import { condition, CONFIG_MAPS, DEPLOYMENTS, targetResource } from "../support/system/system.ts";
+import { condition, CONFIG_MAPS } from "../support/system/system.ts";
 import { applicationFiles, CHARTS } from "./applications.ts";
-import { listObjects, STORED_KINDS, waitForCommit } from "./state.ts";
-
-const FIXTURES = new URL("fixtures/", import.meta.url);
-const TARGET_KINDS = [
-  DEPLOYMENTS,
-  CONFIG_MAPS,
-  targetResource("", "v1", "pods", "Pod"),
-  targetResource("", "v1", "secrets", "Secret"),
-  targetResource("", "v1", "namespaces", "Namespace", false),
-  targetResource("batch", "v1", "jobs", "Job"),
-  targetResource("apiextensions.k8s.io", "v1", "customresourcedefinitions", "CustomResourceDefinition", false),
-];
-
-interface TargetObject extends KubeObject {
-  data?: Record<string, string>;
-  spec?: { replicas: number; template: { spec: { containers: { image: string }[] } } };
-}
-
-async function unpackFixture(name: string, dir: string): Promise<void> {
-  for (const [path, bytes] of await readArchive(new URL(name, FIXTURES))) {
-    await Deno.mkdir(dirname(join(dir, path)), { recursive: true });
-    await Deno.writeFile(join(dir, path), bytes);
-  }
-  await new TestRepository(dir).git("clone", "--quiet", "--branch=main", "repository.bundle", "repository");
-}
-
-/** Points the store at this run's servers. Going through the API would change the objects' generations. */
-async function rewriteAddresses(dir: string, gitUrl: string, kubeconfig: string): Promise<void> {
-  const storage = openStorage(`sqlite:${join(dir, "data/convoy.db")}`);
-  for (const { key, value, revision } of (await storage.list("/")).items) {
-    const rewritten = value.replaceAll(/http:\/\/127\.0\.0\.1:\d+(?=\/repository)/g, gitUrl)
-      .replace(/"kubeconfig":"[^"]+"/, `"kubeconfig":"${btoa(kubeconfig)}"`);
-    if (rewritten !== value) await storage.update(key, rewritten, revision);
-  }
-  await storage.close();
-}
-
-async function startConvoy(dir: string, role: string): Promise<RunningProcess & AsyncDisposable> {
-  const options = completeRunOptions({
-    role: [role],
-    dataDir: join(dir, "data"),
-    listen: "127.0.0.1:0",
-    metricsListen: "none",
-    issue: [],
-    simclusters: "0",
-    workersPerCluster: "8",
-    resync: "600",
-    logFormat: "text",
-    logLevel: "info",
-  });
-  const running = await startProcess(options, { logger: silentLogger, signal: new AbortController().signal });
-  return { ...running, [Symbol.asyncDispose]: running.stop };
-}
+import { FIXTURES, openFixture, startConvoy, type TargetObject } from "./fixture.ts";
+import { listObjects, waitForCommit } from "./state.ts";
 
 /** Waits until each Release has a Degraded and a Progressing object and, unless a set holds it, has seen `commit`. */
 async function waitUntilUnhealthy(client: KubeClient, commit: string): Promise<void> {
@@ -86,28 +26,11 @@ function rolloutResult(release: Release): unknown[] {
 }
 
 for (const { name: fixture } of Deno.readDirSync(FIXTURES)) {
+  // holds_test.ts covers these.
+  if (fixture.includes("-holds")) continue;
   Deno.test(`upgrading Convoy on the data directory ${fixture}`, async (t) => {
     await using stack = new AsyncDisposableStack();
-    const dir = await Deno.makeTempDir({ prefix: "convoy-upgrade-" });
-    stack.defer(() => Deno.remove(dir, { recursive: true }));
-    await unpackFixture(fixture, dir);
-    const recorded: Record<string, KubeObject> = JSON.parse(await Deno.readTextFile(join(dir, "objects.json")));
-
-    await t.step("every stored object is served as the released version served it", async () => {
-      await using server = await startConvoy(dir, "apiserver");
-      assert.deepEqual(await listObjects(server.admin!, STORED_KINDS), recorded);
-    });
-
-    const repository = new TestRepository(join(dir, "repository"));
-    const git = stack.adopt(await startGitHttp(dir), (git) => git.close());
-    const sim = await startSimClusters({ names: ["c1"], dataDir: join(dir, "target"), delays: { ready: 0, job: 0 } });
-    stack.defer(() => sim.close());
-    const target = stack.adopt(await sim.cluster("c1").client(), (client) => client.close());
-    const readTarget = async (): Promise<Record<string, TargetObject>> => {
-      await sim.cluster("c1").settled();
-      return await listObjects(target, TARGET_KINDS);
-    };
-    await rewriteAddresses(dir, git.url, sim.cluster("c1").kubeconfig());
+    const { dir, recorded, repository, target, readTarget } = await openFixture(t, stack, fixture);
     const before = await readTarget();
 
     if (fixture.includes("-unhealthy")) {
