@@ -50,7 +50,9 @@ export interface Secret extends KubeObject {
 }
 
 /** Returns whether the Release's rendered objects can contain data from a Secret or a decrypted file. */
-export function rendersSecrets({ spec: { render } }: Pick<Release, "spec">): boolean {
+export function rendersSecrets(
+  { spec: { render } }: { spec: { render?: Partial<Release["spec"]["render"]> } },
+): boolean {
   const named = [...render?.helm?.valuesFrom ?? [], ...render?.substitute?.variablesFrom ?? []];
   return render?.decryption !== undefined || named.some(({ kind }) => kind === "Secret");
 }

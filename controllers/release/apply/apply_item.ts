@@ -10,6 +10,7 @@ import {
   isSuspendable,
 } from "../../../shared/cluster/apply/mod.ts";
 import { isContainerKind, listField } from "../../../shared/cluster/deletion/mod.ts";
+import type { Redact } from "../../../shared/cluster/redaction/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { ApplyResult } from "../caches/apply_cache.ts";
@@ -32,12 +33,10 @@ export interface ApplyContext {
   shouldYield?(): boolean;
   /** Awaited before an object is deleted for recreation. */
   onRecreate?(item: ApplyItem): Promise<void>;
-  /** Removes Secret data from a message. Returns undefined if that data is no longer known. */
-  mask(text: string): string | undefined;
+  /** Removes Secret data from text of the target cluster. */
+  mask: Redact;
   onAccepted?(item: ApplyItem, outcome: AcceptedOutcome): void;
 }
-
-const MAX_MESSAGE_LENGTH = 500;
 
 /**
  * Applies the item. A rejection by the target is returned, not thrown.
@@ -100,8 +99,7 @@ function acceptOutcome(item: ApplyItem, outcome: AcceptedOutcome, ctx: ApplyCont
   if (skipped && live && ctx.release.spec.desiredState === "Suspended" && isSuspendable(item) && isRunning(live)) {
     return { state: "failed", detail: `it cannot be suspended until ${skipped.marker} is removed` };
   }
-  const mask = (texts: string[]): string[] => texts.flatMap((text) => ctx.mask(text) ?? []);
-  ctx.onAccepted?.(item, { ...outcome, warnings: mask(warnings), removedFields: mask(removedFields) });
+  ctx.onAccepted?.(item, { ...outcome, warnings: warnings.map(ctx.mask), removedFields: removedFields.map(ctx.mask) });
   return { state: "accepted", change: outcome.adopted ? "adopted" : outcome.kind, modified: isModified(outcome) };
 }
 
@@ -156,20 +154,7 @@ function classifyError(error: StatusError, item: ApplyItem, { target, mask }: Ap
   if (error.code === 403 && error.status.details?.causes?.some((c) => c.reason === "NamespaceTerminating")) {
     return { state: "waiting", detail: `waits for namespace ${item.namespace}, which is being deleted` };
   }
-  // Mask before truncating, because a truncated secret would no longer match.
-  const original = error.cause instanceof StatusError ? error.cause.message : error.message, text = mask(original);
-  const detail = text === undefined
-    ? describeWithoutValues(error)
-    : text === original
-    ? error.message
-    : text.slice(0, MAX_MESSAGE_LENGTH);
-  return { state: "failed", detail, isTransient: error.code >= 500 || error.code === 429 };
-}
-
-/** Describes an API error without its message, because a validation message may quote a secret value. */
-function describeWithoutValues({ code, reason, status: { details } }: StatusError): string {
-  const fields = (details?.causes ?? []).flatMap((c) => c.field ? [c.field] : []);
-  return `${reason || `HTTP ${code}`}${fields.length > 0 ? ` in ${fields.join(", ")}` : ""} (values are not shown)`;
+  return { state: "failed", detail: mask(error.message), isTransient: error.code >= 500 || error.code === 429 };
 }
 
 function describeFinalizers({ metadata }: Unstructured): string {

@@ -91,7 +91,7 @@ async function recordRejection(
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;
     if (error.code !== 404) {
-      const cause = rendered.mask(error.message) ?? (error.reason || `HTTP ${error.code}`);
+      const cause = rendered.mask(error.message);
       applyCache.results.set(item.id, { state: "failed", detail: `${operation}: ${cause}` });
     }
   }

@@ -7,6 +7,7 @@ import {
   getGroupVersionKind,
   hookSettings,
   isHook,
+  loadRedactor,
   runsToCompletion,
   wasCreatedAsHook,
 } from "../../../shared/render/pipeline/mod.ts";
@@ -141,7 +142,8 @@ async function cleanUp(ctx: HookDeps, record: HookRecord, cleanup: Cleanup): Pro
     return true;
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;
-    if (record.startedAt) warn(error.message);
+    const redact = await loadRedactor(ctx.client, ctx.release, record.renderRef ?? "");
+    if (record.startedAt) warn(redact(error.message));
     return !isTransient(error);
   }
 }

@@ -100,7 +100,7 @@ function delayStart(ctx: HookContext, { hook, record }: HookStatus, problem: Sta
 
 function toProblem({ mask }: HookContext, error: unknown): StartProblem {
   if (!(error instanceof StatusError)) throw error;
-  return { cause: isTransient(error) ? "Transient" : "Rejected", message: mask(error.message) ?? `HTTP ${error.code}` };
+  return { cause: isTransient(error) ? "Transient" : "Rejected", message: mask(error.message) };
 }
 
 async function applyHook(ctx: HookContext, hook: RenderHook): Promise<StartProblem | undefined> {

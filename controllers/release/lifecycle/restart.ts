@@ -99,7 +99,7 @@ async function restartWorkload(
       if (error.code === 409 || error.code === 404) {
         return { pending: `${text} was modified concurrently; retrying`, after: 1000 };
       }
-      return { failed: `cannot restart ${text}: ${rendered.mask(error.message) ?? `HTTP ${error.code}`}` };
+      return { failed: `cannot restart ${text}: ${rendered.mask(error.message)}` };
     }
     restartCache.polls = 0;
     return { pending: `${text} is restarting`, after: requeueDelay(2, 1000) };

@@ -8,6 +8,7 @@ import {
   StatusError,
   type Unstructured,
 } from "../../../shared/kube/client/mod.ts";
+import { loadRedactor } from "../../../shared/render/pipeline/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import {
   entryId,
@@ -33,7 +34,7 @@ import { formatCount } from "../../common/mod.ts";
 
 type Revision = Pick<Rendered, "digest" | "revision">;
 
-export type HandoverContext = Uses<"release" | "peers" | "target" | "events" | "signal">;
+export type HandoverContext = Uses<"release" | "client" | "peers" | "target" | "events" | "signal">;
 
 interface HandoverResult {
   /** Entry IDs that now belong to a peer. */
@@ -76,9 +77,10 @@ export async function handOver(
       if (wasOwned) handedOver.set(name, [...(handedOver.get(name) ?? []), formatObjectRef(entry)]);
     } catch (error) {
       if (!(error instanceof StatusError) && !(error instanceof DiscoveryError)) throw error;
+      const redact = await loadRedactor(ctx.client, release, entry.renderRef);
       result.handoverErrors.set(
         id,
-        `${formatObjectRef(entry)} cannot be handed over to Release ${name}: ${error.message}`,
+        `${formatObjectRef(entry)} cannot be handed over to Release ${name}: ${redact(error.message)}`,
       );
     }
   });

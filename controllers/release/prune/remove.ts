@@ -3,7 +3,7 @@ import { impersonation, releaseObject, removeObject, type RemoveOutcome } from "
 import { DeletionGuard, type Denial } from "../../../shared/cluster/deletion/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, type ObjectKey, type Resource, StatusError } from "../../../shared/kube/client/mod.ts";
-import { applyRank } from "../../../shared/render/pipeline/mod.ts";
+import { applyRank, loadRedactor } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, type EntryKey, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import { forEachLimit, groupByRank } from "../common/concurrency.ts";
 import { formatObjectRef } from "../common/format.ts";
@@ -148,6 +148,8 @@ async function removeEntry(
   { manifests, cause }: RemoveOptions,
   dryRun = false,
 ): Promise<Outcome> {
+  const redact = async ({ message }: StatusError): Promise<string> =>
+    (await loadRedactor(client, release, entry.renderRef))(message);
   async function attempt(): Promise<RemoveOutcome> {
     const location = await locateEntry(entry, target),
       options = { guard, manifest: manifests.find(entry), dryRun, signal };
@@ -165,7 +167,7 @@ async function removeEntry(
     }
     if (outcome.kind !== "forbidden") return outcome;
     if (await isKnownApplied(entry, release, client)) throw outcome.error;
-    return { kind: "keep", reason: `no apply of it is known to have succeeded, and ${outcome.error.message}` };
+    return { kind: "keep", reason: `no apply of it is known to have succeeded, and ${await redact(outcome.error)}` };
   } catch (error) {
     if (error instanceof DiscoveryError) return { kind: "failed", reason: `cannot be read: ${error.message}` };
     if (!(error instanceof StatusError)) throw error;
@@ -173,7 +175,7 @@ async function removeEntry(
     // Suggest a fix only if the impersonated user was denied. Reads use the Cluster's own user instead.
     const isUser = user && error.code === 403 && (error.message.includes(user) || !/\bUser "/.test(error.message));
     const fix = isUser ? `; ${user} needs that permission, or change spec.serviceAccountName` : "";
-    return { kind: "failed", reason: `cannot be deleted: ${error.message}${fix}` };
+    return { kind: "failed", reason: `cannot be deleted: ${await redact(error)}${fix}` };
   }
 }
 

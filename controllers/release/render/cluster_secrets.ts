@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
+import { findSecretNames } from "../../../shared/cluster/redaction/mod.ts";
 import type { RenderContent } from "../../../shared/render/pipeline/mod.ts";
 
 /**
@@ -11,5 +12,12 @@ export function withClusterSecrets<T extends RenderContent>(content: T, secrets:
   const visible = stringifyJson(content.objects.map((object) => object.kind === "Secret" ? object.metadata : object));
   const found = secrets.flatMap((secret) => [secret, Buffer.from(secret).toString("base64")])
     .filter((secret) => visible.includes(JSON.stringify(secret).slice(1, -1)));
+  return { ...content, lookedUpSecrets: [...new Set([...content.lookedUpSecrets ?? [], ...found])] };
+}
+
+/** Records the map keys and names that were made from Secret inputs, so that messages and drift reports omit them. */
+export function withSecretNames<T extends RenderContent>(content: T, secrets: readonly string[]): T {
+  const found = findSecretNames(content.objects, secrets);
+  if (found.length === 0) return content;
   return { ...content, lookedUpSecrets: [...new Set([...content.lookedUpSecrets ?? [], ...found])] };
 }

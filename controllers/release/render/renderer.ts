@@ -3,12 +3,14 @@ import { LRUCache } from "lru-cache";
 import { activeRender, type Cluster, type Release, type RenderRow, rendersSecrets } from "../../../shared/api/mod.ts";
 import { canonicalJson, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { type Clock, limitEntries, type Metrics } from "../../../shared/base/runtime/mod.ts";
+import type { Redact } from "../../../shared/cluster/redaction/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { type Informer, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { ArtifactError, type ArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import {
   computeRenderRef,
   createEngines,
+  createRenderRedactor,
   EngineFailure,
   type Engines,
   evictRender,
@@ -33,7 +35,7 @@ import {
   RenderStoreError,
   type ResolvedRender,
   resolveRender,
-  SecretTexts,
+  type SecretTexts,
   selectManagedObjects,
   type SourceFiles,
   TargetReader,
@@ -42,7 +44,7 @@ import type { DecryptionKeys, SopsProgram } from "../../../shared/render/sops/mo
 import { Blocked } from "../common/blocked.ts";
 import { POLL_MS } from "../common/requeue.ts";
 import { addCharts } from "./charts.ts";
-import { withClusterSecrets } from "./cluster_secrets.ts";
+import { withClusterSecrets, withSecretNames } from "./cluster_secrets.ts";
 import { RenderInputLoader, type RenderInputs } from "./render_inputs.ts";
 import { type Source, sourceFailed } from "./source.ts";
 import type { ReferenceWatches } from "./reference_watches.ts";
@@ -65,8 +67,8 @@ export interface Rendered extends ResolvedRender {
   /** Whether this is the active Render, used because a newer one is blocked. */
   isFallback?: boolean;
   pinnedBy?: string;
-  /** Removes Secret data from a message. Returns undefined if that data is no longer known. */
-  mask(text: string): string | undefined;
+  /** Removes Secret data from text of the target cluster. */
+  mask: Redact;
 }
 
 /** A render's outcome without its objects, and the conditions under which it holds. */
@@ -85,9 +87,9 @@ export function renderInputs(release: Release, source: Source, inputs: RenderInp
   return canonicalJson([release.metadata.uid, source.content, source.path, release.spec.render, digest]);
 }
 
-/** Returns the mask for a stored Render. Its inputs are unknown, so all text is withheld if they may include Secrets. */
-export function createStoredRenderMask(release: Release, lookedUpSecrets?: readonly string[]): Rendered["mask"] {
-  return (text) => rendersSecrets(release) ? undefined : SecretTexts.of(lookedUpSecrets).mask(text);
+/** Returns the mask for a stored Render. */
+export function createStoredRenderMask(release: Release, lookedUpSecrets?: readonly string[]): Redact {
+  return createRenderRedactor(release, [{ objects: [], lookedUpSecrets }]);
 }
 
 export class Renderer {
@@ -100,7 +102,10 @@ export class Renderer {
   /** The latest result of each Release, by UID. Older results are dropped, because their lookups may be stale. */
   readonly #latest = new LRUCache<string, CachedRender>(limitEntries(50_000));
   /** Rendered objects by `renderRef`. Evicted entries are read from the Render store. */
-  readonly #contents = new LRUCache<string, RenderContent>({ maxSize: CACHE_BYTES, max: 4096 });
+  readonly #contents = new LRUCache<string, RenderContent & { secretInputs: boolean }>({
+    maxSize: CACHE_BYTES,
+    max: 4096,
+  });
   /** Secret data among the inputs, by {@link renderInputs}. */
   readonly #secrets = new LRUCache<string, SecretTexts>({ maxSize: CACHE_BYTES });
 
@@ -193,7 +198,7 @@ export class Renderer {
       if (isValid) {
         if (outcome instanceof Blocked) return outcome;
         const content = await this.loadContent(release, outcome.renderRef);
-        if (content) return this.#toRendered(release, source, inputs, { ...content, ...outcome });
+        if (content) return await this.#toRendered(release, source, inputs, { ...content, ...outcome });
       }
     }
     const reader = new TargetReader(release, target);
@@ -223,13 +228,16 @@ export class Renderer {
         artifactDigest,
         isReapplied,
       });
-      const resolved = withClusterSecrets(result, values.clusterSecrets);
+      const resolved = withSecretNames(withClusterSecrets(result, values.clusterSecrets), [
+        ...job.secrets,
+        ...result.lookedUpSecrets ? reader.secrets : [],
+      ]);
       const { objects, lookedUpSecrets, ...outcome } = resolved,
         renderRef = computeRenderRef({ namespace, name }, objects);
-      const content = { objects, lookedUpSecrets, inputs: resolved.inputs };
+      const content = { objects, lookedUpSecrets, inputs: resolved.inputs, secretInputs: rendersSecrets(release) };
       this.#contents.set(renderRef, content, { size: stringifyJson(objects).length });
       await cacheOutcome({ ...outcome, renderRef });
-      return this.#toRendered(release, source, inputs, { ...resolved, renderRef });
+      return await this.#toRendered(release, source, inputs, { ...resolved, renderRef });
     } catch (error) {
       if (error instanceof ArtifactError) return sourceFailed(error);
       if (!(error instanceof RenderError)) throw error;
@@ -258,7 +266,7 @@ export class Renderer {
         `Render ${renderRef} of ${revision} is no longer stored: pin another Render, or unpin`,
       );
     }
-    const mask = createStoredRenderMask(release, content.lookedUpSecrets);
+    const mask = await this.#createMask(release, renderRef, content);
     return {
       ...content,
       ...origin,
@@ -273,26 +281,33 @@ export class Renderer {
     };
   }
 
-  #toRendered(
+  async #toRendered(
     release: Release,
     { path, artifact: { revision, digest }, values }: Source,
     inputs: string,
     resolved: ResolvedRender & { renderRef: string },
-  ): Rendered | Blocked {
-    const { objects, lookedUpSecrets = [] } = resolved;
+  ): Promise<Rendered | Blocked> {
+    const { objects } = resolved;
     const isEmpty = selectManagedObjects(objects).length === 0 &&
       !objects.some((o) => isPrerequisite(o) || isSyncHook(o));
     if (isEmpty && !release.spec.allowEmpty) {
       const problem = `${path} of ${revision} has no objects${objects.length > 0 ? " other than hooks" : ""}`;
       return new Blocked("EmptyRender", `${problem}; nothing is deleted. Correct ${EMPTY_RENDER_HINT}`);
     }
-    const mask = (text: string) => {
-      const secrets = this.#secrets.get(inputs);
-      return secrets
-        ? SecretTexts.of([...secrets, ...lookedUpSecrets]).mask(text)
-        : createStoredRenderMask(release, lookedUpSecrets)(text);
-    };
+    const mask = await this.#createMask(release, resolved.renderRef, resolved, this.#secrets.get(inputs));
     return { ...resolved, revision, valuesRevision: values?.revision, digest, mask };
+  }
+
+  /** Until a Render is fully applied, the target can also quote the objects of the one that it replaces. */
+  async #createMask(
+    release: Release,
+    renderRef: string,
+    content: RenderContent,
+    secrets?: SecretTexts,
+  ): Promise<Redact> {
+    const applied = release.status?.renderRef ?? renderRef;
+    const replaced = applied === renderRef ? undefined : await this.loadContent(release, applied);
+    return createRenderRedactor(release, replaced ? [content, replaced] : [content], { secrets });
   }
 
   /** Returns the content of a Render, or undefined if it is neither cached nor stored. */

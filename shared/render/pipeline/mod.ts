@@ -51,6 +51,7 @@ export { ignoresOverlay, overlayIgnoredGeneration } from "./ignored_overlay.ts";
 export { listArtifact } from "./read_cache.ts";
 export { listValuesPaths } from "./values_files.ts";
 export { decodeEntry } from "./text_encoding.ts";
+export { createRenderRedactor, hasSecretInputs, loadRedactor, loadRenderFacts } from "./secret_redactor.ts";
 export { type ChartValues, SecretTexts } from "./secret_texts.ts";
 export {
   describeDependency,

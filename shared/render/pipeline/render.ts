@@ -1,5 +1,8 @@
 /** Turns a render job into objects. @module */
+import { gunzipSync } from "node:zlib";
+import { rendersSecrets } from "../../api/mod.ts";
 import { equalJson, parseJson, stringifyJson } from "../../base/json/mod.ts";
+import { createRedactor } from "../../cluster/redaction/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { objectId, readChart } from "./chart.ts";
 import { addDocument, type LocatedObject, readObjects } from "./documents.ts";
@@ -12,7 +15,6 @@ import { finishObjects, type RenderResult } from "./manifests.ts";
 import { RENDERED_OBJECTS, SOURCE_DIR } from "./overlay.ts";
 import { type RenderTools, runChart, runChartOffline } from "./run_chart.ts";
 import { substituteObjects } from "./substitute/mod.ts";
-import { SecretTexts } from "./secret_texts.ts";
 import { MAX_SOURCE_BYTES } from "./source_files.ts";
 import { findEncodingProblems } from "./text_encoding.ts";
 
@@ -34,6 +36,8 @@ export interface RenderedRelease extends Pick<RenderedObjects, "notes" | "isDete
   objects: Unstructured[];
   /** Whether the chart called `lookup` or earlier generated values were preserved. */
   dependsOnTarget: boolean;
+  /** Whether the chart called `lookup` for Secrets. */
+  looksUpSecrets: boolean;
 }
 
 interface ReleaseTools extends RenderTools {
@@ -83,6 +87,7 @@ export async function renderRelease(job: RenderJob, tools: ReleaseTools): Promis
     objects: preserved ? preserved.objects : objects,
     notes: maskAll(job, tools, notes),
     isDeterministic,
+    looksUpSecrets: outputs.some(({ lookups }) => lookups.some(({ kind }) => kind === "Secret")),
     dependsOnTarget: Boolean(preserved || (job.type === "Helm" && outputs[0]?.lookups.length)),
   };
 }
@@ -229,8 +234,30 @@ async function withMaskedErrors<T>(job: RenderJob, tools: RenderTools, run: () =
 
 function maskAll(job: RenderJob, { reader }: RenderTools, problems: readonly RenderProblem[]): RenderProblem[] {
   if (problems.length === 0) return [];
-  const { mask } = SecretTexts.of([...job.secrets, ...reader?.secrets ?? []]);
-  return problems.slice(0, MAX_PROBLEMS).map((problem) => ({ ...problem, message: mask(problem.message) }));
+  const secrets = [...job.secrets, ...reader?.secrets ?? []];
+  const hasSecretInputs = secrets.length > 0 || rendersSecrets({ spec: { render: job.settings } });
+  const redact = createRedactor({ hasSecretInputs, secrets, publicTexts: () => listSources(job) });
+  return problems.slice(0, MAX_PROBLEMS).map((problem) => ({ ...problem, message: redact(problem.message) }));
+}
+
+/** Yields the settings, paths and files of a job. An error may show their words, such as the text of a `fail`. */
+function* listSources(job: RenderJob): Generator<string> {
+  yield `${job.namespace} ${job.type === "Helm" ? job.job.releaseName : ""} ${stringifyJson(job.settings)}`;
+  const own = job.type === "Manifests" ? [...job.files, ...job.jsonnet?.files ?? []] : job.job.files;
+  const files = [...own, ...job.type === "Kustomize" ? [] : job.postRender?.files ?? []];
+  for (const { path, data } of [...files, ...files.filter(isChartFile).flatMap(({ chart }) => chart.job.files)]) {
+    yield path;
+    yield new TextDecoder().decode(path.endsWith(".tgz") ? tryGunzip(data) : data);
+  }
+}
+
+/** A tar archive holds the paths and the text of its files as they are. */
+function tryGunzip(data: Uint8Array): Uint8Array | undefined {
+  try {
+    return gunzipSync(data, { maxOutputLength: MAX_SOURCE_BYTES });
+  } catch {
+    return undefined;
+  }
 }
 
 const ENCODING_ERROR = /\butf-?(8|16)\b|control characters are not allowed|invalid Unicode character/i;

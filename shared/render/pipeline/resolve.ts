@@ -30,7 +30,7 @@ export interface RenderContent {
   objects: readonly Unstructured[];
   /** The digest of the job that produced the objects. */
   inputs?: string | undefined;
-  /** Secret data from the target cluster that the objects contain outside of Secrets. */
+  /** Secret data that the objects contain outside of Secrets. Set, even if empty, when a chart has looked up a Secret. */
   lookedUpSecrets?: readonly string[] | undefined;
 }
 
@@ -246,17 +246,18 @@ class Resolver {
     return { ...result, digests };
   }
 
-  async #findLookedUpSecrets(rendered: RenderedRelease): Promise<string[]> {
-    if (this.job.type !== "Helm" || isPure(rendered)) return [];
+  async #findLookedUpSecrets(rendered: RenderedRelease): Promise<string[] | undefined> {
+    if (this.job.type !== "Helm" || isPure(rendered)) return undefined;
     const visible = stringifyJson(
       rendered.objects.map((object) => object.kind === "Secret" ? object.metadata : object),
     );
     const found = [...new Set([...this.context.reader.secrets, ...this.active?.lookedUpSecrets ?? []])]
       .filter((secret) => visible.includes(JSON.stringify(secret).slice(1, -1)));
-    if (found.length === 0) return [];
     // Text that the chart also produces without the cluster, such as a user name, does not come from a lookup.
-    const offline = await this.#renderOffline(this.job);
-    return found.filter((secret) => !offline.includes(secret));
+    const offline = found.length > 0 ? await this.#renderOffline(this.job) : "";
+    const copied = found.filter((secret) => !offline.includes(secret));
+    // The chart may have transformed what it read, so an empty list is recorded too.
+    return copied.length > 0 || rendered.looksUpSecrets && this.context.reader.secrets.size > 0 ? copied : undefined;
   }
 
   #render(rollout: number): Promise<RenderedRelease> {

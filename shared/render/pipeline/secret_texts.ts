@@ -1,5 +1,6 @@
 import { isObject, type JsonValue } from "../../base/json/mod.ts";
 import { formatCount, parseDocuments, YamlError } from "../../base/yaml/mod.ts";
+import { createRedactor, type Redact } from "../../cluster/redaction/mod.ts";
 import type { HelmValues } from "./engine/contract.ts";
 import { createFileError } from "./error.ts";
 import { parseSetValue } from "./set_value.ts";
@@ -73,10 +74,6 @@ export class SecretTexts {
     }
   }
 
-  /** Replaces each secret in the text with `[redacted]`. */
-  readonly mask = (text: string): string => {
-    // Replace longer secrets first, because one secret may contain another.
-    const longestFirst = [...this.#texts].filter((secret) => text.includes(secret)).sort((a, b) => b.length - a.length);
-    return longestFirst.reduce((masked, secret) => masked.replaceAll(secret, "[redacted]"), text);
-  };
+  /** Replaces the forms of each secret that a search can find with `[redacted]`. */
+  readonly mask: Redact = (text) => createRedactor({ hasSecretInputs: false, secrets: this })(text);
 }

@@ -31,7 +31,7 @@ export interface StoredRender {
   revision: string;
   /** The digest of the job that produced the Render, if it was recorded. */
   inputs?: string;
-  /** Secret data from the target cluster that the objects contain outside of Secrets. Messages and diffs must mask it. */
+  /** Secret data that the objects contain outside of Secrets. Set, even if empty, when a chart has looked up a Secret. */
   lookedUpSecrets?: readonly string[];
   /** Whether the inputs included Secrets or encrypted files, if that was recorded. */
   secretInputs?: boolean;
@@ -70,7 +70,7 @@ export async function putRender(
   revision: string,
   objects: readonly Unstructured[],
   inputs?: string,
-  lookedUpSecrets: readonly string[] = [],
+  lookedUpSecrets?: readonly string[],
 ): Promise<{ renderRef: string; size: number; objects: number }> {
   const namespace = release.metadata.namespace ?? "";
   const text = canonicalJson(objects);
@@ -87,7 +87,7 @@ export async function putRender(
     await adopt(client, existing, owner);
     return result;
   }
-  const masked = lookedUpSecrets.length > 0 ? { masked: locateTexts(text, lookedUpSecrets) } : {};
+  const masked = lookedUpSecrets ? { masked: locateTexts(text, lookedUpSecrets) } : {};
   for (let chunk = chunks - 1; chunk >= 0; chunk--) {
     const render: Render = {
       apiVersion: API_VERSION,
@@ -120,7 +120,7 @@ function locateTexts(json: string, texts: readonly string[]): string {
 }
 
 function extractTexts(json: string, positions: string): string[] {
-  return positions.split(",").map((position) => {
+  return positions.split(",").filter(Boolean).map((position) => {
     const [offset = 0, length = 0] = position.split(":").map(Number);
     return JSON.parse(`"${json.slice(offset, offset + length)}"`);
   });
@@ -229,7 +229,7 @@ async function readRender(
   }
   const objects = deepFreeze(parseJson(text)) as unknown as Unstructured[];
   const { release, revision, inputs, size, masked, secretInputs } = first.spec;
-  const secrets = masked ? { lookedUpSecrets: extractTexts(text, masked) } : {};
+  const secrets = masked === undefined ? {} : { lookedUpSecrets: extractTexts(text, masked) };
   const recorded = {
     ...(inputs === undefined ? {} : { inputs }),
     ...(secretInputs === undefined ? {} : { secretInputs }),
