@@ -19,7 +19,7 @@ export interface CachedCheck {
   specKey: string;
   /** The resourceVersion that was checked, or undefined if the object did not exist. */
   version: string | undefined;
-  /** The expiry time in milliseconds. Only failed checks and results for unwatched objects expire. */
+  /** The monotonic expiry time. Only failed checks and results for unwatched objects expire. */
   expiresAt: number;
   /** The number of consecutive checks that failed or found that the cluster does not serve the kind. */
   failures: number;
@@ -34,13 +34,13 @@ export class DriftCache extends ReleaseCache {
   readonly checks = new Map<string, CachedCheck>();
   /** The IDs of entries whose object was created, deleted or changed outside its status since the last check. */
   readonly dirty = new Set<string>();
-  /** The next check (ms) and the latest result of each object that may have changed while it waits for an apply. */
+  /** The monotonic time of the next check and the latest result of each object that may have changed while it waits for an apply. */
   readonly waiting = new Map<string, { dueAt: number; isOutdated?: boolean; drift?: StoredDrift }>();
-  /** Maps an entry ID to the time, in milliseconds, at which discovery first failed to find its kind. */
+  /** Maps an entry ID to the monotonic time at which discovery first failed to find its kind. */
   readonly unservedSince = new Map<string, number>();
   /** The last reported drift by entry ID. Unlike the stored result, it outlasts an outage or a failed check. */
   readonly reported = new Map<string, StoredDrift>();
-  /** The time, in milliseconds, until which results stored by a previous process are trusted without a new check. */
+  /** The monotonic time until which results stored by a previous process are trusted without a new check. */
   trustStoredUntil: number | undefined;
 
   /** A digest of the spec fields that affect check results. */
@@ -51,7 +51,7 @@ export class DriftCache extends ReleaseCache {
   updateSpec(release: Release, clusterRules: IgnoreRules, now: number): readonly string[] {
     const specKey = digestDriftSettings(release, clusterRules, now);
     if (specKey === this.specKey) return [];
-    if (this.specKey !== "") this.trustStoredUntil = now;
+    if (this.specKey !== "") this.trustStoredUntil = -Infinity;
     this.specKey = specKey;
     for (const state of this.waiting.values()) state.isOutdated = true;
     this.ignore = compileIgnore([...release.spec.drift.ignore ?? [], ...clusterRules]);

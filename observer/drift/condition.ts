@@ -3,20 +3,19 @@ import type { Release } from "../../shared/api/mod.ts";
 import { activeMutations, matchesMutationTarget } from "../../shared/cluster/apply/mod.ts";
 import { entryId, type ManagedEntry } from "../../shared/status/inventory/mod.ts";
 import {
+  AWAITS_APPLY_MESSAGE,
   type ConditionResult,
   describeContest,
   isContested,
   recentCorrections,
 } from "../../shared/status/release/mod.ts";
 import {
-  AWAITS_APPLY_MESSAGE,
   describeEmptyRelease,
+  describeEmptyRender,
   formatList,
   formatObjectCount,
   formatObjectRef,
-  hasOnlyPrerequisites,
   isRollingOut,
-  ONLY_PREREQUISITES,
   unknownCondition,
 } from "../live/mod.ts";
 import type { DriftResult, StoredDrift } from "./cache.ts";
@@ -33,10 +32,11 @@ export interface EntryDrift {
 /** Returns the `InSync` condition. Objects that are not applied yet make it Unknown, never False. */
 export function computeInSyncCondition(release: Release, entries: readonly EntryDrift[], now: number): ConditionResult {
   const total = entries.length;
-  if (total === 0 && hasOnlyPrerequisites(release)) {
-    return { status: "True", reason: "InSync", message: ONLY_PREREQUISITES };
+  if (total === 0) {
+    const message = describeEmptyRender(release);
+    if (message) return { status: "True", reason: "InSync", message };
+    return unknownCondition("NotChecked", describeEmptyRelease("check", release));
   }
-  if (total === 0) return unknownCondition("NotChecked", describeEmptyRelease("check", release));
   const drifted = entries.filter((item) => item.finding?.state === "Drifted" || item.finding?.state === "Missing");
   if (drifted.length > 0) {
     const texts = drifted.map((item) => describeDrift(item.entry, item.finding!));

@@ -21,7 +21,12 @@ export class CrdSchemas {
   readonly #cache: LRUCache<string, { schema: JsonValue | undefined }>;
 
   constructor(readonly target: Target, clock: Clock) {
-    this.#cache = new LRUCache({ max: 20, ttl: CACHE_TTL_MS, perf: { now: () => clock.now() }, ttlResolution: 0 });
+    this.#cache = new LRUCache({
+      max: 20,
+      ttl: CACHE_TTL_MS,
+      perf: { now: () => clock.monotonic() },
+      ttlResolution: 0,
+    });
   }
 
   /** Returns the schema of a kind, or undefined if it has no CustomResourceDefinition that Convoy can read. */

@@ -4,7 +4,7 @@ import { parseApiVersion, type Unstructured } from "../../shared/kube/client/mod
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
 import { type LiveChange, runObserverLoop } from "../live/mod.ts";
 import type { DriftCache } from "./cache.ts";
-import { DriftReconciler } from "./reconcile.ts";
+import { DriftObserver } from "./reconcile.ts";
 
 export const driftRole: Role = { name: "drift", group: "observer", shardable: true, run };
 
@@ -12,7 +12,7 @@ async function run(ctx: RoleContext): Promise<void> {
   await runObserverLoop(ctx, {
     name: "drift",
     debounceMs: 200,
-    createReconciler: (deps) => new DriftReconciler(deps),
+    createObserver: (deps) => new DriftObserver(deps),
     onChange: invalidateCheck,
   });
 }

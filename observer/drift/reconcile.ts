@@ -1,397 +1,91 @@
-/** Reconciles the drift status of one Release. @module */
-import { hash } from "node:crypto";
-import type { Release, ReleaseInventory } from "../../shared/api/mod.ts";
-import { canonicalJson } from "../../shared/base/json/mod.ts";
-import { applyOverrides, findSkip, msUntilExpiry, MutationError } from "../../shared/cluster/apply/mod.ts";
-import type { Action } from "../../shared/kube/controller/mod.ts";
+/** The drift loop's part of a reconcile. @module */
+import type { Release } from "../../shared/api/mod.ts";
+import { msUntilExpiry } from "../../shared/cluster/apply/mod.ts";
+import { type CheckedEntry, driftWriter, entryId, type ManagedEntry } from "../../shared/status/inventory/mod.ts";
+import { type ConditionResult, writeInSync } from "../../shared/status/release/mod.ts";
 import {
-  driftWriter,
-  entryId,
-  isObserved,
-  type ManagedEntry,
-  monitoredEntries,
-  toRenderName,
-} from "../../shared/status/inventory/mod.ts";
-import { isOlder, type Resource } from "../../shared/kube/client/mod.ts";
-import { getRender, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
-import { backoffDelay } from "../../shared/base/runtime/mod.ts";
-import { type ConditionResult, writeInSync, WriteThrottle } from "../../shared/status/release/mod.ts";
-import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
-import {
-  activeEntries,
   attachRelease,
-  awaitsPrerequisites,
-  checkApplyProgress,
-  classifyClusterError,
-  type ClusterView,
-  finalStatusDelay,
-  findManifest,
-  findUnmonitored,
-  isApplied,
   isRollingOut,
-  KeyedCache,
-  type ReconcilerDeps,
-  statusWriteDelay,
-  TERMINATING_MESSAGE,
-  unknownCondition,
-  UNREACHABLE_RETRY_MS,
-  UNSYNCED_RETRY_MS,
+  type Observer,
+  type ObserverContext,
+  type ObserverDeps,
+  type Report,
+  type ReportWriter,
 } from "../live/mod.ts";
-import { type CheckInput, checkObject } from "./check.ts";
+import { DriftCache } from "./cache.ts";
+import { type CheckSummary, DriftChecks, sweepOffset } from "./checks.ts";
+import { computeInSyncCondition } from "./condition.ts";
+import { isStoredResultTrusted, toInventoryEntries, toUnknownEntry } from "./entries.ts";
 import { emitDriftEvents } from "./events.ts";
-import { CrdSchemas } from "./crd_schemas.ts";
-import { type CachedCheck, DriftCache, type DriftResult } from "./cache.ts";
-import { computeInSyncCondition, type EntryDrift } from "./condition.ts";
-import { getStoredResult, isStoredResultTrusted, toInventoryEntries, toUnknownEntry } from "./entries.ts";
-import { checkWaitingEntry, WAITING_DELAY_MS } from "./waiting.ts";
 
-const MAX_CONCURRENT_CHECKS = 4;
-/** After this time, a reconcile writes its partial results and requeues the Release. */
-const RECONCILE_BUDGET_MS = 5_000;
-/** The requeue delay for an object that changed during every attempt to check it. */
-const CHANGING_RETRY_MS = 1_000;
-/** How soon a drifted replica count is checked again, in case an autoscaler was created for it. */
-const SCALED_RECHECK_MS = 60_000;
-/** The initial and maximum backoff after a failed check. */
-const MIN_BACKOFF_MS = 30_000, MAX_BACKOFF_MS = 300_000;
-/** The initial backoff before discovery is retried for a kind that the cluster does not serve. */
-const UNSERVED_RETRY_MS = 1_000;
-/** How long a kind must be absent before its objects are Missing. This is slightly more than discovery can be stale. */
-const DISCOVERY_GRACE_MS = 11_000;
+type DriftResults = CheckSummary & { hasInheritedResults: boolean };
 
-interface ReconcileContext {
-  release: Release;
-  view: ClusterView;
-  cache: DriftCache;
-  signal: AbortSignal;
-}
+/** Checks the objects of Releases for drift, and computes `InSync`. */
+export class DriftObserver implements Observer<DriftCache, DriftResults> {
+  readonly conditionType = "InSync";
+  readonly unknownReason = "NotChecked";
+  readonly #checks: DriftChecks;
 
-interface CheckSummary {
-  checked: EntryDrift[];
-  /** Whether an entry cannot be checked until it is applied. The loop must then poll the Release's status. */
-  awaitsApply: boolean;
-  /** The requeue delay in milliseconds. */
-  after: number;
-}
-
-/** Checks Releases for drift. A Release must not be reconciled concurrently. */
-export class DriftReconciler {
-  readonly caches = new KeyedCache(() => new DriftCache());
-  readonly #throttle = new WriteThrottle();
-  readonly #deps: ReconcilerDeps;
-  readonly #schemas = new WeakMap<Target, CrdSchemas>();
-  readonly #checkCounter;
-
-  constructor(deps: ReconcilerDeps) {
-    this.#deps = deps;
-    this.#checkCounter = deps.metrics.counter(
-      "convoy_drift_dry_runs_total",
-      "Number of per-object drift checks, by result.",
-      ["result"],
-    );
+  constructor(private readonly deps: ObserverDeps) {
+    this.#checks = new DriftChecks(deps);
   }
 
-  /** Checks the objects of a Release and writes the results, at most once per `healthWriteMs`. */
-  async reconcile(key: string, signal: AbortSignal): Promise<Action> {
-    const { releases, inventories, live, writer, clock, events, options } = this.#deps;
-    const release = releases.get(key), startedAt = clock.now();
-    if (!release || release.metadata.deletionTimestamp) {
-      live.detach(key);
-      this.caches.delete(key);
-      this.#throttle.forget(key);
-      this.#deps.markAssessed(key);
-      const delay = release ? finalStatusDelay(writer.writeCache.newest(release), "InSync", clock.now()) : Infinity;
-      if (release && delay === 0) {
-        await writeInSync(writer, release, unknownCondition("NotChecked", TERMINATING_MESSAGE), clock.now());
-      }
-      return delay > 0 && delay < Infinity ? { after: delay } : { await: "change" };
+  createCache(): DriftCache {
+    return new DriftCache();
+  }
+
+  async observe(
+    { key, release, entries, cache, signal }: ObserverContext<DriftCache>,
+  ): Promise<DriftResults | undefined> {
+    const { clock, events } = this.deps;
+    const startedAt = clock.monotonic();
+    cache.retain(new Set(entries.map(entryId)));
+    if (entries.length === 0) return { checked: [], awaitsApply: false, after: Infinity, hasInheritedResults: false };
+    const eager = cache.hasUnservedKind() ||
+      isRollingOut(release) && entries.some((entry) => entry.drift?.checkedRenderRef !== entry.renderRef);
+    const view = await attachRelease(this.deps, release, entries, eager);
+    for (const problem of cache.updateSpec(release, view.target.ignoreRules ?? [], clock.now())) {
+      events.event(release, "Warning", "IgnoreUnreadable", `spec.drift.ignore: ${problem}`);
     }
-    const cache = this.caches.get(key, release);
-    const wait = cache.writtenAt + options.healthWriteMs - clock.now();
-    if (wait > 0) return { after: wait };
-    const inventory = writer.writeCache.latest<ReleaseInventory>("ReleaseInventory", key, inventories.get(key));
-    const managed = activeEntries(release, monitoredEntries(inventory));
-    cache.retain(new Set(managed.map(entryId)));
-    let results: CheckSummary = { checked: [], awaitsApply: awaitsPrerequisites(release, inventory), after: Infinity };
-    try {
-      if (managed.length > 0) {
-        const eager = cache.hasUnservedKind() ||
-          isRollingOut(release) && managed.some((entry) => entry.drift?.checkedRenderRef !== entry.renderRef);
-        const view = await attachRelease(this.#deps, release, managed, eager);
-        for (const problem of cache.updateSpec(release, view.target.ignoreRules ?? [], clock.now())) {
-          events.event(release, "Warning", "IgnoreUnreadable", `spec.drift.ignore: ${problem}`);
-        }
-        if (managed.some((entry) => view.lookup(entry).kind === "pending")) return { after: UNSYNCED_RETRY_MS };
-        results = await this.#checkEntries(key, { release, view, cache, signal }, managed);
-      }
-    } catch (error) {
-      const failure = classifyClusterError(error, "NotChecked");
-      if (!failure) throw error;
-      await this.#writeUnknown(release, inventory, cache, managed, failure);
-      this.#deps.markAssessed(key);
-      return { after: UNREACHABLE_RETRY_MS };
-    }
-    const isWriting = results.checked.some(({ entry, finding }) =>
-      finding && entry.drift?.checkedRenderRef !== entry.renderRef
-    );
-    const unmonitored = findUnmonitored(inventory, managed, cache, isWriting, clock.now());
-    const reset = unmonitored.entries.filter((entry) => entry.drift).map(toUnknownEntry);
-    const entries = [...toInventoryEntries(results.checked), ...reset];
-    const written = inventory && await driftWriter.run({ writer, inventory, entries });
-    emitDriftEvents(events, release, results.checked, cache);
-    const now = clock.now(), condition = computeInSyncCondition(release, results.checked, now);
-    const latest = writer.writeCache.newest(release);
-    const writeDelay = statusWriteDelay(latest, "InSync", condition, managed.length, this.#throttle, now);
-    const status = writeDelay > 0 ? "skipped" : await writeInSync(writer, release, condition, now);
-    if (written === "written" || status === "written") cache.writtenAt = clock.now();
-    if (!managed.some((entry) => isStoredResultTrusted(entry, cache, startedAt))) this.#deps.markAssessed(key);
-    const expiry = msUntilExpiry(release, clock.now());
+    if (entries.some((entry) => view.lookup(entry).kind === "pending")) return undefined;
+    const summary = await this.#checks.checkEntries(key, { release, view, cache, signal }, entries);
+    return { ...summary, hasInheritedResults: entries.some((entry) => isStoredResultTrusted(entry, cache, startedAt)) };
+  }
+
+  report({ key, release, cache }: ObserverContext<DriftCache>, { checked, ...results }: DriftResults): Report {
+    const { writer, clock, events } = this.deps;
+    const condition = computeInSyncCondition(release, checked, clock.now());
     return {
-      after: Math.min(results.after, unmonitored.after, writeDelay || Infinity, this.#sweepDelay(key), expiry),
-      when: results.awaitsApply ? checkApplyProgress(this.#deps.releases, release) : undefined,
+      ...results,
+      condition,
+      after: Math.min(results.after, this.#sweepDelay(key), msUntilExpiry(release, clock.now())),
+      hasNewResults: checked.some(({ entry, finding }) => finding && entry.drift?.checkedRenderRef !== entry.renderRef),
+      async writeInventory(inventory, unmonitored) {
+        const entries = [...toInventoryEntries(checked), ...resetEntries(unmonitored)];
+        const result = await driftWriter.run({ writer, inventory, entries });
+        emitDriftEvents(events, release, checked, cache);
+        return result;
+      },
+      writeCondition: () => writeInSync(writer, release, condition, clock.now()),
     };
   }
 
-  /** Checks the entries that have no valid cached result, and returns the results for all entries. */
-  async #checkEntries(key: string, ctx: ReconcileContext, managed: readonly ManagedEntry[]): Promise<CheckSummary> {
-    const { clock } = this.#deps;
-    const { cache } = ctx;
-    // Stored results are shown as stale, so the first checks are spread only as far as the load requires.
-    const spreadMs = Math.min(this.#deps.options.driftSweepMs, 20_000, 2_000 + 20 * this.#deps.releases.size);
-    cache.trustStoredUntil ??= clock.now() + sweepOffset(key) * spreadMs;
-    const needed = managed.filter((entry) => this.#needsCheck(entry, ctx));
-    const due = needed.filter((entry) => isApplied(ctx.release, entry));
-    const waiting = new Set(
-      needed.filter((entry) => !isApplied(ctx.release, entry) && mayHaveChanged(entry, ctx, clock.now())),
-    );
-    for (const entry of managed) if (!waiting.has(entry)) cache.waiting.delete(entryId(entry));
-    const deadline = clock.now() + RECONCILE_BUDGET_MS;
-    let after = Infinity;
-    const queue = [...due, ...waiting].values();
-    const worker = async () => {
-      for (const entry of queue) {
-        if (clock.now() >= deadline) {
-          after = 1;
-          return;
-        }
-        const retryAfter = await (waiting.has(entry) ? this.#checkWaiting(entry, ctx) : this.#checkEntry(entry, ctx));
-        after = Math.min(after, retryAfter);
-      }
+  /** The cached checks are retained, so objects that do not change during an outage need no new check. */
+  reportUnknown(release: Release, entries: readonly ManagedEntry[], condition: ConditionResult): ReportWriter {
+    const { writer, clock } = this.deps;
+    return {
+      writeInventory: (inventory) => driftWriter.run({ writer, inventory, entries: resetEntries(entries) }),
+      writeCondition: () => writeInSync(writer, release, condition, clock.now()),
     };
-    // Wait for all workers before throwing, so that no check outlives the reconcile.
-    const outcomes = await Promise.allSettled(
-      Array.from({ length: Math.min(MAX_CONCURRENT_CHECKS, needed.length) }, worker),
-    );
-    for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
-    const now = clock.now();
-    for (const check of cache.checks.values()) {
-      if (check.expiresAt > now) after = Math.min(after, check.expiresAt - now);
-    }
-    if (managed.some((entry) => isStoredResultTrusted(entry, cache, now))) {
-      after = Math.min(after, cache.trustStoredUntil - now);
-    }
-    const checked = managed.map((entry) => {
-      const interim = cache.waiting.get(entryId(entry))?.drift, finding = this.#currentResult(entry, ctx);
-      const isRefuted = finding?.state === "InSync" && interim && interim.state !== "InSync";
-      return { entry, finding: isRefuted ? undefined : finding, interim };
-    });
-    return { checked, awaitsApply: due.length < needed.length, after };
-  }
-
-  /** Checks one entry and caches the result. Returns the retry delay in ms, or Infinity if there is a result. */
-  async #checkEntry(entry: ManagedEntry, ctx: ReconcileContext): Promise<number> {
-    const { release, view, cache } = ctx;
-    const { specKey } = cache;
-    const id = entryId(entry);
-    const previous = cache.dirty.delete(id) ? undefined : cache.checks.get(id);
-    const now = this.#deps.clock.now();
-    const failures = cache.checks.get(id)?.failures ?? 0;
-    const retryTime = (minMs: number) => now + backoffDelay(failures, { minMs, maxMs: MAX_BACKOFF_MS, jitter: 0 });
-    const cacheResult = (finding: DriftResult, version: string | undefined, expiresAt = Infinity) => {
-      const check: CachedCheck = { finding, version, specKey, renderRef: entry.renderRef, expiresAt, failures: 0 };
-      if (finding.state === "Unknown") {
-        check.failures = failures + 1;
-        check.expiresAt = retryTime(MIN_BACKOFF_MS);
-      }
-      cache.checks.set(id, check);
-      this.#checkCounter.inc({ result: finding.state });
-      return check;
-    };
-    const resource = view.findResource(entry);
-    const desired = await this.#loadDesired(release, entry, resource ?? { namespaced: entry.namespace !== "" });
-    const observed = view.lookup(entry);
-    const cached = observed.kind === "object" ? observed.object : undefined;
-    if (typeof desired !== "string" && findSkip(desired.rendered)) {
-      // An excluded object is in sync even if the object or its kind does not exist.
-      cacheResult({ state: "InSync" }, cached?.metadata.resourceVersion);
-      return Infinity;
-    }
-    if (resource) cache.unservedSince.delete(id);
-    else {
-      const since = cache.unservedSince.get(id) ?? now;
-      cache.unservedSince.set(id, since);
-      if (now - since < DISCOVERY_GRACE_MS && observed.kind !== "unwatchable" && !cache.checks.get(id)?.unserved) {
-        // The rollout may have just created the CRD. Retry discovery before reporting the object as missing.
-        cache.dirty.add(id);
-        return UNSERVED_RETRY_MS;
-      }
-      const finding: DriftResult = observed.kind === "unwatchable"
-        ? { state: "Unknown", message: observed.message }
-        : { state: "Missing" };
-      const check = cacheResult(finding, undefined, retryTime(UNSERVED_RETRY_MS));
-      check.failures = failures + 1;
-      check.unserved = true;
-      return Infinity;
-    }
-    if (typeof desired === "string") {
-      cacheResult({ state: "Unknown", message: desired }, undefined);
-      return Infinity;
-    }
-    const digestManifest = (): string => hash("sha256", canonicalJson(desired.rendered), "base64");
-    if (
-      previous?.manifestDigest && previous.specKey === specKey &&
-      previous.version === cached?.metadata.resourceVersion && previous.manifestDigest === digestManifest()
-    ) {
-      previous.renderRef = entry.renderRef;
-      return Infinity;
-    }
-    const result = await this.#compare(ctx, entry, { resource, ...desired, cached }).catch((error) => {
-      cache.dirty.add(id);
-      throw error;
-    });
-    if ("changing" in result) {
-      cache.dirty.add(id);
-      return CHANGING_RETRY_MS;
-    }
-    // There are no watch events for an object without the owner label, for autoscalers, or for a kind that Convoy may
-    // not watch. Let the result expire so that the object is checked again.
-    const isUnwatched = result.unlabeled || result.scaled || observed.kind === "unwatchable";
-    const validMs = result.scaled && result.finding.state === "Drifted"
-      ? SCALED_RECHECK_MS
-      : this.#deps.options.driftSweepMs;
-    const check = cacheResult(result.finding, result.version, isUnwatched ? now + validMs : Infinity);
-    if (result.matchedBy === "DryRun" && !isUnwatched) check.manifestDigest = digestManifest();
-    return Infinity;
-  }
-
-  /** Checks an entry that waits for an apply, if its check is due. Returns the ms until the next check. */
-  async #checkWaiting(entry: ManagedEntry, ctx: ReconcileContext): Promise<number> {
-    const { release, view, cache } = ctx, id = entryId(entry), now = this.#deps.clock.now();
-    const state = cache.waiting.get(id) ?? { dueAt: Infinity, isOutdated: true };
-    cache.waiting.set(id, state);
-    if (state.isOutdated) state.dueAt = Math.min(state.dueAt, now + WAITING_DELAY_MS);
-    if (now < state.dueAt) return state.dueAt - now;
-    state.isOutdated = false;
-    const resource = view.findResource(entry), observed = view.lookup(entry);
-    const cached = observed.kind === "object" ? observed.object : undefined;
-    state.drift = await checkWaitingEntry(entry, async (renderRef) => {
-      const desired = await this.#loadDesired(release, { ...entry, renderRef }, { namespaced: entry.namespace !== "" });
-      if (typeof desired === "string") return undefined;
-      if (findSkip(desired.rendered)) return { state: "InSync" };
-      const result = resource && await this.#compare(ctx, entry, { resource, ...desired, cached });
-      return result && "finding" in result ? result.finding : undefined;
-    });
-    state.dueAt = now + this.#deps.options.driftSweepMs;
-    return state.dueAt - now;
-  }
-
-  async #compare(
-    { release, view, cache: { specKey }, signal }: ReconcileContext,
-    entry: ManagedEntry,
-    object: Pick<CheckInput, "resource" | "rendered" | "secrets" | "cached">,
-  ): ReturnType<typeof checkObject> {
-    const { target } = view, shared = unconfined(target), observed = view.lookup(entry);
-    let schemas = this.#schemas.get(shared);
-    if (!schemas) this.#schemas.set(shared, schemas = new CrdSchemas(shared, this.#deps.clock));
-    const result = await checkObject({ release, target, schemas, signal, isObserved: isObserved(entry), ...object });
-    // A rollout skips a verified object, so the result must be one that a watch event withdraws promptly.
-    const isWatched = (observed.kind === "object" || observed.kind === "absent") && !observed.isPolled;
-    if ("changing" in result || !result.matchedBy || result.unlabeled || result.scaled || !isWatched) return result;
-    return { ...result, finding: { ...result.finding, verifiedSettings: specKey } as DriftResult };
-  }
-
-  /** Returns the rendered object with overrides applied, or the reason why it is unavailable. */
-  async #loadDesired(
-    release: Release,
-    entry: ManagedEntry,
-    resource: Pick<Resource, "namespaced">,
-  ): Promise<Pick<CheckInput, "rendered" | "secrets"> | string> {
-    try {
-      const render = await getRender(
-        this.#deps.client,
-        release.metadata.namespace ?? "",
-        toRenderName(entry.renderRef),
-      );
-      const rendered = findManifest(render, entry, release, resource);
-      if (!rendered) return "the object is in the inventory but not in the Render";
-      return {
-        rendered: applyOverrides(rendered, release, this.#deps.clock.now()),
-        secrets: render.lookedUpSecrets ?? [],
-      };
-    } catch (error) {
-      if (error instanceof RenderStoreError || error instanceof MutationError) return error.message;
-      throw error;
-    }
-  }
-
-  #needsCheck(entry: ManagedEntry, { view, cache }: ReconcileContext): boolean {
-    const id = entryId(entry);
-    if (cache.dirty.has(id)) return true;
-    const now = this.#deps.clock.now();
-    const check = cache.checks.get(id);
-    if (!check) return !isStoredResultTrusted(entry, cache, now);
-    if (check.renderRef !== entry.renderRef || check.specKey !== cache.specKey || now >= check.expiresAt) return true;
-    return hasNewVersion(entry, check, view);
-  }
-
-  #currentResult(entry: ManagedEntry, { cache }: ReconcileContext): DriftResult | undefined {
-    const check = cache.checks.get(entryId(entry));
-    if (check?.renderRef === entry.renderRef) return check.finding;
-    return isStoredResultTrusted(entry, cache, this.#deps.clock.now()) ? getStoredResult(entry) : undefined;
   }
 
   #sweepDelay(key: string): number {
-    const { clock, options: { driftSweepMs: sweepMs } } = this.#deps;
-    const phase = (clock.now() / sweepMs + sweepOffset(key)) % 1;
+    const { clock, options: { driftSweepMs: sweepMs } } = this.deps;
+    const phase = (clock.monotonic() / sweepMs + sweepOffset(key)) % 1;
     return Math.max(1_000, (1 - phase) * sweepMs);
   }
-
-  /** Sets `InSync` and all checked entries to Unknown, so that stale results are not shown during a cluster outage. */
-  async #writeUnknown(
-    release: Release,
-    inventory: ReleaseInventory | undefined,
-    cache: DriftCache,
-    managed: readonly ManagedEntry[],
-    failure: ConditionResult,
-  ): Promise<void> {
-    const { writer, clock } = this.#deps;
-    // Keep the cached checks. Objects that do not change during the outage need no new check.
-    const entries = managed.filter((entry) => entry.drift).map(toUnknownEntry);
-    const written = inventory && await driftWriter.run({ writer, inventory, entries });
-    const status = await writeInSync(writer, release, failure, clock.now());
-    if (written === "written" || status === "written") cache.writtenAt = clock.now();
-  }
 }
 
-/** Reports whether the entry has a stored result that may no longer describe its object. */
-function mayHaveChanged(entry: ManagedEntry, { view, cache }: ReconcileContext, now: number): boolean {
-  if (entry.drift?.checkedRenderRef === undefined) return false;
-  const id = entryId(entry), check = cache.checks.get(id);
-  return check?.specKey !== cache.specKey || cache.dirty.has(id) || now >= check.expiresAt ||
-    hasNewVersion(entry, check, view);
-}
-
-function hasNewVersion(entry: ManagedEntry, check: CachedCheck, view: ClusterView): boolean {
-  const observed = view.lookup(entry);
-  if (observed.kind !== "object") return check.version !== undefined && check.expiresAt === Infinity;
-  const { resourceVersion = "" } = observed.object.metadata;
-  // A check that read the object directly can be newer than the watch cache.
-  return check.version !== resourceVersion && !isOlder(resourceVersion, check.version ?? "");
-}
-
-/** Hashes a Release key (FNV-1a) to a number in [0, 1), which spreads the Releases over the sweep interval. */
-function sweepOffset(key: string): number {
-  let hash = 0x811c9dc5;
-  for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
-  return (hash >>> 0) / 2 ** 32;
+function resetEntries(entries: readonly ManagedEntry[]): CheckedEntry[] {
+  return entries.filter((entry) => entry.drift).map(toUnknownEntry);
 }

@@ -1,6 +1,7 @@
 /** Assesses the health of each inventory entry from its live object. @module */
 import type { Release } from "../../shared/api/mod.ts";
 import { isObject } from "../../shared/base/json/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import {
   applyGracePeriod,
   assess,
@@ -47,7 +48,7 @@ export interface InventoryHealth {
   pending: boolean;
 }
 
-/** Assesses the live object of each entry. `now` is the current time in milliseconds. */
+/** Assesses the live object of each entry. */
 export async function assessEntries(
   release: Release,
   entries: readonly ManagedEntry[],
@@ -55,9 +56,11 @@ export async function assessEntries(
   cache: HealthCache,
   classes: StorageClasses,
   rules: CompiledHealthRules,
-  now: number,
+  clock: Clock,
   signal: AbortSignal,
 ): Promise<InventoryHealth> {
+  const now = clock.now();
+  const monotonic = clock.monotonic();
   const result: InventoryHealth = { entries: [], after: Infinity, pending: false };
   for (const entry of entries) {
     const cached = cache.entry(entryId(entry));
@@ -74,7 +77,7 @@ export async function assessEntries(
       result.entries.push({ ...stored, current: false });
       continue;
     }
-    const observed = await observeEntry(entry, view, cache, now, signal);
+    const observed = await observeEntry(entry, view, cache, monotonic, signal);
     if (observed.kind === "pending") {
       result.pending = true;
       return result;
@@ -85,7 +88,8 @@ export async function assessEntries(
       cache.finished.delete(entryId(entry));
     }
     const object = observed.kind === "object" ? observed.object : cache.finished.get(entryId(entry));
-    const { uid, generation } = object?.metadata ?? {}, lastHealthy = cached.lastHealthy ??= entry.lastHealthy;
+    const { uid, generation } = object?.metadata ?? {};
+    const lastHealthy = cached.lastHealthy ??= entry.lastHealthy;
     const ctx: HealthContext & { now: number } = {
       now,
       rules,
@@ -101,8 +105,8 @@ export async function assessEntries(
       )
       : assessUnobserved(entry, observed, object, ctx);
     const mayHaveChanged = !isManifestAssessed(entry) || stored.message.startsWith(AWAITING_OPERATOR);
-    cached.version = trackSpecChange(object, cached.version, mayHaveChanged, now);
-    const assessment = applyGracePeriod(reported, cached.version, now);
+    cached.version = trackSpecChange(object, cached.version, mayHaveChanged, monotonic);
+    const assessment = applyGracePeriod(reported, cached.version, monotonic);
     if (assessment.state === "Healthy" && uid && generation !== undefined) cached.lastHealthy = { uid, generation };
     if (assessment.after !== undefined) result.after = Math.min(result.after, assessment.after);
     result.entries.push({
@@ -181,7 +185,8 @@ export async function markExcluded(
   results: InventoryHealth,
 ): Promise<void> {
   for (const assessed of results.entries) {
-    const { entry, state, current } = assessed, observed = view.lookup(entry).kind;
+    const { entry, state, current } = assessed;
+    const observed = view.lookup(entry).kind;
     const isCandidate = observed === "unserved" || observed !== "object" && current && state !== "Healthy";
     if (!isCandidate || !isApplied(release, entry)) continue;
     const render = await getRender(client, release.metadata.namespace ?? "", toRenderName(entry.renderRef)).catch(

@@ -7,13 +7,13 @@ import { ReleaseCache } from "../live/mod.ts";
 interface EntryCache {
   /** The latest Render for which the object is known to have been read after the apply. */
   confirmedRenderRef?: string;
-  /** The time, in milliseconds, at which the loop began to wait for the object's watch event in a first rollout. */
+  /** The monotonic time at which the loop began to wait for the object's watch event in a first rollout. */
   awaitedSince?: number;
   /** The object from a consistent list, which is used until the watch cache catches up. */
   listed?: Unstructured;
   /** Whether `listed` has not been assessed yet. Only then does it prove that the object exists. */
   justListed?: boolean;
-  /** The time, in milliseconds, at which a GET request confirmed that the object does not exist. */
+  /** The monotonic time at which a GET request confirmed that the object does not exist. */
   absentAt?: number;
   /** The version of the object that was last Healthy. */
   lastHealthy?: InventoryEntry["lastHealthy"];
@@ -25,7 +25,7 @@ export class HealthCache extends ReleaseCache {
   readonly entries = new Map<string, EntryCache>();
   /** The final state of Jobs and hook objects that finished and were then deleted, by entry ID. */
   readonly finished = new Map<string, Unstructured>();
-  /** The time, in milliseconds, at which an object of the Release was first assessed as Progressing. */
+  /** The monotonic time at which an object of the Release was first assessed as Progressing. */
   progressingSince: number | undefined;
   /** Whether a chart copied Secret data into other objects, by Render. */
   readonly hasLookedUpSecrets = new Map<string, boolean>();

@@ -5,12 +5,11 @@ import type { ManagedEntry } from "../../shared/status/inventory/mod.ts";
 import type { ConditionResult, HealthSummary } from "../../shared/status/release/mod.ts";
 import {
   describeEmptyRelease,
+  describeEmptyRender,
   formatList,
   formatObjectCount,
   formatObjectRef,
-  hasOnlyPrerequisites,
   isRollingOut,
-  ONLY_PREREQUISITES,
   unknownCondition,
 } from "../live/mod.ts";
 
@@ -32,10 +31,11 @@ export function summarizeHealth(entries: readonly EntryHealth[]): HealthSummary 
 
 /** Returns the `Healthy` condition. Suspended objects do not make a Release unhealthy. */
 export function computeHealthyCondition(release: Release, entries: readonly EntryHealth[]): ConditionResult {
-  if (entries.length === 0 && hasOnlyPrerequisites(release)) {
-    return { status: "True", reason: "Healthy", message: ONLY_PREREQUISITES };
+  if (entries.length === 0) {
+    const message = describeEmptyRender(release);
+    if (message) return { status: "True", reason: "Healthy", message };
+    return unknownCondition("NotAssessed", describeEmptyRelease("assess", release));
   }
-  if (entries.length === 0) return unknownCondition("NotAssessed", describeEmptyRelease("assess", release));
   const degraded = entries.filter((health) => health.state === "Degraded" || health.state === "Missing");
   if (degraded.length > 0) {
     return { status: "False", reason: "Degraded", message: describeEntries(degraded, entries.length) };

@@ -11,7 +11,7 @@ import {
 import { isObject } from "../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
 import { belongsToHookRun, runsToCompletion } from "../../shared/render/pipeline/mod.ts";
-import { rfc3339 } from "../../shared/base/runtime/mod.ts";
+import { type Clock, rfc3339 } from "../../shared/base/runtime/mod.ts";
 import type { ClusterView, Observation } from "../live/mod.ts";
 import type { HealthCache } from "./cache.ts";
 import { observeEntry } from "./observe.ts";
@@ -39,18 +39,18 @@ export async function assessHooks(
   hooks: readonly StartedHook[],
   view: ClusterView,
   cache: HealthCache,
-  now: number,
+  clock: Clock,
   signal: AbortSignal,
 ): Promise<HookHealth[]> {
   const results: HookHealth[] = [];
   for (const hook of hooks) {
     const entry = hookEntry(hook);
     let observed: Observation = { kind: "pending" };
-    if (runsToCompletion(hook)) observed = await observeEntry(entry, view, cache, now, signal);
+    if (runsToCompletion(hook)) observed = await observeEntry(entry, view, cache, clock.monotonic(), signal);
     // The hook may have finished and been deleted before its result was recorded.
     const last = observed.kind === "absent" ? cache.finished.get(entryId(entry)) : undefined;
     if (last && belongsToHookRun(last, hook)) observed = { kind: "object", object: last };
-    const assessed = assessHook(hook, observed, now);
+    const assessed = assessHook(hook, observed, clock.now());
     if (assessed) results.push({ ...assessed, object: observed.kind === "object" ? observed.object : undefined });
   }
   return results;

@@ -6,7 +6,7 @@ import type { Role, RoleContext } from "../../shared/role/mod.ts";
 import { runObserverLoop } from "../live/mod.ts";
 import { watchHealthRules } from "./custom_rules.ts";
 import { hasFinished } from "./hooks.ts";
-import { HealthReconciler } from "./reconcile.ts";
+import { HealthObserver } from "./reconcile.ts";
 import { reconnectWhenReachable } from "./reconnect.ts";
 import type { HealthCache } from "./cache.ts";
 
@@ -14,16 +14,16 @@ export const healthRole: Role = { name: "health", group: "observer", shardable: 
 
 async function run(ctx: RoleContext): Promise<void> {
   const healthRules = ctx.informers.for<HealthRuleObject>(HEALTH_RULES);
-  let reconciler: HealthReconciler | undefined;
+  let observer: HealthObserver | undefined;
   const stopReconnecting = reconnectWhenReachable(ctx);
   await runObserverLoop(ctx, {
     name: "health",
     debounceMs: 100,
     waitForInformers: [healthRules],
     addSource: (inventories, enqueue) => watchHealthRules(healthRules, inventories, enqueue),
-    createReconciler: (deps) => reconciler = new HealthReconciler({ ...deps, healthRules }),
+    createObserver: (deps) => observer = new HealthObserver({ ...deps, healthRules }),
     onChange({ release, entry, object, old }, cache: HealthCache | undefined) {
-      if (object) reconciler?.causes.observe(release, entry, object);
+      if (object) observer?.causes.observe(release, entry, object);
       // Under a Grant, an observed object is read with GET requests, and may have been missing.
       if (object) delete cache?.entries.get(entry)?.absentAt;
       // ttlSecondsAfterFinished can delete a Job before the next reconcile, so cache its final state.
@@ -35,7 +35,7 @@ async function run(ctx: RoleContext): Promise<void> {
     },
   }).finally(() => {
     stopReconnecting();
-    reconciler?.causes.close();
+    observer?.causes.close();
   });
 }
 

@@ -23,7 +23,7 @@ const WATCH_EVENT_TIMEOUT_MS = 2_000;
 /** How long a NotFound response is cached. */
 const NOT_FOUND_TTL_MS = 300_000;
 
-/** Returns the applied or unchanged entries whose objects have not been read for their Render, grouped by resource. */
+/** Returns the applied or unchanged entries whose objects have not been read for their Render, grouped by resource. `now` is monotonic. */
 export function findUnconfirmedEntries(
   release: Release,
   entries: readonly ManagedEntry[],
@@ -31,7 +31,8 @@ export function findUnconfirmedEntries(
   cache: HealthCache,
   now: number,
 ) {
-  const byKind = new Map<Resource, ManagedEntry[]>(), isFirst = isFirstRollout(release);
+  const byKind = new Map<Resource, ManagedEntry[]>();
+  const isFirst = isFirstRollout(release);
   const unchanged = findUnchangedWaveEntries(release, entries);
   for (const entry of entries) {
     if (entry.assessedRenderRef === entry.renderRef || isObserved(entry)) continue;
@@ -149,6 +150,7 @@ async function readEntry(entry: ManagedEntry, view: ClusterView, signal: AbortSi
 /**
  * Returns the live object of an entry. The watch cache can be stale and holds only objects with the owner label, so a
  * cache miss is confirmed with a GET request. `unwatched` is set if the object may exist despite a cache miss.
+ * @param now The monotonic time.
  */
 export async function observeEntry(
   entry: ManagedEntry,

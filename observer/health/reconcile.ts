@@ -1,35 +1,25 @@
-/** Reconciles the health status of one Release. @module */
+/** The health loop's part of a reconcile. @module */
 import { endWithRule } from "../../shared/cluster/health/mod.ts";
 import type { HealthRuleObject, Release, ReleaseInventory } from "../../shared/api/mod.ts";
 import type { Informer } from "../../shared/kube/client/mod.ts";
-import type { Action } from "../../shared/kube/controller/mod.ts";
 import {
   type AssessedEntry,
   entryId,
   entryKey,
   healthWriter,
   type ManagedEntry,
-  monitoredEntries,
 } from "../../shared/status/inventory/mod.ts";
 import { runsToCompletion } from "../../shared/render/pipeline/mod.ts";
-import { type ConditionResult, writeHealth, WriteThrottle } from "../../shared/status/release/mod.ts";
+import { type ConditionResult, WRITE_DELAYS_MS, writeHealth } from "../../shared/status/release/mod.ts";
 import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
 import {
-  activeEntries,
   attachRelease,
-  awaitsPrerequisites,
-  checkApplyProgress,
-  classifyClusterError,
-  finalStatusDelay,
-  findUnmonitored,
   isRollingOut,
-  KeyedCache,
-  type ReconcilerDeps,
-  statusWriteDelay,
-  TERMINATING_MESSAGE,
-  unknownCondition,
-  UNREACHABLE_RETRY_MS,
-  UNSYNCED_RETRY_MS,
+  type Observer,
+  type ObserverContext,
+  type ObserverDeps,
+  type Report,
+  type ReportWriter,
 } from "../live/mod.ts";
 import { assessEntries, type InventoryHealth, isCompletedJob, markExcluded } from "./assess_entries.ts";
 import { assessHooks, hookEntry, type HookHealth, runningHooks, type StartedHook } from "./hooks.ts";
@@ -41,17 +31,14 @@ import { confirmEntries, findUnconfirmedEntries } from "./observe.ts";
 import { StorageClasses } from "./storage_classes.ts";
 import { computeHealthyCondition, summarizeHealth } from "./condition.ts";
 
-/** How long the first write waits for newly created objects to become healthy. */
-const SETTLE_MS = 1_000;
-
-type HealthDeps = ReconcilerDeps & { healthRules: Informer<HealthRuleObject> };
+type HealthDeps = ObserverDeps & { healthRules: Informer<HealthRuleObject> };
 type HealthResults = InventoryHealth & { hooks: HookHealth[]; target?: Target };
 
-/** Assesses the health of Releases. A Release must not be reconciled concurrently. */
-export class HealthReconciler {
-  readonly caches = new KeyedCache(() => new HealthCache());
+/** Assesses the objects and hooks of Releases, and computes `Healthy`. */
+export class HealthObserver implements Observer<HealthCache, HealthResults> {
+  readonly conditionType = "Healthy";
+  readonly unknownReason = "NotAssessed";
   readonly causes: Causes;
-  readonly #throttle = new WriteThrottle();
   readonly #deps: HealthDeps;
   readonly #classes = new WeakMap<Target, StorageClasses>();
   readonly #assessmentCounter;
@@ -71,69 +58,63 @@ export class HealthReconciler {
     );
   }
 
-  /** Assesses the objects and hooks of a Release and writes the results, at most once per `healthWriteMs`. */
-  async reconcile(key: string, signal: AbortSignal): Promise<Action> {
-    const { releases, inventories, live, writer, clock, options } = this.#deps;
-    const release = releases.get(key);
-    const inventory = writer.writeCache.latest<ReleaseInventory>("ReleaseInventory", key, inventories.get(key));
-    // Assess only the hooks of a terminating Release, because its other objects are expected to disappear.
-    const isTerminating = release?.metadata.deletionTimestamp !== undefined;
+  createCache(): HealthCache {
+    return new HealthCache();
+  }
+
+  /** Delete hooks run while their Release is terminating. */
+  followsDeletion(inventory: ReleaseInventory | undefined): boolean {
+    return runningHooks(inventory).length > 0;
+  }
+
+  async observe(
+    { release, inventory, entries, cache, signal }: ObserverContext<HealthCache>,
+  ): Promise<HealthResults | undefined> {
     const hooks = runningHooks(inventory);
-    const finalAction: Action = isTerminating ? await this.#writeFinalStatus(release!, inventory) : { await: "change" };
-    if (!release || (isTerminating && hooks.length === 0)) {
-      live.detach(key);
-      this.caches.delete(key);
-      this.causes.forget(key);
-      this.#throttle.forget(key);
-      this.#deps.markAssessed(key);
-      return finalAction;
-    }
-    const cache = this.caches.get(key, release);
-    const wait = cache.writtenAt + options.healthWriteMs - clock.now();
-    if (wait > 0) return { after: wait };
-    const managed = isTerminating ? [] : activeEntries(release, monitoredEntries(inventory));
-    cache.retain(new Set(managed.map(entryId)), hooks.length > 0);
-    let results: HealthResults = { entries: [], after: Infinity, pending: false, hooks: [] };
-    try {
-      if (managed.length + hooks.length > 0) results = await this.#assess(release, managed, hooks, cache, signal);
-    } catch (error) {
-      const failure = classifyClusterError(error, "NotAssessed");
-      if (!failure) throw error;
-      this.causes.forget(key);
-      if (!isTerminating) await this.#writeUnknown(release, inventory, cache, failure);
-      this.#deps.markAssessed(key);
-      return { after: UNREACHABLE_RETRY_MS };
-    }
-    // The watch enqueues the Release once it has synced. If it never syncs, the cluster is reported as unreachable.
-    if (results.pending) return { after: UNSYNCED_RETRY_MS };
+    cache.retain(new Set(entries.map(entryId)), hooks.length > 0);
+    if (entries.length + hooks.length === 0) return { entries: [], after: Infinity, pending: false, hooks: [] };
+    const results = await this.#assess(release, entries, hooks, cache, signal);
+    return results.pending ? undefined : results;
+  }
+
+  async report(
+    { release, inventory, cache }: ObserverContext<HealthCache>,
+    results: HealthResults,
+  ): Promise<Report | number> {
+    const { writer, clock } = this.#deps;
     await this.causes.explain(release, inventory, results);
-    const settleMs = settleDelay(results.entries, cache, clock.now());
-    if (settleMs > 0) return { after: settleMs };
-    const isWriting = results.entries.some((result) => result.assessedRenderRef !== result.entry.assessedRenderRef);
-    const unmonitored = findUnmonitored(isTerminating ? undefined : inventory, managed, cache, isWriting, clock.now());
-    const reset = unmonitored.entries.filter((entry) => entry.state === "Healthy")
-      .map((entry) => toUnknownResult(entry, "not monitored, because the object awaits deletion"));
-    const entries = toInventoryEntries([...results.entries, ...reset]);
-    const written = inventory && await healthWriter.run({ writer, inventory, entries, hooks: results.hooks });
-    if (written === "written") this.causes.emitEvent(release, inventory, results);
-    if (isTerminating) {
-      if (written === "written") cache.writtenAt = clock.now();
-      this.#deps.markAssessed(key);
-      return finalAction;
-    }
+    const settleMs = settleDelay(results.entries, cache, clock.monotonic());
+    if (settleMs > 0) return settleMs;
     const condition = computeHealthyCondition(release, results.entries);
-    const now = clock.now();
-    const latest = writer.writeCache.newest(release);
-    const writeDelay = statusWriteDelay(latest, "Healthy", condition, managed.length, this.#throttle, now);
-    const status = writeDelay > 0
-      ? "skipped"
-      : await writeHealth(writer, release, condition, summarizeHealth(results.entries), now);
-    if (written === "written" || status === "written") cache.writtenAt = clock.now();
-    this.#deps.markAssessed(key);
-    const awaitsApply = results.entries.some((entry) => !entry.current) || awaitsPrerequisites(release, inventory);
-    const when = awaitsApply ? checkApplyProgress(releases, release) : undefined;
-    const after = Math.min(results.after, unmonitored.after, writeDelay || Infinity);
-    return after === Infinity ? { await: "change", when } : { after, when };
+    return {
+      condition,
+      after: results.after,
+      awaitsApply: results.entries.some((result) => !result.current),
+      hasNewResults: results.entries.some((result) => result.assessedRenderRef !== result.entry.assessedRenderRef),
+      writeInventory: async (inventory, unmonitored) => {
+        const reset = unmonitored.filter((entry) => entry.state === "Healthy")
+          .map((entry) => toUnknownResult(entry, "not monitored, because the object awaits deletion"));
+        const entries = toInventoryEntries([...results.entries, ...reset]);
+        const result = await healthWriter.run({ writer, inventory, entries, hooks: results.hooks });
+        if (result === "written") this.causes.emitEvent(release, inventory, results);
+        return result;
+      },
+      writeCondition: () => writeHealth(writer, release, condition, summarizeHealth(results.entries), clock.now()),
+    };
+  }
+
+  /** Each entry retains its `assessedRenderRef`. */
+  reportUnknown(release: Release, entries: readonly ManagedEntry[], condition: ConditionResult): ReportWriter {
+    const { writer, clock } = this.#deps;
+    const results = entries.map((entry) => toUnknownResult(entry, condition.message));
+    return {
+      writeInventory: (inventory) => healthWriter.run({ writer, inventory, entries: toInventoryEntries(results) }),
+      writeCondition: () => writeHealth(writer, release, condition, summarizeHealth(results), clock.now()),
+    };
+  }
+
+  stop(key: string): void {
+    this.causes.forget(key);
   }
 
   async #assess(
@@ -147,7 +128,7 @@ export class HealthReconciler {
     const eager = isRollingOut(release) && managed.some((entry) => entry.assessedRenderRef !== entry.renderRef);
     const watched = [...managed, ...hooks.filter(runsToCompletion).map(hookEntry)];
     const view = await attachRelease(this.#deps, release, watched, eager);
-    for (const [resource, unconfirmed] of findUnconfirmedEntries(release, managed, view, cache, clock.now())) {
+    for (const [resource, unconfirmed] of findUnconfirmedEntries(release, managed, view, cache, clock.monotonic())) {
       const ctx = { client: this.#deps.client, release, view, cache, now: clock.now() };
       const remaining = await confirmWatched(ctx, resource, unconfirmed);
       if (remaining.length === 0) continue;
@@ -158,39 +139,10 @@ export class HealthReconciler {
     let classes = this.#classes.get(shared);
     if (!classes) this.#classes.set(shared, classes = new StorageClasses(shared, clock));
     const rules = await loadRules(this.#deps.client, this.#deps.healthRules, release, managed, cache);
-    const results = await assessEntries(release, managed, view, cache, classes, rules, clock.now(), signal);
+    const results = await assessEntries(release, managed, view, cache, classes, rules, clock, signal);
     await markExcluded(this.#deps.writer.client, release, view, results);
     for (const entry of results.entries) this.#assessmentCounter.inc({ state: entry.state ?? "Unknown" });
-    return { ...results, target: view.target, hooks: await assessHooks(hooks, view, cache, clock.now(), signal) };
-  }
-
-  /**
-   * Resets `Healthy` to Unknown if a deletion is slow. The inventory is not written, because it may be deleted already.
-   */
-  async #writeFinalStatus(release: Release, inventory: ReleaseInventory | undefined): Promise<Action> {
-    const { writer, clock } = this.#deps, now = clock.now();
-    const delay = finalStatusDelay(writer.writeCache.newest(release), "Healthy", now);
-    if (delay > 0) return delay === Infinity ? { await: "change" } : { after: delay };
-    const summary = { ...summarizeHealth([]), unknown: monitoredEntries(inventory).length };
-    await writeHealth(writer, release, unknownCondition("NotAssessed", TERMINATING_MESSAGE), summary, now);
-    return { await: "change" };
-  }
-
-  /** Sets `Healthy` and the entries to Unknown during a cluster outage, preserving each `assessedRenderRef`. */
-  async #writeUnknown(
-    release: Release,
-    inventory: ReleaseInventory | undefined,
-    cache: HealthCache,
-    failure: ConditionResult,
-  ): Promise<void> {
-    const { writer, clock } = this.#deps;
-    const managed = activeEntries(release, monitoredEntries(inventory)).map((entry) =>
-      toUnknownResult(entry, failure.message)
-    );
-    const entries = toInventoryEntries(managed);
-    const written = inventory && await healthWriter.run({ writer, inventory, entries });
-    const status = await writeHealth(writer, release, failure, summarizeHealth(managed), clock.now());
-    if (written === "written" || status === "written") cache.writtenAt = clock.now();
+    return { ...results, target: view.target, hooks: await assessHooks(hooks, view, cache, clock, signal) };
   }
 }
 
@@ -202,7 +154,7 @@ function settleDelay(entries: InventoryHealth["entries"], cache: HealthCache, no
   const isFirst = entries.every(({ entry }) => entry.state === undefined);
   if (!isFirst || !entries.some(({ state }) => state === "Progressing")) return 0;
   cache.progressingSince ??= now;
-  return Math.max(0, cache.progressingSince + SETTLE_MS - now);
+  return Math.max(0, cache.progressingSince + WRITE_DELAYS_MS.newObjects - now);
 }
 
 /** Converts results to inventory entries, omitting objects that have never been assessed. */

@@ -14,13 +14,14 @@ const RESOURCE: Resource = {
 };
 const DEFAULT_CLASS_ANNOTATION = "storageclass.kubernetes.io/is-default-class";
 /** How long an existing and a missing StorageClass are cached. */
-const CACHE_TTL_MS = 600_000, NOT_FOUND_TTL_MS = 30_000;
+const CACHE_TTL_MS = 600_000;
+const NOT_FOUND_TTL_MS = 30_000;
 
 export class StorageClasses {
   readonly #cache: LRUCache<string, { info: StorageClassInfo | undefined }>;
 
   constructor(readonly target: Target, clock: Clock) {
-    this.#cache = new LRUCache({ max: 200, perf: { now: () => clock.now() }, ttlResolution: 0 });
+    this.#cache = new LRUCache({ max: 200, perf: { now: () => clock.monotonic() }, ttlResolution: 0 });
   }
 
   /** Returns a StorageClass that {@link load} has cached. An undefined name selects the default class. */

@@ -1,5 +1,6 @@
 /** Determines from a Release's status which inventory entries have been applied. @module */
 import { activeRender, appliedRender, type Release, type ReleaseInventory } from "../../shared/api/mod.ts";
+import { isCurrent } from "../../shared/api/state/mod.ts";
 import { isObserved, type ManagedEntry, monitoredEntries } from "../../shared/status/inventory/mod.ts";
 import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
@@ -29,8 +30,7 @@ export function isApplied(release: Release, entry: ManagedEntry): boolean {
 function isStarted(release: Release, entry: ManagedEntry): boolean {
   if (currentRender(release) !== entry.renderRef && !isObserved(entry)) return false;
   // A spec change that the controller has not observed, such as a new mutation, has not been applied.
-  const { generation = 0 } = release.metadata;
-  return (release.status?.observedGeneration ?? generation) >= generation;
+  return release.status?.observedGeneration === undefined || isCurrent(release.status, release);
 }
 
 /**
@@ -53,7 +53,8 @@ export function findUnchangedWaveEntries(release: Release, entries: readonly Man
  * an entry waits to be applied, because status writes do not trigger a reconcile.
  */
 export function checkApplyProgress(releases: Informer<Release>, release: Release): () => boolean {
-  const key = keyOf(release), before = summarizeApply(release);
+  const key = keyOf(release);
+  const before = summarizeApply(release);
   let version = release.metadata.resourceVersion;
   return () => {
     const latest = releases.get(key);
@@ -82,6 +83,7 @@ function summarizeApply(release: Release): string {
 /** Returns the entries that do not await deletion. A retired Release has no such entries. */
 export function activeEntries(release: Release, entries: readonly ManagedEntry[]): ManagedEntry[] {
   if (release.spec.desiredState === "Retired") return [];
+  if (describeEmptyRender(release)) return entries.filter((entry) => !entry.stale);
   const current = currentRender(release);
   if (current === undefined || !entries.some((entry) => entry.renderRef === current)) return [...entries];
   // The inventory can be newer than the cached status, so also keep entries whose Render has not been observed yet.
@@ -111,23 +113,25 @@ export function isRollingOut(release: Release): boolean {
   return applied.status === "True" || (applied.status === "Unknown" && applied.reason === "Progressing");
 }
 
-/** The message of `InSync` and `Healthy` for a chart that has only `crds/`, and therefore an empty inventory. */
-export const ONLY_PREREQUISITES = "The chart has only crds/, which was installed and is not monitored";
-
-/** Reports whether the applied Render contains only prerequisites, the objects from a chart's `crds/` folder. */
-export function hasOnlyPrerequisites(release: Release): boolean {
-  return expectsObjects(release) && (appliedRender(release.status)?.objects ?? 0) > 0 && !release.status?.waves?.length;
-}
-
 /**
- * Reports whether a Render with only prerequisites may be rolling out. The caller must then poll, because status writes
- * do not trigger a reconcile.
+ * Returns the message of `InSync` and `Healthy` if the active Render is applied and has no objects to monitor, and undefined
+ * otherwise.
  */
-export function awaitsPrerequisites(release: Release, inventory: ReleaseInventory | undefined): boolean {
-  return expectsObjects(release) && inventory !== undefined && monitoredEntries(inventory).length === 0 &&
-    !hasOnlyPrerequisites(release);
+export function describeEmptyRender({ spec, status }: Release): string | undefined {
+  const applied = appliedRender(status);
+  if (!applied || applied !== activeRender(status) || status?.waves?.length || !isManaging(spec)) return undefined;
+  return applied.objects > 0
+    ? "The Render has only hooks or a chart's crds/, which are not monitored"
+    : "The Render has no objects";
 }
 
-function expectsObjects({ spec }: Release): boolean {
-  return !spec.allowEmpty && spec.desiredState !== "Retired";
+/** Reports whether a Render without objects to monitor is rolling out. Only the Release's status shows when it is applied. */
+export function awaitsEmptyRender(release: Release, inventory: ReleaseInventory | undefined): boolean {
+  return isManaging(release.spec) && inventory !== undefined &&
+    monitoredEntries(inventory).every(({ stale }) => stale) &&
+    describeEmptyRender(release) === undefined;
+}
+
+function isManaging({ observeOnly, desiredState }: Release["spec"]): boolean {
+  return !observeOnly && desiredState !== "Retired";
 }

@@ -2,9 +2,9 @@
 import type { Release } from "../../shared/api/mod.ts";
 
 export class ReleaseCache {
-  /** The time of the last status or inventory write, in milliseconds. */
+  /** The monotonic time of the last status or inventory write. */
   writtenAt = -Infinity;
-  /** The time, in milliseconds, since which the inventory has had entries that await deletion. */
+  /** The monotonic time since which the inventory has had entries that await deletion. */
   unmonitoredSince: number | undefined;
 }
 

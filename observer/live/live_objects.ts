@@ -176,7 +176,7 @@ export class LiveObjects {
     eager: boolean,
   ): Promise<void> {
     let kind = cluster.kinds.get(id);
-    const now = this.clock.now();
+    const now = this.clock.monotonic();
     if (!kind) {
       const observers = isObserved(entry) ? new ObserverIndex() : undefined;
       cluster.kinds.set(id, kind = { releases: new Set(), observers, discoveredAt: -Infinity, retries: 0 });
@@ -185,7 +185,8 @@ export class LiveObjects {
     if (kind.watch || now - kind.discoveredAt < (eager ? EAGER_DISCOVERY_RETRY_MS : DISCOVERY_RETRY_MS)) return;
     const { group, kind: name, version } = entry;
     const { target } = cluster;
-    let resource: Resource | undefined, discoveryError: string | undefined;
+    let resource: Resource | undefined;
+    let discoveryError: string | undefined;
     try {
       resource = (version ? await target.resourceFor({ group, kind: name, version }) : undefined) ??
         await target.resourceFor({ group, kind: name });
@@ -202,7 +203,8 @@ export class LiveObjects {
     const { observers } = kind;
     kind.watch = new KindWatch(target, resource, this.clock, {
       onChange: (object, old, initial) => {
-        const latest = object ?? old!, entry = getEntryId(latest);
+        const latest = object ?? old!;
+        const entry = getEntryId(latest);
         for (const release of observers?.get(entry) ?? [getOwner(latest) ?? (old && getOwner(old))]) {
           if (release) this.handler.onChange({ release, entry, object, old, initial });
         }

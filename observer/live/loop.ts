@@ -1,5 +1,4 @@
 /** Sets up the informers, watches and work queue of the drift or health loop. @module */
-import type { GrantDeps } from "../../shared/cluster/target/mod.ts";
 import {
   type Cluster,
   CLUSTERS,
@@ -14,35 +13,21 @@ import {
   watchAccess,
 } from "../../shared/api/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
-import { type Action, type Enqueue, runController } from "../../shared/kube/controller/mod.ts";
+import { type Enqueue, runController } from "../../shared/kube/controller/mod.ts";
 import { limitRenderCache } from "../../shared/render/pipeline/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
 import type { LoopName } from "../../shared/status/heartbeat/mod.ts";
-import { createWriterDeps, type WriterDeps } from "../../shared/status/release/mod.ts";
+import { createWriterDeps } from "../../shared/status/release/mod.ts";
 import { type LiveChange, LiveObjects } from "./live_objects.ts";
-import type { KeyedCache, ReleaseCache } from "./cache.ts";
+import type { ReleaseCache } from "./cache.ts";
 import { startHeartbeat } from "./heartbeat.ts";
 import { membershipChanged } from "./predicates.ts";
+import { type Observer, type ObserverDeps, ObserverReconciler } from "./reconcile.ts";
 
-/** The requeue delay while a Release's cluster is unreachable. */
-export const UNREACHABLE_RETRY_MS = 15_000;
-/** The requeue delay while one of a Release's watches has not synced. */
-export const UNSYNCED_RETRY_MS = 5_000;
 /** The loops cache their results, so they need a Render only while its Release is changing. */
 const MAX_CACHED_RENDERS = 64;
 
-export interface ReconcilerDeps
-  extends GrantDeps, Pick<RoleContext, "client" | "clock" | "events" | "logger" | "metrics" | "options"> {
-  releases: Informer<Release>;
-  inventories: Informer<ReleaseInventory>;
-  live: LiveObjects;
-  writer: WriterDeps;
-  enqueue(key: string): void;
-  /** Records that the stored results of a Release are current, even if they are Unknown. */
-  markAssessed(key: string): void;
-}
-
-interface ObserverLoop<Cache> {
+interface ObserverLoop<Cache, Results> {
   name: LoopName;
   /** Events for one Release within this time are coalesced into one reconcile. */
   debounceMs: number;
@@ -50,21 +35,20 @@ interface ObserverLoop<Cache> {
   waitForInformers?: Informer<KubeObject>[];
   /** Adds an event source, and returns a function that removes it. */
   addSource?(inventories: Informer<ReleaseInventory>, enqueue: (key: string) => void): () => void;
-  createReconciler(
-    deps: ReconcilerDeps,
-  ): { caches: KeyedCache<Cache>; reconcile(key: string, signal: AbortSignal): Promise<Action> };
+  createObserver(deps: ObserverDeps): Observer<Cache, Results>;
   /** Updates the Release's cache after a live object changed. Returns true to enqueue the Release. */
   onChange(change: LiveChange, cache: Cache | undefined): boolean;
 }
 
 /** Reconciles Releases when their spec, inventory, live objects or watches change, until `ctx.signal` is aborted. */
-export async function runObserverLoop<Cache extends ReleaseCache>(
+export async function runObserverLoop<Cache extends ReleaseCache, Results>(
   ctx: RoleContext,
-  loop: ObserverLoop<Cache>,
+  loop: ObserverLoop<Cache, Results>,
 ): Promise<void> {
   const releases = ctx.informers.for<Release>(RELEASES);
   const inventories = ctx.informers.for<ReleaseInventory>(RELEASE_INVENTORIES);
-  const grants = ctx.informers.for<Grant>(GRANTS), clusters = ctx.informers.for<Cluster>(CLUSTERS);
+  const grants = ctx.informers.for<Grant>(GRANTS);
+  const clusters = ctx.informers.for<Cluster>(CLUSTERS);
   const access = { clusters, listGrants: createGrantLister(grants) };
   limitRenderCache(ctx.client, MAX_CACHED_RENDERS);
   const writer = createWriterDeps(ctx);
@@ -81,16 +65,12 @@ export async function runObserverLoop<Cache extends ReleaseCache>(
     onWatchStateChange: enqueue,
   });
   const markAssessed = (key: string): void => heartbeat.sender.markAssessed(key);
-  const reconciler = loop.createReconciler({
-    ...ctx,
-    ...access,
-    releases,
-    inventories,
-    live,
-    writer,
-    enqueue,
+  const deps = { ...ctx, ...access, releases, inventories, live, writer, enqueue };
+  const reconciler: ObserverReconciler<Cache, Results> = new ObserverReconciler(
+    deps,
+    loop.createObserver(deps),
     markAssessed,
-  });
+  );
   const stopFollowing = [writer.writeCache.follow(releases), writer.writeCache.follow(inventories)];
   const heartbeat = startHeartbeat(ctx, loop.name, enqueue);
   try {

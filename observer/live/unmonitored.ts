@@ -1,14 +1,13 @@
 /** Decides when to reset the results of entries that await deletion, which the loops do not monitor. @module */
 import type { ReleaseInventory } from "../../shared/api/mod.ts";
 import { entryId, type ManagedEntry, monitoredEntries } from "../../shared/status/inventory/mod.ts";
+import { WRITE_DELAYS_MS } from "../../shared/status/release/mod.ts";
 import type { ReleaseCache } from "./cache.ts";
-
-/** Most entries are pruned, or reset together with other results, within this time. */
-const RESET_DELAY_MS = 30_000;
 
 /**
  * Returns the entries outside `active` whose results must become Unknown now, and the requeue delay in ms.
  * @param isWriting Whether the loop writes the inventory anyway.
+ * @param now The monotonic time.
  */
 export function findUnmonitored(
   inventory: ReleaseInventory | undefined,
@@ -20,6 +19,6 @@ export function findUnmonitored(
   const ids = new Set(active.map(entryId));
   const entries = monitoredEntries(inventory).filter((entry) => !ids.has(entryId(entry)));
   cache.unmonitoredSince = entries.length > 0 ? cache.unmonitoredSince ?? now : undefined;
-  const after = (cache.unmonitoredSince ?? Infinity) + RESET_DELAY_MS - now;
+  const after = (cache.unmonitoredSince ?? Infinity) + WRITE_DELAYS_MS.unmonitoredEntries - now;
   return isWriting || after <= 0 ? { entries, after: Infinity } : { entries: [], after };
 }

@@ -12,14 +12,16 @@ import {
   type ManagedEntry,
   recordedHooks,
 } from "../../../shared/status/inventory/mod.ts";
-import { formatList, formatObjectRef, type ReconcilerDeps } from "../../live/mod.ts";
+import { formatList, formatObjectRef, type ObserverDeps } from "../../live/mod.ts";
 import { runningHooks } from "../hooks.ts";
 import { isWorkload } from "./finder.ts";
 import { CausePoller, type PollerDeps } from "./poller.ts";
 import { withholdSecrets } from "./withhold.ts";
 
 /** Periodic searches per second, in total and per cluster. */
-const TOTAL_RATE = 25, CLUSTER_RATE = 5, BURST = 50;
+const TOTAL_RATE = 25;
+const CLUSTER_RATE = 5;
+const BURST = 50;
 /** Concurrent searches per cluster. The cluster's other request slots stay free for assessments. */
 const CLUSTER_CONCURRENCY = 3;
 /** How long a result that fails a rollout waits for its cause. That failure is reported only once. */
@@ -51,20 +53,22 @@ interface Subject {
 
 /** Runs a poller for each unhealthy workload and unfinished hook. */
 export class Causes {
-  readonly #deps: ReconcilerDeps;
+  readonly #deps: ObserverDeps;
   readonly #limiter: RateLimiter;
   readonly #clusters = new WeakMap<Target, Pick<PollerDeps, "limiters" | "slots">>();
   /** The pollers by Release key and entry ID. */
   readonly #pollers = new Map<string, Map<string, CausePoller>>();
 
-  constructor(deps: ReconcilerDeps) {
+  constructor(deps: ObserverDeps) {
     this.#deps = deps;
     this.#limiter = new RateLimiter(TOTAL_RATE, BURST, deps.clock);
   }
 
   /** Adds the known causes to `results`, and starts and stops pollers. A poller enqueues the Release on a change. */
   async explain(release: Release, inventory: ReleaseInventory | undefined, results: Results): Promise<void> {
-    const key = keyOf(release), before = this.#pollers.get(key), pollers = new Map<string, CausePoller>();
+    const key = keyOf(release);
+    const before = this.#pollers.get(key);
+    const pollers = new Map<string, CausePoller>();
     const subjects = [...selectEntries(release, results), ...selectHooks(inventory, results, before)];
     const searches: Promise<void>[] = [];
     for (const { id, result: { object, state }, recorded, failsRollout } of subjects) {
@@ -84,12 +88,14 @@ export class Causes {
     else this.#pollers.delete(key);
 
     if (searches.length > 0) {
-      const timeout = Promise.withResolvers<void>(), cancel = this.#deps.clock.after(FAILURE_WAIT_MS, timeout.resolve);
+      const timeout = Promise.withResolvers<void>();
+      const cancel = this.#deps.clock.after(FAILURE_WAIT_MS, timeout.resolve);
       await Promise.race([Promise.all(searches), timeout.promise]).finally(cancel);
     }
     for (const { id, renderRef, result, recorded } of subjects) {
       const poller = pollers.get(id);
-      const cause = (poller ?? recorded)?.cause, isSearching = poller?.urgentSearch !== undefined;
+      const cause = (poller ?? recorded)?.cause;
+      const isSearching = poller?.urgentSearch !== undefined;
       const withhold = (text: string): Promise<string> => withholdSecrets(this.#deps.client, release, renderRef, text);
       result.message &&= await withhold(result.message);
       if (cause) addCause(result, await withhold(cause));
@@ -167,7 +173,8 @@ function* selectHooks(
   // One object can be the hook of several phases.
   const running = new Set(runningHooks(inventory).map((hook) => entryId(hookObject(hook))));
   for (const record of recordedHooks(inventory)) {
-    const id = entryId(hookObject(record)), recorded = record.assessedRun === record.run ? record : undefined;
+    const id = entryId(hookObject(record));
+    const recorded = record.assessedRun === record.run ? record : undefined;
     let result = hooks.find((hook) => hookId(hook) === hookId(record));
     if (!result && recorded?.state === "Failed" && !recorded.cause && pollers?.has(id) && !running.has(id)) {
       hooks.push(result = { ...recorded } as AssessedHook);

@@ -54,8 +54,11 @@ function lookUpKind(
 ): Lookup["result"] {
   const cache = lookups.get(target) ?? new LRUCache<string, Lookup>({ max: 100 });
   lookups.set(target, cache);
-  const key = `${object.apiVersion}/${object.kind}/${isPartial}`, cached = cache.get(key);
-  if (cached && now - cached.startedAt < (mustBeFresh ? 1 : CACHE_TTL_MS)) return cached.result;
+  const key = `${object.apiVersion}/${object.kind}/${isPartial}`;
+  const cached = cache.get(key);
+  // A negative age shows that the clock was set back.
+  const age = now - (cached?.startedAt ?? NaN);
+  if (cached && age >= 0 && age < (mustBeFresh ? 1 : CACHE_TTL_MS)) return cached.result;
   const result = readExpectsStatus(target, object, isPartial).catch((error) => {
     if (error instanceof StatusError || error instanceof DiscoveryError) {
       // A failed refresh does not change the health of an object that has not changed.

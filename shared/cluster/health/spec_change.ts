@@ -14,7 +14,7 @@ const GENERATION_PARENTS = ["status", "status.conditions.*", "status.*.*.conditi
 export interface ObservedVersion {
   generation: number;
   status: JsonValue | undefined;
-  /** The end of the grace period, in milliseconds on the local clock, which makes clock skew irrelevant. */
+  /** The end of the grace period, in milliseconds on the monotonic clock, which makes clock skew irrelevant. */
   graceEndsAt: number;
 }
 
@@ -30,7 +30,8 @@ export function trackSpecChange(
   now: number,
 ): ObservedVersion | undefined {
   if (!isObject(object) || !isCustomKind(object) || isIgnored(object) || reportsGeneration(object)) return undefined;
-  const { status } = object, generation = getNumber(object, "metadata", "generation") ?? 1;
+  const { status } = object;
+  const generation = getNumber(object, "metadata", "generation") ?? 1;
   if (isBlank(status) || previous && !isDeepStrictEqual(previous.status, status)) {
     return { generation, status, graceEndsAt: 0 };
   }

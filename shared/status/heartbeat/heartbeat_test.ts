@@ -10,11 +10,13 @@ import { HeartbeatMonitor, HeartbeatSender } from "./mod.ts";
 const NAMES = ["a", "b"];
 const release = (name: string) => ({ metadata: { name }, spec: { cluster: { name, namespace: "ns" } } }) as Release;
 const ALL = new Set(Array(BUCKETS).keys());
-const ONLY_B = new Set([clusterBucket("ns/b")]), ALL_BUT_B = ALL.difference(ONLY_B);
+const ONLY_B = new Set([clusterBucket("ns/b")]);
+const ALL_BUT_B = ALL.difference(ONLY_B);
 
 /** Connects health loops to monitors. */
 function connect() {
-  const clock = new FakeClock(), leases = new Map<string, Lease>();
+  const clock = new FakeClock();
+  const leases = new Map<string, Lease>();
   const network = { sender: true, monitor: true, canList: true };
   const store = async (_: unknown, lease: Lease) => leases.set(lease.metadata.name, lease);
   const get = async (_: unknown, { name }: ObjectKey) => leases.get(name);
@@ -33,7 +35,8 @@ function connect() {
   const startSender = (shard: { index: number; buckets: ReadonlySet<number> } | undefined, assessed: string[]) => {
     const invalidate = (buckets: ReadonlySet<number>): void =>
       NAMES.filter((name) => buckets.has(clusterBucket(`ns/${name}`))).forEach((name) => sender.invalidate(name));
-    const abort = new AbortController(), reassessAll = () => invalidate(shard?.buckets ?? ALL);
+    const abort = new AbortController();
+    const reassessAll = () => invalidate(shard?.buckets ?? ALL);
     const deps = { client, clock, logger, metrics: createMetrics(), reassessAll, isConnected: () => network.sender };
     const identity = `observer-${shard?.index}`;
     const sender = new HeartbeatSender({ ...deps, loop: "health", namespace: "system", identity, shard });
@@ -61,19 +64,22 @@ function connect() {
     }
   };
   const confirmed = () => NAMES.filter((name) => monitor.confirmHealth(name, [release(name)])).join();
-  return { monitor, leases, network, startMonitor, startLoop, startShard, staleAfter, assertNoGap, confirmed };
+  return { clock, monitor, leases, network, startMonitor, startLoop, startShard, staleAfter, assertNoGap, confirmed };
 }
 
 /** Returns after an unsharded loop has assessed both Releases. */
 async function setUp() {
-  const connected = connect(), loop = connected.startLoop("a", "b");
+  const connected = connect();
+  const loop = connected.startLoop("a", "b");
   assert.equal(await connected.staleAfter(60), "");
   return { ...connected, ...loop };
 }
 
 /** Returns after two shards have assessed one Release each. */
 async function setUpShards() {
-  const connected = connect(), a = connected.startShard(0, ALL_BUT_B, "a"), b = connected.startShard(1, ONLY_B, "b");
+  const connected = connect();
+  const a = connected.startShard(0, ALL_BUT_B, "a");
+  const b = connected.startShard(1, ONLY_B, "b");
   assert.equal(await connected.staleAfter(60), "");
   return { ...connected, a, b };
 }
@@ -138,7 +144,8 @@ Deno.test("the leader Lease counts as a heartbeat only for version 0.1.0, which 
   network.canList = false;
   for (const [annotations, stale] of [[{ "leader.convoy.kumodo.io/health": "leader 0" }, "a,b"], [{}, ""]] as const) {
     for (let i = 0; i < 20; i++) {
-      const metadata = { name: "convoy-observer", annotations }, spec = { holderIdentity: "leader", renewTime: `${i}` };
+      const metadata = { name: "convoy-observer", annotations };
+      const spec = { holderIdentity: "leader", renewTime: `${i}` };
       leases.set(metadata.name, { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata, spec });
       await staleAfter(2);
     }
@@ -210,3 +217,33 @@ Deno.test("an unsharded observer needs no permission to list Leases", async () =
   startLoop("a", "b");
   assert.equal(await staleAfter(7), "");
 });
+
+for (const [direction, ms] of [["back", -3_600_000], ["forward", 3_600_000]] as const) {
+  Deno.test(`S7: a wall clock that is set ${direction} interrupts neither heartbeats nor confirmations`, async () => {
+    const { clock, sender, assertNoGap, confirmed, monitor } = await setUp();
+    sender.expect("a");
+    assert.equal(confirmed(), "");
+    clock.shiftWallClock(ms);
+    await assertNoGap(10);
+    sender.markAssessed("a");
+    assert.equal(confirmed(), "a,b");
+    await assertNoGap(60);
+    assert.equal(monitor.recoveredAt("health", release("a")), 0);
+  });
+
+  Deno.test(`S7: a wall clock that is set ${direction} hides neither an overdue Release nor a dead loop`, async () => {
+    const { clock, sender, kill, staleAfter, startLoop, monitor } = await setUp();
+    sender.expect("b");
+    clock.shiftWallClock(ms);
+    assert.equal(await staleAfter(35), "b");
+    kill();
+    await staleAfter(20);
+    clock.shiftWallClock(-20_000);
+    assert.equal(await staleAfter(11), "a,b");
+    startLoop("a", "b");
+    assert.equal(await staleAfter(10), "");
+    clock.shiftWallClock(ms);
+    const sinceRecovery = clock.now() - monitor.recoveredAt("health", release("a"));
+    assert.ok(sinceRecovery >= 0 && sinceRecovery <= 10_000, `recovered ${sinceRecovery} ms ago`);
+  });
+}

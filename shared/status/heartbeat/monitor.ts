@@ -20,7 +20,9 @@ import {
 } from "./lease.ts";
 
 /** The fast interval applies briefly after startup, so that loops that start together do not wait for each other. */
-const POLL_MS = 1_000, FAST_POLL_MS = 100, FAST_POLLS = 30;
+const POLL_MS = 1_000;
+const FAST_POLL_MS = 100;
+const FAST_POLLS = 30;
 /** After a failover, the previous holder's results count for this long after its last heartbeat. */
 const FAILOVER_MS = 50_000;
 /** After this long without a heartbeat, the Leases of other kinds of observers are read too. */
@@ -39,7 +41,7 @@ interface HeartbeatMonitorOptions {
 }
 
 interface Heartbeat {
-  /** The local time after which it was sent. */
+  /** The monotonic time after which it was sent. */
   sentAfter: number;
   /** Identifies one uninterrupted run of the loop on one set of buckets. */
   term: string;
@@ -50,7 +52,8 @@ interface BucketState {
   last?: Heartbeat;
   /** The last heartbeats of earlier terms. A rolling update can move a bucket several times within seconds. */
   previous: Heartbeat[];
-  recoveredAt: number;
+  /** The monotonic time at which the last outage ended. */
+  recoveredAt?: number;
 }
 
 /** The Leases of an unsharded observer, of shards, and of version 0.1.0. */
@@ -73,12 +76,12 @@ export class HeartbeatMonitor {
   readonly #startedAt: number;
 
   constructor(private readonly options: HeartbeatMonitorOptions) {
-    this.#startedAt = options.clock.now();
+    this.#startedAt = options.clock.monotonic();
   }
 
   /** Whether this process is too new to distinguish an outage from a loop that is also starting. */
   get isStarting(): boolean {
-    return this.options.clock.now() - this.#startedAt < STALE_MS;
+    return this.options.clock.monotonic() - this.#startedAt < STALE_MS;
   }
 
   /** Whether a recent heartbeat covers the Release. Without one, whether heartbeats cover every possible Release. */
@@ -92,14 +95,17 @@ export class HeartbeatMonitor {
     return reads.size > 0 && reads.values().every(({ renewTimes }) => renewTimes.size === 0);
   }
 
-  /** Returns when the Release's last outage that this process saw ended, in ms, or 0. */
+  /** Returns the end of the Release's last outage that this process saw, in ms on the wall clock as it is set now, or 0. */
   recoveredAt(loop: LoopName, release: Release): number {
-    return this.#getState(loop, release).recoveredAt;
+    const { clock } = this.options;
+    const { recoveredAt } = this.#getState(loop, release);
+    return recoveredAt === undefined ? 0 : Math.round(clock.now() - (clock.monotonic() - recoveredAt));
   }
 
   /** Returns why a loop's results for a Release are stale, or undefined if they are current. Without one, for any. */
   describeStale(loop: LoopName, release?: Release): string | undefined {
-    const buckets = this.#select(loop, release), key = release && keyOf(release);
+    const buckets = this.#select(loop, release);
+    const key = release && keyOf(release);
     if (!this.isUp(loop, release)) {
       return this.#loops[loop].buckets.some((bucket) => this.#isCovered(bucket))
         ? `a shard of the ${loop} loop has no recent heartbeat; check that the observer's replicas are running`
@@ -118,9 +124,10 @@ export class HeartbeatMonitor {
    */
   confirmHealth(gate: string, releases: readonly Release[]): boolean {
     if (releases.length === 0) return true;
-    const since = this.#requestedAt.get(gate) ?? this.options.clock.now();
+    const since = this.#requestedAt.get(gate) ?? this.options.clock.monotonic();
     const isConfirmed = releases.every((release) => {
-      const bucket = this.#getState("health", release), { last } = bucket;
+      const bucket = this.#getState("health", release);
+      const { last } = bucket;
       return this.#isCovered(bucket) && (this.localLoops.has("health") || last!.sentAfter >= since) &&
         !isOverdue(last!.overdue, keyOf(release));
     });
@@ -141,13 +148,15 @@ export class HeartbeatMonitor {
   }
 
   async #follow(loop: LoopName, signal: AbortSignal): Promise<void> {
-    const { clock, logger, metrics } = this.options, state = this.#loops[loop];
+    const { clock, logger, metrics } = this.options;
+    const state = this.#loops[loop];
     const gauge = metrics.gauge(
       "convoy_observer_up",
       "Whether this process has seen a heartbeat of the drift or health loop for all Clusters in the last 30 seconds (1 or 0)",
       ["loop"],
     );
-    let notified = "", isLogged = false;
+    let notified = "";
+    let isLogged = false;
     for (let polls = 0; !signal.aborted; polls++) {
       try {
         await this.#poll(loop);
@@ -166,7 +175,7 @@ export class HeartbeatMonitor {
       if (summary !== notified) this.#handlers.forEach((handler) => handler());
       notified = summary;
       for (const [gate, at] of this.#requestedAt) {
-        if (clock.now() - at > CONFIRMATION_TTL_MS) this.#requestedAt.delete(gate);
+        if (clock.monotonic() - at > CONFIRMATION_TTL_MS) this.#requestedAt.delete(gate);
       }
       await sleep(clock, polls < FAST_POLLS && this.describeStale(loop) ? FAST_POLL_MS : POLL_MS, signal).catch(
         () => {},
@@ -182,7 +191,8 @@ export class HeartbeatMonitor {
   }
 
   async #poll(loop: LoopName): Promise<void> {
-    const state = this.#loops[loop], { readLease, listLeases } = this.options;
+    const state = this.#loops[loop];
+    const { readLease, listLeases } = this.options;
     const readOne = async (name: string) => [await readLease(name)].filter((lease) => lease !== undefined);
     await this.#readRenewals(state, "unsharded", () => readOne(heartbeatLeaseName(loop)));
     if (this.#age(state.lastUnsharded) <= FALLBACK_MS) return;
@@ -195,8 +205,10 @@ export class HeartbeatMonitor {
 
   /** Records a heartbeat for each Lease that was renewed since the source was last read. */
   async #readRenewals(state: LoopState, source: Source, read: () => Promise<Lease[]>): Promise<void> {
-    const at = this.options.clock.now(), before = state.reads.get(source);
-    const leases = await read(), renewTimes = new Map<string, string>();
+    const at = this.options.clock.monotonic();
+    const before = state.reads.get(source);
+    const leases = await read();
+    const renewTimes = new Map<string, string>();
     state.reads.set(source, { at, renewTimes });
     for (const lease of leases) {
       const { metadata: { name }, spec } = lease;
@@ -204,7 +216,8 @@ export class HeartbeatMonitor {
       if (!renewTime) continue;
       renewTimes.set(name, renewTime);
       if (!before || renewTime === before.renewTimes.get(name) || at - before.at >= STALE_MS) continue;
-      const buckets = listCoveredBuckets(lease), term = `${spec?.holderIdentity} ${spec?.acquireTime} ${buckets}`;
+      const buckets = listCoveredBuckets(lease);
+      const term = `${spec?.holderIdentity} ${spec?.acquireTime} ${buckets}`;
       const heartbeat = { sentAfter: before.at, term, overdue: parseOverdue(lease) };
       if (source === "unsharded") state.lastUnsharded = heartbeat;
       for (const bucket of buckets) this.#record(state.buckets[bucket]!, heartbeat);
@@ -215,7 +228,7 @@ export class HeartbeatMonitor {
     if (this.#age(heartbeat) > this.#age(bucket.last)) return;
     if (!this.#isCovered(bucket)) {
       bucket.previous = [];
-      if (!this.isStarting) bucket.recoveredAt = this.options.clock.now();
+      if (!this.isStarting) bucket.recoveredAt = this.options.clock.monotonic();
     } else if (heartbeat.term !== bucket.last!.term) bucket.previous.push(bucket.last!);
     bucket.last = heartbeat;
   }
@@ -232,12 +245,11 @@ export class HeartbeatMonitor {
     return this.#age(last) < STALE_MS;
   }
 
-  /** The absolute value keeps a local clock that was set back from extending a heartbeat indefinitely. */
   #age(heartbeat: Heartbeat | undefined): number {
-    return heartbeat ? Math.abs(this.options.clock.now() - heartbeat.sentAfter) : Infinity;
+    return heartbeat ? this.options.clock.monotonic() - heartbeat.sentAfter : Infinity;
   }
 }
 
 function createLoopState(): LoopState {
-  return { reads: new Map(), buckets: Array.from({ length: BUCKETS }, () => ({ previous: [], recoveredAt: 0 })) };
+  return { reads: new Map(), buckets: Array.from({ length: BUCKETS }, () => ({ previous: [] })) };
 }

@@ -15,7 +15,9 @@ import {
 
 const RENEW_MS = 5_000;
 /** How often a changed list of overdue Releases is published. A short list is cheap enough for the fast interval. */
-const TICK_MS = 1_000, FAST_TICK_MS = 100, SHORT_LIST = 100;
+const TICK_MS = 1_000;
+const FAST_TICK_MS = 100;
+const SHORT_LIST = 100;
 const LOG_INTERVAL_MS = 60_000;
 
 interface HeartbeatSenderOptions {
@@ -35,6 +37,7 @@ interface HeartbeatSenderOptions {
 }
 
 interface Report {
+  /** The monotonic time of the report. */
   at: number;
   overdue: string;
   /** Undefined if the loop is not sharded. */
@@ -43,7 +46,7 @@ interface Report {
 
 /** Reports that a loop is working, and which Releases it is behind on. */
 export class HeartbeatSender {
-  /** Since when each Release has needed an assessment, by key. */
+  /** The monotonic time since which each Release has needed an assessment, by key. */
   readonly #dueSince = new Map<string, number>();
   #hasAssessed = false;
 
@@ -56,7 +59,7 @@ export class HeartbeatSender {
 
   /** Records that a Release needs an assessment. It becomes overdue if its reconciles hang, fail or stay queued. */
   expect(key: string): void {
-    if (!this.#dueSince.has(key)) this.#dueSince.set(key, this.options.clock.now());
+    if (!this.#dueSince.has(key)) this.#dueSince.set(key, this.options.clock.monotonic());
   }
 
   /** Records that a Release's stored results are current. */
@@ -69,12 +72,16 @@ export class HeartbeatSender {
   async run(signal: AbortSignal): Promise<void> {
     const { clock, logger, metrics, loop, shard, isConnected, reassessAll } = this.options;
     const counter = metrics.counter("convoy_observer_heartbeats_total", "Number of heartbeat Lease writes", ["loop"]);
-    let startedAt = clock.now(), loggedAt = -Infinity, sent: Report | undefined;
+    let startedAt = clock.monotonic();
+    let acquireTime = formatMicroTime(clock.now());
+    let loggedAt = -Infinity;
+    let sent: Report | undefined;
     while (!signal.aborted) {
-      const now = clock.now();
+      const now = clock.monotonic();
       if (sent && now - sent.at >= STALE_MS && isConnected()) {
         sent = undefined;
         startedAt = now;
+        acquireTime = formatMicroTime(clock.now());
         reassessAll();
       }
       const keys = [...this.#dueSince].filter(([, since]) => now - since >= STALE_MS).map(([key]) => key);
@@ -84,7 +91,7 @@ export class HeartbeatSender {
       // A loop that always crashes before its first result must not count as running.
       if (isDue && isConnected() && (this.#hasAssessed || keys.length === 0)) {
         try {
-          await this.#write(startedAt, report, signal);
+          await this.#write(acquireTime, report, signal);
           sent = report;
           counter.inc({ loop });
         } catch (error) {
@@ -99,7 +106,7 @@ export class HeartbeatSender {
     }
   }
 
-  async #write(startedAt: number, { overdue, buckets }: Report, signal: AbortSignal): Promise<void> {
+  async #write(acquireTime: string, { overdue, buckets }: Report, signal: AbortSignal): Promise<void> {
     const { client, clock, namespace, identity, loop, shard } = this.options;
     const key = { namespace, name: heartbeatLeaseName(loop, shard?.index) };
     const stored = await client.get<Lease>(LEASES, key, { signal })
@@ -116,7 +123,7 @@ export class HeartbeatSender {
       spec: {
         holderIdentity: identity,
         leaseDurationSeconds: STALE_MS / 1000,
-        acquireTime: formatMicroTime(startedAt),
+        acquireTime,
         renewTime: formatMicroTime(clock.now()),
       },
     };

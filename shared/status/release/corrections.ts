@@ -7,11 +7,16 @@ export type Correction = NonNullable<ReleaseStatus["corrections"]>[number];
 const BACKOFF = { minMs: 2_000, maxMs: 300_000, jitter: 0 };
 /** The backoff of an object is reset if it needs no correction for this long. */
 const RESET_MS = 900_000;
+/** A correction that is dated further in the future was recorded before the clock was set back, and must not block others. */
+const MAX_SKEW_MS = 30_000;
 const CONTESTED_COUNT = 3;
 
 /** Returns the corrections that still count at `now` (ms), by inventory entry ID. */
 export function recentCorrections(status: ReleaseStatus | undefined, now: number): Map<string, Correction> {
-  const recent = (status?.corrections ?? []).filter(({ time }) => now - Date.parse(time) < RESET_MS);
+  const recent = (status?.corrections ?? []).filter(({ time }) => {
+    const age = now - Date.parse(time);
+    return age > -MAX_SKEW_MS && age < RESET_MS;
+  });
   return new Map(recent.map((correction) => [correction.object, correction]));
 }
 

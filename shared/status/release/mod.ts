@@ -2,7 +2,8 @@
 export * from "./corrections.ts";
 export { type HealthSummary, writeHealth } from "./health.ts";
 export { type ConditionResult, writeInSync } from "./in_sync.ts";
-export { INITIAL_DELAY_MS, PROGRESS_DELAY_MS, WriteThrottle } from "./write_throttle.ts";
+export * from "./write_delay.ts";
+export { WriteThrottle } from "./write_throttle.ts";
 export * from "./release_controller.ts";
 export { WriteThroughCache } from "./write_through_cache.ts";
 export {

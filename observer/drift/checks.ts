@@ -1,0 +1,291 @@
+/** Decides which objects of a Release need a drift check, runs the checks and caches their results. @module */
+import { hash } from "node:crypto";
+import type { Release } from "../../shared/api/mod.ts";
+import { canonicalJson } from "../../shared/base/json/mod.ts";
+import { backoffDelay } from "../../shared/base/runtime/mod.ts";
+import { applyOverrides, findSkip, MutationError } from "../../shared/cluster/apply/mod.ts";
+import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
+import { isOlder, type Resource } from "../../shared/kube/client/mod.ts";
+import { getRender, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
+import { entryId, isObserved, type ManagedEntry, toRenderName } from "../../shared/status/inventory/mod.ts";
+import { type ClusterView, findManifest, isApplied, type ObserverDeps } from "../live/mod.ts";
+import type { CachedCheck, DriftCache, DriftResult } from "./cache.ts";
+import { type CheckInput, checkObject } from "./check.ts";
+import type { EntryDrift } from "./condition.ts";
+import { CrdSchemas } from "./crd_schemas.ts";
+import { getStoredResult, isStoredResultTrusted } from "./entries.ts";
+import { checkWaitingEntry, WAITING_DELAY_MS } from "./waiting.ts";
+
+const MAX_CONCURRENT_CHECKS = 4;
+/** After this time, a reconcile writes its partial results and requeues the Release. */
+const RECONCILE_BUDGET_MS = 5_000;
+/** The requeue delay for an object that changed during every attempt to check it. */
+const CHANGING_RETRY_MS = 1_000;
+/** How soon a drifted replica count is checked again, in case an autoscaler was created for it. */
+const SCALED_RECHECK_MS = 60_000;
+/** The initial and maximum backoff after a failed check. */
+const MIN_BACKOFF_MS = 30_000;
+const MAX_BACKOFF_MS = 300_000;
+/** The initial backoff before discovery is retried for a kind that the cluster does not serve. */
+const UNSERVED_RETRY_MS = 1_000;
+/** How long a kind must be absent before its objects are Missing. This is slightly more than discovery can be stale. */
+const DISCOVERY_GRACE_MS = 11_000;
+
+interface CheckContext {
+  release: Release;
+  view: ClusterView;
+  cache: DriftCache;
+  signal: AbortSignal;
+}
+
+export interface CheckSummary {
+  checked: EntryDrift[];
+  /** Whether an entry cannot be checked until it is applied. */
+  awaitsApply: boolean;
+  /** The requeue delay in milliseconds. */
+  after: number;
+}
+
+/** Runs the per-object checks of the drift loop. */
+export class DriftChecks {
+  readonly #deps: ObserverDeps;
+  readonly #schemas = new WeakMap<Target, CrdSchemas>();
+  readonly #checkCounter;
+
+  constructor(deps: ObserverDeps) {
+    this.#deps = deps;
+    this.#checkCounter = deps.metrics.counter(
+      "convoy_drift_dry_runs_total",
+      "Number of per-object drift checks, by result.",
+      ["result"],
+    );
+  }
+
+  /** Checks the entries that have no valid cached result, and returns the results for all entries. */
+  async checkEntries(key: string, ctx: CheckContext, managed: readonly ManagedEntry[]): Promise<CheckSummary> {
+    const { clock } = this.#deps;
+    const { cache } = ctx;
+    // Stored results are shown as stale, so the first checks are spread only as far as the load requires.
+    const spreadMs = Math.min(this.#deps.options.driftSweepMs, 20_000, 2_000 + 20 * this.#deps.releases.size);
+    cache.trustStoredUntil ??= clock.monotonic() + sweepOffset(key) * spreadMs;
+    const needed = managed.filter((entry) => this.#needsCheck(entry, ctx));
+    const due = needed.filter((entry) => isApplied(ctx.release, entry));
+    const waiting = new Set(
+      needed.filter((entry) => !isApplied(ctx.release, entry) && mayHaveChanged(entry, ctx, clock.monotonic())),
+    );
+    for (const entry of managed) if (!waiting.has(entry)) cache.waiting.delete(entryId(entry));
+    const deadline = clock.monotonic() + RECONCILE_BUDGET_MS;
+    let after = Infinity;
+    const queue = [...due, ...waiting].values();
+    const worker = async () => {
+      for (const entry of queue) {
+        if (clock.monotonic() >= deadline) {
+          after = 1;
+          return;
+        }
+        const retryAfter = await (waiting.has(entry) ? this.#checkWaiting(entry, ctx) : this.#checkEntry(entry, ctx));
+        after = Math.min(after, retryAfter);
+      }
+    };
+    // Wait for all workers before throwing, so that no check outlives the reconcile.
+    const outcomes = await Promise.allSettled(
+      Array.from({ length: Math.min(MAX_CONCURRENT_CHECKS, needed.length) }, worker),
+    );
+    for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
+    const now = clock.monotonic();
+    for (const check of cache.checks.values()) {
+      if (check.expiresAt > now) after = Math.min(after, check.expiresAt - now);
+    }
+    if (managed.some((entry) => isStoredResultTrusted(entry, cache, now))) {
+      after = Math.min(after, cache.trustStoredUntil - now);
+    }
+    const checked = managed.map((entry) => {
+      const interim = cache.waiting.get(entryId(entry))?.drift;
+      const finding = this.#currentResult(entry, ctx);
+      const isRefuted = finding?.state === "InSync" && interim && interim.state !== "InSync";
+      return { entry, finding: isRefuted ? undefined : finding, interim };
+    });
+    return { checked, awaitsApply: due.length < needed.length, after };
+  }
+
+  /** Checks one entry and caches the result. Returns the retry delay in ms, or Infinity if there is a result. */
+  async #checkEntry(entry: ManagedEntry, ctx: CheckContext): Promise<number> {
+    const { release, view, cache } = ctx;
+    const { specKey } = cache;
+    const id = entryId(entry);
+    const previous = cache.dirty.delete(id) ? undefined : cache.checks.get(id);
+    const now = this.#deps.clock.monotonic();
+    const failures = cache.checks.get(id)?.failures ?? 0;
+    const retryTime = (minMs: number) => now + backoffDelay(failures, { minMs, maxMs: MAX_BACKOFF_MS, jitter: 0 });
+    const cacheResult = (finding: DriftResult, version: string | undefined, expiresAt = Infinity) => {
+      const check: CachedCheck = { finding, version, specKey, renderRef: entry.renderRef, expiresAt, failures: 0 };
+      if (finding.state === "Unknown") {
+        check.failures = failures + 1;
+        check.expiresAt = retryTime(MIN_BACKOFF_MS);
+      }
+      cache.checks.set(id, check);
+      this.#checkCounter.inc({ result: finding.state });
+      return check;
+    };
+    const resource = view.findResource(entry);
+    const desired = await this.#loadDesired(release, entry, resource ?? { namespaced: entry.namespace !== "" });
+    const observed = view.lookup(entry);
+    const cached = observed.kind === "object" ? observed.object : undefined;
+    if (typeof desired !== "string" && findSkip(desired.rendered)) {
+      // An excluded object is in sync even if the object or its kind does not exist.
+      cacheResult({ state: "InSync" }, cached?.metadata.resourceVersion);
+      return Infinity;
+    }
+    if (resource) cache.unservedSince.delete(id);
+    else {
+      const since = cache.unservedSince.get(id) ?? now;
+      cache.unservedSince.set(id, since);
+      if (now - since < DISCOVERY_GRACE_MS && observed.kind !== "unwatchable" && !cache.checks.get(id)?.unserved) {
+        // The rollout may have just created the CRD. Retry discovery before reporting the object as missing.
+        cache.dirty.add(id);
+        return UNSERVED_RETRY_MS;
+      }
+      const finding: DriftResult = observed.kind === "unwatchable"
+        ? { state: "Unknown", message: observed.message }
+        : { state: "Missing" };
+      const check = cacheResult(finding, undefined, retryTime(UNSERVED_RETRY_MS));
+      check.failures = failures + 1;
+      check.unserved = true;
+      return Infinity;
+    }
+    if (typeof desired === "string") {
+      cacheResult({ state: "Unknown", message: desired }, undefined);
+      return Infinity;
+    }
+    const digestManifest = (): string => hash("sha256", canonicalJson(desired.rendered), "base64");
+    if (
+      previous?.manifestDigest && previous.specKey === specKey &&
+      previous.version === cached?.metadata.resourceVersion && previous.manifestDigest === digestManifest()
+    ) {
+      previous.renderRef = entry.renderRef;
+      return Infinity;
+    }
+    const result = await this.#compare(ctx, entry, { resource, ...desired, cached }).catch((error) => {
+      cache.dirty.add(id);
+      throw error;
+    });
+    if ("changing" in result) {
+      cache.dirty.add(id);
+      return CHANGING_RETRY_MS;
+    }
+    // There are no watch events for an object without the owner label, for autoscalers, or for a kind that Convoy may
+    // not watch. Let the result expire so that the object is checked again.
+    const isUnwatched = result.unlabeled || result.scaled || observed.kind === "unwatchable";
+    const validMs = result.scaled && result.finding.state === "Drifted"
+      ? SCALED_RECHECK_MS
+      : this.#deps.options.driftSweepMs;
+    const check = cacheResult(result.finding, result.version, isUnwatched ? now + validMs : Infinity);
+    if (result.matchedBy === "DryRun" && !isUnwatched) check.manifestDigest = digestManifest();
+    return Infinity;
+  }
+
+  /** Checks an entry that waits for an apply, if its check is due. Returns the ms until the next check. */
+  async #checkWaiting(entry: ManagedEntry, ctx: CheckContext): Promise<number> {
+    const { release, view, cache } = ctx;
+    const id = entryId(entry);
+    const now = this.#deps.clock.monotonic();
+    const state = cache.waiting.get(id) ?? { dueAt: Infinity, isOutdated: true };
+    cache.waiting.set(id, state);
+    if (state.isOutdated) state.dueAt = Math.min(state.dueAt, now + WAITING_DELAY_MS);
+    if (now < state.dueAt) return state.dueAt - now;
+    state.isOutdated = false;
+    const resource = view.findResource(entry);
+    const observed = view.lookup(entry);
+    const cached = observed.kind === "object" ? observed.object : undefined;
+    state.drift = await checkWaitingEntry(entry, async (renderRef) => {
+      const desired = await this.#loadDesired(release, { ...entry, renderRef }, { namespaced: entry.namespace !== "" });
+      if (typeof desired === "string") return undefined;
+      if (findSkip(desired.rendered)) return { state: "InSync" };
+      const result = resource && await this.#compare(ctx, entry, { resource, ...desired, cached });
+      return result && "finding" in result ? result.finding : undefined;
+    });
+    state.dueAt = now + this.#deps.options.driftSweepMs;
+    return state.dueAt - now;
+  }
+
+  async #compare(
+    { release, view, cache: { specKey }, signal }: CheckContext,
+    entry: ManagedEntry,
+    object: Pick<CheckInput, "resource" | "rendered" | "secrets" | "cached">,
+  ): ReturnType<typeof checkObject> {
+    const { target } = view;
+    const shared = unconfined(target);
+    const observed = view.lookup(entry);
+    let schemas = this.#schemas.get(shared);
+    if (!schemas) this.#schemas.set(shared, schemas = new CrdSchemas(shared, this.#deps.clock));
+    const result = await checkObject({ release, target, schemas, signal, isObserved: isObserved(entry), ...object });
+    // A rollout skips a verified object, so the result must be one that a watch event withdraws promptly.
+    const isWatched = (observed.kind === "object" || observed.kind === "absent") && !observed.isPolled;
+    if ("changing" in result || !result.matchedBy || result.unlabeled || result.scaled || !isWatched) return result;
+    return { ...result, finding: { ...result.finding, verifiedSettings: specKey } as DriftResult };
+  }
+
+  /** Returns the rendered object with overrides applied, or the reason why it is unavailable. */
+  async #loadDesired(
+    release: Release,
+    entry: ManagedEntry,
+    resource: Pick<Resource, "namespaced">,
+  ): Promise<Pick<CheckInput, "rendered" | "secrets"> | string> {
+    try {
+      const render = await getRender(
+        this.#deps.client,
+        release.metadata.namespace ?? "",
+        toRenderName(entry.renderRef),
+      );
+      const rendered = findManifest(render, entry, release, resource);
+      if (!rendered) return "the object is in the inventory but not in the Render";
+      return {
+        rendered: applyOverrides(rendered, release, this.#deps.clock.now()),
+        secrets: render.lookedUpSecrets ?? [],
+      };
+    } catch (error) {
+      if (error instanceof RenderStoreError || error instanceof MutationError) return error.message;
+      throw error;
+    }
+  }
+
+  #needsCheck(entry: ManagedEntry, { view, cache }: CheckContext): boolean {
+    const id = entryId(entry);
+    if (cache.dirty.has(id)) return true;
+    const now = this.#deps.clock.monotonic();
+    const check = cache.checks.get(id);
+    if (!check) return !isStoredResultTrusted(entry, cache, now);
+    if (check.renderRef !== entry.renderRef || check.specKey !== cache.specKey || now >= check.expiresAt) return true;
+    return hasNewVersion(entry, check, view);
+  }
+
+  #currentResult(entry: ManagedEntry, { cache }: CheckContext): DriftResult | undefined {
+    const check = cache.checks.get(entryId(entry));
+    if (check?.renderRef === entry.renderRef) return check.finding;
+    return isStoredResultTrusted(entry, cache, this.#deps.clock.monotonic()) ? getStoredResult(entry) : undefined;
+  }
+}
+
+/** Reports whether the entry has a stored result that may no longer describe its object. */
+function mayHaveChanged(entry: ManagedEntry, { view, cache }: CheckContext, now: number): boolean {
+  if (entry.drift?.checkedRenderRef === undefined) return false;
+  const id = entryId(entry);
+  const check = cache.checks.get(id);
+  return check?.specKey !== cache.specKey || cache.dirty.has(id) || now >= check.expiresAt ||
+    hasNewVersion(entry, check, view);
+}
+
+function hasNewVersion(entry: ManagedEntry, check: CachedCheck, view: ClusterView): boolean {
+  const observed = view.lookup(entry);
+  if (observed.kind !== "object") return check.version !== undefined && check.expiresAt === Infinity;
+  const { resourceVersion = "" } = observed.object.metadata;
+  // A check that read the object directly can be newer than the watch cache.
+  return check.version !== resourceVersion && !isOlder(resourceVersion, check.version ?? "");
+}
+
+/** Hashes a Release key (FNV-1a) to a number in [0, 1), which spreads the Releases over the sweep interval. */
+export function sweepOffset(key: string): number {
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
+  return (hash >>> 0) / 2 ** 32;
+}

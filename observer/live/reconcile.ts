@@ -1,0 +1,208 @@
+/** The steps of one reconcile that the drift and health loops share. @module */
+import type { Release, ReleaseInventory } from "../../shared/api/mod.ts";
+import type { GrantDeps } from "../../shared/cluster/target/mod.ts";
+import type { Informer } from "../../shared/kube/client/mod.ts";
+import { type Action, findCondition } from "../../shared/kube/controller/mod.ts";
+import type { RoleContext } from "../../shared/role/mod.ts";
+import { type ManagedEntry, monitoredEntries } from "../../shared/status/inventory/mod.ts";
+import {
+  type ConditionResult,
+  selectObserverDelay,
+  WRITE_DELAYS_MS,
+  type WriterDeps,
+  type WriteResult,
+  WriteThrottle,
+} from "../../shared/status/release/mod.ts";
+import { activeEntries, awaitsEmptyRender, checkApplyProgress, isRollingOut } from "./applied.ts";
+import { KeyedCache, type ReleaseCache } from "./cache.ts";
+import { classifyClusterError, unknownCondition } from "./conditions.ts";
+import type { LiveObjects } from "./live_objects.ts";
+import { findUnmonitored } from "./unmonitored.ts";
+
+/** The requeue delay while a Release's cluster is unreachable. */
+const UNREACHABLE_RETRY_MS = 15_000;
+/** The requeue delay while one of a Release's watches has not synced. */
+const UNSYNCED_RETRY_MS = 5_000;
+const TERMINATING_MESSAGE = "The Release is being deleted, so its objects are no longer monitored";
+
+export interface ObserverDeps
+  extends GrantDeps, Pick<RoleContext, "client" | "clock" | "events" | "logger" | "metrics" | "options"> {
+  releases: Informer<Release>;
+  inventories: Informer<ReleaseInventory>;
+  live: LiveObjects;
+  writer: WriterDeps;
+  enqueue(key: string): void;
+}
+
+/** The inputs of one reconcile. */
+export interface ObserverContext<Cache> {
+  key: string;
+  release: Release;
+  inventory: ReleaseInventory | undefined;
+  /** The entries to monitor. A terminating Release has none, because its objects are expected to disappear. */
+  entries: readonly ManagedEntry[];
+  cache: Cache;
+  signal: AbortSignal;
+}
+
+/** Stores results through the loop's own writers. */
+export interface ReportWriter {
+  /** Writes the results, and resets those of the entries that await deletion. */
+  writeInventory(inventory: ReleaseInventory, unmonitored: readonly ManagedEntry[]): Promise<WriteResult>;
+  writeCondition(): Promise<WriteResult>;
+}
+
+/** The results of one reconcile, ready to be written. */
+export interface Report extends ReportWriter {
+  condition: ConditionResult;
+  /** The delay in milliseconds after which a result can change without an event. */
+  after: number;
+  /** Whether an entry has no result until the controller has applied it. */
+  awaitsApply?: boolean;
+  /** Whether an entry has its first result for a Render, so that the inventory is certain to be written. */
+  hasNewResults?: boolean;
+  /** Whether a result of an earlier process has not been confirmed yet. */
+  hasInheritedResults?: boolean;
+}
+
+/** The parts of a reconcile in which the two loops differ. */
+export interface Observer<Cache, Results> {
+  readonly conditionType: "InSync" | "Healthy";
+  /** The reason of the condition while the objects are not monitored. */
+  readonly unknownReason: string;
+  createCache(): Cache;
+  /** Whether a terminating Release still needs results in its inventory. */
+  followsDeletion?(inventory: ReleaseInventory | undefined): boolean;
+  /** Reads the target cluster. Returns undefined if a watch has not synced. */
+  observe(ctx: ObserverContext<Cache>): Promise<Results | undefined>;
+  /** Returns what to write, or the milliseconds to wait for better results. */
+  report(ctx: ObserverContext<Cache>, results: Results): Report | Promise<Report | number>;
+  /** Returns a writer that sets the condition and the results of these entries to Unknown. */
+  reportUnknown(release: Release, entries: readonly ManagedEntry[], condition: ConditionResult): ReportWriter;
+  /** Stops the background work for a Release that was deleted or whose cluster is unusable. */
+  stop?(key: string): void;
+}
+
+/** Reconciles Releases for one loop. A Release must not be reconciled concurrently. */
+export class ObserverReconciler<Cache extends ReleaseCache, Results> {
+  readonly caches: KeyedCache<Cache>;
+  readonly #throttle = new WriteThrottle();
+
+  /** @param markAssessed Records that the stored results of a Release are current, even if they are Unknown. */
+  constructor(
+    private readonly deps: ObserverDeps,
+    private readonly observer: Observer<Cache, Results>,
+    private readonly markAssessed: (key: string) => void,
+  ) {
+    this.caches = new KeyedCache(() => observer.createCache());
+  }
+
+  async reconcile(key: string, signal: AbortSignal): Promise<Action> {
+    const { releases, inventories, writer } = this.deps;
+    const release = releases.get(key);
+    if (!release) {
+      this.#throttle.forget(key);
+      this.#forget(key);
+      return { await: "change" };
+    }
+    const inventory = writer.writeCache.latest<ReleaseInventory>("ReleaseInventory", key, inventories.get(key));
+    const isTerminating = release.metadata.deletionTimestamp !== undefined;
+    const resetAfter = isTerminating ? await this.#resetCondition(key, release, inventory) : Infinity;
+    if (isTerminating && !this.observer.followsDeletion?.(inventory)) {
+      this.#forget(key);
+      return toAction(resetAfter);
+    }
+    const entries = isTerminating ? [] : activeEntries(release, monitoredEntries(inventory));
+    const cache = this.caches.get(key, release);
+    const { after, awaitsApply } = await this.#update({ key, release, inventory, entries, cache, signal });
+    const when = awaitsApply && !isTerminating ? checkApplyProgress(releases, release) : undefined;
+    return { ...toAction(Math.min(after, resetAfter)), when };
+  }
+
+  /** Observes a Release and writes the results, at most once per `healthWriteMs`. */
+  async #update(ctx: ObserverContext<Cache>): Promise<Pick<Report, "after" | "awaitsApply">> {
+    const { clock, options } = this.deps;
+    const wait = ctx.cache.writtenAt + options.healthWriteMs - clock.monotonic();
+    if (wait > 0) return { after: wait };
+    let results: Results | undefined;
+    try {
+      results = await this.observer.observe(ctx);
+    } catch (error) {
+      const failure = classifyClusterError(error, this.observer.unknownReason);
+      if (!failure) throw error;
+      await this.#writeOutage(ctx, failure);
+      return { after: UNREACHABLE_RETRY_MS };
+    }
+    // The watch enqueues the Release once it has synced. If it never syncs, the cluster is reported as unreachable.
+    if (!results) return { after: UNSYNCED_RETRY_MS };
+    const report = await this.observer.report(ctx, results);
+    if (typeof report === "number") return { after: report };
+    const after = await this.#writeReport(ctx, report);
+    return { after, awaitsApply: report.awaitsApply || awaitsEmptyRender(ctx.release, ctx.inventory) };
+  }
+
+  /** Writes the inventory, and then the condition unless that write is delayed. Returns the requeue delay in ms. */
+  async #writeReport(ctx: ObserverContext<Cache>, report: Report): Promise<number> {
+    const { clock, writer } = this.deps;
+    const { key, release, inventory, entries, cache } = ctx;
+    let after = report.after;
+    if (release.metadata.deletionTimestamp) {
+      this.#recordWrite(cache, inventory && await report.writeInventory(inventory, []));
+    } else {
+      const unmonitored = findUnmonitored(inventory, entries, cache, report.hasNewResults ?? false, clock.monotonic());
+      this.#recordWrite(cache, inventory && await report.writeInventory(inventory, unmonitored.entries));
+      const phase = entries.length > 0 ? "Monitored" : isRollingOut(release) ? "Starting" : "Idle";
+      const latest = writer.writeCache.newest(release);
+      const maxMs = selectObserverDelay(latest, this.observer.conditionType, report.condition, phase);
+      const delay = this.#throttle.delay(key, maxMs, clock.monotonic());
+      if (delay === 0) this.#recordWrite(cache, await report.writeCondition());
+      after = Math.min(after, unmonitored.after, delay || Infinity);
+    }
+    if (!report.hasInheritedResults) this.markAssessed(key);
+    return after;
+  }
+
+  /** Sets the condition and the entries to Unknown, so that old results are not shown during an outage. */
+  async #writeOutage(ctx: ObserverContext<Cache>, failure: ConditionResult): Promise<void> {
+    const { key, release, inventory, entries, cache } = ctx;
+    this.observer.stop?.(key);
+    if (!release.metadata.deletionTimestamp) {
+      const report = this.observer.reportUnknown(release, entries, failure);
+      this.#recordWrite(cache, inventory && await report.writeInventory(inventory, []));
+      this.#recordWrite(cache, await report.writeCondition());
+      this.#throttle.forget(key);
+    }
+    this.markAssessed(key);
+  }
+
+  /**
+   * Sets the condition to Unknown if a deletion is slow. The inventory is not written, because it may be deleted already.
+   * Returns the requeue delay in ms.
+   */
+  async #resetCondition(key: string, release: Release, inventory: ReleaseInventory | undefined): Promise<number> {
+    const { clock, writer } = this.deps;
+    const { conditionType, unknownReason } = this.observer;
+    const stored = findCondition(writer.writeCache.newest(release).status?.conditions, conditionType);
+    if (!stored || stored.status === "Unknown") return Infinity;
+    const delay = this.#throttle.delay(key, WRITE_DELAYS_MS.deletion, clock.monotonic());
+    if (delay > 0) return delay;
+    const condition = unknownCondition(unknownReason, TERMINATING_MESSAGE);
+    await this.observer.reportUnknown(release, monitoredEntries(inventory), condition).writeCondition();
+    return Infinity;
+  }
+
+  #recordWrite(cache: Cache, result: WriteResult | undefined): void {
+    if (result === "written") cache.writtenAt = this.deps.clock.monotonic();
+  }
+
+  #forget(key: string): void {
+    this.deps.live.detach(key);
+    this.caches.delete(key);
+    this.observer.stop?.(key);
+    this.markAssessed(key);
+  }
+}
+
+function toAction(after: number): Action {
+  return after === Infinity ? { await: "change" } : { after: Math.ceil(after) };
+}
