@@ -6,6 +6,7 @@ import { type Clock, type Logger, rfc3339 } from "../../../shared/base/runtime/m
 import type { AdmissionRequest, ApiServerOptions, Authorizer, DeletionNotice } from "../../generic/mod.ts";
 import { follow, type Storage } from "../../storage/mod.ts";
 import { attributeRequests } from "./attribution.ts";
+import { isNewlyApplied, warnAboutDroppedNulls } from "./dropped_nulls.ts";
 import { checkGrants } from "./grants.ts";
 import { listHubPermissions } from "./hub_access.ts";
 import { admitInCluster } from "./in_cluster.ts";
@@ -101,8 +102,12 @@ export async function openAdmission(
       }
       if (subresource) return;
       if (kind === "Cluster") preserveRateLimit(object, old, request);
-      if (old && equalJson(object["spec"], old["spec"])) return;
       const schema = schemas.get(request.kind);
+      // A dropped null leaves the spec unchanged.
+      if (!old || request.fieldManager === "kubectl-client-side-apply" || isNewlyApplied(object, old)) {
+        for (const warning of warnAboutDroppedNulls(object, schema)) request.warnOnSuccess?.(warning);
+      }
+      if (old && equalJson(object["spec"], old["spec"])) return;
       const spec: JsonValue | undefined = object["spec"];
       if (schema?.properties?.["spec"]) {
         for (const hint of suggestEnumValues(schema.properties["spec"], spec, "spec")) request.warn?.(hint);

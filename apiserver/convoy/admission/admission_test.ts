@@ -368,3 +368,39 @@ Deno.test("admission: spec.createNamespace requires a target namespace and valid
   }
   assert.equal((await create({ render, createNamespace: { labels: { team: "a" } } })).code, 201);
 });
+
+Deno.test("C54: a null that kubectl's client-side apply drops from a free-form field causes a warning", async () => {
+  await using server = await openServer();
+  const annotate = (spec: JsonObject): JsonObject => ({
+    annotations: { "kubectl.kubernetes.io/last-applied-configuration": JSON.stringify({ spec }) },
+  });
+  const withValues = (values: JsonObject): JsonObject => ({ render: { helm: { values } } });
+  const fields = ({ warnings }: ApiResponse): string[] =>
+    warnings.filter((text) => text.includes("--server-side")).map((text) => text.split(":")[0]!);
+  const applied = { ...withValues({ resources: null, db: { tls: null, kept: null } }), timeout: null };
+  const created = {
+    ...release("web", withValues({ db: { kept: null } })),
+    metadata: { name: "web", ...annotate(applied) },
+  };
+  assert.deepEqual(fields(await server.send("POST", `${CONVOY}/releases`, created)), [
+    "spec.render.helm.values.resources",
+    "spec.render.helm.values.db.tls",
+  ]);
+  const patch = (body: JsonObject): Promise<ApiResponse> =>
+    server.send("PATCH", `${CONVOY}/releases/web`, body, "application/merge-patch+json");
+  assert.deepEqual(fields(await patch({ metadata: { labels: { a: "b" } } })), []);
+  const added = withValues({ probe: null });
+  assert.deepEqual(fields(await patch({ metadata: annotate(added), spec: added })), ["spec.render.helm.values.probe"]);
+
+  const template = (values: JsonObject): JsonObject => ({
+    clusters: { selector: {} },
+    template: { spec: { source: { git: { repository: "apps", path: "shop" } }, ...withValues(values) } },
+  });
+  const set = convoyObject("ReleaseSet", "fleet", template({}), annotate(template({ resources: null })));
+  const response = await server.send("POST", `${CONVOY}/releasesets`, set);
+  assert.deepEqual(
+    fields(response),
+    ["spec.template.spec.render.helm.values.resources"],
+    JSON.stringify(response.body),
+  );
+});
