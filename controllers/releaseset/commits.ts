@@ -53,14 +53,14 @@ export interface CommitDeps {
 
 /** Selects the snapshots of one set, and creates those that are missing. */
 export class CommitResolver {
-  /** Resolves the Git sources and the values repositories of the contents. */
+  /** Resolves the Git sources among `contents`, which has one of `all` for each `pinKey`, and the repositories in `values`. */
   async resolve(
     { client, artifacts, repositories, listGrants }: CommitDeps,
     set: ReleaseSet,
     contents: ReadonlyMap<string, ReleaseContent>,
     signal: AbortSignal,
     values: ReadonlyMap<string, ReleaseContent>,
-    all: readonly ReleaseContent[] = [...contents.values()],
+    all: readonly ReleaseContent[],
   ): Promise<ResolvedSources> {
     // Releases with the same pin can still read different files, for example from other Jsonnet libraries.
     const readers = Map.groupBy(all, pinKey);

@@ -37,7 +37,7 @@ export async function resolveSources(
   const all = releases.flatMap(({ content }) => "digest" in content ? content : []);
   // The order must not depend on the cache.
   const contents = new Map(sortByKey(new Map(all.map((content) => [pinKey(content), content]))));
-  const git = await deps.commits.resolve(deps, set, contents, signal, listValuesContents(all));
+  const git = await deps.commits.resolve(deps, set, contents, signal, listValuesContents(all), all);
   const versions = resolveVersions(
     contents,
     ({ spec }, kind) => findUsableSource(deps.listGrants, set, deps.registries[kind], getSourceRef({ ...set, spec })),

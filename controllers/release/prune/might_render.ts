@@ -16,7 +16,7 @@ const ENCRYPTED_IDENTITY = /\b(kind|name|namespace)["']?:\s*["']?ENC\[/;
 interface SourceText {
   /** The paths and contents of the files, concatenated and in lowercase. */
   text: string;
-  /** Whether Helm, Kustomize or variable substitution can compute names that do not occur in the text. */
+  /** Whether Helm, Kustomize, Jsonnet or variable substitution can compute names that do not occur in the text. */
   isTemplated: boolean;
 }
 
@@ -30,7 +30,7 @@ export async function readSourceText(
   try {
     const files = (await artifacts.files(artifact, ".", { linked: true }))
       .filter(({ path }) => folder === "" || path === folder || path.startsWith(`${folder}/`));
-    const isConfigured = Boolean(render.helm || render.kustomize || render.substitute);
+    const isConfigured = Boolean(render.helm || render.kustomize || render.jsonnet || render.substitute);
     let text = "";
     for (const file of files) {
       const data = await file.read();

@@ -41,6 +41,7 @@ Deno.test("mightRender(): searches plain manifests, and assumes that templates c
     [{ "b/Chart.yaml": "dependencies:\n- repository: https://x.test" }, {}, volume("web"), true],
     [{ "b/Chart.yaml": "name: web", "b/charts/db.tgz": "" }, {}, volume("web"), true],
     [{ "b/Chart.yaml": "name: web" }, { helm: { valuesFrom: [{}] } }, volume("web"), true],
+    [{ "b/x.jsonnet": "import '../lib/claim.libsonnet'" }, { jsonnet: {} }, volume("data"), true],
     [{ "b/x.yaml": "kind: ENC[x]" }, {}, volume("data"), true],
   ];
   for (const [i, [files, render, key, expected]] of table.entries()) {

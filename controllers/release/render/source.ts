@@ -166,11 +166,11 @@ export async function addContentDigest(
 
 /** Returns the digest of the source's files that a render depends on. @throws ArtifactError */
 export function digestSourcePath(
-  artifacts: Pick<InputStore, "pathDigest">,
+  artifacts: InputStore,
   { artifact, path }: FoundSource,
   { spec }: Pick<Release, "spec">,
 ): Promise<string> {
-  return digestSourceInputs(artifacts as InputStore, artifact, path, spec.render);
+  return digestSourceInputs(artifacts, artifact, path, spec.render);
 }
 
 /** Converts the error to `Blocked`. An unavailable artifact is retried, but an invalid one awaits a new revision. */

@@ -16,7 +16,7 @@ const HEAD_START_MS = 1_000;
  * follow within a second. The comparison decides only the order: if it fails or hangs, every Release is still enqueued.
  */
 export async function enqueueChangedFirst(
-  { artifacts, clock }: { artifacts: Pick<ArtifactStore, "has" | "pathDigest">; clock: Clock },
+  { artifacts, clock }: { artifacts: Pick<ArtifactStore, "has" | "files" | "pathDigest">; clock: Clock },
   enqueue: Pick<Enqueue, "add">,
   releases: readonly Release[],
   old: GitRepository,

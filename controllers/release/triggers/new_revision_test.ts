@@ -16,7 +16,7 @@ function toRepository(digest: string): GitRepository {
   return { metadata: { namespace: "default", name: "apps" }, status: { artifact: { digest } } } as GitRepository;
 }
 
-function start(artifacts: Pick<ArtifactStore, "has" | "pathDigest">, before: string, after: string) {
+function start(artifacts: Pick<ArtifactStore, "has" | "files" | "pathDigest">, before: string, after: string) {
   const clock = new FakeClock(), added: string[] = [];
   const add = (key: string, priority?: boolean) => void added.push(priority ? `${key} first` : key);
   const done = enqueueChangedFirst({ artifacts, clock }, { add }, RELEASES, toRepository(before), toRepository(after));
@@ -29,6 +29,7 @@ Deno.test("a commit enqueues the Releases whose files or bases changed before th
     const files = {
       ...Object.fromEntries(NAMES.map((name) => [`${name}/app.yaml`, ""])),
       "app-7/kustomization.yaml": "resources: [../base]",
+      "base/kustomization.yaml": "resources: [app.yaml]",
       "base/app.yaml": "",
       ...changes,
     };
@@ -60,10 +61,12 @@ Deno.test("a commit enqueues the Releases whose files or bases changed before th
 
 Deno.test("all Releases are enqueued if the artifacts cannot be compared", async () => {
   const has = () => Promise.resolve(true);
-  const failed = start({ has, pathDigest: () => Promise.reject(new Error("unavailable")) }, "a", "b");
+  const fail = (): Promise<never> => Promise.reject(new Error("unavailable"));
+  const hang = (): Promise<never> => new Promise(() => {});
+  const failed = start({ has, files: fail, pathDigest: fail }, "a", "b");
   await failed.done;
   assert.equal(failed.added.length, NAMES.length);
-  const hanging = start({ has, pathDigest: () => new Promise(() => {}) }, "a", "b");
+  const hanging = start({ has, files: hang, pathDigest: hang }, "a", "b");
   await hanging.clock.advance(1_000);
   assert.equal(hanging.added.length, NAMES.length);
 });
