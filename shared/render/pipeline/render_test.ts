@@ -163,7 +163,7 @@ const steps: Record<string, (fixture: Fixture) => Promise<void>> = {
   ) => {
     const files = source({
       "m/a.yaml": `${configMap("a", "{a: '${NO}', b: '${NO}', c: '${arr[0]}'}")}---\n${
-        configMap("b").replace("}", ", labels: {l: '${ONE}'}}")
+        configMap("b").replace("}", ", labels: '${ONE}'}")
       }`,
     });
     const variables = [{ name: "ONE", value: "1" }];
@@ -181,7 +181,7 @@ const steps: Record<string, (fixture: Fixture) => Promise<void>> = {
       unreadable!,
       /^m\/a\.yaml:1: ConfigMap "a": data\.c has an invalid or unterminated expression after \$\{arr/,
     );
-    assert.match(label!, /^m\/a\.yaml:6: .*"l" that is not a string; include quotes in the variable's value/);
+    assert.match(label!, /^m\/a\.yaml:6: .*has metadata.labels that is not a map/);
     assert.deepEqual([more, await message(false)], [[], [unreadable, label]]);
   },
 

@@ -1,6 +1,7 @@
 import { addDocument, type LocatedObject } from "../documents.ts";
 import { createProblem, MAX_PROBLEMS, RenderError, type RenderProblem } from "../error.ts";
 import { SubstitutionLimitError } from "./evaluate.ts";
+import { createStringFieldLookup } from "./string_fields.ts";
 import { Substitution } from "./substitute.ts";
 
 /**
@@ -15,12 +16,14 @@ export function substituteObjects(
   strict: boolean,
   unreadable?: ReadonlyMap<string, string | undefined>,
 ): LocatedObject[] {
-  const out: LocatedObject[] = [], problems: RenderProblem[] = [];
+  const out: LocatedObject[] = [];
+  const problems: RenderProblem[] = [];
   const unset = new Map<string, { located: LocatedObject; path: string; others: number }>();
   let located: LocatedObject;
   const substitution = new Substitution({
     variables,
     unreadable,
+    findStringField: createStringFieldLookup(objects.map(({ object }) => object)),
     onMissing(name, path) {
       const known = unset.get(name);
       if (known) known.others++;
@@ -32,7 +35,8 @@ export function substituteObjects(
   });
   try {
     for (located of objects) {
-      const { object: original, ...location } = located, object = substitution.apply(original);
+      const { object: original, ...location } = located;
+      const object = substitution.apply(original);
       if (object === original as never) out.push(located);
       // Quotes in the manifest do not survive parsing, so they must be part of the value.
       else addDocument(object, location, out, problems, `include quotes in the variable's value, such as '"1"'`);

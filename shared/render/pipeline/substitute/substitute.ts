@@ -8,6 +8,7 @@ import type { Unstructured } from "../../../kube/client/mod.ts";
 import { formatYamlString, ParseBudget, parseDocuments, YamlError } from "../../../base/yaml/mod.ts";
 import { Evaluator, SubstitutionLimitError } from "./evaluate.ts";
 import { ExpressionError, hasExpression, parseTemplate } from "./expression.ts";
+import type { FieldPath, FindStringField, StringField } from "./string_fields.ts";
 
 export interface Variable {
   name: string;
@@ -56,6 +57,8 @@ interface SubstitutionOptions {
   variables: ReadonlyMap<string, string>;
   /** The problems of variables that must not be used, by name. */
   unreadable?: ReadonlyMap<string, string | undefined> | undefined;
+  /** If set, a field that must be a string receives the exact text. */
+  findStringField?: FindStringField;
   /** Called for each required variable that is not set, which then evaluates to "". */
   onMissing(name: string, path: string): void;
   /** Called for an invalid expression or a result that is invalid YAML. The message contains no variable values. */
@@ -64,45 +67,51 @@ interface SubstitutionOptions {
 
 /**
  * Substitutes variables in the objects of one render. Each string is expanded in its YAML form and parsed again, so it
- * can become a number, boolean, list or map. A value cannot affect other fields.
+ * can become a number, boolean, list or map, unless the field must be a string. A value cannot affect other fields.
  */
 export class Substitution {
   readonly #evaluator: Evaluator;
   readonly #budget = new ParseBudget();
-  #path = "";
+  #object: Unstructured | undefined;
+  /** The field for which problems are reported. Undefined while a string is evaluated a second time. */
+  #path: string | undefined;
 
   constructor(private readonly options: SubstitutionOptions) {
     this.#evaluator = new Evaluator(
       (name) => {
         const problem = options.unreadable?.get(name);
-        if (problem) options.onError(this.#path, `needs the variable ${name} from ${problem}`);
+        if (problem && this.#path) options.onError(this.#path, `needs the variable ${name} from ${problem}`);
         return problem ? "" : options.variables.get(name);
       },
-      (name) => options.onMissing(name, this.#path),
+      (name) => this.#path && options.onMissing(name, this.#path),
     );
   }
 
   /** Returns the substituted object, or the same object if nothing changed. @throws SubstitutionLimitError */
   apply(object: Unstructured): JsonValue {
-    return isSubstitutionDisabled(object) ? object as never : this.#substituteValue(object as never, "", "value");
+    this.#object = object;
+    return isSubstitutionDisabled(object) ? object as never : this.#substituteValue(object as never, "", [], "value");
   }
 
-  #substituteValue(value: JsonValue, path: string, position: Position): JsonValue {
-    if (typeof value === "string") return hasExpression(value) ? this.#substituteString(value, path, position) : value;
+  #substituteValue(value: JsonValue, path: string, keys: FieldPath, position: Position): JsonValue {
+    if (typeof value === "string") {
+      if (!hasExpression(value)) return value;
+      return this.#substituteString(value, path, position, this.options.findStringField?.(this.#object!, keys));
+    }
     if (Array.isArray(value)) {
-      const items = value.map((item, i) => this.#substituteValue(item, `${path}[${i}]`, "item"));
+      const items = value.map((item, i) => this.#substituteValue(item, `${path}[${i}]`, [...keys, i], "item"));
       return items.some((item, i) => item !== value[i]) ? items : value;
     }
-    return isObject(value) ? this.#substituteMap(value, path) : value;
+    return isObject(value) ? this.#substituteMap(value, path, keys) : value;
   }
 
-  #substituteMap(map: JsonObject, path: string): JsonObject {
+  #substituteMap(map: JsonObject, path: string, keys: FieldPath): JsonObject {
     const out: JsonObject = {};
     let isSame = true;
     for (const [key, item] of Object.entries(map)) {
       const at = /^[\w-]+$/.test(key) ? `${path}${path && "."}${key}` : `${path}[${JSON.stringify(key)}]`;
       const name = hasExpression(key) ? String(this.#substituteString(key, at, "key")) : key;
-      const value = this.#substituteValue(item, at, "value");
+      const value = this.#substituteValue(item, at, [...keys, name], "value");
       if (Object.hasOwn(out, name)) this.options.onError(at, "is a duplicate key after substitution");
       isSame &&= name === key && value === item;
       setKey(out, name, value);
@@ -110,12 +119,18 @@ export class Substitution {
     return isSame ? map : out;
   }
 
-  #substituteString(text: string, path: string, position: Position): JsonValue {
+  #substituteString(text: string, path: string, position: Position, field?: StringField): JsonValue {
     this.#path = path;
     try {
       // Quote the string as Kustomize and Flux do, because the quoting determines the type of the result.
       const yaml = formatYamlString(text, { isKey: position === "key" });
-      const value = parseResult(this.#evaluator.evaluate(parseTemplate(yaml)), position, this.#budget);
+      const result = this.#evaluator.evaluate(parseTemplate(yaml));
+      const value = parseResult(result, position, this.#budget);
+      if (field && !isIntended(value, result, field)) {
+        this.#path = undefined;
+        // A variable from a file with CRLF line endings ends in a carriage return.
+        return (yaml === text ? result : this.#evaluator.evaluate(parseTemplate(text))).replace(/\r$/, "");
+      }
       if (value !== undefined) return value;
       this.options.onError(path, INVALID_YAML_MESSAGE);
     } catch (error) {
@@ -124,6 +139,13 @@ export class Substitution {
     }
     return text;
   }
+}
+
+/** Whether YAML gives a string field the text itself, a string that was quoted or tagged on purpose, or no value. */
+function isIntended(value: JsonValue | undefined, yaml: string, field: StringField): boolean {
+  const text = yaml.trim();
+  if (value === null) return text === "" || (field === "Field" && /^(~|null|Null|NULL)$/.test(text));
+  return typeof value === "string" && (value === text || /^(["']|!!|[|>][-+\d]*\n)/.test(text));
 }
 
 const INVALID_YAML_MESSAGE =
