@@ -2,6 +2,7 @@
 import { isIPv6 } from "node:net";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
+import { describeReadError, readTextFileSync } from "../shared/base/text/mod.ts";
 import { apiServerRole, type ApiServerRoleOptions, IDENTITIES, TOKEN_IDENTITIES } from "../apiserver/mod.ts";
 import type { SimClusterRoleOptions } from "../apiserver/simcluster/mod.ts";
 import { SYSTEM_NAMESPACE } from "../shared/api/mod.ts";
@@ -170,9 +171,9 @@ export function completeRunOptions(flags: RunFlags): RunOptions {
 
 function readAllowlist(file: string): PluginAllowlist {
   try {
-    return PluginAllowlist.parse(Deno.readTextFileSync(file));
+    return PluginAllowlist.parse(readTextFileSync(file));
   } catch (error) {
-    throw new UsageError(`Cannot use "${file}" (--credential-plugins): ${(error as Error).message}`);
+    throw new UsageError(`Cannot use "${file}" (--credential-plugins): ${describeReadError(error)}`);
   }
 }
 

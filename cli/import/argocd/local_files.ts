@@ -1,6 +1,7 @@
 /** Reads the files of a source that is available locally. @module */
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { join } from "node:path";
+import { readTextFileSync } from "../../../shared/base/text/mod.ts";
 import { isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
 import { parseYaml } from "../../../shared/base/yaml/mod.ts";
 
@@ -20,7 +21,7 @@ export function isFile(path: string): boolean {
 /** Returns a file's first YAML document, or undefined if it cannot be read or is not a map. */
 export function readYamlMap(path: string): JsonObject | undefined {
   try {
-    const { value } = parseYaml(readFileSync(path, "utf8"), { duplicates: "report" });
+    const { value } = parseYaml(readTextFileSync(path), { duplicates: "report" });
     return isObject(value) ? value : undefined;
   } catch {
     return undefined;

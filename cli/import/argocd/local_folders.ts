@@ -1,6 +1,7 @@
 /** Finds the folders of the local repositories that hold Argo CD's objects. @module */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
+import { tryDecodeText } from "../../../shared/base/text/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { type Checkout, normalizeGitUrl } from "../checkout.ts";
 import { findKustomization, isFile, readYamlMap } from "./local_files.ts";
@@ -113,7 +114,9 @@ export class LocalFolders {
 /** An unreadable file or folder counts as empty, because reading the input reports it. */
 function readText(path: string): string {
   try {
-    return readFileSync(path, "utf8");
+    const data = readFileSync(path);
+    // A file in another encoding may still declare an Application, and reading it reports the encoding.
+    return tryDecodeText(data) ?? data.toString("latin1");
   } catch {
     return "";
   }

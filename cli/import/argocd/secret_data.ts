@@ -1,5 +1,6 @@
 /** Reads the Secrets in which Argo CD stores repositories and clusters. @module */
 import { Buffer } from "node:buffer";
+import { tryDecodeText } from "../../../shared/base/text/mod.ts";
 import type { Fields } from "../fields.ts";
 
 export const SECRET_TYPE_LABEL = "argocd.argoproj.io/secret-type";
@@ -11,11 +12,12 @@ export function findEntry(secret: Fields, key: string): Fields {
   return plain.has() ? plain : encoded;
 }
 
-/** Returns the text of a key, or undefined if it is missing, empty or encrypted with SOPS. */
+/** Returns the text of a key, or undefined if it is missing, empty, not text or encrypted with SOPS. */
 export function readEntry(secret: Fields, key: string): string | undefined {
-  const entry = findEntry(secret, key), value = String(entry.value() ?? "");
+  const entry = findEntry(secret, key);
+  const value = String(entry.value() ?? "");
   if (value.startsWith("ENC[")) return undefined;
-  return (entry.path.startsWith("data") ? Buffer.from(value, "base64").toString() : value).trim() || undefined;
+  return (entry.path.startsWith("data") ? tryDecodeText(Buffer.from(value, "base64")) : value)?.trim() || undefined;
 }
 
 /** Marks the fields as read that every such Secret has. */

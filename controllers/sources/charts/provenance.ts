@@ -39,12 +39,12 @@ export async function openKeyring(
   const pgp = await import("openpgp");
   const verificationKeys: Awaited<ReturnType<typeof pgp.readKeys>> = [];
   for (const name of values.keys()) {
-    const bytes = Buffer.from(values.bytes(name)!);
-    const isText = bytes.includes("-----BEGIN PGP PUBLIC KEY BLOCK-----");
+    const text = values.get(name)!;
+    const isText = text.includes("-----BEGIN PGP PUBLIC KEY BLOCK-----");
     try {
       const keys = isText
-        ? await pgp.readKeys({ armoredKeys: bytes.toString("utf8") })
-        : await pgp.readKeys({ binaryKeys: new Uint8Array(bytes) });
+        ? await pgp.readKeys({ armoredKeys: text })
+        : await pgp.readKeys({ binaryKeys: new Uint8Array(values.bytes(name)!) });
       verificationKeys.push(...keys);
     } catch {
       throw values.invalid(name, "no PGP public keys");

@@ -1,5 +1,6 @@
 /** Reads the Secrets of a source. Error messages contain key names but never values. @module */
 import { Buffer } from "node:buffer";
+import { tryDecodeText } from "../../../shared/base/text/mod.ts";
 import { type Secret, SECRETS } from "../../../shared/api/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 import { SourceFailure } from "./failure.ts";
@@ -38,16 +39,20 @@ export class SecretValues {
     const data = this.secret?.data;
     return data && Object.hasOwn(data, key) ? Buffer.from(data[key]!, "base64") : undefined;
   }
-  /** Returns the UTF-8 value of the first of `keys` that exists. */
+  /** Returns the text of the first of `keys` that exists. Callers that scan all keys also receive binary ones. */
   get(...keys: string[]): string | undefined {
     for (const key of keys) {
       const bytes = this.bytes(key);
-      if (bytes) return Buffer.from(bytes).toString("utf8");
+      if (bytes) return tryDecodeText(bytes) ?? Buffer.from(bytes).toString("utf8");
     }
     return undefined;
   }
   /** Returns a single-line value without the trailing newline that `kubectl --from-file` often includes. */
   line(key: string): string | undefined {
+    const bytes = this.bytes(key);
+    if (bytes && tryDecodeText(bytes) === undefined) {
+      throw this.invalid(key, "an unsupported encoding; save it as UTF-8");
+    }
     const value = this.get(key)?.replace(/\r?\n$/, "");
     // deno-lint-ignore no-control-regex
     if (value !== undefined && /[\x00-\x1f\x7f]/.test(value)) {

@@ -1,45 +1,56 @@
 /** Collects Jsonnet files with their imports. Changes to other files do not trigger a render. @module */
 import { posix } from "node:path";
 import type { ReleaseSpec } from "../../api/mod.ts";
+import { tryDecodeText } from "../../base/text/mod.ts";
 import { resolvePath } from "../artifact/mod.ts";
 import type { ManifestFile } from "./documents.ts";
 import type { EngineFile, JsonnetJob } from "./engine/contract.ts";
-import { createFileError } from "./error.ts";
+import { createFileError, type RenderProblem } from "./error.ts";
 import { listImports } from "./jsonnet_imports.ts";
 import { rejectLfsPointers } from "./lfs_pointers.ts";
 import { readFiles, type SourceFiles } from "./source_files.ts";
+import { findEncodingProblems } from "./text_encoding.ts";
 
-/** Returns undefined if there is nothing to evaluate. @throws RenderError if a library is outside the source */
+/**
+ * Returns undefined if there is nothing to evaluate. Warnings are added to `notes`.
+ * @throws RenderError if a library is outside the source
+ */
 export async function createJsonnetJob(
   source: SourceFiles,
   folder: string,
   programs: readonly ManifestFile[],
   settings: NonNullable<ReleaseSpec["render"]["jsonnet"]>,
+  notes: RenderProblem[],
 ): Promise<JsonnetJob | undefined> {
   if (programs.length === 0) return undefined;
   // Like Argo CD, search the Release's directory after the libraries.
   const libraries = [folder, ...(settings.libraries ?? []).map((library) => resolveLibrary(source, library))];
-  const collected = new Map(programs.map((file) => [file.path, file]));
+  const files = new Map<string, EngineFile>();
+  /** The files by the keyword that imports them and their path. The map grows while it is iterated. */
+  const imports = new Map(programs.map((file) => [`import ${file.path}`, { keyword: "import", file }]));
   const addImports = (code: string, directory: string): void => {
-    for (const name of listImports(code)) {
+    for (const { keyword, name } of listImports(code)) {
       for (const searched of [directory, ...libraries]) {
-        const imported = source.file(resolvePath(searched, name) ?? "");
-        if (imported && !collected.has(imported.path)) collected.set(imported.path, imported);
+        const file = source.file(resolvePath(searched, name) ?? "");
+        if (file) imports.set(`${keyword} ${file.path}`, { keyword, file });
       }
     }
   };
   for (const { value, code } of [...settings.externalVariables ?? [], ...settings.topLevelArguments ?? []]) {
     if (code) addImports(value, "");
   }
-  const files: EngineFile[] = [];
   let bytes = 0;
-  for (const file of collected.values()) {
-    const { path, data } = (await readFiles([file], bytes))[0]!;
-    files.push({ path, data });
-    bytes += data.length;
-    addImports(new TextDecoder().decode(data), posix.dirname(path));
+  for (const { keyword, file } of imports.values()) {
+    const { path, data } = files.get(file.path) ?? (await readFiles([file], bytes))[0]!;
+    if (!files.has(path)) bytes += data.length;
+    // Jsonnet rejects a byte order mark and UTF-16 in code. It replaces invalid characters, which stays a warning.
+    const code = keyword === "import" ? tryDecodeText(data) : undefined;
+    files.set(path, { path, data: code === undefined ? data : new TextEncoder().encode(code) });
+    if (keyword !== "importbin" && code === undefined) notes.push(...findEncodingProblems(path, data));
+    if (keyword === "import") addImports(code ?? new TextDecoder().decode(data), posix.dirname(path));
   }
-  return { ...settings, libraries, paths: programs.map(({ path }) => path), files: rejectLfsPointers(files) };
+  const paths = programs.map(({ path }) => path);
+  return { ...settings, libraries, paths, files: rejectLfsPointers([...files.values()]) };
 }
 
 function resolveLibrary(source: SourceFiles, library: string): string {

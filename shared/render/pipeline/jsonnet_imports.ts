@@ -5,10 +5,10 @@ const TOKEN = /\/\/|#|\/\*|\|\|\||@?["']|\w+/g;
 const KEYWORDS: readonly string[] = ["import", "importstr", "importbin"];
 const ESCAPES: Readonly<Record<string, string>> = { b: "\b", f: "\f", n: "\n", r: "\r", t: "\t" };
 
-/** Yields the path of each `import`, `importstr` and `importbin`. Invalid code is left to the engine to report. */
-export function* listImports(code: string): Generator<string> {
+/** Yields each `import`, `importstr` and `importbin`. Invalid code is left to the engine to report. */
+export function* listImports(code: string): Generator<{ keyword: string; name: string }> {
   const tokens = new RegExp(TOKEN);
-  let isImport = false;
+  let word = "";
   for (let match = tokens.exec(code); match; match = tokens.exec(code)) {
     const [token] = match;
     const start = tokens.lastIndex;
@@ -17,10 +17,10 @@ export function* listImports(code: string): Generator<string> {
     else if (token === "|||") tokens.lastIndex = findBlockEnd(code, start);
     else if (/["']/.test(token)) {
       const end = findClosingQuote(code, token, start);
-      if (isImport) yield unescape(code.slice(start, end), token);
+      if (KEYWORDS.includes(word)) yield { keyword: word, name: unescape(code.slice(start, end), token) };
       tokens.lastIndex = end + 1;
-      isImport = false;
-    } else isImport = KEYWORDS.includes(token);
+      word = "";
+    } else word = token;
   }
 }
 

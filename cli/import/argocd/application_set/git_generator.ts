@@ -1,6 +1,7 @@
 /** Converts the Git generator to `spec.items.git`, or evaluates it on a local copy of the repository. @module */
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join, posix } from "node:path";
+import { describeReadError, readTextFileSync, TextError } from "../../../../shared/base/text/mod.ts";
 import { compilePathPatterns, GlobError } from "../../../../shared/base/globs/mod.ts";
 import { isObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
 import { parseYaml } from "../../../../shared/base/yaml/mod.ts";
@@ -108,9 +109,10 @@ function listTree(root: string): { path: string; isFolder: boolean }[] {
 
 function readContent(root: string, path: string): JsonValue {
   try {
-    const value = parseYaml(readFileSync(join(root, path), "utf8"), { duplicates: "report" }).value ?? {};
+    const value = parseYaml(readTextFileSync(join(root, path)), { duplicates: "report" }).value ?? {};
     if ([value].flat().every(isObject)) return value;
-  } catch {
+  } catch (error) {
+    if (error instanceof TextError) throw new ConversionError(`${path}: ${describeReadError(error)}`);
     // The parser's message can quote the file.
   }
   throw new ConversionError(`${path} is not a YAML map or a list of maps`);
