@@ -25,7 +25,7 @@ interface CollectContext {
   ignoresOverlay?: boolean | undefined;
 }
 
-type CollectedFiles =
+export type CollectedFiles =
   | ({ type: "Manifests" } & PlainFolder)
   | { type: "Kustomize"; job: KustomizeJob }
   | { type: "Helm"; chart: EngineFile[]; values: ChartValues[]; postRender: KustomizeJob | undefined };

@@ -6,6 +6,8 @@ import { canonicalJson, stringifyJson } from "../../base/json/mod.ts";
 import { collectFiles } from "./collect_files.ts";
 import { type DecryptionKeys, Decryptor } from "./decryption.ts";
 import type { EngineFile, HelmJob, KustomizeJob } from "./engine/contract.ts";
+import type { RenderProblem } from "./error.ts";
+import { findIgnoredSettings } from "./ignored_settings.ts";
 import { ignoresOverlay } from "./ignored_overlay.ts";
 import type { PlainFolder } from "./plain_folder.ts";
 import { cleanPath, type SourceFiles } from "./source_files.ts";
@@ -69,13 +71,15 @@ export type RenderJob =
   & CommonJob
   & {
     digest: string;
+    /** Warnings about files and settings that have no effect. */
+    notes: readonly RenderProblem[];
     /** The values from Secrets and encrypted files, which must be redacted from messages. */
     secrets: SecretTexts;
     /** The problems of variables whose values are not text, by name. */
     unreadable: ReadonlyMap<string, string | undefined>;
   }
   & (
-    | ({ type: "Manifests" } & PlainFolder)
+    | ({ type: "Manifests" } & Omit<PlainFolder, "notes">)
     | { type: "Kustomize"; job: KustomizeJob }
     | {
       type: "Helm";
@@ -114,13 +118,21 @@ export async function prepareRender(
   for (const name of Object.keys(settings.substitute?.variables ?? {})) unreadable.delete(name);
   const collected = await collectFiles(files, path, settings, { ...context, decryption });
   const { type } = collected;
+  const notes = [...findIgnoredSettings(settings, collected), ...type === "Manifests" ? collected.notes : []];
   if (type === "Manifests") {
     const read = [...collected.files, ...collected.jsonnet?.files ?? [], ...collected.postRender?.files ?? []];
     const digest = computeDigest(type, common, read, collected.jsonnet?.paths);
-    return { ...collected, digest, ...common, secrets, unreadable };
+    return { ...collected, digest, ...common, secrets, unreadable, notes };
   }
   if (type === "Kustomize") {
-    return { ...collected, digest: computeDigest(type, common, collected.job.files), ...common, secrets, unreadable };
+    return {
+      ...collected,
+      digest: computeDigest(type, common, collected.job.files),
+      ...common,
+      secrets,
+      unreadable,
+      notes,
+    };
   }
   const { postRender } = collected;
   const helm = resolved && isForValues ? substituteValues(settings, resolved, unreadable) : settings.helm;
@@ -142,7 +154,18 @@ export async function prepareRender(
   // `tpl` can run any file, and a template can pass `.Release` on as a whole.
   const isPerRollout = usesRevision(job) ||
     job.files.some(({ data }) => /\.Release\b(?!\.(Name|Service))/.test(new TextDecoder().decode(data)));
-  const chart = { type, digest: "", ...common, secrets, unreadable, job, isPerRollout, sourceDigest, postRender };
+  const chart = {
+    type,
+    digest: "",
+    ...common,
+    secrets,
+    unreadable,
+    notes,
+    job,
+    isPerRollout,
+    sourceDigest,
+    postRender,
+  };
   return atRevision(chart, context.rollout ?? 1, context.isUpgrade);
 }
 

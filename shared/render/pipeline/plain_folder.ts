@@ -56,7 +56,7 @@ export async function readPlainFolder(
   }
   return {
     files: await decryption.decryptFiles(await readFiles(manifests)),
-    jsonnet: settings.jsonnet && await createJsonnetJob(source, path, programs, settings.jsonnet),
+    jsonnet: settings.jsonnet && await createJsonnetJob(source, path, programs, settings.jsonnet, notes),
     postRender: await createPostRenderJob(source, path, usesOverlay ? settings.kustomize : undefined, decryption, [
       ...bases,
     ]),

@@ -10,7 +10,7 @@ import {
 } from "./mod.ts";
 
 type Files = Record<string, string>;
-type Render = (texts: Files, settings?: RenderSettings) => Promise<RenderedRelease>;
+type Render = (texts: Files, settings?: RenderSettings, ignoresOverlay?: boolean) => Promise<RenderedRelease>;
 
 const configMap = (name: string, data = "{}") =>
   `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ${name}}\ndata: ${data}\n`;
@@ -19,17 +19,17 @@ const notes = (rendered: RenderedRelease) => rendered.notes.map(describeProblem)
 const SET_COLOR = { target: { kind: "ConfigMap" }, patch: "- {op: add, path: /data/color, value: red}" };
 const DELETE_B = { patch: "{apiVersion: v1, kind: ConfigMap, metadata: {name: b}, $patch: delete}" };
 
-function prepare(texts: Files, settings: RenderSettings = {}) {
+function prepare(texts: Files, settings: RenderSettings = {}, ignoresOverlay = false) {
   const files = Object.entries(texts).map(([path, text]) => ({
     path,
     read: () => Promise.resolve(new TextEncoder().encode(text)),
   }));
-  return prepareRender(new ListedFiles(files), "apps", settings, { releaseName: "r" });
+  return prepareRender(new ListedFiles(files), "apps", settings, { releaseName: "r", ignoresOverlay });
 }
 
 Deno.test("folders of kustomizations, inline patches and Jsonnet", async (t) => {
   const engines = createEngines({ workers: 1 });
-  const render: Render = async (texts, settings) => await renderRelease(await prepare(texts, settings), { engines });
+  const render: Render = async (...args) => await renderRelease(await prepare(...args), { engines });
   try {
     for (const [name, step] of Object.entries(steps)) await t.step(name, () => step(render));
   } finally {
@@ -84,10 +84,11 @@ const steps: Record<string, (render: Render) => Promise<void>> = {
 
   "an overlay that plain manifests ignored before stays ignored, with a warning": async (render) => {
     const files = { "apps/a.yaml": configMap("a") }, kustomize = { namePrefix: "x-" };
-    const ignored = await render(files, { kustomize });
+    const ignored = await render(files, { kustomize }, true);
     assert.deepEqual(names(ignored), ["a"]);
-    assert.match(notes(ignored), /render.kustomize was ignored: set render.type: Manifests/);
+    assert.match(notes(ignored), /render.kustomize is ignored.*set render.type: Manifests/);
     assert.deepEqual(names(await render(files, { kustomize, type: "Manifests" })), ["x-a"]);
+    assert.deepEqual(names(await render(files, { kustomize })), ["x-a"]);
   },
 
   "R10 Jsonnet is evaluated with its imports and variables": async (render) => {
