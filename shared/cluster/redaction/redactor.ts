@@ -35,7 +35,7 @@ const SERVER_PHRASES = [
   /\b(?:[A-Z][a-z]+)+=(?:True|False|Unknown): (?:[A-Z][a-z]{2,}){2,}(?::|(?!\S))/,
   /\(rule: [\w .[\]-]+\)/,
   /convoy\.kumodo\.io\/[a-z-]+/,
-  /(?<=finalizers:? (?:[\w./-]{1,99}, ){0,9})[a-z][a-z.-]*\.[a-z]+(?:\/[a-z.-]+)?(?![^\s,])/,
+  /(?<=finalizers?:? (?:[\w./-]{1,99}, ){0,9})[a-z][a-z.-]*\.[a-z]+(?:\/[a-z.-]+)?(?![^\s,])/,
   /\b\d+ of \d+(?= [a-z])|\b(?:generation|line) \d+\b|\(currently \d+\)/,
 ];
 const QUOTED = /(?<![\w\\])(?:"(?:[^"\\]|\\.)*"|'[^']*'(?!\w))/;
@@ -76,7 +76,8 @@ function prepare({ hasSecretInputs, secrets = [], objects = [], publicTexts }: R
   for (const value of hidden) for (const word of addWords(new Set(), value)) words.delete(word);
   for (const identity of identities) addWords(words, `${identity} ${identity.toLowerCase()}s`);
   // The filter would show a value that consists of ordinary words, and the caller may not know that it is a secret.
-  const phrases = [...values].filter((value) => isPhrase(value) && !identities.has(value) && !words.has(value));
+  const allIdentities = [...identities].join(" ");
+  const phrases = [...values].filter((value) => isPhrase(value) && !words.has(value) && !allIdentities.includes(value));
   const masked = [...forms, ...phrases];
   return (text) => keepPublicWords(maskForms(text.slice(0, MAX_TEXT_LENGTH), masked), words);
 }
@@ -137,9 +138,11 @@ function classifyWord(token: string, words: ReadonlySet<string>): Verdict {
   return others.some((part) => part.length > 1) ? "Keep" : "Filler";
 }
 
-/** Names are often joined from others, as in `RELEASE-CHART`. */
+/** Names are often joined from others, as in `RELEASE-CHART`. The Pods of a StatefulSet add an ordinal. */
 function isPublicName(part: string, words: ReadonlySet<string>): boolean {
-  return words.has(part) || part.split("-").every((piece) => words.has(piece) && !/^\d+$/.test(piece));
+  const name = part.replace(/-\d{1,3}$/, "");
+  const isPiece = (piece: string): boolean => words.has(piece) && !/^\d+$/.test(piece);
+  return words.has(part) || isPiece(name) || name.split("-").every(isPiece);
 }
 
 /** A quoted string is a value unless it names an object, a field or a file. */

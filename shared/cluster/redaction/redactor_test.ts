@@ -24,6 +24,7 @@ Deno.test("with Secret inputs, messages that quote no value stay as they are", (
       "being deleted, waiting for finalizers: example.com/cleanup, kubernetes.io/pvc-protection",
       "waiting for generation 1234 to be observed (currently 1233)",
       "1200 of 1500 available",
+      "pod web-0 has an outdated template: kubectl delete pod web-0 -n apps",
       "Ready=False: GearboxJammed: the operator's request timed out (rule: cert-manager)",
     ]
   ) assert.equal(redact(text), text);

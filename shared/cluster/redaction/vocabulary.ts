@@ -3,17 +3,17 @@
 /** Words of Kubernetes, Helm and Convoy messages. Do not add words that are common as passwords, such as `admin`. */
 const WORDS: ReadonlySet<string> = new Set(
   `
-  65535 a able aborted about above accept access account accumulate accumulation acknowledge acl across action active
-  actual adapter add addition additional address adjust admission admit admitted advertised affinity after again
-  against agent ago alias all allocate allow allowance along alphabetic alphanumeric already also although always
-  ambiguous amount an anchor and annotate annotation another anti anti-affinity any anymore anything api apiserver app
-  appear append applicable application applied approval approve archive are aren't arg argument around array artifact
-  as assert assertion assess assessments assign assume at attach attempt attribute auth authenticate authentication
-  authn authorization authorize authz auto automatic autoscaler autoscaling available avoid await back back-off
-  backend backoff backup bad balance balancer base base64 batch be because become been before begin behind being
-  belong below between beyond binary bind block body bool boolean boot bootstrap bootstrapped bootstrapping both bound
-  box break broken broker bucket budget buffer build built built-in bundle busy but by byte ca cache call can can't
-  cancel cancelled cannot capability capacity case catalog cause cert certificate chain challenge change channel
+  -n 65535 a able aborted about above accept access account accumulate accumulation acknowledge acl across action
+  active actual adapter add addition additional address adjust admission admit admitted advertised affinity after
+  again against agent ago alias all allocate allow allowance along alphabetic alphanumeric already also although
+  always ambiguous amount an anchor and annotate annotation another anti anti-affinity any anymore anything api
+  apiserver app appear append applicable application applied approval approve archive are aren't arg argument around
+  array artifact as assert assertion assess assessments assign assume at attach attempt attribute auth authenticate
+  authentication authn authorization authorize authz auto automatic autoscaler autoscaling available avoid await back
+  back-off backend backoff backup bad balance balancer base base64 batch be because become been before begin behind
+  being belong below between beyond binary bind block body bool boolean boot bootstrap bootstrapped bootstrapping both
+  bound box break broken broker bucket budget buffer build built built-in bundle busy but by byte ca cache call can
+  can't cancel cancelled cannot capability capacity case catalog cause cert certificate chain challenge change channel
   character chart check checksum chomping choose cidr claim class clean client clone close cloud cluster
   cluster-scoped cni code collection colon column comma command commit communicate compare compatible compile complete
   completion compliant component compute concurrent condition config configmap configuration configure confirm
