@@ -7,6 +7,7 @@ import {
   RELEASES,
   type ReleaseSet,
 } from "../shared/api/mod.ts";
+import { formatState, readReleaseState, readStaleness } from "../shared/api/state/mod.ts";
 import { type JsonObject, parseJson } from "../shared/base/json/mod.ts";
 import { createKubeClient, type ObjectKey } from "../shared/kube/client/mod.ts";
 import { findCondition, type Lease, LEASES } from "../shared/kube/controller/mod.ts";
@@ -54,6 +55,10 @@ export function withStaleColumns(kind: KindDefinition, heartbeats: HeartbeatMoni
     if (describeStale(heartbeats, loop, release)) return STALE;
     return findCondition(release.status?.conditions, LOOP_CONDITIONS[loop])?.status ?? null;
   };
+  const stateCell = (object: JsonObject) => {
+    const release = object as unknown as Release;
+    return formatState(readReleaseState(release, readStaleness((loop) => describeStale(heartbeats, loop, release))));
+  };
   const reasonCell = (object: JsonObject) => {
     const reason = findCondition((object as unknown as ReleaseSet).status?.conditions, "RolloutSucceeded")?.reason;
     const isDown = LOOPS.some((loop) => !heartbeats.isUp(loop) && describeStale(heartbeats, loop));
@@ -62,6 +67,7 @@ export function withStaleColumns(kind: KindDefinition, heartbeats: HeartbeatMoni
   const cells: Record<string, PrinterColumn["cell"]> = {
     "Release InSync": conditionCell("drift"),
     "Release Healthy": conditionCell("health"),
+    "Release State": stateCell,
     "ReleaseSet Reason": reasonCell,
   };
   const replace = (column: PrinterColumn): PrinterColumn => {

@@ -3,19 +3,17 @@
  * @module
  */
 import { type Release, RELEASES } from "../shared/api/mod.ts";
+import { CONDITION_TYPES, readReleaseState, type ShownCondition, summarizeRelease } from "../shared/api/state/mod.ts";
 import type { KubeClient } from "../shared/kube/client/mod.ts";
 import { formatRows, wrapText } from "./output.ts";
-
-export const CONDITION_TYPES = ["Applied", "InSync", "Healthy", "RolloutSucceeded"] as const;
 
 function getConditionStatus(release: Release, type: string): string {
   return release.status?.conditions?.find((c) => c.type === type)?.status ?? "";
 }
 
-/** Reports whether all four conditions are True for the current generation. */
+/** Reports whether the Release is ready: all four conditions are True for its current spec, or it has no objects. */
 export function allConditionsTrue(release: Release): boolean {
-  return CONDITION_TYPES.every((type) => getConditionStatus(release, type) === "True") &&
-    release.status?.observedGeneration === release.metadata.generation;
+  return summarizeRelease(readReleaseState(release)).overall === "Ready";
 }
 
 /** Formats a table that fits 80 columns. It shows reasons, because messages can have any length. */
@@ -28,9 +26,8 @@ export function formatReleaseTable(releases: Iterable<Release>): string {
   return formatRows([["RELEASE", "APPLIED", "INSYNC", "HEALTHY", "ROLLOUT", "REASON"], ...rows]);
 }
 
-function findProblem({ status }: Release): { reason: string; message: string } | undefined {
-  const conditions = status?.conditions ?? [];
-  return conditions.find((c) => c.status === "False") ?? conditions.find((c) => c.status === "Unknown");
+function findProblem(release: Release): ShownCondition | undefined {
+  return release.status?.conditions && summarizeRelease(readReleaseState(release)).cause;
 }
 
 function describeProblem(release: Release): string {
@@ -39,7 +36,7 @@ function describeProblem(release: Release): string {
 }
 
 /**
- * Displays the named Releases until all four conditions are True for each.
+ * Displays the named Releases until each is ready.
  * @throws Error listing the Releases that are not ready, if the signal aborts first
  */
 export async function showUntilReady(

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import type { Release } from "../shared/api/mod.ts";
+import { CONDITION_TYPES } from "../shared/api/state/mod.ts";
 import type { KubeClient } from "../shared/kube/client/mod.ts";
-import { allConditionsTrue, CONDITION_TYPES, formatReleaseTable, showUntilReady } from "./live_table.ts";
+import { allConditionsTrue, formatReleaseTable, showUntilReady } from "./live_table.ts";
 
 function release(statuses: Record<string, string>, generation = 1, observed = 1): Release {
   return {
@@ -16,6 +17,7 @@ function release(statuses: Record<string, string>, generation = 1, observed = 1)
         type,
         status: status as "True",
         reason: "Because",
+        observedGeneration: observed,
         message: `${type} says`,
         lastTransitionTime: "2026-01-01T00:00:00Z",
       })),

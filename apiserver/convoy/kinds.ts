@@ -29,7 +29,7 @@ import {
   toOpenApi,
   VERSION,
 } from "../../shared/api/mod.ts";
-import { findMainCondition } from "../../shared/status/release/mod.ts";
+import { findMainCondition, formatState, readReleaseState } from "../../shared/api/state/mod.ts";
 import { parseBucketFilter } from "./bucket_filter.ts";
 
 interface KindEntry {
@@ -69,6 +69,13 @@ const releaseMessage: PrinterColumn = {
   },
 };
 
+/** It is the last column, so that the others keep their positions. No path can compute it, so a CustomResourceDefinition lacks it. */
+const releaseState: PrinterColumn = {
+  ...column("State", ""),
+  description: "The overall state, followed by flags such as Stopped, Pinned or Behind. It is computed on read.",
+  cell: (object) => formatState(readReleaseState(object as unknown as Release)),
+};
+
 const registryColumns = sourceColumns.filter((c) => c.name !== "Revision");
 
 const entries: KindEntry[] = [
@@ -89,6 +96,7 @@ const entries: KindEntry[] = [
       column("Revision", ".status.source.revision"),
       age,
       releaseMessage,
+      releaseState,
     ],
   },
   {
@@ -279,7 +287,7 @@ export function customResourceDefinitions(): Record<string, unknown>[] {
         schema: { openAPIV3Schema: v.schema },
         ...(v.statusSubresource ? { subresources: { status: {} } } : {}),
         ...(v.selectableFields ? { selectableFields: v.selectableFields.map((f) => ({ jsonPath: `.${f}` })) } : {}),
-        additionalPrinterColumns: v.columns?.map(({ cell: _, ...column }) => column),
+        additionalPrinterColumns: v.columns?.filter(({ jsonPath }) => jsonPath).map(({ cell: _, ...column }) => column),
       })),
     },
   }));

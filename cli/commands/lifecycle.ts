@@ -114,6 +114,13 @@ async function runAction(action: Action, args: string[], options: Options, io: C
           path: `${releasePath(namespace, name)}/lifecycle`,
           body: { action, ...(options.reason === undefined ? {} : { reason: options.reason }) },
         });
+        // Users of other tools type suspend to pause, and a script gets no confirmation prompt.
+        if (action === "Suspend" && (options.yes || !io.confirm)) {
+          io.printError(
+            `warning: this stops the workloads of "${name}" until "convoy resume ${name}". ` +
+              `To stop only reconciling and leave them running, use "convoy pause ${name}"`,
+          );
+        }
         if (requested.spec.suspend) {
           io.printError(`warning: the Release is paused, so nothing changes until "convoy unpause ${name}"`);
         }

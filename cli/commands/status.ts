@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import { CLUSTERS, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
+import { STATE_WORDS, type StateWord } from "../../shared/api/state/mod.ts";
 import type { ConnectOptions } from "../connect.ts";
 import { withWarnedConnection } from "../explain/connection.ts";
 import { findProblems } from "../explain/fleet_problems.ts";
@@ -14,6 +15,7 @@ import { addConnectOptions, type Print } from "./shared.ts";
 
 interface StatusOptions extends ConnectOptions, SelectOptions {
   output: string;
+  state?: string;
 }
 
 const KINDS = [RELEASES, RELEASE_SETS, CLUSTERS];
@@ -23,6 +25,8 @@ const HELP: CommandHelp = {
   summary: "Show what is wrong, why, and what to run next",
   examples: {
     "List the problems in all namespaces": "convoy status -A",
+    "List the Releases that are stopped or do not follow their source":
+      "convoy status -A --state stopped,pinned,behind",
     "Explain one Release": "convoy status web",
     "List the problems of a ReleaseSet and its Releases": "convoy status releaseset/web",
     "List the problems of a Cluster and of this namespace's Releases on it": "convoy status cluster/prod",
@@ -37,12 +41,20 @@ export function addStatus(program: Command, print: Print, printError: Print): vo
         "With a name, show a Release's conditions, its failing objects and hooks, and the next command to run. " +
         "The exit code is 0 even if there are problems; use convoy wait in pipelines.",
     )
+    .option(
+      "--state <states>",
+      `comma-separated states of the Releases to list: ${STATE_WORDS.join("|").toLowerCase()}`,
+    )
     .option("-o, --output <format>", "output format: table|wide|json|yaml; wide omits nothing", "table")
     .action(async (args: string[], options: StatusOptions) => {
       const format = parseFormat(options.output, ["table", "wide", "json", "yaml"]), wide = format === "wide";
       const { resource, named, selector, allNamespaces } = parseSelection(args, options, KINDS, { allowAll: true });
       if (resource === CLUSTERS && named.length === 0) {
         throw new UsageError("Cannot select Clusters by label: pass cluster/NAME");
+      }
+      const states = options.state?.split(",").map(parseState);
+      if (states && named.some((target) => target.resource === RELEASES)) {
+        throw new UsageError("Cannot use --state with the name of a Release: remove one of them");
       }
       const isData = format === "json" || format === "yaml";
       if (isData && named.length > 1) throw new UsageError(`Cannot print several reports as ${format}: pass one name`);
@@ -62,13 +74,22 @@ export function addStatus(program: Command, print: Print, printError: Print): vo
             const cluster = target?.resource === CLUSTERS ? target.name : undefined;
             const releaseSet = cluster ? undefined : target?.name;
             const report = buildFleetReport(
-              await findProblems(api, { namespace, selector, releaseSet, cluster }, flag),
+              await findProblems(api, { namespace, selector, releaseSet, cluster, states }, flag),
             );
             print(
-              isData ? serialize(report, format) : formatFleetReport(report, { wide, namespace, selector, cluster }),
+              isData
+                ? serialize(report, format)
+                : formatFleetReport(report, { wide, namespace, selector, cluster, states }),
             );
           }
         }
       });
     });
+}
+
+/** @throws UsageError */
+function parseState(text: string): StateWord {
+  const word = STATE_WORDS.find((word) => word.toLowerCase() === text.trim().toLowerCase());
+  if (word) return word;
+  throw new UsageError(`Cannot use "${text}": --state takes ${STATE_WORDS.join(", ").toLowerCase()}`);
 }

@@ -17,6 +17,19 @@ import {
   type ReleaseSet,
 } from "../../shared/api/mod.ts";
 import {
+  explainHolds,
+  type Flag,
+  isCurrent,
+  listStateWords,
+  type OverallState,
+  type Overview,
+  readReleaseState,
+  type ReleaseState,
+  type Staleness,
+  type StateWord,
+  summarizeRelease,
+} from "../../shared/api/state/mod.ts";
+import {
   collectionPath,
   hasReason,
   keyOf,
@@ -28,12 +41,12 @@ import {
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { listAll } from "../list_all.ts";
 import type { Table } from "../output.ts";
-import { parseStaleWarnings, showConditions, type StaleCauses, type State, summarize } from "./conditions.ts";
 import type { NamespaceFlag } from "./next_steps.ts";
 import type { WarnedConnection } from "./connection.ts";
+import { parseStaleWarnings } from "./stale_warnings.ts";
 
 interface Finding {
-  state: State;
+  state: OverallState;
   reason: string;
   message: string;
   /** The command to run. */
@@ -51,8 +64,12 @@ export interface Problem extends Finding {
 
 export interface Fleet {
   /** The number of Releases in each state. */
-  releases: Partial<Record<State, number>>;
+  releases: Partial<Record<OverallState, number>>;
+  /** The number of Releases with each flag. */
+  flags: Partial<Record<Flag, number>>;
   problems: Problem[];
+  /** The holds that no problem reports, such as the pin of a ready Release. The reason is the name of the hold. */
+  holds: Problem[];
   /** The resources that the user may not list. */
   unchecked: string[];
 }
@@ -66,15 +83,22 @@ export interface FleetScope {
   releaseSet?: string | undefined;
   /** Limits the result to one Cluster and the Releases that it has in its own namespace. */
   cluster?: string | undefined;
+  /** Limits the result to the Releases that have one of these states or flags. */
+  states?: readonly StateWord[] | undefined;
 }
 
 export async function findProblems(api: WarnedConnection, scope: FleetScope, flag: NamespaceFlag): Promise<Fleet> {
-  const { namespace, selector, releaseSet, cluster } = scope,
-    fleet: Fleet = { releases: {}, problems: [], unchecked: [] };
+  const { namespace, selector, releaseSet, cluster, states } = scope;
+  const fleet: Fleet = { releases: {}, flags: {}, problems: [], holds: [], unchecked: [] };
   const query = { ...(namespace && { namespace }), labelSelector: selector ?? "" };
-  const add = ({ kind, metadata: { namespace = "", name } }: KubeObject, finding: Finding, cluster?: string): void => {
+  const add = (
+    { kind, metadata: { namespace = "", name } }: KubeObject,
+    finding: Finding,
+    cluster?: string,
+    list = fleet.problems,
+  ): void => {
     const next = finding.next ?? `convoy get ${kind.toLowerCase()} ${name} -o yaml`;
-    fleet.problems.push({
+    list.push({
       ...finding,
       kind,
       namespace,
@@ -97,17 +121,21 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
   }
 
   const releaseQuery = releaseSet ? { ...query, labelSelector: `${RELEASE_SET}=${releaseSet}` } : query;
-  let stale: Map<string, StaleCauses> | undefined;
+  let stale: Map<string, Staleness> | undefined;
   for await (const release of listAll<Release>(api.client, RELEASES, releaseQuery)) {
     if (!stale && api.getWarnings().length > 0) stale = await findStaleReleases(api, releaseQuery);
     const target = getClusterRef(release);
     if (cluster && (target.name !== cluster || target.namespace !== namespace)) continue;
-    const { state, main } = summarize(showConditions(release, stale?.get(keyOf(release)) ?? new Map()));
-    fleet.releases[state] = (fleet.releases[state] ?? 0) + 1;
-    if (!main) continue;
-    const finding = { state, reason: main.reason, message: main.message };
-    add(release, { ...finding, next: `convoy status ${release.metadata.name}` }, release.spec.cluster.name);
+    const state = readReleaseState(release, stale?.get(keyOf(release)));
+    const overview = summarizeRelease(state);
+    if (states && !listStateWords(overview).some((word) => states.includes(word))) continue;
+    fleet.releases[overview.overall] = (fleet.releases[overview.overall] ?? 0) + 1;
+    for (const name of overview.flags) fleet.flags[name] = (fleet.flags[name] ?? 0) + 1;
+    const { problems, holds } = inspectRelease(state, overview);
+    for (const finding of problems) add(release, finding, release.spec.cluster.name);
+    for (const finding of holds) add(release, finding, release.spec.cluster.name, fleet.holds);
   }
+  if (states) return fleet;
   if (cluster) {
     const object = await api.client.get<Cluster>(CLUSTERS, { namespace: api.namespace, name: cluster });
     inspectCluster(object).forEach((finding) => add(object, finding));
@@ -124,9 +152,35 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
   return fleet;
 }
 
+/** The reasons whose problem already reports a hold. */
+const HOLD_REASONS: Partial<Record<string, Flag>> = {
+  Suspended: "Paused",
+  Stopped: "Stopped",
+  Retired: "Retired",
+  ObserveOnly: "Observed",
+};
+
+function inspectRelease(state: ReleaseState, { overall, cause }: Overview): { problems: Finding[]; holds: Finding[] } {
+  const { name } = state.release.metadata;
+  const holds = explainHolds(state).map(({ hold, message, end }): Finding => ({
+    state: overall,
+    reason: hold,
+    message,
+    next: end?.command ?? `convoy ${hold === "Observed" ? "diff" : "status"} ${name}`,
+  }));
+  if (!cause) return { problems: [], holds };
+  const { reason } = cause;
+  const hold = holds.find((finding) => finding.reason === HOLD_REASONS[reason]);
+  const message = hold && reason === "ObserveOnly" ? hold.message : cause.message;
+  return {
+    problems: [{ state: overall, reason, message, next: hold?.next ?? `convoy status ${name}` }],
+    holds: holds.filter((finding) => finding !== hold),
+  };
+}
+
 /** The warning of a list does not name the stale Releases, but the cells of its table do. */
-async function findStaleReleases(api: WarnedConnection, query: ListOptions): Promise<Map<string, StaleCauses>> {
-  const causes = [...parseStaleWarnings(api.getWarnings())];
+async function findStaleReleases(api: WarnedConnection, query: ListOptions): Promise<Map<string, Staleness>> {
+  const causes = Object.entries(parseStaleWarnings(api.getWarnings()));
   const { columnDefinitions, rows } = await api.client.raw<Table>({
     method: "GET",
     path: collectionPath(RELEASES, query.namespace) + listQuery(query),
@@ -134,18 +188,21 @@ async function findStaleReleases(api: WarnedConnection, query: ListOptions): Pro
   });
   return new Map(rows.map(({ cells, object }) => [
     keyOf({ metadata: object!.metadata! }),
-    new Map(causes.filter(([type]) => cells[columnDefinitions.findIndex(({ name }) => name === type)] === "Stale")),
+    Object.fromEntries(
+      causes.filter(([type]) => cells[columnDefinitions.findIndex(({ name }) => name === type)] === "Stale"),
+    ),
   ]));
 }
 
 type Reporter = ReleaseSet | Cluster | HelmRegistry | Notification;
 
 /** Reports a condition unless it is True for the current spec. */
-function requireTrue({ metadata, spec, status }: Reporter, type: string): Finding[] {
+function requireTrue(object: Reporter, type: string): Finding[] {
+  const { spec, status } = object;
   const found = findCondition(status?.conditions, type);
   if (spec.suspend) return [{ state: "Paused", reason: "Suspended", message: "spec.suspend is true" }];
   if (!found) return [{ state: "Waiting", reason: "Pending", message: `${type} is not reported yet` }];
-  if ((found.observedGeneration ?? Infinity) < (metadata.generation ?? 0)) {
+  if (!isCurrent(found, object)) {
     return [{ state: "Stale", reason: "Outdated", message: `The spec has changed since ${type} was reported` }];
   }
   const { reason, message } = found;

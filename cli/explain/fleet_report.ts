@@ -1,10 +1,10 @@
 /** The result of `convoy status` without a name, in which objects with the same problem form one group. @module */
-import { type State, STATES } from "./conditions.ts";
+import { OVERALL_STATES, type OverallState } from "../../shared/api/state/mod.ts";
 import type { Fleet, Problem } from "./fleet_problems.ts";
 import { formatList } from "./objects.ts";
 
 interface ProblemGroup {
-  state: State;
+  state: OverallState;
   kind: string;
   reason: string;
   /** The message of the first object. */
@@ -14,7 +14,8 @@ interface ProblemGroup {
   next: string;
 }
 
-export interface FleetReport extends Omit<Fleet, "problems"> {
+export interface FleetReport extends Omit<Fleet, "problems" | "holds"> {
+  holds: ProblemGroup[];
   problems: ProblemGroup[];
 }
 
@@ -24,17 +25,21 @@ const MAX_NAMES = 5, MAX_GROUPS_PER_REASON = 10;
 /** Addresses, times and counts, which differ between clusters that have the same problem. */
 const VARIABLE_TEXT = /\w+:\/\/\S+|\b\d+(\.\d+){3}(:\d+)?|\d{4}-\d\d-\d\dT\S+|\b\d+( of |\/)\d+|\b\d+(?= [a-z])/gi;
 
-export function buildFleetReport({ problems, ...rest }: Fleet): FleetReport {
+export function buildFleetReport({ problems, holds, ...rest }: Fleet): FleetReport {
+  return { ...rest, problems: groupProblems(problems), holds: groupProblems(holds) };
+}
+
+function groupProblems(problems: readonly Problem[]): ProblemGroup[] {
   const groups = [...Map.groupBy(problems, getGroupKey).values()].map((members): ProblemGroup => {
     const { state, kind, reason, message, next } = members[0]!;
     const objects = members.map(({ namespace, name, cluster }) => ({ namespace, name, ...(cluster && { cluster }) }));
     return { state, kind, reason, message, objects, next };
   });
-  groups.sort((a, b) =>
-    STATES.indexOf(a.state) - STATES.indexOf(b.state) || KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind) ||
+  return groups.sort((a, b) =>
+    OVERALL_STATES.indexOf(a.state) - OVERALL_STATES.indexOf(b.state) ||
+    KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind) ||
     b.objects.length - a.objects.length
   );
-  return { ...rest, problems: groups };
 }
 
 function getGroupKey({ state, kind, reason, message, name, cluster = name }: Problem): string {
@@ -52,26 +57,33 @@ export function formatFleetReport(
     namespace?: string | undefined;
     selector?: string | undefined;
     cluster?: string | undefined;
+    states?: readonly string[] | undefined;
   },
 ): string {
-  const { releases, unchecked } = report, { wide, namespace, selector, cluster } = options;
+  const { releases, unchecked } = report, { wide, namespace, selector, cluster, states } = options;
   const total = Object.values(releases).reduce((sum, count) => sum + count, 0);
-  const counts = STATES.flatMap((state) => releases[state] ? `${releases[state]} ${state.toLowerCase()}` : []);
+  const counts = OVERALL_STATES.flatMap((state) => releases[state] ? `${releases[state]} ${state.toLowerCase()}` : []);
   const filter = selector ? `matching "${selector}" ` : cluster ? `on Cluster "${cluster}" ` : "";
-  const scope = `${filter}in ${namespace ? `namespace "${namespace}"` : "all namespaces"}`;
-  const sections = [...Map.groupBy(report.problems, (g) => [g.state, g.kind, g.reason].join()).values()].flatMap(
-    (groups) => {
+  const scope = `${states ? `with the state ${states.join(" or ")} ` : ""}${filter}in ${
+    namespace ? `namespace "${namespace}"` : "all namespaces"
+  }`;
+  const formatSections = (all: ProblemGroup[], getTitle: (group: ProblemGroup) => [string, string]): string[] =>
+    [...Map.groupBy(all, (g) => [g.state, g.kind, g.reason].join()).values()].flatMap((groups) => {
       const shown = wide ? groups : groups.slice(0, MAX_GROUPS_PER_REASON);
       const omitted = groups.slice(shown.length).flatMap((group) => group.objects);
-      const { state, kind, reason } = groups[0]!;
+      const [title, detail] = getTitle(groups[0]!);
+      const rest = `${title}: ${formatCount(omitted.length, groups[0]!.kind)} with other messages (${detail})`;
       return [
-        ...shown.map((group) => formatGroup(group, wide ? Infinity : MAX_NAMES, namespace === undefined)),
-        ...(omitted.length > 0
-          ? [`${state}: ${formatCount(omitted.length, kind)} with other messages (${reason}); -o wide lists all`]
-          : []),
+        ...shown.map((group) =>
+          formatGroup(group, title, detail, wide ? Infinity : MAX_NAMES, namespace === undefined)
+        ),
+        ...(omitted.length > 0 ? [`${rest}; -o wide lists all`] : []),
       ];
-    },
-  );
+    });
+  const sections = [
+    ...formatSections(report.problems, ({ state, reason }) => [state, reason]),
+    ...formatSections(report.holds, ({ state, reason }) => [reason, state]),
+  ];
   return [
     ...sections,
     [
@@ -81,14 +93,20 @@ export function formatFleetReport(
   ].join("\n\n");
 }
 
-function formatGroup(group: ProblemGroup, maxNames: number, withNamespaces: boolean): string {
-  const { state, kind, reason, message, objects, next } = group;
+function formatGroup(
+  group: ProblemGroup,
+  title: string,
+  detail: string,
+  maxNames: number,
+  withNamespaces: boolean,
+): string {
+  const { kind, message, objects, next } = group;
   const names = objects.map(({ namespace, name }) => withNamespaces ? `${namespace}/${name}` : name);
   const clusters = [...new Set(objects.flatMap(({ cluster }) => cluster ?? []))];
   const subject = names.length === 1 ? `${kind} ${names[0]}` : formatCount(names.length, kind);
   const place = clusters.length > 1 ? ` on ${clusters.length} clusters` : clusters[0] ? ` on ${clusters[0]}` : "";
   return [
-    `${state}: ${subject}${place} (${reason})`,
+    `${title}: ${subject}${place} (${detail})`,
     ...(names.length > 1 ? [formatList(names, maxNames)] : []),
     message.replace(/\s+/g, " "),
     `Next: ${next}`,

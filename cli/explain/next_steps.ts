@@ -1,6 +1,6 @@
 /** Suggests the commands to run for a condition. @module */
 import { activeRender, getClusterRef, getSourceRef, type Release, RELEASE_SET } from "../../shared/api/mod.ts";
-import type { ShownCondition } from "./conditions.ts";
+import { describeTakeover, type ShownCondition } from "../../shared/api/state/mod.ts";
 
 export interface NextStep {
   command: string;
@@ -44,20 +44,8 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       if (release.status?.observedSince) return [step("diff", "show what a takeover would change")];
       return [step("diff", "show the changes", isManual && next ? " --to live" : ""), sync("undo them")];
     case "ObserveOnly": {
-      const set = release.metadata.labels?.[RELEASE_SET];
-      const takeOver = "take the objects over, after stopping the tool that manages them";
-      return [
-        step("diff", "show what a takeover would change"),
-        set
-          ? {
-            command: `kubectl edit releaseset ${set}${flag(namespace)}`,
-            purpose: `set observeOnly: false in the template or an override to ${takeOver}`,
-          }
-          : {
-            command: `kubectl patch release ${name}${flag(namespace)} --type=merge -p '{"spec":{"observeOnly":false}}'`,
-            purpose: takeOver,
-          },
-      ];
+      const { command, purpose } = describeTakeover(name, release.metadata.labels?.[RELEASE_SET]);
+      return [step("diff", "show what a takeover would change"), { command: command + flag(namespace), purpose }];
     }
     case "WaitingForSync":
       return [step("diff", "show the pending changes"), ...(next ? [sync("deploy them", "", next)] : [])];
@@ -94,6 +82,8 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       return [show("Cluster", cluster)];
     case "Suspended":
       return release.spec.suspend ? [step("unpause", "continue applying")] : [show("Cluster", cluster)];
+    case "Stopped":
+      return [step("resume", "start the workloads")];
     case "Retired":
       return [step("resume", "install it again")];
     case "RollingBack":
@@ -109,8 +99,11 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
     case "Degraded":
     case "Failed":
     case "TimedOut": {
-      const history = release.status?.history ?? [], last = history.at(-1);
-      const canRollBack = condition.status === "False" && last?.result !== "Succeeded" &&
+      const history = release.status?.history ?? [];
+      const last = history.at(-1);
+      // Another rollback would go back one more revision, and downgrade the objects that are healthy.
+      const isRollback = last?.action === "Rollback" || release.spec.pin?.renderRef !== undefined;
+      const canRollBack = condition.status === "False" && last?.result !== "Succeeded" && !isRollback &&
         history.some(({ result, renderRef }) => result === "Succeeded" && renderRef !== last?.renderRef);
       return [
         HAS_LOG.test(condition.message)

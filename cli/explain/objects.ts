@@ -1,5 +1,11 @@
 /** Presents the objects and hooks of a Release's inventory. @module */
 import { type Release, RELEASE_INVENTORIES, type ReleaseInventory, RELEASES } from "../../shared/api/mod.ts";
+import {
+  readReleaseState,
+  type ReleaseState,
+  showConditions,
+  type ShownCondition,
+} from "../../shared/api/state/mod.ts";
 import { hasReason, ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import {
   type EntryKey,
@@ -10,7 +16,7 @@ import {
   recordedHooks,
 } from "../../shared/status/inventory/mod.ts";
 import type { WarnedConnection } from "./connection.ts";
-import { parseStaleWarnings, showConditions, type ShownCondition } from "./conditions.ts";
+import { parseStaleWarnings } from "./stale_warnings.ts";
 
 export interface ShownObject extends EntryKey {
   wave: number;
@@ -29,6 +35,7 @@ export interface ShownHook extends EntryKey {
 
 export interface ReleaseDetails {
   release: Release;
+  state: ReleaseState;
   conditions: ShownCondition[];
   objects: ShownObject[];
   hooks: ShownHook[];
@@ -44,7 +51,8 @@ export async function readReleaseDetails(
 ): Promise<ReleaseDetails> {
   const key = { namespace: api.namespace, name };
   const release = await api.client.get<Release>(RELEASES, key);
-  const conditions = showConditions(release, parseStaleWarnings(api.getWarnings()));
+  const state = readReleaseState(release, parseStaleWarnings(api.getWarnings()));
+  const conditions = showConditions(state);
   const inventory = await ignoreNotFound(api.client.get<ReleaseInventory>(RELEASE_INVENTORIES, key)).catch((error) => {
     if (!onForbidden || !hasReason(error, "Forbidden")) throw error;
     return void onForbidden();
@@ -59,7 +67,7 @@ export async function readReleaseDetails(
     const sync = isDriftStale ? "Stale" : drift?.checkedRenderRef === entry.renderRef ? drift.state : "Unknown";
     const messages = [
       health !== "Healthy" && health !== "Stale" && entry.message,
-      sync === "Drifted" && describeDrift(drift?.fields ?? [], drift?.changedBy?.[0]?.manager),
+      sync === "Drifted" && describeDrift(drift?.fields ?? [], drift?.changedBy?.[0]?.manager, release),
     ];
     return { ...entryKey(entry), wave: entry.wave ?? 0, health, sync, message: messages.filter(Boolean).join("; ") };
   });
@@ -70,15 +78,18 @@ export async function readReleaseDetails(
     const message = result && result !== "Succeeded" && hook.message || "";
     return { ...hookObject(hook), phase: hook.phase, state, message };
   });
-  return { release, conditions, objects, hooks };
+  return { release, state, conditions, objects, hooks };
 }
 
 export function isUnhealthy({ health }: ShownObject): boolean {
   return ["Degraded", "Missing", "Progressing"].includes(health);
 }
 
-function describeDrift(fields: readonly string[], manager: string | undefined): string {
-  return `${formatList(fields, MAX_FIELDS)} changed${manager ? ` by ${manager}` : ""}`;
+function describeDrift(fields: readonly string[], manager: string | undefined, { status }: Release): string {
+  const list = formatList(fields, MAX_FIELDS);
+  // The Release has not applied these objects, so the source may have changed instead of the object.
+  if (status?.observedSince) return `differs from the Render in ${list}${manager ? ` (managed by ${manager})` : ""}`;
+  return `${list} changed${manager ? ` by ${manager}` : ""}`;
 }
 
 export function formatList(names: readonly string[], max: number): string {

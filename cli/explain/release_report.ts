@@ -1,22 +1,35 @@
 /** The result of `convoy status NAME`. @module */
 import { describeRemediation, getClusterRef, getSourceRef } from "../../shared/api/mod.ts";
+import {
+  explainHolds,
+  type Flag,
+  listStateWords,
+  listWarnings,
+  type OverallState,
+  type ShownCondition,
+  summarizeRelease,
+} from "../../shared/api/state/mod.ts";
 import { formatObjectRef } from "../../shared/status/inventory/mod.ts";
 import { formatRows } from "../output.ts";
 import type { SourceState } from "../wait/source_state.ts";
-import { type ShownCondition, type State, summarize } from "./conditions.ts";
 import { type NamespaceFlag, type NextStep, suggestNextSteps } from "./next_steps.ts";
 import { isUnhealthy, type ReleaseDetails, type ShownHook, type ShownObject } from "./objects.ts";
 
 export interface ReleaseReport {
   namespace: string;
   name: string;
-  state: State;
+  state: OverallState;
+  flags: Flag[];
   cluster: string;
   source: string;
   revision?: string | undefined;
   valuesRevision?: string | undefined;
   /** Overrides that make the Release differ from its source. */
   notes: string[];
+  /** Input that has no effect. */
+  warnings: string[];
+  /** The number of objects that count as healthy although no health rule recognizes their status. */
+  unverified: number;
   conditions: ShownCondition[];
   /** The objects that are unhealthy or have drifted, failures first. */
   objects: ShownObject[];
@@ -32,18 +45,27 @@ export function buildReleaseReport(
   sourceState: SourceState | undefined,
   flag: NamespaceFlag,
 ): ReleaseReport {
-  const { release, conditions, objects, hooks } = details, { state, main } = summarize(conditions);
+  const { release, conditions, objects, hooks } = details;
+  const { overall, cause, flags } = summarizeRelease(details.state);
   const { metadata: { namespace = "", name }, spec, status = {} } = release, source = getSourceRef(release);
   const qualify = (key: { namespace: string; name: string }): string =>
     key.namespace === namespace ? key.name : `${key.namespace}/${key.name}`;
-  const until = (time: string | undefined): string => time ? ` until ${time}` : "";
-  const { git, oci, chart } = spec.source, { pin, mutations = [] } = status;
+  const { git, oci, chart } = spec.source;
+  const holds = explainHolds(details.state);
+  const steps = [
+    ...cause ? suggestNextSteps(release, cause, flag) : [],
+    // Ending a pin would bring back the revision that it avoids, which is no fix for a failure.
+    ...holds.flatMap(({ end }) =>
+      end && overall !== "Failing" ? { ...end, command: end.command + flag(namespace) } : []
+    ),
+  ];
   const remediation = describeRemediation(release);
   const rank = ({ health }: ShownObject): number => health === "Degraded" ? 0 : health === "Healthy" ? 2 : 1;
   return {
     namespace,
     name,
-    state,
+    state: overall,
+    flags,
     cluster: qualify(getClusterRef(release)),
     source: `${source.resource.kind} ${qualify(source)}, ${
       git ? `path ${git.path}` : chart ? `chart ${chart.name} ${chart.version}` : `artifact ${oci?.repository}`
@@ -53,17 +75,17 @@ export function buildReleaseReport(
     notes: [
       ...(sourceState?.pauseWarning ? [sourceState.pauseWarning] : []),
       ...(remediation ? [remediation] : []),
-      ...(pin ? [`Pinned to ${pin.revision ?? pin.renderRef}${until(pin.expiresAt)}`] : []),
-      ...mutations.map((mutation) => `Mutation ${mutation.name} is active${until(mutation.expiresAt)}`),
-      ...(spec.desiredState === "Suspended" ? ["Workloads are scaled to zero by convoy suspend"] : []),
+      ...holds.map(({ message }) => message),
     ],
+    warnings: listWarnings(release),
+    unverified: status.healthSummary?.unverified ?? 0,
     conditions,
     objects: objects.filter((o) =>
       isUnhealthy(o) || o.sync === "Missing" || o.health === "Unknown" && o.message ||
       o.sync === "Drifted"
     ).sort((a, b) => rank(a) - rank(b)),
     hooks: hooks.filter((hook) => hook.state !== "Succeeded"),
-    next: main ? suggestNextSteps(release, main, flag) : [],
+    next: steps.filter(({ command }, index) => steps.findIndex((step) => step.command === command) === index),
   };
 }
 
@@ -75,12 +97,14 @@ export function formatReleaseReport(report: ReleaseReport, wide: boolean): strin
   return [
     formatRows([
       ["Release:", `${report.namespace}/${report.name}`],
-      ["State:", report.state],
+      ["State:", listStateWords({ overall: report.state, flags: report.flags }).join()],
       ["Cluster:", report.cluster],
       ["Source:", report.source],
       ["Revision:", report.revision ?? "<none>"],
       ...(report.valuesRevision ? [["Values:", report.valuesRevision]] : []),
       ...report.notes.map((note) => ["Note:", note]),
+      ...report.warnings.map((warning) => ["Warning:", warning]),
+      ...(report.unverified > 0 ? [["Unverified:", describeUnverified(report.unverified)]] : []),
     ]),
     table(["CONDITION", "STATUS", "REASON", "MESSAGE"], conditions.map((c) => [c.type, c.status, c.reason, c.message])),
     table(["HOOK", "PHASE", "STATE", "CAUSE"], hooks.map((h) => [formatObjectRef(h), h.phase, h.state, h.message])),
@@ -91,4 +115,9 @@ export function formatReleaseReport(report: ReleaseReport, wide: boolean): strin
     (omitted > 0 ? `\nand ${omitted} more; -o wide lists all` : ""),
     next.length > 0 ? `Next:\n${formatRows(next.map((step) => [`  ${step.command}`, `# ${step.purpose}`]))}` : "",
   ].filter(Boolean).join("\n\n");
+}
+
+function describeUnverified(count: number): string {
+  const subject = count === 1 ? "1 object counts" : `${count} objects count`;
+  return `${subject} as healthy, although no health rule recognizes the status; a HealthRule can verify it`;
 }

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import type { Release } from "../../shared/api/mod.ts";
-import { CONDITION_TYPES, parseStaleWarnings, showConditions, summarize } from "./conditions.ts";
+import { CONDITION_TYPES, readReleaseState, summarizeRelease } from "../../shared/api/state/mod.ts";
 import type { Problem } from "./fleet_problems.ts";
 import { buildFleetReport, formatFleetReport } from "./fleet_report.ts";
+import { parseStaleWarnings } from "./stale_warnings.ts";
 
 function format(count: number, getMessage: (i: number) => string): string {
   const problems = Array.from({ length: count }, (_, i): Problem => ({
@@ -15,7 +16,13 @@ function format(count: number, getMessage: (i: number) => string): string {
     message: getMessage(i),
     next: `convoy status web-c${i}`,
   }));
-  const report = buildFleetReport({ releases: { Failing: count }, problems, unchecked: ["clusters"] });
+  const report = buildFleetReport({
+    releases: { Failing: count },
+    flags: {},
+    problems,
+    holds: [],
+    unchecked: ["clusters"],
+  });
   return formatFleetReport(report, { wide: false, namespace: "default" });
 }
 
@@ -40,7 +47,9 @@ Deno.test("different causes stay apart, up to a limit", () => {
 Deno.test("a stale, outdated or missing condition is never Ready", () => {
   const conditions = CONDITION_TYPES.map((type) => ({ type, status: "True", observedGeneration: 1 }));
   const getState = (generation: number, status: object, ...warnings: string[]): string =>
-    summarize(showConditions({ metadata: { generation }, status } as Release, parseStaleWarnings(warnings))).state;
+    summarizeRelease(
+      readReleaseState({ metadata: { generation }, spec: {}, status } as Release, parseStaleWarnings(warnings)),
+    ).overall;
   assert.equal(getState(1, { conditions }), "Ready");
   assert.equal(getState(1, { conditions }, "Healthy is stale: no heartbeat"), "Stale");
   assert.equal(getState(2, { conditions }), "Stale");

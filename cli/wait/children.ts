@@ -7,6 +7,7 @@ import {
   type ReleaseInventory,
   RELEASES,
 } from "../../shared/api/mod.ts";
+import { followsSource, readReleaseState } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { managedEntries } from "../../shared/status/inventory/mod.ts";
@@ -21,7 +22,11 @@ export async function listChildren(client: KubeClient, parent: Release, signal: 
   const keys = new Set(entries.map((metadata) => keyOf({ metadata }))), children: Release[] = [];
   for (const namespace of new Set(entries.map((entry) => entry.namespace))) {
     const { items } = await client.list<Release>(RELEASES, { namespace, signal });
-    children.push(...items.filter((child) => keys.has(keyOf(child)) && hasSameSource(child, parent) && !isHeld(child)));
+    children.push(
+      ...items.filter((child) =>
+        keys.has(keyOf(child)) && hasSameSource(child, parent) && followsSource(readReleaseState(child))
+      ),
+    );
   }
   return children;
 }
@@ -31,11 +36,4 @@ function hasSameSource(a: Release, b: Release): boolean {
     { resource, namespace, name },
   ) => [resource.kind, namespace, name]);
   return equalJson(first, second);
-}
-
-function isHeld({ metadata, spec, status }: Release): boolean {
-  return Boolean(
-    metadata.deletionTimestamp || spec.suspend || spec.observeOnly || spec.syncPolicy === "Manual" || status?.pin ||
-      spec.desiredState !== "Running",
-  );
 }

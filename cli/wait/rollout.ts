@@ -7,15 +7,18 @@ import {
   type Release,
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
-import { findCondition } from "../../shared/kube/controller/mod.ts";
+import {
+  findRolloutResult,
+  hasRolledOut,
+  listWarnings,
+  readReleaseState,
+  reasonHas,
+} from "../../shared/api/state/mod.ts";
 import { type Condition, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { listChildren } from "./children.ts";
 import { poll, type PollOptions, type Progress, rereadRelease } from "./poll.ts";
 import { readSourceState, type SourceState } from "./source_state.ts";
 import { createWaveReporter } from "./waves.ts";
-
-/** Reasons of `Applied` that block every revision until a user intervenes. */
-const NEEDS_USER = ["Suspended", "Retired", "ClusterNotFound", "ObserveOnly"];
 
 export interface Expectation {
   /** A commit, digest or version. By default, the revision that the source fetched last, or the pinned one. */
@@ -47,8 +50,13 @@ export function waitForRollout(
     wasAttempted ||= options.revision !== undefined &&
       matchesRevision(release.status?.attemptedRevision, options.revision);
     const progress = evaluateRollout(release, source, options, wasAttempted);
-    if ("done" in progress && source?.pauseWarning) options.report?.(`warning: ${source.pauseWarning}`);
-    return "done" in progress && await checkChildren(client, release, options.revision, signal) || progress;
+    const result = "done" in progress && await checkChildren(client, release, options.revision, signal) || progress;
+    if ("done" in result) {
+      for (const text of [source?.pauseWarning, ...listWarnings(release)]) {
+        if (text) options.report?.(`warning: ${text}`);
+      }
+    }
+    return result;
   }, options);
 }
 
@@ -89,15 +97,21 @@ export function evaluateRollout(
   expected: Expectation,
   wasAttempted = false,
 ): Progress<Release> {
-  const { metadata, spec, status = {} } = release;
-  const applied = getCurrentCondition(release, "Applied"), rollout = getCurrentCondition(release, "RolloutSucceeded");
+  const { metadata, status = {} } = release;
+  const state = readReleaseState(release);
+  const applied = state.conditions.Applied.current;
+  const rollout = findRolloutResult(state);
   const request = metadata.annotations?.[SYNC_REQUESTED_AT];
   if (!applied) return { pending: "the controller has not reconciled the current spec" };
-  if (NEEDS_USER.includes(applied.reason)) return notApplied(release, describe(applied));
+  if (reasonHas(applied.reason, "needsUser")) return notApplied(release, describe(applied));
   if (request && request !== status.handledSyncRequest) {
     return { pending: `the requested fetch and sync have not finished; last status: ${describe(applied)}` };
   }
-  if (applied.reason === "WaitingForSync") return evaluateUnapproved(release, applied, expected);
+  const conclude = (at = ""): Progress<Release> =>
+    state.holds.includes("Stopped") && !expected.allowScaledDown
+      ? { failed: `Release "${metadata.name}" is scaled to zero${at}: run "convoy resume ${metadata.name}"` }
+      : { done: release };
+  if (applied.reason === "WaitingForSync") return evaluateUnapproved(release, applied, expected) ?? conclude();
   const revision = status.pin ? pinnedRevision(release) : status.attemptedRevision;
   const mismatch = expected.revision === undefined || isValuesCommit(release, source, expected.revision)
     ? checkCurrent(release, revision, source, expected) ?? checkValues(release, source?.values, expected)
@@ -118,26 +132,23 @@ export function evaluateRollout(
   if (hasStarted && rollout?.status === "False") {
     return { failed: `Rollout of release "${metadata.name}" failed: ${describe(rollout)}${at}` };
   }
-  if (!isApplied || rollout?.status !== "True") return { pending: describe(isApplied && rollout || applied) };
-  if (spec.desiredState === "Suspended" && !expected.allowScaledDown) {
-    return { failed: `Release "${metadata.name}" is scaled to zero${at}: run "convoy resume ${metadata.name}"` };
-  }
-  return { done: release };
+  if (!isApplied || !hasRolledOut(state)) return { pending: describe(isApplied && rollout || applied) };
+  return conclude(at);
 }
 
-/** While a newer Render waits for a sync, only the history shows the result of the expected revision. */
+/** While a newer Render waits for a sync, only the history shows the result of the expected revision. Returns undefined for a success. */
 function evaluateUnapproved(
   release: Release,
   applied: Condition,
   { revision, isSynced }: Expectation,
-): Progress<Release> {
+): Progress<never> | undefined {
   const { history, next, renderRef, observedSince } = release.status ?? {}, last = history?.at(-1);
   const matches = (row: { renderRef: string; revision: string } | undefined) =>
     revision !== undefined && (row?.renderRef === revision || matchesRevision(row?.revision, revision));
   if (!last || observedSince || !matches(last) || matches(next)) {
     return isSynced ? notApplied(release, describe(applied)) : { pending: describe(applied) };
   }
-  if (last.result === "Succeeded" && last.renderRef === renderRef) return { done: release };
+  if (last.result === "Succeeded" && last.renderRef === renderRef) return undefined;
   return last.result === "Progressing" ? { pending: `revision ${last.revision} is being rolled out` } : {
     failed: `Rollout of release "${release.metadata.name}" failed: ${last.result}: ${last.message ?? last.revision}`,
   };
@@ -160,7 +171,7 @@ function checkCurrent(
     return newest && source?.revision !== revision ? { failed: `${describePin(release)}, ${hint}` } : undefined;
   }
   if (source?.stale) return { pending: `${source.title} has not been fetched since its spec changed` };
-  const applied = getCurrentCondition(release, "Applied")!;
+  const applied = getApplied(release)!;
   if (!source?.revision || source.revision === revision) return undefined;
   return { pending: `revision ${source.revision} is not applied yet; ${describe(applied)}` };
 }
@@ -178,7 +189,7 @@ function checkValues(
   values: SourceState | undefined,
   expected: Expectation,
 ): Progress<never> | undefined {
-  if (!values || getCurrentCondition(release, "Applied")?.status !== "True") return undefined;
+  if (!values || getApplied(release)?.status !== "True") return undefined;
   return checkCurrent(release, release.status?.source?.valuesRevision, values, expected);
 }
 
@@ -200,7 +211,7 @@ function checkExpected(
   expected: string,
   wasAttempted: boolean,
 ): Progress<never> | undefined {
-  const { metadata, spec, status } = release, applied = getCurrentCondition(release, "Applied")!;
+  const { metadata, spec, status } = release, applied = getApplied(release)!;
   const matches = (candidate: string | undefined) => matchesRevision(candidate, expected);
   const isFetched = matches(source?.revision) || matches(source?.equivalentRevision);
   if (matches(revision) || (isFetched && source?.revision === revision)) return undefined;
@@ -233,10 +244,8 @@ function describePin(release: Release): string {
   return `Release "${name}" is pinned to ${pinnedRevision(release) ?? "a Render"}: run "convoy unpin ${name}"`;
 }
 
-/** Returns the condition only if it describes the current generation. */
-function getCurrentCondition({ metadata, status }: Release, type: string): Condition | undefined {
-  const condition = findCondition(status?.conditions as Condition[] | undefined, type);
-  return condition?.observedGeneration === metadata.generation ? condition : undefined;
+function getApplied(release: Release): Condition | undefined {
+  return readReleaseState(release).conditions.Applied.current;
 }
 
 function describe({ reason, message }: Pick<Condition, "reason" | "message">): string {

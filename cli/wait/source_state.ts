@@ -11,6 +11,7 @@ import {
   type ReleaseSet,
   requestedArtifact,
 } from "../../shared/api/mod.ts";
+import { isCurrent } from "../../shared/api/state/mod.ts";
 import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
 
 export interface SourceState {
@@ -66,7 +67,7 @@ async function readState(
     pauseWarning: spec.suspend && !followed
       ? `${resource.kind} ${name} is paused, so no new revision is fetched until "${unpause}"`
       : undefined,
-    stale: !spec.suspend && status?.observedGeneration !== metadata.generation,
+    stale: !spec.suspend && !isCurrent(status, source),
     equivalentRevision: followed && await readSetRevision(client, release, followed, signal),
   };
 }

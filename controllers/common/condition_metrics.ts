@@ -4,13 +4,14 @@
  * @module
  */
 import type { Release } from "../../shared/api/mod.ts";
+import { listStateWords, readReleaseState, readStaleness, summarizeRelease } from "../../shared/api/state/mod.ts";
 import type { Metrics } from "../../shared/base/runtime/mod.ts";
 import type { Condition, Informer, KubeObject } from "../../shared/kube/client/mod.ts";
-import { type HeartbeatMonitor, LOOP_CONDITIONS, LOOPS } from "../../shared/status/heartbeat/mod.ts";
+import type { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
 
 type WithConditions = KubeObject & { status?: { conditions?: Condition[] | undefined } | undefined };
 
-/** Exports the conditions of Releases until the returned function is called. Stale ones are exported as Unknown. */
+/** Exports the conditions and states of Releases until the returned function is called. Stale conditions are exported as Unknown. */
 export function exportReleaseConditions(
   metrics: Metrics,
   informer: Informer<Release>,
@@ -21,19 +22,28 @@ export function exportReleaseConditions(
     "Current status and reason of each condition of a Release. The value is always 1",
     ["release_namespace", "release_name", "target_cluster", "type", "status", "reason"],
   );
-  const collect = () =>
-    gauge.collect(() => informer.list(), (release) => {
-      const stale = LOOPS.filter((loop) => heartbeats?.describeStale(loop, release));
-      return conditionLabels(release, {
-        release_namespace: release.metadata.namespace ?? "",
-        release_name: release.metadata.name,
-        target_cluster: release.spec.cluster.name,
-      }).map((labels) =>
-        stale.some((loop) => LOOP_CONDITIONS[loop] === labels.type)
-          ? { ...labels, status: "Unknown", reason: "Stale" }
-          : labels
+  const stateGauge = metrics.gauge(
+    "convoy_release_state",
+    "Overall state of a Release, and each of its flags, such as Stopped, Pinned or Behind. The value is always 1",
+    ["release_namespace", "release_name", "target_cluster", "state"],
+  );
+  const getStaleness = (release: Release) => readStaleness((loop) => heartbeats?.describeStale(loop, release));
+  const collect = () => {
+    const stopConditions = gauge.collect(() => informer.list(), (release) => {
+      const stale = getStaleness(release);
+      return conditionLabels(release, releaseLabels(release)).map((labels) =>
+        stale[labels.type!] ? { ...labels, status: "Unknown", reason: "Stale" } : labels
       );
     });
+    const stopStates = stateGauge.collect(() => informer.list(), (release) => {
+      const words = listStateWords(summarizeRelease(readReleaseState(release, getStaleness(release))));
+      return words.map((state) => ({ ...releaseLabels(release), state }));
+    });
+    return () => {
+      stopConditions();
+      stopStates();
+    };
+  };
   let stop = collect();
   // A collector caches the series of each unchanged Release, so it is replaced.
   const removeHandler = heartbeats?.onChange(() => {
@@ -59,6 +69,14 @@ export function exportConditions<T extends KubeObject>(metrics: Metrics, informe
       object_namespace: object.metadata.namespace ?? "",
       object_name: object.metadata.name,
     }));
+}
+
+function releaseLabels({ metadata, spec }: Release): Record<string, string> {
+  return {
+    release_namespace: metadata.namespace ?? "",
+    release_name: metadata.name,
+    target_cluster: spec.cluster.name,
+  };
 }
 
 function conditionLabels(object: WithConditions, labels: Record<string, string>): Record<string, string>[] {

@@ -13,6 +13,7 @@ import {
   type ReleaseSet,
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
+import { isCurrent } from "../../shared/api/state/mod.ts";
 import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { formatCount, formatNames, sha256 } from "../common/mod.ts";
@@ -114,9 +115,9 @@ function readProgress(inputs: CommitInputs, release: Release, set: ReleaseSet | 
 
 /** A set keeps a Release at an older commit while its files are unchanged. Only a finished rollout proves that. */
 function hasSameFiles(release: Release, set: ReleaseSet | undefined, sha: string): boolean {
-  const { sources, clusters, conditions, observedGeneration } = set?.status ?? {};
+  const { sources, clusters, conditions } = set?.status ?? {};
   return clusters !== undefined && clusters.updated === clusters.total && !set!.status!.unmatched &&
-    observedGeneration === set!.metadata.generation && !release.spec.pin && !release.spec.suspend &&
+    isCurrent(set!.status, set!) && !release.spec.pin && !release.spec.suspend &&
     findCondition(conditions, "RolloutSucceeded")?.status === "True" &&
     (sources ?? []).some(({ revision }) => parseCommit(revision) === sha);
 }

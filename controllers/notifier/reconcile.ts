@@ -11,6 +11,7 @@ import {
   type NotificationStatus,
   type Release,
 } from "../../shared/api/mod.ts";
+import { isCurrent } from "../../shared/api/state/mod.ts";
 import type { HostAllowlist } from "../../shared/base/net/mod.ts";
 import { backoffDelay, rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { type Informer, isOlder, keyOf } from "../../shared/kube/client/mod.ts";
@@ -184,7 +185,7 @@ export class NotificationReconciler {
 /** Returns a copy of the status for the current spec. */
 function startStatus({ metadata, spec, status: old }: Notification, now: number): NotificationStatus {
   const status: NotificationStatus = { ...old, observedGeneration: metadata.generation! };
-  if (old?.observedGeneration === metadata.generation) return status;
+  if (isCurrent(old, { metadata })) return status;
   // A new object reports everything after its creation, even if the notifier was down at that time.
   status.since = old?.observedGeneration === undefined ? metadata.creationTimestamp! : rfc3339(now);
   delete status.retry;

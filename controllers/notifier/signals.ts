@@ -1,8 +1,15 @@
 /** Reads the problems of a Release from its conditions. @module */
 import { getRestoreState, type NotificationEvent, type Release } from "../../shared/api/mod.ts";
+import {
+  type ConditionState,
+  hasNothingToCheck,
+  hasSucceeded,
+  isRunningHealthy,
+  readReleaseState,
+  readStaleness,
+} from "../../shared/api/state/mod.ts";
 import type { Condition } from "../../shared/kube/client/mod.ts";
-import { findCondition } from "../../shared/kube/controller/mod.ts";
-import type { HeartbeatMonitor, LoopName } from "../../shared/status/heartbeat/mod.ts";
+import type { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
 
 export type Problem = Exclude<NotificationEvent, "Succeeded">;
 export type Staleness = Pick<HeartbeatMonitor, "describeStale"> | undefined;
@@ -17,28 +24,28 @@ export interface Signal {
 
 export function readSignals(release: Release, heartbeats: Staleness): Record<Problem, Signal> {
   // The conditions of a restored Release describe the time of the backup.
-  const conditions = getRestoreState(release) ? [] : release.status?.conditions;
-  const ifFalse = (type: string): Condition | undefined =>
-    conditions?.find((condition) => condition.type === type && condition.status === "False");
-  const ifCurrent = (status: string, type: string, loop?: LoopName): Condition | undefined => {
-    const found = findCondition(conditions, type);
-    const isCurrent = found?.status === status && found.observedGeneration === release.metadata.generation;
-    return isCurrent && !(loop && heartbeats?.describeStale(loop, release)) ? found : undefined;
+  if (getRestoreState(release)) return { Failed: {}, Degraded: {}, Unreachable: {}, Drifted: {} };
+  const state = readReleaseState(release, readStaleness((loop) => heartbeats?.describeStale(loop, release)));
+  const { Applied, InSync, Healthy, RolloutSucceeded } = state.conditions;
+  // A problem stands until a current result shows its absence.
+  const ifFalse = ({ stored }: ConditionState): Condition | undefined =>
+    stored?.status === "False" ? stored : undefined;
+  const ifCurrent = (type: "InSync" | "Healthy", ...statuses: string[]): Condition | undefined => {
+    const { current } = state.conditions[type];
+    if (current && statuses.includes(current.status)) return current;
+    return hasNothingToCheck(state, type) ? Applied.current : undefined;
   };
-  // Workloads that are scaled to zero prove nothing.
-  const isRunning = (release.spec.desiredState ?? "Running") === "Running";
-  const assessed = ifCurrent("True", "Healthy", "health"), healthy = isRunning ? assessed : undefined;
   return {
     Failed: {
-      present: ifFalse("Applied") ?? ifFalse("RolloutSucceeded"),
-      absent: healthy && ifCurrent("True", "Applied") && ifCurrent("True", "RolloutSucceeded"),
+      present: ifFalse(Applied) ?? ifFalse(RolloutSucceeded),
+      absent: hasSucceeded(state) ? RolloutSucceeded.current : undefined,
     },
-    Degraded: { present: ifFalse("Healthy"), absent: healthy },
+    Degraded: { present: ifFalse(Healthy), absent: isRunningHealthy(state) ? ifCurrent("Healthy", "True") : undefined },
     Unreachable: {
-      present: conditions?.find(({ reason }) => reason === "ClusterUnreachable"),
-      absent: assessed ?? ifCurrent("False", "Healthy", "health"),
+      present: release.status?.conditions?.find(({ reason }) => reason === "ClusterUnreachable"),
+      absent: ifCurrent("Healthy", "True", "False"),
     },
-    Drifted: { present: ifFalse("InSync"), absent: ifCurrent("True", "InSync", "drift") },
+    Drifted: { present: ifFalse(InSync), absent: ifCurrent("InSync", "True") },
   };
 }
 

@@ -24,6 +24,7 @@ export function groupByCluster(all: readonly ObservedMember[]): ObservedCluster[
       current: active.every((m) => m.current),
       health: HEALTH_ORDER.find((health) => existing.some((m) => m.health === health)) ?? "None",
       rolledOutAt: isRolledOut ? Math.max(...existing.map((m) => m.rolledOutAt!)) : undefined,
+      isUnconfirmed: existing.some((m) => m.isUnconfirmed),
       healthOutage: active.find((m) => m.healthOutage)?.healthOutage,
       awaitsSync: unfinished.length > 0 && unfinished.every((m) => m.awaitsSync),
       isPartlyBlocked: blocked !== undefined,

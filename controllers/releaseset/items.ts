@@ -1,6 +1,7 @@
 /** Lists the items of a ReleaseSet: the entries of a list, or the directories or files of a Git repository. @module */
 import { posix } from "node:path";
 import { GIT_REPOSITORIES, type GitRepository, type GrantLister, type ReleaseSet } from "../../shared/api/mod.ts";
+import { isCurrent } from "../../shared/api/state/mod.ts";
 import { Expander, ExpressionError } from "../../shared/api/releaseset/mod.ts";
 import { compilePathPatterns, GlobError } from "../../shared/base/globs/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
@@ -80,8 +81,8 @@ export class ItemLister {
       artifact.digest,
       async () => await readGitItems(git, await artifacts.files(artifact, ".")),
     );
-    const isCurrent = source.spec.suspend || ready?.observedGeneration === source.metadata.generation;
-    return { ...listing, isOutdated: ready?.status !== "True" || !isCurrent };
+    const isFetched = source.spec.suspend || isCurrent(ready, source);
+    return { ...listing, isOutdated: ready?.status !== "True" || !isFetched };
   }
 }
 

@@ -1,41 +1,46 @@
 /** Reads the state of a Release and its Cluster for the rollout planner. @module */
 import { type Cluster, type Release, SET_UPDATED_AT } from "../../shared/api/mod.ts";
+import {
+  findRolloutResult,
+  hadRolledOut,
+  hasSucceeded,
+  isHeldFromSet,
+  readReleaseState,
+} from "../../shared/api/state/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import type { Condition } from "../../shared/kube/client/mod.ts";
 import type { ClusterState } from "./plan.ts";
 
 /** The rollout state of a Release at its current generation. */
-export interface ReleaseState extends Pick<ClusterState, "health" | "rolledOutAt" | "awaitsSync"> {
+export interface MemberState extends Pick<ClusterState, "health" | "rolledOutAt" | "isUnconfirmed" | "awaitsSync"> {
   /** Whether a user has suspended, pinned, scaled down, retired or deleted the Release. */
   isHeld: boolean;
   /** The first failed condition, or else the first one that is not True. */
   cause?: Pick<Condition, "reason" | "message"> | undefined;
 }
 
-/** Derives the rollout state from a Release's conditions, ignoring those of older generations. */
-export function readReleaseState({ metadata, spec, status }: Release): ReleaseState {
-  const findCurrent = (type: string) => {
-    const found = findCondition(status?.conditions, type);
-    return found?.observedGeneration === metadata.generation ? found : undefined;
-  };
-  const applied = findCurrent("Applied"), rollout = findCurrent("RolloutSucceeded"), healthy = findCurrent("Healthy");
-  const isHeld = spec.suspend || spec.pin !== undefined || (spec.desiredState ?? "Running") !== "Running" ||
-    metadata.deletionTimestamp !== undefined;
-  const updatedAt = Date.parse(metadata.annotations?.[SET_UPDATED_AT] ?? "") || 0;
-  const succeededAt = rollout?.status === "True"
-    ? Math.max(updatedAt, Date.parse(rollout.lastTransitionTime))
-    : undefined;
-  const failed = [applied, rollout, succeededAt === undefined ? undefined : healthy].find((c) => c?.status === "False");
-  const hasSucceeded = succeededAt !== undefined && applied?.status === "True" && healthy?.status === "True";
-  const pending = [applied, rollout, healthy].find((c) => c && c.status !== "True");
-  if (spec.observeOnly) return { health: "None", isHeld, cause: applied?.status === "False" ? applied : undefined };
+export function readMemberState(release: Release): MemberState {
+  const state = readReleaseState(release);
+  const applied = state.conditions.Applied.current;
+  const isHeld = isHeldFromSet(state);
+  if (release.spec.observeOnly) {
+    return { health: "None", isHeld, cause: applied?.status === "False" ? applied : undefined };
+  }
   // The other conditions describe the previous revision, which keeps running.
   if (applied?.reason === "WaitingForSync") return { health: "Progressing", awaitsSync: true, isHeld, cause: applied };
+  const rollout = findRolloutResult(state);
+  const healthy = state.conditions.Healthy.current;
+  const updatedAt = Date.parse(release.metadata.annotations?.[SET_UPDATED_AT] ?? "") || 0;
+  const rolledOutAt = rollout?.status === "True"
+    ? Math.max(updatedAt, Date.parse(rollout.lastTransitionTime))
+    : undefined;
+  const failed = [applied, rollout, rolledOutAt === undefined ? undefined : healthy].find((c) => c?.status === "False");
   return {
-    health: failed ? "Failed" : hasSucceeded ? "Succeeded" : "Progressing",
-    rolledOutAt: succeededAt,
+    health: failed ? "Failed" : hasSucceeded(state) ? "Succeeded" : "Progressing",
+    rolledOutAt,
+    isUnconfirmed: !hadRolledOut(state),
     isHeld,
-    cause: failed ?? pending,
+    cause: failed ?? [applied, rollout, healthy].find((c) => c && c.status !== "True"),
   };
 }
 

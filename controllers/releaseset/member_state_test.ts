@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type Cluster, type Release, SET_UPDATED_AT } from "../../shared/api/mod.ts";
-import { readReachability, readReleaseState } from "./member_state.ts";
+import { readMemberState, readReachability } from "./member_state.ts";
 
 const AT = "2026-01-01T10:00:00Z", UPDATED_AT = "2026-01-01T11:00:00Z", LATER = "2026-01-01T12:00:00Z";
 const TYPES = { A: "Applied", R: "RolloutSucceeded", H: "Healthy" } as const;
@@ -26,7 +26,7 @@ function release(text: string, spec: object = {}, metadata: object = {}): Releas
   } as unknown as Release;
 }
 
-Deno.test("readReleaseState() uses only conditions of the current generation", () => {
+Deno.test("readMemberState() uses only conditions of the current generation", () => {
   const table: Record<string, string> = {
     "": "Progressing",
     "AT RT HT": "Succeeded",
@@ -43,29 +43,29 @@ Deno.test("readReleaseState() uses only conditions of the current generation", (
     "AF@1 RF@1 HF@1": "Progressing",
   };
   for (const [text, expected] of Object.entries(table)) {
-    assert.equal(readReleaseState(release(text)).health, expected, text);
+    assert.equal(readMemberState(release(text)).health, expected, text);
   }
 });
 
-Deno.test("readReleaseState() dates a rollout no earlier than the set's last update", () => {
-  assert.equal(readReleaseState(release("AT RT HT")).rolledOutAt, Date.parse(UPDATED_AT));
+Deno.test("readMemberState() dates a rollout no earlier than the set's last update", () => {
+  assert.equal(readMemberState(release("AT RT HT")).rolledOutAt, Date.parse(UPDATED_AT));
   const later = release("AT RT HT");
   later.status!.conditions![1]!.lastTransitionTime = LATER;
-  assert.equal(readReleaseState(later).rolledOutAt, Date.parse(LATER));
+  assert.equal(readMemberState(later).rolledOutAt, Date.parse(LATER));
   assert.equal(
-    readReleaseState(release("AU RT HU")).rolledOutAt,
+    readMemberState(release("AU RT HU")).rolledOutAt,
     Date.parse(UPDATED_AT),
     "the time is preserved while the cluster is unreachable",
   );
-  assert.equal(readReleaseState(release("AT RT@1 HT")).rolledOutAt, undefined);
+  assert.equal(readMemberState(release("AT RT@1 HT")).rolledOutAt, undefined);
 });
 
-Deno.test("readReleaseState() reports suspended, pinned and terminating Releases as held", () => {
-  assert.equal(readReleaseState(release("")).isHeld, false);
+Deno.test("readMemberState() reports suspended, pinned and terminating Releases as held", () => {
+  assert.equal(readMemberState(release("")).isHeld, false);
   for (const spec of [{ suspend: true }, { pin: { revision: "1" } }, { desiredState: "Suspended" }]) {
-    assert.equal(readReleaseState(release("AT RT HT", spec)).isHeld, true, JSON.stringify(spec));
+    assert.equal(readMemberState(release("AT RT HT", spec)).isHeld, true, JSON.stringify(spec));
   }
-  assert.equal(readReleaseState(release("", {}, { deletionTimestamp: AT })).isHeld, true);
+  assert.equal(readMemberState(release("", {}, { deletionTimestamp: AT })).isHeld, true);
 });
 
 Deno.test("readReachability() reports since when a failed, unprobed or suspended Cluster is unreachable", () => {

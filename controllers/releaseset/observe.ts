@@ -3,7 +3,7 @@ import { type Release, RELEASE_SET, type ReleaseSet, SET_ITEM, SET_REVISION } fr
 import { isOlder } from "../../shared/kube/client/mod.ts";
 import { type ReleaseContent, specContains } from "../../shared/api/releaseset/mod.ts";
 import type { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
-import { readReachability, readReleaseState, type ReleaseState } from "./member_state.ts";
+import { type MemberState, readMemberState, readReachability } from "./member_state.ts";
 import { memberKey, releaseName, setLabel } from "./names.ts";
 import type { ClusterState } from "./plan.ts";
 import { findPin, isAtPin, pinContent, type SourcePins } from "./source_pins.ts";
@@ -59,7 +59,7 @@ const MAX_CACHE_LAG_MS = 60_000;
 /** Delay before a rejected write is retried, in case a quota or permission has been corrected. */
 const REJECTED_RETRY_MS = 300_000;
 
-const releaseStates = new WeakMap<Release, ReleaseState>();
+const memberStates = new WeakMap<Release, MemberState>();
 const compared = new WeakMap<Release, { content: ReleaseContent; isCurrent: boolean }>();
 
 /** Returns the state of each desired Release, sorted by cluster, and the Releases that are no longer desired. */
@@ -126,8 +126,9 @@ function observeMember(input: ObserveInput, desired: DesiredRelease, live: Relea
     (!live || isOlder(live.metadata.resourceVersion ?? "", written.resourceVersion));
   if (written && !isCacheStale) input.written.delete(key);
   if (live) {
-    const state = getReleaseState(live);
-    Object.assign(member, { health: state.health, rolledOutAt: state.rolledOutAt, awaitsSync: state.awaitsSync });
+    const state = getMemberState(live);
+    const { health, rolledOutAt, isUnconfirmed, awaitsSync } = state;
+    Object.assign(member, { health, rolledOutAt, isUnconfirmed, awaitsSync });
     member.healthOutage = input.heartbeats?.describeStale("health", live);
     member.current = isCurrent(live, content);
     if (!member.current && pin && isAtPin(live, pin) && isCurrent(live, unpinned)) {
@@ -177,9 +178,9 @@ function observeMember(input: ObserveInput, desired: DesiredRelease, live: Relea
   return member;
 }
 
-function getReleaseState(release: Release): ReleaseState {
-  let state = releaseStates.get(release);
-  if (!state) releaseStates.set(release, state = readReleaseState(release));
+function getMemberState(release: Release): MemberState {
+  let state = memberStates.get(release);
+  if (!state) memberStates.set(release, state = readMemberState(release));
   return state;
 }
 

@@ -9,6 +9,7 @@ import {
   SET_REVISION,
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
+import { isCurrent } from "../../shared/api/state/mod.ts";
 import type { Informer, KubeClient } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { entryId, managedEntries } from "../../shared/status/inventory/mod.ts";
@@ -30,7 +31,7 @@ export function checkSuccessor(
   const { metadata, spec, status } = live, applied = findCondition(status?.conditions, "Applied");
   // `current` is also true for a write that the cache does not show yet.
   if (!current || metadata.annotations?.[SET_REVISION] !== content?.digest) return "has not been updated yet";
-  if (!applied || applied.observedGeneration !== metadata.generation) return "has not been reconciled yet";
+  if (!applied || !isCurrent(applied, live)) return "has not been reconciled yet";
   const attempted = status?.attemptedRevision;
   const newest = spec.source.git && repositories.get(sourceObjectKey(live))?.status?.artifact?.revision;
   if (attempted && newest && attempted !== newest) return `has not read ${newest} yet`;

@@ -81,7 +81,7 @@ Deno.test("a user with access to one namespace chooses it and sees stale signals
     await clock.advance(120_000);
     await cell(page, "web-east: Applied True, InSync Stale, Healthy Stale, Rollout True").waitFor();
     await page.getByText("Healthy is stale:").waitFor();
-    await page.getByRole("button", { name: "0 OK" }).waitFor();
+    await page.getByRole("button", { name: "0 Ready" }).waitFor();
     await checkAccessibility(page, "fleet-stale");
   });
 });

@@ -197,7 +197,7 @@ Deno.test("the Release page shows observed objects, and Sync deploys the preview
   await system.addRepository();
   await system.addRelease("shop", { spec: { observeOnly: true } });
   const page = await browser.open(await adminKubeconfig(system), "/ui/releases/default/shop");
-  await see(page, "Observe-only:");
+  await see(page, "Observed:");
   await openTab(page, "Objects");
   await page.getByRole("row", { name: /ConfigMap settings.*Missing.*Missing/ }).waitFor();
 

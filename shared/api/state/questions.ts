@@ -1,5 +1,7 @@
 /** The questions that readers ask about a Release. Every intended difference between their answers is in this file. @module */
-import type { ReleaseState, StoredCondition } from "./release_state.ts";
+import { reasonHas } from "./applied_reasons.ts";
+import { isCurrent } from "./is_current.ts";
+import { findPendingRevision, type ReleaseState, type StoredCondition } from "./release_state.ts";
 
 /** What a Release must have reached. `RolledOut` is `Healthy` and a successful rollout. */
 export type Milestone = "Applied" | "Healthy" | "RolledOut";
@@ -49,6 +51,58 @@ export function describeNotReady(state: ReleaseState, until: Milestone = "Health
   const needsSuccess = until === "RolledOut" || (until === "Healthy" && spec.remediation);
   const isUnfinished = needsSuccess ? rollout?.status !== "True" : spec.remediation && rollout?.status === "False";
   return isUnfinished ? describeCondition("RolloutSucceeded", rollout) : undefined;
+}
+
+/**
+ * Returns `RolloutSucceeded` if the controller wrote it for the current spec. It describes the active Render, which is
+ * not the desired one while the Release is blocked.
+ */
+export function findRolloutResult({ release, conditions }: ReleaseState): StoredCondition | undefined {
+  const { current } = conditions.RolloutSucceeded;
+  return isCurrent(current, release) ? current : undefined;
+}
+
+/**
+ * For `convoy wait`: whether the desired Render is applied and its rollout has succeeded. Later health and drift do not
+ * count. The caller must compare `status.source` with the revision that it expects.
+ */
+export function hasRolledOut(state: ReleaseState): boolean {
+  return state.conditions.Applied.current?.status === "True" && findRolloutResult(state)?.status === "True";
+}
+
+/** For ReleaseSets: like {@link hasRolledOut}, but the result survives an outage of the cluster that follows it. */
+export function hadRolledOut(state: ReleaseState): boolean {
+  return hasRolledOut(state) ||
+    (reasonHas(state.conditions.Applied.current?.reason, "targetUnavailable") &&
+      findRolloutResult(state)?.status === "True" && !hasUndeployedRevision(state));
+}
+
+/** Whether the controller has read a revision that is not the one of the last completed apply. */
+export function hasUndeployedRevision({ release }: ReleaseState): boolean {
+  const { attemptedRevision, source, pin } = release.status ?? {};
+  return findPendingRevision(release) !== undefined ||
+    (!pin && attemptedRevision !== undefined && attemptedRevision !== source?.revision);
+}
+
+/** Whether the workloads run and are known to be healthy. Workloads that are scaled to zero prove nothing. */
+export function isRunningHealthy(state: ReleaseState): boolean {
+  return (state.release.spec.desiredState ?? "Running") === "Running" && describeUnhealthy(state) === undefined;
+}
+
+/** For ReleaseSet steps, notifications and commit statuses: rolled out, and healthy now. Drift does not count. */
+export function hasSucceeded(state: ReleaseState): boolean {
+  return hasRolledOut(state) && isRunningHealthy(state);
+}
+
+/** Whether a ReleaseSet leaves the Release alone. It reads the spec, so a request counts before it is reconciled. */
+export function isHeldFromSet({ release: { spec }, mode }: ReleaseState): boolean {
+  return mode === "Delete" || spec.suspend || spec.pin !== undefined || (spec.desiredState ?? "Running") !== "Running";
+}
+
+/** For `convoy wait` on a parent: whether the child deploys a new commit without a further request. */
+export function followsSource({ release: { spec }, mode, holds }: ReleaseState): boolean {
+  return mode === "Manage" && spec.syncPolicy !== "Manual" &&
+    !holds.some((hold) => hold === "Paused" || hold === "Stopped" || hold === "Pinned");
 }
 
 function describeCondition(type: string, condition: StoredCondition | undefined): string {

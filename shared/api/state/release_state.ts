@@ -12,6 +12,11 @@ export type ConditionType = typeof CONDITION_TYPES[number] | "LifecycleSucceeded
 /** Why the results of the drift or health loop are stale, by condition type. */
 export type Staleness = Partial<Record<string, string | undefined>>;
 
+/** @param describeStale returns why a loop's results for the Release are stale */
+export function readStaleness(describeStale: (loop: "drift" | "health") => string | undefined): Staleness {
+  return { InSync: describeStale("drift"), Healthy: describeStale("health") };
+}
+
 export interface ConditionState {
   type: ConditionType;
   /** `Outdated` describes an earlier spec. `Stale` comes from a loop that is down or behind. */

@@ -369,7 +369,7 @@ export const PROJECT_RULES: readonly ProjectRule[] = [
   // docs/status-ownership.md
   {
     name: "Convoy",
-    kinds: ["convoy.kumodo.io/Release", "convoy.kumodo.io/ReleaseSet"],
+    kinds: ["convoy.kumodo.io/Release"],
     checks: [
       { condition: "Healthy=False", state: "Degraded", graceMs: 0 },
       { condition: "RolloutSucceeded=False", state: "Degraded", graceMs: 0 },
@@ -377,9 +377,29 @@ export const PROJECT_RULES: readonly ProjectRule[] = [
       { field: "spec.desiredState", is: /Retired/, state: "Suspended" },
       { condition: "Applied=Unknown", reason: /^WaitingForSync$/, state: "Suspended" },
       { condition: "Healthy=True", when: { field: "spec.observeOnly", is: /true/ }, state: "Healthy" },
-      // RolloutSucceeded stays True when the cluster becomes unreachable.
-      { condition: "Healthy=Unknown", when: { field: "status.renderRef" }, state: "Progressing" },
+      { condition: "Healthy=Unknown", when: { field: "status.waves.*.objects" }, state: "Progressing" },
+      { condition: "Applied=Unknown", reason: /^Suspended$/, state: "Suspended" },
+      // The other conditions describe the previous Render.
+      { condition: "Applied=Unknown", state: "Progressing" },
+      { condition: "RolloutSucceeded=Unknown", state: "Progressing" },
+      { field: "spec.desiredState", is: /Suspended/, state: "Suspended" },
+      // A Release without objects has no health to assess.
+      {
+        condition: "RolloutSucceeded=True",
+        when: { field: "status.waves.*.objects", isUnset: true },
+        state: "Healthy",
+      },
     ],
+    requires: ["Healthy"],
+    waitsWhile: [
+      { field: "status.waves.*.healthy", differsFrom: "status.waves.*.objects" },
+      { annotation: "convoy.kumodo.io/restored" },
+    ],
+  },
+  {
+    name: "Convoy",
+    kinds: ["convoy.kumodo.io/ReleaseSet"],
+    checks: [{ condition: "RolloutSucceeded=False", state: "Degraded", graceMs: 0 }],
     requires: ["RolloutSucceeded"],
   },
   {

@@ -61,6 +61,7 @@ export class NotifierHarness {
       events: { event: (...[, , reason, message]: string[]) => this.events.push(`${reason}: ${message}`) },
       clock: {
         now: () => this.clock.now(),
+        monotonic: () => this.clock.monotonic(),
         after: (ms: number, callback: () => void) => TIMEOUTS.includes(ms) ? () => {} : this.clock.after(ms, callback),
       },
       heartbeats: {

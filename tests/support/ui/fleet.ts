@@ -15,16 +15,19 @@ export async function putRelease(
   cluster: string,
   failures: Failures = {},
   namespace = "default",
+  extra: { spec?: object; status?: object } = {},
 ): Promise<void> {
   const { metadata, spec } = release(`${application}-${cluster}`, namespace);
+  const header = { apiVersion: API_VERSION, kind: "Release", metadata };
+  const options = { fieldManager: "test" };
+  const object = { ...header, spec: { ...spec, cluster: { name: cluster }, ...extra.spec } } as KubeObject;
+  const observedGeneration = (await client.apply(RELEASES, object, options)).metadata.generation;
   const conditions = Object.entries(REASONS).map(([type, reason]) => {
     const message = failures[type as keyof Failures];
     const result = message ? { status: "False", reason, message } : { status: "True", reason: type, message: "" };
-    return { type, ...result, lastTransitionTime: "2026-01-01T00:00:00Z" };
+    return { type, ...result, observedGeneration, lastTransitionTime: "2026-01-01T00:00:00Z" };
   });
-  const header = { apiVersion: API_VERSION, kind: "Release", metadata }, options = { fieldManager: "test" };
-  await client.apply(RELEASES, { ...header, spec: { ...spec, cluster: { name: cluster } } } as KubeObject, options);
-  await client.apply(RELEASES, { ...header, status: { conditions } } as KubeObject, {
+  await client.apply(RELEASES, { ...header, status: { conditions, ...extra.status } } as KubeObject, {
     ...options,
     subresource: "status",
   });

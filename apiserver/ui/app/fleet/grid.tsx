@@ -4,10 +4,11 @@ import { RELEASES } from "../api/resources.ts";
 import { Icon } from "../components/icon.tsx";
 import { useViewport, visibleRange } from "../components/virtual_list.tsx";
 import { objectHref, withQuery } from "../router.ts";
-import { type FleetRelease, type Line, SIGNAL_TITLES, STATES } from "./model.ts";
+import { type FleetRelease, isNotable, type Line, SIGNAL_TITLES, TONES } from "./model.ts";
 
 /** In pixels, as in fleet.css. */
-const ROW_HEIGHT = 56, COLUMN_WIDTH = 232;
+const ROW_HEIGHT = 56;
+const COLUMN_WIDTH = 232;
 
 export function Grid({ rows, columns }: { rows: Line[]; columns: Line[] }): JSX.Element {
   const [ref, { top, left, width, height }] = useViewport();
@@ -63,14 +64,15 @@ export function Grid({ rows, columns }: { rows: Line[]; columns: Line[] }): JSX.
 }
 
 function RowHeader({ row: { name, releases } }: { row: Line }): JSX.Element {
-  const all = [...releases.values()], { state, metadata } = all[0]!, { title, tone } = STATES[state];
+  const all = [...releases.values()];
+  const { state, metadata } = all[0]!;
   const count = all.filter((release) => release.state === state).length;
   return (
     <th scope="row" aria-colindex={1}>
       <a class="truncate" href={withQuery({ application: name })} title={`Show only application ${name}`}>{name}</a>
       <div class="muted truncate">
-        <span class={`summary tone-${tone}`}>
-          {count} of {all.length} {state === "ok" ? title : title.toLowerCase()}
+        <span class={`summary tone-${TONES[state]}`}>
+          {count} of {all.length} {state.toLowerCase()}
         </span>{" "}
         · {metadata.namespace}
       </div>
@@ -80,8 +82,10 @@ function RowHeader({ row: { name, releases } }: { row: Line }): JSX.Element {
 
 function Cell({ release }: { release: FleetRelease | undefined }): JSX.Element {
   if (!release) return <span class="visually-hidden">No Release</span>;
-  const { metadata: { namespace = "", name }, statuses, tones } = release;
-  const label = `${name}: ${SIGNAL_TITLES.map((title, i) => `${title} ${statuses[i]}`).join(", ")}`;
+  const { metadata: { namespace = "", name }, statuses, tones, words } = release;
+  const label = `${name}: ${SIGNAL_TITLES.map((title, i) => `${title} ${statuses[i]}`).join(", ")}. ${
+    words.join(", ")
+  }`;
   return (
     <a class="signals" href={objectHref(RELEASES, namespace, name)} aria-label={label} title={label}>
       {tones.map((tone, i) => (
@@ -89,6 +93,7 @@ function Cell({ release }: { release: FleetRelease | undefined }): JSX.Element {
           <Icon name={tone} />
         </span>
       ))}
+      {isNotable(release) && <span class="words truncate">{words.join(", ")}</span>}
     </a>
   );
 }
@@ -99,7 +104,8 @@ function moveFocus(event: KeyboardEvent): void {
   const cell = (event.target as Element).closest<HTMLTableCellElement>("td, th");
   if (!step || !cell || event.altKey || event.metaKey) return;
   const { rows } = cell.closest("table")!;
-  let row = cell.closest("tr")!.rowIndex, column = cell.cellIndex;
+  let row = cell.closest("tr")!.rowIndex;
+  let column = cell.cellIndex;
   for (let next; (next = rows[row += step[0]!]?.cells[column += step[1]!]);) {
     const link = next.querySelector("a");
     if (!link) continue;

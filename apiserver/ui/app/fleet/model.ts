@@ -1,4 +1,5 @@
 /** Turns the table of Releases into the Fleet's grid. @module */
+import { OVERALL_STATES, type OverallState, STATE_WORDS, type StateWord } from "../../../../shared/api/state/mod.ts";
 import type { ListFormat } from "../api/list_watch.ts";
 import { GROUP, type KubeObject } from "../api/resources.ts";
 import { conditionTone, SIGNALS, type Tone } from "../components/badge.tsx";
@@ -6,17 +7,29 @@ import { conditionTone, SIGNALS, type Tone } from "../components/badge.tsx";
 /** The column titles of `kubectl get releases` for SIGNALS. */
 export const SIGNAL_TITLES = ["Applied", "InSync", "Healthy", "Rollout"] as const;
 
-/** The overall states of a Release, most urgent first. */
-export const STATES = {
-  failing: { title: "Failing", tone: "bad" },
-  drifted: { title: "Drifted", tone: "warn" },
-  stale: { title: "Stale", tone: "stale" },
-  pending: { title: "Pending", tone: "unknown" },
-  ok: { title: "OK", tone: "ok" },
-} as const satisfies Record<string, { title: string; tone: Tone }>;
-export type State = keyof typeof STATES;
+export const TONES: Record<StateWord, Tone> = {
+  Failing: "bad",
+  Stale: "stale",
+  Waiting: "progress",
+  Paused: "paused",
+  Ready: "ok",
+  Drifted: "warn",
+  Stopped: "paused",
+  Retired: "paused",
+  Observed: "paused",
+  Pinned: "paused",
+  Mutated: "paused",
+  Behind: "progress",
+  Matching: "ok",
+  Differing: "warn",
+};
 
-export const STATE_NAMES = Object.keys(STATES) as State[];
+/** Values of the `state` parameter that earlier versions put into links. */
+const ALIASES = new Map<string, StateWord>([["ok", "Ready"], ["pending", "Waiting"]]);
+
+export function parseStateFilter(text: string): StateWord | undefined {
+  return STATE_WORDS.find((word) => word.toLowerCase() === text.toLowerCase()) ?? ALIASES.get(text);
+}
 
 export interface FleetRelease extends KubeObject {
   application: string;
@@ -25,7 +38,9 @@ export interface FleetRelease extends KubeObject {
   /** True, False, Unknown or Stale for each of SIGNALS. */
   statuses: string[];
   tones: Tone[];
-  state: State;
+  state: OverallState;
+  /** The overall state and the flags. */
+  words: StateWord[];
 }
 
 interface Table {
@@ -42,9 +57,11 @@ export function createTableFormat(): ListFormat<FleetRelease> {
       const { columnDefinitions, rows } = body as Table;
       if (columnDefinitions?.length) columns = columnDefinitions.map(({ name }) => name);
       return (rows ?? []).map(({ cells, object: { metadata } }) => {
-        const cell = (title: string) => cells[columns.indexOf(title)] ?? "", cluster = cell("Cluster");
+        const cell = (title: string) => cells[columns.indexOf(title)] ?? "";
+        const cluster = cell("Cluster");
         const application = findApplication(metadata, cluster);
-        const signals = assess(SIGNAL_TITLES.map((title) => cell(title) || "Unknown"));
+        const statuses = SIGNAL_TITLES.map((title) => cell(title) || "Unknown");
+        const words = (cell("State") || guessState(statuses)).split(",") as StateWord[];
         return {
           apiVersion: "",
           kind: "Release",
@@ -52,7 +69,10 @@ export function createTableFormat(): ListFormat<FleetRelease> {
           application,
           cluster,
           revision: cell("Revision"),
-          ...signals,
+          statuses,
+          tones: getTones(statuses),
+          state: words[0] as OverallState,
+          words,
         };
       });
     },
@@ -66,24 +86,33 @@ function findApplication({ name, labels }: KubeObject["metadata"], cluster: stri
   return name.endsWith(`-${cluster}`) ? name.slice(0, -cluster.length - 1) : name;
 }
 
-function assess(statuses: string[]): Pick<FleetRelease, "statuses" | "tones" | "state"> {
-  const tones = statuses.map((status, i) => status === "Stale" ? "stale" : conditionTone(SIGNALS[i]!, { status }));
-  return { statuses, tones, state: STATE_NAMES.find((state) => tones.includes(STATES[state].tone))! };
+function getTones(statuses: string[]): Tone[] {
+  return statuses.map((status, i) => status === "Stale" ? "stale" : conditionTone(SIGNALS[i]!, { status }));
+}
+
+/** Only for a table without the State column, such as that of an older API server. */
+function guessState(statuses: string[]): string {
+  if (statuses.includes("False")) {
+    return statuses[SIGNALS.indexOf("InSync")] === "False" ? "Failing,Drifted" : "Failing";
+  }
+  return statuses.includes("Stale") ? "Stale" : statuses.includes("Unknown") ? "Waiting" : "Ready";
 }
 
 /** Marks the signals of a loop that is down, which happens without a change to any Release. */
 export function markStale(releases: FleetRelease[], types: string[]): FleetRelease[] {
   if (types.length === 0) return releases;
-  return releases.map((release) => ({
-    ...release,
-    ...assess(release.statuses.map((status, i) => types.includes(SIGNALS[i]!) ? "Stale" : status)),
-  }));
+  return releases.map((release) => {
+    const statuses = release.statuses.map((status, i) => types.includes(SIGNALS[i]!) ? "Stale" : status);
+    const state = release.state === "Failing" ? release.state : "Stale";
+    return { ...release, statuses, tones: getTones(statuses), state, words: release.words.with(0, state) };
+  });
 }
 
 /** Every word must occur in a name or the revision. A word of the form KEY=VALUE must be a label. */
 export function search(releases: FleetRelease[], query: string): FleetRelease[] {
   return query.split(/\s+/).filter(Boolean).reduce((found, word) => {
-    const [key, value] = word.split("="), lower = word.toLowerCase();
+    const [key, value] = word.split("=");
+    const lower = word.toLowerCase();
     return found.filter(({ metadata: { name, namespace, labels }, application, cluster, revision }) =>
       value === undefined
         ? `${namespace}/${name} ${application} ${cluster} ${revision}`.toLowerCase().includes(lower)
@@ -92,9 +121,14 @@ export function search(releases: FleetRelease[], query: string): FleetRelease[] 
   }, releases);
 }
 
-/** A failing Release can also be drifted or stale. */
-export function hasState({ state, tones }: FleetRelease, wanted: State): boolean {
-  return wanted === "ok" || wanted === "pending" ? state === wanted : tones.includes(STATES[wanted].tone);
+/** A failing Release can also be stale. */
+export function hasState({ words, statuses }: FleetRelease, wanted: StateWord): boolean {
+  return words.includes(wanted) || (wanted === "Stale" && statuses.includes("Stale"));
+}
+
+/** Whether the Release is anything other than ready and following its source. */
+export function isNotable({ state, words }: FleetRelease): boolean {
+  return state !== "Ready" || words.length > 1;
 }
 
 /** A row or a column of the grid. */
@@ -111,13 +145,19 @@ export function sortByUrgency(releases: FleetRelease[]): FleetRelease[] {
   const byName = releases.toSorted(({ metadata: a }, { metadata: b }) =>
     compare(a.namespace, b.namespace) || compare(a.name, b.name)
   );
-  const groups = Map.groupBy(byName, ({ state }) => state);
-  return STATE_NAMES.flatMap((state) => groups.get(state) ?? []);
+  // Drift is the least urgent failure, and a ready Release with a flag comes before the other ready ones.
+  const groups = Map.groupBy(byName, (release) => {
+    const { state, tones } = release;
+    const isLessUrgent = state === "Failing" ? tones.includes("warn") && !tones.includes("bad") : !isNotable(release);
+    return OVERALL_STATES.indexOf(state) * 2 + Number(isLessUrgent);
+  });
+  return [...groups].sort(([a], [b]) => a - b).flatMap(([, group]) => group);
 }
 
 /** Lines appear in the order of their first Release, so sorted Releases put the problems at the top left. */
 export function buildGrid(releases: FleetRelease[]): { rows: Line[]; columns: Line[] } {
-  const rows = new Map<string, Line>(), columns = new Map<string, Line>();
+  const rows = new Map<string, Line>();
+  const columns = new Map<string, Line>();
   function add(lines: Map<string, Line>, key: string, name: string, crossing: string, release: FleetRelease): void {
     if (!lines.has(key)) lines.set(key, { key, name, releases: new Map() });
     lines.get(key)!.releases.set(crossing, release);
@@ -125,7 +165,8 @@ export function buildGrid(releases: FleetRelease[]): { rows: Line[]; columns: Li
   for (const release of releases) {
     const { application, cluster, metadata: { namespace, name } } = release;
     // A second Release of an application on the same cluster gets its own row.
-    const shared = `${namespace}/${application}`, isTaken = rows.get(shared)?.releases.has(cluster);
+    const shared = `${namespace}/${application}`;
+    const isTaken = rows.get(shared)?.releases.has(cluster);
     const key = isTaken ? `${shared}/${name}` : shared;
     add(rows, key, application, cluster, release);
     add(columns, cluster, cluster, key, release);

@@ -1,6 +1,7 @@
 /** The Fleet page: every Release with its four signals, problems first. @module */
 import type { JSX } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
+import { FLAGS, OVERALL_STATES, type StateWord } from "../../../../shared/api/state/mod.ts";
 import { useList, useStale } from "../api/hooks.ts";
 import { RELEASES } from "../api/resources.ts";
 import { Badge } from "../components/badge.tsx";
@@ -8,7 +9,7 @@ import { Icon } from "../components/icon.tsx";
 import { PageHeader } from "../components/page_header.tsx";
 import { Await, Empty } from "../components/states.tsx";
 import { type Column, Table } from "../components/table.tsx";
-import { Causes } from "../fleet/causes.tsx";
+import { Causes, PendingApprovals } from "../fleet/causes.tsx";
 import { Grid } from "../fleet/grid.tsx";
 import {
   buildGrid,
@@ -16,11 +17,11 @@ import {
   type FleetRelease,
   hasState,
   markStale,
+  parseStateFilter,
   search,
   SIGNAL_TITLES,
   sortByUrgency,
-  STATE_NAMES,
-  STATES,
+  TONES,
 } from "../fleet/model.ts";
 import { useNamespace } from "../namespace.ts";
 import { objectHref, useQuery, withQuery } from "../router.ts";
@@ -32,9 +33,10 @@ const COLUMNS: Column<FleetRelease>[] = [
   },
   { title: "Namespace", cell: ({ metadata }) => metadata.namespace },
   { title: "Cluster", cell: ({ cluster }) => cluster },
+  { title: "State", width: "190px", cell: ({ state, words }) => <Badge tone={TONES[state]}>{words.join(", ")}</Badge> },
   ...SIGNAL_TITLES.map((title, i) => ({
     title,
-    width: "120px",
+    width: "112px",
     cell: ({ tones, statuses }: FleetRelease) => <Badge tone={tones[i]!}>{statuses[i]}</Badge>,
   })),
   { title: "Revision", cell: ({ revision }) => <code title={revision}>{revision}</code> },
@@ -43,7 +45,9 @@ const COLUMNS: Column<FleetRelease>[] = [
 const formatCount = (count: number, noun: string) => `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
 
 export function FleetPage(): JSX.Element {
-  const namespace = useNamespace(), stale = useStale(namespace), staleTypes = Object.keys(stale);
+  const namespace = useNamespace();
+  const stale = useStale(namespace);
+  const staleTypes = Object.keys(stale);
   const format = useMemo(createTableFormat, []);
   const list = useList(RELEASES, { namespace, format, refresh: staleTypes.join() });
   const releases = useMemo(() => sortByUrgency(markStale(list.data ?? [], staleTypes)), [list.data, stale]);
@@ -61,6 +65,7 @@ export function FleetPage(): JSX.Element {
           </span>
         </p>
       ))}
+      <PendingApprovals namespace={namespace} />
       {list.error?.code === 403
         ? (
           <Empty icon="lock" title="You do not have access">
@@ -85,37 +90,57 @@ export function FleetPage(): JSX.Element {
 }
 
 function Fleet({ releases }: { releases: FleetRelease[] }): JSX.Element {
-  const [query, setQuery] = useQuery("q"),
-    [stateName, setState] = useQuery("state"),
-    [view, setView] = useQuery("view");
-  const [cluster, setCluster] = useQuery("cluster"), [application, setApplication] = useQuery("application");
-  const state = STATE_NAMES.find((name) => name === stateName);
+  const [query, setQuery] = useQuery("q");
+  const [stateName, setState] = useQuery("state");
+  const [view, setView] = useQuery("view");
+  const [cluster, setCluster] = useQuery("cluster");
+  const [application, setApplication] = useQuery("application");
+  const state = parseStateFilter(stateName);
   const found = search(releases, query).filter((release) =>
     (!cluster || release.cluster === cluster) && (!application || release.application === application)
   );
   const shown = state ? found.filter((release) => hasState(release, state)) : found;
   const filters = [["Application", application, setApplication], ["Cluster", cluster, setCluster]] as const;
+  const count = (word: StateWord) => found.filter((release) => hasState(release, word)).length;
+  const toggle = (word: StateWord) => setState(word === state ? "" : word.toLowerCase());
+  const flags = FLAGS.filter((flag) => flag !== "Paused").map((flag) => [flag, count(flag)] as const)
+    .filter(([flag, total]) => total > 0 || flag === state);
   return (
     <>
       <div class="tiles" role="group" aria-label="Filter by state">
-        {STATE_NAMES.map((name) => {
-          const { title, tone } = STATES[name], count = found.filter((release) => hasState(release, name)).length;
+        {OVERALL_STATES.map((name) => {
+          const tone = TONES[name];
+          const total = count(name);
           return (
             <button
               key={name}
               type="button"
-              class={`tile tone-${count > 0 ? tone : "unknown"}`}
+              class={`tile tone-${total > 0 ? tone : "unknown"}`}
               aria-pressed={name === state}
-              onClick={() => setState(name === state ? "" : name)}
+              onClick={() => toggle(name)}
             >
               <span class="signal">
                 <Icon name={tone} />
               </span>
-              <strong>{count.toLocaleString("en")}</strong> {title}
+              <strong>{total.toLocaleString("en")}</strong> {name}
             </button>
           );
         })}
       </div>
+      {flags.length > 0 && (
+        <div class="toolbar flags" role="group" aria-label="Filter by flag">
+          {flags.map(([flag, total]) => (
+            <button
+              key={flag}
+              type="button"
+              aria-pressed={flag === state}
+              onClick={() => toggle(flag)}
+            >
+              <Icon name={TONES[flag]} /> {total.toLocaleString("en")} {flag}
+            </button>
+          ))}
+        </div>
+      )}
       <Causes releases={shown} />
       <div class="toolbar">
         <SearchBox value={query} onInput={setQuery} />

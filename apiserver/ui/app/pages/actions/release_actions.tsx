@@ -17,10 +17,12 @@ const PAUSED = "The Release is paused. Nothing is applied until you unpause it."
 export function releaseActions(release: Release, entries: InventoryEntry[] | undefined): Action[] {
   if (release.metadata.deletionTimestamp) return [];
   if (release.spec.observeOnly) return [];
-  const active = activeRender(release.status), target = rollbackRender(release.status);
+  const active = activeRender(release.status);
+  const target = rollbackRender(release.status);
   const isPruneBlocked = findCondition(release, "Applied")?.reason === "PruneBlocked";
   return [
     active && isPruneBlocked && confirmPrune(release, active, entries),
+    release.spec.desiredState !== "Running" && resume(release),
     syncPending(release) ?? sync(release),
     pause(release),
     active && (activePin(release) ? unpin(release, active) : pin(release, active)),
@@ -111,7 +113,8 @@ function sync(release: Release): Action {
 
 /** Approves exactly the Render that is previewed. */
 function syncPending(release: Release): Action | undefined {
-  const { metadata: { namespace = "", name }, spec, status } = release, next = status?.next;
+  const { metadata: { namespace = "", name }, spec, status } = release;
+  const next = status?.next;
   if (!next || spec.syncPolicy !== "Manual" || activePin(release)) return undefined;
   return {
     ...sync(release),
@@ -212,7 +215,8 @@ function pin(release: Release, active: RenderRow): Action {
 }
 
 function unpin(release: Release, active: RenderRow): Action {
-  const next = release.status?.next, { renderRef } = next ?? active;
+  const next = release.status?.next;
+  const { renderRef } = next ?? active;
   return {
     id: "pin",
     label: "Unpin",
@@ -250,6 +254,30 @@ function rollBack(release: Release, target: RenderRow): Action {
       diff: diffTo(release, target.renderRef),
     }),
     body: ({ reason }) => ({ action: "Rollback", renderRef: target.renderRef, reason }),
+  };
+}
+
+function resume(release: Release): Action {
+  const { desiredState, cluster } = release.spec;
+  const renderRef = activeRender(release.status)?.renderRef;
+  return {
+    id: "resume",
+    label: "Resume",
+    access: access(release, "create", "lifecycle"),
+    basis: [renderRef, desiredState],
+    hasReason: true,
+    preview: () => ({
+      summary: desiredState === "Retired"
+        ? (
+          <>
+            Installs the Release on {cluster.name} again. Deleted data is not restored.{" "}
+            {activePin(release) ? "The Release stays pinned." : <SourceRevision release={release} />}
+          </>
+        )
+        : `Starts the workloads on ${cluster.name} again, and resumes the CronJobs.`,
+      warning: warnings(release),
+    }),
+    body: ({ reason }) => ({ action: "Resume", renderRef, reason }),
   };
 }
 

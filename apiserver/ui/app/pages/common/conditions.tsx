@@ -1,6 +1,7 @@
 /** Shows an object's conditions with their causes. @module */
 import type { JSX } from "preact";
 import type { ReleaseStatus } from "../../../../../shared/api/mod.ts";
+import { isCurrent } from "../../../../../shared/api/state/mod.ts";
 import type { StaleCauses } from "../../api/hooks.ts";
 import { Badge, conditionTone, SignalBadge, type Tone } from "../../components/badge.tsx";
 import { formatRevision } from "./format.ts";
@@ -57,9 +58,10 @@ export function Conditions(
   return (
     <div class="conditions">
       {[...all].map((type) => {
-        const condition = findCondition(object, type), title = SIGNAL_TITLES[type] ?? type;
+        const condition = findCondition(object, type);
+        const title = SIGNAL_TITLES[type] ?? type;
         const isMain = types.includes(type);
-        const isOutdated = isMain && (condition?.observedGeneration ?? Infinity) < (object.metadata.generation ?? 0);
+        const isOutdated = isMain && !isCurrent(condition, object);
         return (
           <section
             key={type}

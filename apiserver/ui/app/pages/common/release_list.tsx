@@ -9,6 +9,7 @@ import type { Column } from "../../components/table.tsx";
 import { findCondition, SIGNAL_TITLES } from "./conditions.tsx";
 import { formatRevision } from "./format.ts";
 import { ObjectList } from "./object_list.tsx";
+import { StateBadge } from "./state_badge.tsx";
 
 export interface ReleaseListProps extends Pick<ListOptions<Release>, "labelSelector" | "fieldSelector"> {
   namespace: string;
@@ -17,7 +18,8 @@ export interface ReleaseListProps extends Pick<ListOptions<Release>, "labelSelec
 }
 
 export function ReleaseList({ namespace, filter, ...selectors }: ReleaseListProps): JSX.Element {
-  const canListAll = useCanI({ verb: "list", resource: RELEASES }), stale = useStale(namespace);
+  const canListAll = useCanI({ verb: "list", resource: RELEASES });
+  const stale = useStale(namespace);
   const { data, error } = useList<Release>(RELEASES, {
     ...selectors,
     namespace: filter && canListAll ? "" : namespace,
@@ -26,6 +28,7 @@ export function ReleaseList({ namespace, filter, ...selectors }: ReleaseListProp
   const selected = useMemo(() => filter ? data?.filter(filter) : data, [data]);
   const columns: Column<Release>[] = [
     { title: "Cluster", width: "10%", cell: ({ spec }) => spec.cluster.name },
+    { title: "State", cell: (release) => <StateBadge release={release} stale={stale} /> },
     ...SIGNALS.map((type) => ({
       title: SIGNAL_TITLES[type] ?? type,
       cell: (release: Release) => (

@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { isHubOnly, monitoredEntries } from "../../../../../shared/api/browser/mod.ts";
 import type { Release, ReleaseInventory } from "../../../../../shared/api/mod.ts";
+import { explainHolds, listWarnings, readReleaseState } from "../../../../../shared/api/state/mod.ts";
 import { type Loaded, useObject, useStale } from "../../api/hooks.ts";
 import { CLUSTERS, GROUP, RELEASE_INVENTORIES, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 import { SignalBadge, SIGNALS } from "../../components/badge.tsx";
@@ -12,9 +13,10 @@ import { ActionBar } from "../actions/action_bar.tsx";
 import { releaseActions } from "../actions/release_actions.tsx";
 import { findCondition, SIGNAL_TITLES } from "../common/conditions.tsx";
 import { Events } from "../common/events.tsx";
+import { formatRevision } from "../common/format.ts";
 import { Banner, type ObjectKey, ObjectPage, Tabs } from "../common/layout.tsx";
 import { getSourceRef, ObjectLink } from "../common/links.tsx";
-import { activePin, describeRender } from "../common/renders.ts";
+import { StateBadge } from "../common/state_badge.tsx";
 import { CompareRenders } from "./compare_renders.tsx";
 import { FieldOwners } from "./field_owners.tsx";
 import { History } from "./history.tsx";
@@ -24,8 +26,8 @@ import { type Inventory, Overview } from "./overview.tsx";
 
 /** Watches the inventory, without the entries that the Release no longer manages. It is empty before the first apply. */
 function useInventory({ namespace, name }: ObjectKey): Loaded<Inventory> {
-  const { data, error } = useObject<ReleaseInventory>(RELEASE_INVENTORIES, namespace, name),
-    isAbsent = error?.code === 404;
+  const { data, error } = useObject<ReleaseInventory>(RELEASE_INVENTORIES, namespace, name);
+  const isAbsent = error?.code === 404;
   const inventory = useMemo(() =>
     data || isAbsent
       ? {
@@ -37,7 +39,8 @@ function useInventory({ namespace, name }: ObjectKey): Loaded<Inventory> {
 }
 
 export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
-  const value = useObject<Release>(RELEASES, namespace, name), inventory = useInventory({ namespace, name });
+  const value = useObject<Release>(RELEASES, namespace, name);
+  const inventory = useInventory({ namespace, name });
   const stale = useStale(namespace, name);
   return (
     <ObjectPage name={name} value={value}>
@@ -47,6 +50,10 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
             <ActionBar actions={releaseActions(release, inventory.data?.entries)} />
           </PageHeader>
           <ul class="signal-strip" aria-label="Signals">
+            <li>
+              <span class="muted">State</span>
+              <StateBadge release={release} stale={stale} />
+            </li>
             {SIGNALS.map((type) => (
               <li key={type}>
                 <span class="muted">{SIGNAL_TITLES[type] ?? type}</span>
@@ -79,7 +86,8 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
 }
 
 function Origin({ release: { metadata: { namespace = "", labels }, spec } }: { release: Release }): JSX.Element {
-  const source = getSourceRef(spec.source, namespace), set = labels?.[`${GROUP}/release-set`];
+  const source = getSourceRef(spec.source, namespace);
+  const set = labels?.[`${GROUP}/release-set`];
   return (
     <div class="origin">
       <span>Release in {namespace}</span>
@@ -101,18 +109,35 @@ function Origin({ release: { metadata: { namespace = "", labels }, spec } }: { r
   );
 }
 
-/** Explains why the Release does not follow its source. */
+/** Explains why the Release does not follow its source, and what ends that. */
 function Holds({ release }: { release: Release }): JSX.Element {
-  const { metadata, spec, status } = release, next = status?.next;
-  const holds = [
-    metadata.deletionTimestamp && "This Release is being deleted.",
-    spec.suspend && "Paused: nothing is applied or pruned.",
-    activePin(release) && "Pinned: new revisions are not applied.",
-    spec.desiredState === "Suspended" && "Suspended: its workloads are scaled to zero.",
-    spec.desiredState === "Retired" && !spec.observeOnly && "Retired: its objects are removed from the cluster.",
-    spec.observeOnly && "Observe-only: the objects are compared with the Render, and nothing is changed.",
-    next && !spec.observeOnly && `${describeRender(release, next)} is pending.`,
-    findCondition(release, "Applied")?.reason === "WaitingForSync" && "Use Sync to review and deploy it.",
-  ].filter(Boolean);
-  return <>{holds.length > 0 && <Banner tone="paused">{holds.join(" ")}</Banner>}</>;
+  const { namespace, deletionTimestamp } = release.metadata;
+  const holds = explainHolds(readReleaseState(release));
+  const warnings = listWarnings(release);
+  return (
+    <>
+      {deletionTimestamp && <Banner tone="paused">This Release is being deleted.</Banner>}
+      {holds.length > 0 && (
+        <Banner tone="paused">
+          {holds.map(({ hold, message, end }, index) => (
+            <span key={hold} class="line">
+              <strong>{hold}:</strong> {formatRevision(message)}.
+              {end && holds.findIndex((other) => other.end?.command === end.command) === index && (
+                <>
+                  {" "}
+                  <code>{end.command} -n {namespace}</code> ({end.purpose})
+                </>
+              )}
+            </span>
+          ))}
+        </Banner>
+      )}
+      {findCondition(release, "Applied")?.reason === "WaitingForSync" && (
+        <Banner tone="progress">A new Render waits for approval. Use Sync to review and deploy it.</Banner>
+      )}
+      {warnings.length > 0 && (
+        <Banner tone="warn">{warnings.map((warning) => <span key={warning} class="line">{warning}</span>)}</Banner>
+      )}
+    </>
+  );
 }

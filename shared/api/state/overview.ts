@@ -1,0 +1,207 @@
+/** The words in which tables, `convoy status`, the web UI and the metrics show the state of a Release. @module */
+import { RELEASE_SET } from "../resources.ts";
+import type { Release } from "../types.ts";
+import { reasonHas } from "./applied_reasons.ts";
+import { describeUnhealthy, hasNothingToCheck } from "./questions.ts";
+import { type ConditionState, findPendingRevision, type Hold, HOLDS, type ReleaseState } from "./release_state.ts";
+
+/** The most urgent first. `Paused` is a state that a user requested. */
+export const OVERALL_STATES = ["Failing", "Stale", "Waiting", "Paused", "Ready"] as const;
+export type OverallState = typeof OVERALL_STATES[number];
+
+/** What is shown in addition to the overall state. An observed Release that has been compared is `Matching` or `Differing`. */
+export const FLAGS = ["Drifted", ...HOLDS, "Matching", "Differing"] as const;
+export type Flag = typeof FLAGS[number];
+
+export type StateWord = OverallState | Flag;
+export const STATE_WORDS: readonly StateWord[] = [...new Set([...OVERALL_STATES, ...FLAGS])];
+
+export interface ShownCondition {
+  type: string;
+  status: "True" | "False" | "Unknown" | "Stale";
+  reason: string;
+  message: string;
+}
+
+export interface Overview {
+  overall: OverallState;
+  /** The condition that explains the overall state. A ready Release has none. */
+  cause?: ShownCondition;
+  flags: Flag[];
+}
+
+export interface HoldExplanation {
+  hold: Hold;
+  message: string;
+  /** The command that ends the state, without the Release's namespace. */
+  end?: { command: string; purpose: string } | undefined;
+}
+
+/** A failed apply explains a failed rollout, whose message includes the cause of an unhealthy object. */
+const PRIORITY = ["Applied", "RolloutSucceeded", "Healthy", "LifecycleSucceeded", "InSync"];
+
+/** Returns the most important False condition, or else an Unknown one. Returns undefined if all are True. */
+export function findMainCondition<T extends { type: string; status: string }>(
+  conditions: readonly T[] = [],
+): T | undefined {
+  const ordered = PRIORITY.flatMap((type) => conditions.filter((condition) => condition.type === type));
+  return ordered.find(({ status }) => status === "False") ?? ordered.find(({ status }) => status === "Unknown");
+}
+
+/** Returns the four conditions, even if they are not reported yet, and `LifecycleSucceeded` if it is. */
+export function showConditions({ conditions }: ReleaseState): ShownCondition[] {
+  return Object.values(conditions).filter(({ type, stored }) => stored || type !== "LifecycleSucceeded")
+    .map(showCondition);
+}
+
+function showCondition({ type, freshness, stored, staleCause }: ConditionState): ShownCondition {
+  if (staleCause !== undefined) return { type, status: "Stale", reason: "Stale", message: staleCause };
+  if (!stored) return { type, status: "Unknown", reason: "Pending", message: "Not reported yet" };
+  const { status, reason, message } = stored;
+  if (freshness === "Current") return { type, status, reason, message };
+  const outdated = `The spec has changed since the last result (${reason}: ${message})`;
+  return { type, status: "Stale", reason: "Outdated", message: outdated };
+}
+
+export function summarizeRelease(state: ReleaseState): Overview {
+  return { ...selectOverall(state), flags: listFlags(state) };
+}
+
+/** Returns the overall state and the flags, such as `["Ready", "Pinned", "Behind"]`. */
+export function listStateWords({ overall, flags }: Overview): StateWord[] {
+  return [...new Set([overall, ...flags])];
+}
+
+/** Returns the text of a table cell, such as `Ready,Pinned,Behind`. */
+export function formatState(state: ReleaseState): string {
+  return listStateWords(summarizeRelease(state)).join();
+}
+
+function selectOverall(state: ReleaseState): Omit<Overview, "flags"> {
+  const conditions = showConditions(state).filter(({ type, status }) =>
+    // Another tool manages an observed Release's objects, so a difference is no failure of the Release.
+    !(type === "InSync" && status === "False" && state.mode === "Observe") &&
+    !((type === "InSync" || type === "Healthy") && hasNothingToCheck(state, type))
+  );
+  const main = findMainCondition(conditions);
+  if (main && (main.status === "False" || main.reason === "ClusterUnreachable")) {
+    return { overall: "Failing", cause: main };
+  }
+  const stale = conditions.find(({ status }) => status === "Stale");
+  if (stale) return { overall: "Stale", cause: stale };
+  if (main) return { overall: reasonHas(main.reason, "requested") ? "Paused" : "Waiting", cause: main };
+  const cause = { type: "Healthy", status: "Unknown" } as const;
+  if (state.holds.includes("Stopped")) {
+    return {
+      overall: "Paused",
+      cause: { ...cause, reason: "Stopped", message: explainHold(state, "Stopped").message },
+    };
+  }
+  const message = describeUnhealthy(state);
+  return message ? { overall: "Waiting", cause: { ...cause, reason: "Progressing", message } } : { overall: "Ready" };
+}
+
+function listFlags({ mode, holds, conditions: { Applied, InSync } }: ReleaseState): Flag[] {
+  const inSync = InSync.current?.status;
+  if (mode !== "Observe") return inSync === "False" ? ["Drifted", ...holds] : holds;
+  // With any other reason, InSync describes an earlier Render.
+  if (Applied.current?.reason !== "ObserveOnly") return holds;
+  return inSync === "True" ? [...holds, "Matching"] : inSync === "False" ? [...holds, "Differing"] : holds;
+}
+
+/** Returns the reports about input that has no effect, or only a partial one. */
+export function listWarnings({ status }: Release): string[] {
+  const mutations = (status?.mutations ?? []).flatMap(({ name, message }) =>
+    message ? `Mutation ${name}: ${message}` : []
+  );
+  return [...status?.warnings ?? [], ...mutations];
+}
+
+/** Explains each hold of the Release. */
+export function explainHolds(state: ReleaseState): HoldExplanation[] {
+  return state.holds.map((hold) => explainHold(state, hold));
+}
+
+function explainHold(state: ReleaseState, hold: Hold): HoldExplanation {
+  const { metadata: { name }, status = {} } = state.release;
+  const explain = (message: string, command: string, purpose: string): HoldExplanation => ({
+    hold,
+    message,
+    end: { command: `convoy ${command}`, purpose },
+  });
+  switch (hold) {
+    case "Paused":
+      return explain(
+        "Nothing is applied or pruned, and workloads keep running",
+        `unpause ${name}`,
+        "continue applying",
+      );
+    case "Stopped":
+      return explain("Workloads are scaled to zero by convoy suspend", `resume ${name}`, "start the workloads");
+    case "Retired":
+      return explain("The objects are removed from the cluster", `resume ${name}`, "install it again");
+    case "Pinned":
+      return explain(describePin(state), `unpin ${name}`, "follow the source again");
+    case "Mutated": {
+      const texts = (status.mutations ?? []).map(({ name, expiresAt }) =>
+        `Mutation ${name} is active${formatExpiry(expiresAt)}`
+      );
+      return explain(texts.join("; "), `mutate ${name} --clear`, "remove the mutations");
+    }
+    case "Observed":
+      return explainObservation(state);
+    case "Behind":
+      return explainPendingRevision(state);
+  }
+}
+
+function describePin({ release: { status } }: ReleaseState): string {
+  const { renderRef, revision, by, reason, expiresAt } = status!.pin!;
+  const pinned = revision ?? status!.renders?.findLast((row) => row.renderRef === renderRef)?.revision ?? renderRef;
+  return `Pinned to ${pinned}${formatExpiry(expiresAt)}${by ? ` by ${by}` : ""}${reason ? ` (${reason})` : ""}`;
+}
+
+function formatExpiry(time: string | undefined): string {
+  return time ? ` until ${time}` : "";
+}
+
+function explainObservation(state: ReleaseState): HoldExplanation {
+  const { name, labels } = state.release.metadata;
+  const flags = listFlags(state);
+  if (!flags.includes("Matching")) {
+    const result = flags.includes("Differing") ? "differ from the Render" : "are not compared with the Render yet";
+    return { hold: "Observed", message: `The objects ${result}` };
+  }
+  const set = labels?.[RELEASE_SET];
+  return {
+    hold: "Observed",
+    message: "The objects match the Render, so the Release can take them over",
+    end: describeTakeover(name, set),
+  };
+}
+
+/** Returns the command that ends the observation of a Release, which may belong to a ReleaseSet. */
+export function describeTakeover(name: string, set: string | undefined): NonNullable<HoldExplanation["end"]> {
+  const purpose = "take the objects over, after stopping the tool that manages them";
+  return set
+    ? {
+      command: `kubectl edit releaseset ${set}`,
+      purpose: `set observeOnly: false in the template or an override to ${purpose}`,
+    }
+    : { command: `kubectl patch release ${name} --type=merge -p '{"spec":{"observeOnly":false}}'`, purpose };
+}
+
+function explainPendingRevision(state: ReleaseState): HoldExplanation {
+  const { release, holds, conditions } = state;
+  const revision = findPendingRevision(release);
+  const next = release.status?.next;
+  const subject = revision === release.status?.source?.revision ? "A new Render of" : "Revision";
+  const message = `${subject} ${revision} ${next ? "is pending" : "is not deployed"}`;
+  const hold = holds.find((hold) => hold === "Paused" || hold === "Pinned");
+  if (hold) return { hold: "Behind", message, end: explainHold(state, hold).end };
+  // Other causes, such as a failure or a dependency, have no single command that ends them.
+  const end = next && conditions.Applied.current?.reason === "WaitingForSync"
+    ? { command: `convoy sync ${release.metadata.name} --revision ${next.renderRef}`, purpose: "deploy it" }
+    : undefined;
+  return { hold: "Behind", message, end };
+}
