@@ -26,14 +26,14 @@ export interface ObservedMember extends ClusterState {
 export interface RecentWrite {
   digest: string;
   resourceVersion: string;
-  /** The time of the write, in ms since the epoch. */
+  /** The time of the write, from `Clock.monotonic()`. */
   at: number;
 }
 
 export interface RejectedWrite {
   digest: string;
   message: string;
-  /** The time of the rejection, in ms since the epoch. */
+  /** The time of the rejection, from `Clock.monotonic()`. */
   at: number;
 }
 
@@ -51,6 +51,7 @@ interface ObserveInput {
   written: Map<string, RecentWrite>;
   rejected: Map<string, RejectedWrite>;
   heartbeats?: HeartbeatMonitor | undefined;
+  /** From `Clock.monotonic()`. */
   now: number;
 }
 

@@ -99,7 +99,8 @@ export class ReleaseSetReconciler {
       await deleteAbandonedSnapshots(client, key, listSharedSnapshots(this.deps.repositories, key), signal);
       return { await: "change" };
     }
-    const set = writeCache.newest(cached), now = clock.now();
+    const set = writeCache.newest(cached);
+    const now = clock.now();
     const cache = this.#getCache(key, set);
     const namespace = set.metadata.namespace ?? "";
     const usable = listUsableClusters(this.deps, set), snapshots = listSnapshots(this.deps.repositories, set);
@@ -139,7 +140,7 @@ export class ReleaseSetReconciler {
       written: cache.written,
       rejected: cache.rejected,
       heartbeats,
-      now,
+      now: clock.monotonic(),
     });
     const { spec } = set;
     const removed = new RemovedItems(set, groupByCluster(members), unmatched, usable, this.deps.repositories);
@@ -228,7 +229,7 @@ export class ReleaseSetReconciler {
     signal: AbortSignal,
   ): Promise<ResolvedReleaseSet> {
     const names = new Set((set.spec.overrides ?? []).flatMap((o) => o.configMap?.name ?? []));
-    const now = this.deps.clock.now();
+    const now = this.deps.clock.monotonic();
     const isFresh = cache.desired?.set.metadata.generation === set.metadata.generation;
     if (!cache.maps || !isFresh || now - cache.maps.at >= CONFIG_MAP_TTL_MS) {
       const found = new Map<string, ConfigMap>();
@@ -265,12 +266,16 @@ export class ReleaseSetReconciler {
           { set, cluster, item, content: content!, live, now: updatedAt },
           signal,
         );
-        cache.written.set(key, { digest, resourceVersion: stored.metadata.resourceVersion ?? "", at: clock.now() });
+        cache.written.set(key, {
+          digest,
+          resourceVersion: stored.metadata.resourceVersion ?? "",
+          at: clock.monotonic(),
+        });
       } catch (error) {
         // The cached Release is stale. The next reconcile retries with the current one.
         if (hasReason(error, "Conflict")) return;
         if (!(error instanceof StatusError) || error.code >= 500 || error.code === 429) throw error;
-        cache.rejected.set(key, { digest, message: error.message, at: clock.now() });
+        cache.rejected.set(key, { digest, message: error.message, at: clock.monotonic() });
       }
     });
   }
