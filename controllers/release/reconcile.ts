@@ -10,13 +10,13 @@ import { Blocked, catchTargetErrors } from "./common/blocked.ts";
 import { earliestRequeue } from "./common/requeue.ts";
 import type { ReconcileContext, ReconcilerDeps } from "./context.ts";
 import { deferSync } from "./desired/defer_sync.ts";
-import { resolveDesired } from "./desired/resolve.ts";
-import { ensureFinalizer, finalize } from "./finalize.ts";
-import { reconcileApproval, recordApproval, spendApproval } from "./hold/approval.ts";
-import { maskRolloutResult, recordHold } from "./hold/conditions.ts";
-import { blockWhileObserving, reconcileObservation } from "./hold/observe.ts";
+import { resolveDesired } from "./desired/select_render.ts";
+import { ensureFinalizer, finalize } from "./modes/delete.ts";
+import { reconcileApproval, recordApproval, spendApproval } from "./status/approval.ts";
+import { maskRolloutResult, recordHold } from "./status/rollout_condition.ts";
+import { blockWhileObserving, reconcileObservation } from "./modes/observe.ts";
 import { evaluateAction, reconcileAction } from "./lifecycle/action.ts";
-import { retire } from "./lifecycle/retire.ts";
+import { retire } from "./modes/retire.ts";
 import { reconcileNextRender } from "./next_render.ts";
 import { checkPreconditions } from "./preconditions.ts";
 import { checkUninstallingEdits } from "./prune/fleet_limit.ts";
@@ -29,7 +29,7 @@ import {
   finishCatchUp,
   isUnchecked,
   needsFullApply,
-} from "./restore/catch_up.ts";
+} from "./gates/restore.ts";
 import { selectBlocked } from "./desired/rollback.ts";
 import { deleteExpiredRenders } from "./retention.ts";
 import { reconcileRollout } from "./rollout/rollout.ts";

@@ -23,9 +23,9 @@ const WRITERS: Record<string, readonly string[]> = {
     "shared/status/release/in_sync.ts",
     "shared/status/release/health.ts",
     // The finalizer is added and removed with an Update.
-    "controllers/release/finalize.ts",
+    "controllers/release/modes/delete.ts",
     // The annotations of a restore are updated and removed with a merge patch.
-    "controllers/release/restore/catch_up.ts",
+    "controllers/release/gates/restore.ts",
     // A ReleaseSet creates, updates and deletes its Releases.
     "controllers/releaseset/members.ts",
     "controllers/releaseset/reconcile.ts",
@@ -36,7 +36,7 @@ const WRITERS: Record<string, readonly string[]> = {
     "shared/status/inventory/health.ts",
     "shared/status/inventory/drift.ts",
     // The inventory is deleted when its Release is finalized.
-    "controllers/release/finalize.ts",
+    "controllers/release/modes/delete.ts",
   ],
 };
 

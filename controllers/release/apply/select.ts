@@ -14,7 +14,7 @@ import { hasSucceeded } from "../common/queries.ts";
 import { requeueDelay } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
-import type { DesiredState } from "../desired/resolve.ts";
+import type { DesiredState } from "../desired/select_render.ts";
 
 type SelectContext = Uses<
   "release" | "status" | "now" | "target" | "inventory" | "peers" | "applyCache" | "driftCache" | "hookCache"

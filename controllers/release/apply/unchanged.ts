@@ -6,7 +6,7 @@ import { hookPhases } from "../../../shared/render/pipeline/mod.ts";
 import { type EntryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
-import type { DesiredState } from "../desired/resolve.ts";
+import type { DesiredState } from "../desired/select_render.ts";
 import { createManifestFinder } from "../render/manifests.ts";
 import { findWatched } from "./watched.ts";
 

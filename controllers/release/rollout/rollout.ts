@@ -14,7 +14,7 @@ import type { Blocked } from "../common/blocked.ts";
 import { formatList, formatObjectRef } from "../common/format.ts";
 import { earliestRequeue, POLL_MS, requeueDelay } from "../common/requeue.ts";
 import type { RolloutContext } from "../context.ts";
-import type { DesiredState } from "../desired/resolve.ts";
+import type { DesiredState } from "../desired/select_render.ts";
 import { checkOwnershipBeforeHooks } from "../hooks/application.ts";
 import { hookStates } from "../hooks/context.ts";
 import { formatHooks, type HookState, nextHookStep } from "../hooks/plan.ts";

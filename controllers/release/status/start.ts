@@ -7,7 +7,7 @@ import { formatList } from "../common/format.ts";
 import type { Uses } from "../context.ts";
 import { overridesDigest } from "../desired/overrides.ts";
 import { settingsDigest } from "../desired/plan_apply.ts";
-import type { DesiredState } from "../desired/resolve.ts";
+import type { DesiredState } from "../desired/select_render.ts";
 import type { ConnectedCluster } from "../preconditions.ts";
 import type { Rendered } from "../render/renderer.ts";
 import { computeWaves } from "../rollout/evaluate.ts";

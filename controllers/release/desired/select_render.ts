@@ -23,15 +23,15 @@ import {
   fallbackCandidate,
   preferredCandidate,
 } from "./candidates.ts";
-import { checkCycle } from "./dependencies.ts";
-import { checkGrantedObjects } from "./granted_objects.ts";
-import { checkHubObjects } from "./hub_objects.ts";
+import { checkCycle } from "../gates/dependencies.ts";
+import { checkGrantedObjects } from "../gates/granted_objects.ts";
+import { checkHubObjects } from "../gates/hub_objects.ts";
 import { type ApplyItem, resolveItems } from "./items.ts";
 import { findLegacySyncHooks } from "./legacy_hooks.ts";
-import { checkApproval } from "./manual_sync.ts";
+import { checkApproval } from "../gates/manual_sync.ts";
 import { applyOverrides } from "./overrides.ts";
 import { type ApplyPlan, findSettledRender, planApply, type SettledContext } from "./plan_apply.ts";
-import { checkPredecessors } from "./predecessors.ts";
+import { checkPredecessors } from "../gates/predecessors.ts";
 
 /** A Render that is ready to be applied. */
 export interface DesiredState extends Pick<Candidate, "inputs" | "source"> {

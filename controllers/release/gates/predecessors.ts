@@ -9,7 +9,7 @@ import { relatedReleases } from "../peers/foreign_releases.ts";
 import type { Rendered } from "../render/renderer.ts";
 import { checkLowerWaves, listLowerWaves } from "./cluster_wave.ts";
 import { checkDependencies, listHealthDependencies } from "./dependencies.ts";
-import { FAST_POLL_MS } from "./readiness.ts";
+import { FAST_POLL_MS } from "../desired/readiness.ts";
 
 const HEARTBEAT_POLL_MS = 1_000;
 

@@ -16,7 +16,7 @@ import { formatList, formatObjectRef } from "../common/format.ts";
 import { activePin } from "../common/queries.ts";
 import type { Uses } from "../context.ts";
 import { applyOverrides } from "../desired/overrides.ts";
-import type { DesiredState } from "../desired/resolve.ts";
+import type { DesiredState } from "../desired/select_render.ts";
 import { findLive, isTransient } from "../hooks/live.ts";
 import { createManifestFinder, loadStoredObjects } from "../render/manifests.ts";
 

@@ -5,7 +5,7 @@ import { Blocked } from "../common/blocked.ts";
 import { formatList } from "../common/format.ts";
 import { dependencyKey, releasesDependingOn, releasesOfTenant } from "../common/indexes.ts";
 import { isPassive } from "../common/queries.ts";
-import { describeNotReady, type IsBehind, SLOW_POLL_MS } from "./readiness.ts";
+import { describeNotReady, type IsBehind, SLOW_POLL_MS } from "../desired/readiness.ts";
 
 /** Limits the length of a cycle's path in a message. */
 const MAX_PATH = 20;

@@ -1,5 +1,5 @@
 /** Finalizes a deleted Release: removes its objects, its inventory and its finalizer. Each step is idempotent. @module */
-import { relatedReleases } from "./peers/foreign_releases.ts";
+import { relatedReleases } from "../peers/foreign_releases.ts";
 import {
   clusterKey,
   durationMs,
@@ -9,9 +9,9 @@ import {
   RELEASE_INVENTORIES,
   type ReleaseInventory,
   RELEASES,
-} from "../../shared/api/mod.ts";
-import type { Target } from "../../shared/cluster/target/mod.ts";
-import { hasReason, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+} from "../../../shared/api/mod.ts";
+import type { Target } from "../../../shared/cluster/target/mod.ts";
+import { hasReason, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import {
   hookObject,
   managedEntries,
@@ -19,23 +19,23 @@ import {
   membershipWriter,
   recordedHooks,
   toMembershipEntry,
-} from "../../shared/status/inventory/mod.ts";
-import { Blocked, catchTargetErrors } from "./common/blocked.ts";
-import { formatList } from "./common/format.ts";
-import { releasesOfTenant } from "./common/indexes.ts";
-import { DELETION_POLICY_ANNOTATION, isOrphaned } from "./common/queries.ts";
-import { toObjectKey } from "./common/object_key.ts";
-import { earliestRequeue, POLL_MS } from "./common/requeue.ts";
-import type { TargetDeps, Uses } from "./context.ts";
-import { findTerminatingHigherWaves } from "./desired/cluster_wave.ts";
-import { findTerminatingDependents } from "./desired/dependencies.ts";
-import { loadDeleteHooks } from "./hooks/uninstall.ts";
-import { omitTerminatingNamespace } from "./lifecycle/host_namespace.ts";
-import { uninstall, type UninstallContext } from "./lifecycle/uninstall.ts";
-import { checkGrants, getTarget } from "./preconditions.ts";
-import { describeRecovery, findByOwnerLabel } from "./prune/recover.ts";
-import { orphanEntries } from "./prune/remove.ts";
-import { formatCount, ignoreNotFound } from "../common/mod.ts";
+} from "../../../shared/status/inventory/mod.ts";
+import { Blocked, catchTargetErrors } from "../common/blocked.ts";
+import { formatList } from "../common/format.ts";
+import { releasesOfTenant } from "../common/indexes.ts";
+import { DELETION_POLICY_ANNOTATION, isOrphaned } from "../common/queries.ts";
+import { toObjectKey } from "../common/object_key.ts";
+import { earliestRequeue, POLL_MS } from "../common/requeue.ts";
+import type { TargetDeps, Uses } from "../context.ts";
+import { findTerminatingHigherWaves } from "../gates/cluster_wave.ts";
+import { findTerminatingDependents } from "../gates/dependencies.ts";
+import { loadDeleteHooks } from "../hooks/uninstall.ts";
+import { omitTerminatingNamespace } from "../lifecycle/host_namespace.ts";
+import { uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
+import { checkGrants, getTarget } from "../preconditions.ts";
+import { describeRecovery, findByOwnerLabel } from "../prune/recover.ts";
+import { orphanEntries } from "../prune/remove.ts";
+import { formatCount, ignoreNotFound } from "../../common/mod.ts";
 
 type FinalizeContext = Omit<UninstallContext, "target"> & TargetDeps & Uses<"repositories" | "registries" | "foreign">;
 

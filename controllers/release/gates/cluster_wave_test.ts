@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Release } from "../../../shared/api/mod.ts";
 import { assertBlocked } from "../../../tests/support/release/blocked.ts";
 import { checkLowerWaves, findTerminatingHigherWaves } from "./cluster_wave.ts";
-import { describeNotReady } from "./readiness.ts";
+import { describeNotReady } from "../desired/readiness.ts";
 
 function release(
   name: string,

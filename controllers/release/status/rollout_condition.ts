@@ -3,7 +3,7 @@ import { activeRender } from "../../../shared/api/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { hasSucceeded } from "../common/queries.ts";
-import type { StatusBuilder } from "../status/builder.ts";
+import type { StatusBuilder } from "./builder.ts";
 
 /** Starts an observation, and restores the result that {@link maskRolloutResult} hid from users. */
 export function recordHold(builder: StatusBuilder): void {

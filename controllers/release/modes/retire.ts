@@ -10,8 +10,8 @@ import { Blocked } from "../common/blocked.ts";
 import type { Uses } from "../context.ts";
 import { writeRecords } from "../hooks/context.ts";
 import { loadDeleteHooks } from "../hooks/uninstall.ts";
-import type { ActionProgress } from "./progress.ts";
-import { uninstall, type UninstallContext } from "./uninstall.ts";
+import type { ActionProgress } from "../lifecycle/progress.ts";
+import { uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
 
 /** Continues the retirement. The inventory is emptied last, so that a crash leaves no untracked objects. */
 export async function retire(

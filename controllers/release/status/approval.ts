@@ -5,7 +5,7 @@ import { Blocked } from "../common/blocked.ts";
 import type { ReconcileContext } from "../context.ts";
 import { currentArtifact } from "../desired/candidates.ts";
 import { reconcileNextRender } from "../next_render.ts";
-import type { StatusBuilder } from "../status/builder.ts";
+import type { StatusBuilder } from "./builder.ts";
 
 /** With these reasons the approved Render cannot be deployed, and a later one has not been reviewed. */
 const ENDS_APPROVAL: ReadonlySet<string> = new Set(["WaitingForSync", "RenderFailed", "EmptyRender"]);

@@ -16,7 +16,7 @@ import { toObjectKey } from "../common/object_key.ts";
 import { activePin, conditionStatus, isActionRunning, isOrphaned } from "../common/queries.ts";
 import type { ReconcileContext, Uses } from "../context.ts";
 import { currentArtifact } from "../desired/candidates.ts";
-import type { DesiredState } from "../desired/resolve.ts";
+import type { DesiredState } from "../desired/select_render.ts";
 import { getTarget } from "../preconditions.ts";
 import { findUntracked, type Recovery } from "../prune/recover.ts";
 import { createManifestFinder } from "../render/manifests.ts";

@@ -4,7 +4,7 @@ import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { formatList } from "../common/format.ts";
 import { isPassive } from "../common/queries.ts";
-import { describeNotReady, FAST_POLL_MS, type IsBehind, SLOW_POLL_MS } from "./readiness.ts";
+import { describeNotReady, FAST_POLL_MS, type IsBehind, SLOW_POLL_MS } from "../desired/readiness.ts";
 
 /** A Release of a lower cluster wave that is not ready. */
 interface BlockingRelease {

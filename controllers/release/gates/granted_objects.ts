@@ -6,7 +6,7 @@ import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { getGroupVersionKind, isPrerequisite } from "../../../shared/render/pipeline/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { formatObjectRef } from "../common/format.ts";
-import { findCustomKinds, findResource } from "./items.ts";
+import { findCustomKinds, findResource } from "../desired/items.ts";
 
 /** Checks objects and hooks. A chart's `crds/` is exempt, because a CRD that already exists is not written. */
 export async function checkGrantedObjects(
