@@ -26,6 +26,7 @@ import type { ForeignReleases } from "./peers/foreign_releases.ts";
 import type { PeerReleases } from "./peers/peers.ts";
 import type { ReferenceWatches } from "./render/reference_watches.ts";
 import type { Rendered, Renderer } from "./render/renderer.ts";
+import type { StatusWriter } from "./common/status_writer.ts";
 
 /** Clients and informers that all reconciles share. */
 export interface ReconcilerDeps {
@@ -60,13 +61,22 @@ export interface ReconcilerDeps {
 
 export interface ReconcileContext extends ReconcilerDeps, ReleaseCaches {
   release: Release;
-  /** The status including this reconcile's changes. Only `status/` modifies it. */
+  /** The stored status with the pending requests recorded. During a rollout, also with its start. */
   status: Readonly<ReleaseStatus>;
-  /** Start of the reconcile, in ms. */
+  statusWriter: StatusWriter;
+  /** The value of the sync-requested-at annotation, once the fetch that it includes has finished. */
+  syncRequest: string | undefined;
+  /** Start of the reconcile in ms, for timeouts and retries. It does not jump when the wall clock does. */
   now: number;
+  /** Start of the reconcile by the wall clock, for the expiry of pins and mutations and for timestamps of other systems. */
+  wallTime: number;
+  /** Start of the reconcile by the monotonic clock. */
+  startedAt: number;
   signal: AbortSignal;
   /** Why the health loop's results for this Release are stale, if they are. */
   healthOutage?: string | undefined;
+  /** When the last outage of the health loop ended, comparable with `now`, or 0. */
+  healthRecoveredAt: number;
   /** Returns the cached inventory, or the last written one if that is newer. */
   inventory(): ReleaseInventory | undefined;
 }

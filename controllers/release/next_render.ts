@@ -1,38 +1,43 @@
-/** Maintains `status.next`, the Render that a suspended, pinned or waiting Release would apply. @module */
+/** Stores the Render that a suspended, pinned or waiting Release would apply, for `status.next`. @module */
 import { activeRender, nextRender, type ReleaseStatus } from "../../shared/api/mod.ts";
+import { reasonHas } from "../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
+import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
 import { putRender } from "../../shared/render/pipeline/mod.ts";
 import { Blocked, catchTargetErrors } from "./common/blocked.ts";
 import { activePin } from "./common/queries.ts";
-import { isRollbackReason, waitsForReleases } from "./common/reasons.ts";
 import type { Uses } from "./context.ts";
 import { type CandidateContext, preferredCandidate, sourceCandidate } from "./desired/candidates.ts";
 import { handOverEarly } from "./prune/handover.ts";
-import type { Rendered } from "./render/renderer.ts";
 import { deleteRender } from "./retention.ts";
+import type { Rendered } from "./render/renderer.ts";
+import type { Outcome } from "./status/outcome.ts";
 
-type NextContext = CandidateContext & Uses<"client" | "inventory" | "writer" | "events" | "signal">;
+export type NextContext = CandidateContext & Uses<"client" | "inventory" | "writer" | "events" | "signal">;
 
-/** Stores the upcoming Render, or deletes it if nothing holds the Release back. Returns the new `status.next`. */
-export async function reconcileNextRender(
-  ctx: NextContext,
-  blocked: Blocked | undefined,
-): Promise<ReleaseStatus["next"]> {
-  const { release, status, now, peers } = ctx, reason = blocked?.reason;
-  if (status.observedSince) return nextRender(status);
-  const isHeld = reason === "Suspended" || reason === "WaitingForSync" || waitsForReleases(reason) ||
-    isRollbackReason(reason);
-  const isPinned = (!blocked || reason === "Retired") && activePin(release, now);
-  if (!isHeld && !isPinned) return await replaceNext(ctx, undefined);
+/** Without `next`, `status.next` stays as it is. */
+export type NextRender = Pick<Outcome, "next" | "sourceRender">;
+
+/** Stores the upcoming Render, or deletes it if nothing holds the Release back. */
+export async function reconcileNextRender(ctx: NextContext, blocked: Blocked | undefined): Promise<NextRender> {
+  const { release, status, wallTime, peers } = ctx;
+  const reason = blocked?.reason;
+  // A Render that waits for review stays available during an outage.
+  const isReviewed = release.spec.syncPolicy === "Manual" && reasonHas(reason, "targetUnavailable");
+  if (status.observedSince || isReviewed) return {};
+  const isHeld = reasonHas(reason, "holdsRender");
+  const isPinned = (!blocked || reason === "Retired") && activePin(release, wallTime);
+  if (!isHeld && !isPinned) return { next: await replaceNext(ctx, undefined) };
   const rendered = await catchTargetErrors(release, async () => {
     // A pin that has not been rolled out yet comes before the source.
     const candidate = await (isHeld ? preferredCandidate : sourceCandidate)(ctx, false);
     return candidate instanceof Blocked ? candidate : await candidate.load();
   });
   // A render error is reported only once the Release is no longer held back.
-  if (rendered instanceof Blocked) return nextRender(status);
-  const renderRef = activeRender(status)?.renderRef ?? "", { digest, revision } = rendered;
+  if (rendered instanceof Blocked) return {};
+  const renderRef = activeRender(status)?.renderRef ?? "";
+  const { digest, revision, valuesRevision } = rendered;
   const next = await replaceNext(ctx, rendered.renderRef === renderRef ? undefined : rendered);
   peers.recordRender(keyOf(release), {
     generation: release.metadata.generation,
@@ -41,10 +46,25 @@ export async function reconcileNextRender(
     renderRef,
     ...(next ? { next: { renderRef: next.renderRef, reason: isHeld ? reason! : "Pinned" } } : {}),
   });
-  if (waitsForReleases(reason)) {
+  if (reasonHas(reason, "waitsForReleases")) {
     await catchTargetErrors(release, () => handOverEarly(ctx, rendered.objects));
   }
-  return next;
+  if (digest === undefined) return { next };
+  return { next, sourceRender: { revision, ...valuesRevision && { valuesRevision }, renderRef: rendered.renderRef } };
+}
+
+/**
+ * Stores the upcoming Render ahead of the status write if it needs a sync or has just been approved. Its diff is then
+ * available as soon as `Applied` reports it, and the approval can name it.
+ */
+export async function storeReviewedRender(ctx: NextContext, blocked: Blocked | undefined): Promise<NextRender> {
+  if (!blocked || (blocked.reason !== "WaitingForSync" && !ctx.status.approval?.revision)) return {};
+  try {
+    return await reconcileNextRender(ctx, blocked);
+  } catch (error) {
+    if (error instanceof ArtifactPendingError) return {};
+    throw error;
+  }
 }
 
 /**

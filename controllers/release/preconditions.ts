@@ -9,6 +9,7 @@ import {
   listSourceUses,
   type Release,
 } from "../../shared/api/mod.ts";
+import { isCurrent } from "../../shared/api/state/mod.ts";
 import { getReleaseTarget, type Target } from "../../shared/cluster/target/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { Blocked } from "./common/blocked.ts";
@@ -50,7 +51,7 @@ export async function checkPreconditions(
   }
   if (cluster?.spec.suspend) return new Blocked("Suspended", `Cluster ${name} is suspended (spec.suspend)`);
   const reachable = findCondition(cluster?.status?.conditions, "Reachable");
-  if (reachable?.status === "False" && reachable.observedGeneration === cluster?.metadata.generation) {
+  if (reachable?.status === "False" && isCurrent(reachable, cluster!)) {
     return new Blocked("ClusterUnreachable", `Cluster ${name}: ${reachable.reason}: ${reachable.message}`);
   }
   const target = await getTarget(ctx);

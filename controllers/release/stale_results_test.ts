@@ -13,7 +13,6 @@ import { evaluateAction } from "./lifecycle/action.ts";
 import type { RolloutResult } from "./rollout/result.ts";
 import { findUnusableHealth } from "./rollout/usable_health.ts";
 import { withoutStaleDrift } from "./stale_results.ts";
-import { StatusBuilder } from "./status/builder.ts";
 import { computeStatus } from "./status/compute.ts";
 import { recordRequests } from "./status/requests.ts";
 
@@ -30,7 +29,7 @@ Deno.test("O3: stale health cannot finish a wave or a rollout, and a finished ro
   const waves = [{ wave: 0, finishedAt: TIME }];
   assert.deepEqual(findIgnoredWaves(["Healthy", "Healthy", "Degraded"], { waves }), [1]);
   assert.deepEqual(findIgnoredWaves(["Healthy"], { waves }), [0]);
-  assert.deepEqual(findIgnoredWaves(["Healthy"], { conditions: [{ type: "RolloutSucceeded", status: "True" }] }), []);
+  assert.deepEqual(findIgnoredWaves(["Healthy"], { history: [{ result: "Succeeded" }] }), []);
 });
 
 Deno.test("O3: a started hook does not time out while its result cannot be reported", () => {
@@ -76,21 +75,29 @@ Deno.test("O3: a delete hook does not time out while its result cannot be report
 });
 
 Deno.test("O3: a lifecycle action neither succeeds nor times out on stale health", () => {
-  const release = { metadata: {}, spec: { timeout: "1m", lifecycle: { action: "Resume", id: "1" } } } as Release;
-  const started = new StatusBuilder(release, 0), now = 600_000;
-  recordRequests(started);
-  const evaluate = (state: string, observedSince: number, healthOutage?: string) => {
-    const builder = new StatusBuilder({ ...release, status: started.status }, now);
+  const spec = { timeout: "1m", desiredState: "Running", render: {}, lifecycle: { action: "Resume", id: "1" } };
+  const release = { metadata: {}, spec } as Release;
+  const at = (now: number) => ({
+    release,
+    now,
+    wallTime: now,
+    syncRequest: undefined,
+    statusWriter: { written: release },
+  });
+  const status = recordRequests(at(0));
+  const now = 600_000;
+  const evaluate = (state: string, healthRecoveredAt: number, healthOutage?: string) => {
+    const ctx = { ...at(now), status, healthRecoveredAt, healthOutage, inventory: () => undefined };
     const rollout = {
       applied: { reason: "Applied", message: "" },
       verdict: { status: "Unknown", reason: "Progressing", message: "" },
       entries: [{ group: "apps", kind: "Deployment", name: "web", state }],
       healthOutage,
     } as unknown as RolloutResult;
-    computeStatus(builder, { rollout, action: evaluateAction(builder.status, rollout) }, undefined, observedSince);
-    return builder.condition("LifecycleSucceeded")?.status;
+    const computed = computeStatus(ctx, { rollout, action: evaluateAction(ctx, rollout, undefined) });
+    return computed.status.conditions?.find(({ type }) => type === "LifecycleSucceeded")?.status;
   };
-  assert.equal(evaluate("Healthy", now, "down"), "Unknown");
+  assert.equal(evaluate("Healthy", 0, "down"), "Unknown");
   assert.equal(evaluate("Progressing", now - 59_000), "Unknown");
   assert.equal(evaluate("Progressing", now - 60_000), "False");
   assert.equal(evaluate("Healthy", 0), "True");

@@ -187,6 +187,16 @@ export const releaseStatus = z.object({
   next: z.object(retainedRender).optional().describe(
     "The Render that is pending while the Release is suspended, pinned, observe-only or waiting.",
   ),
+  sourceRender: z.object({
+    revision: z.string().describe("Revision of the source."),
+    valuesRevision,
+    renderRef: z.string().describe("Name of the Render. It is the active one or the one in next."),
+  }).optional().describe(
+    "For a Release that manages other Releases, its Render of the newest revision that it has read. They wait for it.",
+  ),
+  overlayIgnoredGeneration: int(0).optional().describe(
+    "The last generation at which render.kustomize is ignored for plain manifests, as earlier versions did.",
+  ),
   warnings: atomicList(z.string()).optional().describe("Input of the deployed Render that has no effect."),
   healthSummary: healthSummary.optional(),
 }).describe("Observed state of the Release. Written by Convoy.");

@@ -23,6 +23,7 @@ const WRITERS: Record<string, readonly string[]> = {
     "shared/status/release/in_sync.ts",
     "shared/status/release/health.ts",
     // The finalizer is added and removed with an Update.
+    "controllers/release/load.ts",
     "controllers/release/modes/delete.ts",
     // The annotations of a restore are updated and removed with a merge patch.
     "controllers/release/gates/restore.ts",

@@ -110,3 +110,24 @@ Deno.test("an approval that cannot be used yet covers its own Render and no late
   await t.untilWaiting(later);
   assert.equal(await t.value(), "1");
 });
+
+Deno.test("a request from before the switch to manual sync approves nothing", async () => {
+  await using t = await start();
+  const { system, convoy } = t;
+  const patch = (body: object) => system.client.patch(RELEASES, KEY, { type: "merge", body: body as never });
+  assert.equal((await convoy("sync", "web", "--wait")).code, 0);
+  const requests = [
+    () => convoy("restart", "web"),
+    () => convoy("sync", "web", "--no-fetch"),
+    () => patch({ metadata: { annotations: { [SYNC_REQUESTED_AT]: "now" } } }),
+  ];
+  for (const [index, request] of requests.entries()) {
+    await patch({ spec: { syncPolicy: "Automatic", suspend: true } });
+    await request();
+    const head = await t.commit(`${index + 2}`);
+    await system.until("web", (r) => r.status?.next?.revision.endsWith(head) === true, "the commit");
+    await patch({ spec: { syncPolicy: "Manual", suspend: false } });
+    await t.untilWaiting(head);
+    assert.equal(await t.value(), "1");
+  }
+});

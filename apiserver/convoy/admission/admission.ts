@@ -17,6 +17,7 @@ import { listSecretPermissions } from "./secret_access.ts";
 import { checkReference, type HostReader, listReferences } from "./references.ts";
 import { ReleaseIndex, toIndexedRelease } from "./release_index.ts";
 import { checkSetMember } from "./set_member.ts";
+import { limitEarlierSyncRequest } from "./sync_policy.ts";
 import { explainUnknown, suggestEnumValues } from "./unknown_fields.ts";
 
 interface Admission extends Required<Pick<ApiServerOptions, "admit" | "onDeleted" | "explainUnknown">> {
@@ -101,6 +102,7 @@ export async function openAdmission(
         }
       }
       if (subresource) return;
+      if (kind === "Release" && old) limitEarlierSyncRequest(object, old);
       if (kind === "Cluster") preserveRateLimit(object, old, request);
       const schema = schemas.get(request.kind);
       // A dropped null leaves the spec unchanged.

@@ -4,7 +4,7 @@ import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import type { ApplyResult } from "../caches/apply_cache.ts";
 import { forEachLimit, groupByRank } from "../common/concurrency.ts";
 import { formatList, formatObjectRef } from "../common/format.ts";
-import type { AppliedReason } from "../common/reasons.ts";
+import type { AppliedReason } from "../../../shared/api/state/mod.ts";
 import { type ApplyItem, isCrd } from "../desired/items.ts";
 import { type ApplyContext, applyItem } from "./apply_item.ts";
 import { formatCount } from "../../common/mod.ts";

@@ -19,12 +19,12 @@ import { findWatched, watchAfterBurst } from "./watched.ts";
 
 export type SendContext =
   & ReplicasContext
-  & Uses<"status" | "now" | "clock" | "metrics" | "events" | "checkpoint" | "healthRules" | "heartbeats">;
+  & Uses<"status" | "now" | "wallTime" | "clock" | "metrics" | "events" | "checkpoint" | "healthRules" | "heartbeats">;
 
 /**
  * Applies the items that have no result yet.
  * @param entries the inventory, by entry ID
- * @param deadline the time in ms after which the remaining items stay unsent, provided that one was accepted
+ * @param deadline the monotonic time in ms after which the remaining items stay unsent, provided that one was accepted
  */
 export async function sendObjects(
   ctx: SendContext,
@@ -52,10 +52,10 @@ export async function sendObjects(
       manifests: ctx.applyCache.hasMovingAutoscaler ? undefined : rendered.objects,
       mask: rendered.mask,
       isNew,
-      shouldYield: () => accepted.length > 0 && ctx.clock.now() >= deadline,
+      shouldYield: () => accepted.length > 0 && ctx.clock.monotonic() >= deadline,
       findCached(item) {
         const watched = findWatched(target, item);
-        if (!watched && !isNew(item)) watchAfterBurst(target, item, ctx.clock.now());
+        if (!watched && !isNew(item)) watchAfterBurst(target, item, ctx.clock.monotonic());
         return watched?.object;
       },
       onRecreate: (item) =>
@@ -79,7 +79,7 @@ export async function sendObjects(
     for (const item of unsent) {
       const result = results.get(item.id);
       if (result?.state === "failed") {
-        const names = findMutationNames(item.object, release, ctx.now);
+        const names = findMutationNames(item.object, release, ctx.wallTime);
         if (names.length > 0) result.detail += ` (changed by spec.mutations: ${names.join(", ")})`;
       }
       if (result) counter.inc({ result: result.state === "accepted" ? result.change : result.state });

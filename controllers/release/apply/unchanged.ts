@@ -30,14 +30,14 @@ export async function selectUnchanged(
 
 /** Accepts the unchanged items that are known to match, without a request. Each item gets this chance once. */
 export function skipUnchanged(
-  ctx: Uses<"release" | "target" | "now" | "heartbeats" | "applyCache">,
+  ctx: Uses<"release" | "target" | "wallTime" | "heartbeats" | "applyCache">,
   items: readonly ApplyItem[],
   entries: ReadonlyMap<string, InventoryEntry>,
 ): void {
   const { release, target, heartbeats, applyCache: { unchanged, results } } = ctx;
   if (unchanged.size === 0) return;
   const isCurrent = !heartbeats?.describeStale("drift", release);
-  const settings = digestDriftSettings(release, target.ignoreRules ?? [], ctx.now);
+  const settings = digestDriftSettings(release, target.ignoreRules ?? [], ctx.wallTime);
   for (const item of items) {
     const baseline = unchanged.get(item.id), drift = entries.get(item.id)?.drift;
     if (!unchanged.delete(item.id) || !isCurrent || !item.resource) continue;

@@ -5,6 +5,7 @@ import { ApplyCache } from "./apply_cache.ts";
 import { DriftCache } from "./drift_cache.ts";
 import { HookCache } from "./hook_cache.ts";
 import { PruneCache } from "./prune_cache.ts";
+import { SteadyClock } from "./steady_clock.ts";
 
 /** Caches the workloads that the current restart has finished, so that they are not read again. */
 class RestartCache {
@@ -22,25 +23,49 @@ export interface ReleaseCaches {
   restartCache: RestartCache;
 }
 
-export class CacheStore {
-  readonly #byKey = new Map<string, { uid: string | undefined; caches: ReleaseCaches }>();
+interface Entry {
+  uid: string | undefined;
+  clock: SteadyClock;
+  caches: ReleaseCaches;
+}
 
-  /** Returns the Release's caches. A Release that was recreated under the same name gets empty ones. */
+export class CacheStore {
+  readonly #byKey = new Map<string, Entry>();
+
+  /** Returns the Release's caches. */
   get(release: Release): ReleaseCaches {
-    const key = keyOf(release), { uid } = release.metadata, found = this.#byKey.get(key);
-    if (found && found.uid === uid) return found.caches;
-    const caches = {
-      applyCache: new ApplyCache(),
-      driftCache: new DriftCache(),
-      hookCache: new HookCache(),
-      pruneCache: new PruneCache(),
-      restartCache: new RestartCache(),
-    };
-    this.#byKey.set(key, { uid, caches });
-    return caches;
+    return this.#getEntry(release).caches;
+  }
+
+  /** Returns the time on the Release's {@link SteadyClock}. The caches hold such times, so they are emptied if it jumps. */
+  readTime(release: Release, wallTime: number, monotonic: number): number {
+    const entry = this.#getEntry(release);
+    const { now, hasJumped } = entry.clock.read(release, wallTime, monotonic);
+    if (hasJumped) entry.caches = createCaches();
+    return now;
   }
 
   forget(key: string): void {
     this.#byKey.delete(key);
   }
+
+  /** A Release that was recreated under the same name gets a new entry. */
+  #getEntry(release: Release): Entry {
+    const { uid } = release.metadata;
+    const found = this.#byKey.get(keyOf(release));
+    if (found && found.uid === uid) return found;
+    const entry = { uid, clock: new SteadyClock(), caches: createCaches() };
+    this.#byKey.set(keyOf(release), entry);
+    return entry;
+  }
+}
+
+function createCaches(): ReleaseCaches {
+  return {
+    applyCache: new ApplyCache(),
+    driftCache: new DriftCache(),
+    hookCache: new HookCache(),
+    pruneCache: new PruneCache(),
+    restartCache: new RestartCache(),
+  };
 }

@@ -2,7 +2,7 @@
 import type { Release } from "../../../shared/api/mod.ts";
 import { TargetError } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, type StatusError, TransportError } from "../../../shared/kube/client/mod.ts";
-import type { AppliedReason } from "./reasons.ts";
+import type { AppliedReason } from "../../../shared/api/state/mod.ts";
 import { POLL_MS } from "./requeue.ts";
 
 /** The reason why a reconcile step cannot continue. Steps return it, and the `Applied` condition reports it. */

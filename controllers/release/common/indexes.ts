@@ -34,7 +34,7 @@ export function releasesOnCluster(releases: Informer<Release>, key: string): Rel
 }
 
 /** Returns the Releases with the same namespace and Cluster, including this one. No others can make it wait. */
-export function releasesOfTenant(releases: Informer<Release>, release: Release): Release[] {
+export function releasesOfTenant(releases: Pick<Informer<Release>, "byIndex">, release: Release): Release[] {
   return releases.byIndex(BY_TENANT, tenantKey(release));
 }
 

@@ -1,24 +1,26 @@
 /** Read-only queries on a Release's spec and status. @module */
-import { type HealthState, type Release, type ReleaseStatus, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
+import type { HealthState, Release, ReleaseStatus } from "../../../shared/api/mod.ts";
+import { selectMode } from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
-import { isRollbackReason } from "./reasons.ts";
 
 /** The conditions that the Release controller owns. */
 export type ControllerCondition = "Applied" | "RolloutSucceeded" | "LifecycleSucceeded";
 
+export function conditionStatus(status: ReleaseStatus, type: "Applied" | "LifecycleSucceeded"): string | undefined {
+  return findCondition(status.conditions, type)?.status;
+}
+
 /**
- * Returns the status of a condition. For `RolloutSucceeded` it is that of the active rollout, which after an automatic
- * rollback is only in the history: the condition itself stays False.
+ * Returns whether the latest rollout has succeeded, from the history. `RolloutSucceeded` can differ from it, for example
+ * after an automatic rollback or while a Render waits for a sync.
  */
-export function conditionStatus(status: ReleaseStatus, type: ControllerCondition): string | undefined {
-  const condition = findCondition(status.conditions, type);
-  if (type !== "RolloutSucceeded" || !isRollbackReason(condition?.reason)) return condition?.status;
-  const result = status.history?.at(-1)?.result;
+export function rolloutStatus({ history }: ReleaseStatus): "True" | "False" | "Unknown" {
+  const result = history?.at(-1)?.result ?? "Progressing";
   return result === "Progressing" ? "Unknown" : result === "Succeeded" || result === "Suspended" ? "True" : "False";
 }
 
 export function hasSucceeded(status: ReleaseStatus): boolean {
-  return conditionStatus(status, "RolloutSucceeded") === "True";
+  return rolloutStatus(status) === "True";
 }
 
 /** Whether the health loop cannot reach the cluster. After an outage it may reconnect later than the controller. */
@@ -30,15 +32,16 @@ export function isActionRunning(status: ReleaseStatus): boolean {
   return conditionStatus(status, "LifecycleSucceeded") === "Unknown";
 }
 
-export function isSyncRequested({ metadata }: Release, status: ReleaseStatus): boolean {
-  const request = metadata.annotations?.[SYNC_REQUESTED_AT];
-  return Boolean(request) && request !== status.handledSyncRequest;
+export function isSyncRequested(
+  { syncRequest, status }: { syncRequest: string | undefined; status: ReleaseStatus },
+): boolean {
+  return Boolean(syncRequest) && syncRequest !== status.handledSyncRequest;
 }
 
-/** Returns the pin unless it has expired. @param now ms */
-export function activePin({ spec }: Pick<Release, "spec">, now: number): Release["spec"]["pin"] {
+/** Returns the pin unless it has expired. @param wallTime ms */
+export function activePin({ spec }: Pick<Release, "spec">, wallTime: number): Release["spec"]["pin"] {
   const { pin } = spec;
-  return pin?.expiresAt !== undefined && Date.parse(pin.expiresAt) <= now ? undefined : pin;
+  return pin?.expiresAt !== undefined && Date.parse(pin.expiresAt) <= wallTime ? undefined : pin;
 }
 
 export function isDeletedOrRetired({ metadata, spec }: Pick<Release, "metadata" | "spec">): boolean {
@@ -47,7 +50,7 @@ export function isDeletedOrRetired({ metadata, spec }: Pick<Release, "metadata" 
 
 /** Whether the Release applies nothing, so that no other Release may wait for it or hand objects over to it. */
 export function isPassive(release: Pick<Release, "metadata" | "spec">): boolean {
-  return release.spec.observeOnly === true || isDeletedOrRetired(release);
+  return selectMode(release) !== "Manage";
 }
 
 /** The Release annotation that, when set to `Orphan`, lets a deletion finish without deleting the Release's objects. */

@@ -3,6 +3,10 @@ import { backoffDelay } from "../../../shared/base/runtime/mod.ts";
 
 /** Delay for polling state that no watch reports. */
 export const POLL_MS = 30_000;
+/** The fallback poll interval for waits that a status change of another Release is expected to end. */
+export const SLOW_POLL_MS = 60_000;
+/** The poll interval for waits for another Release whose end enqueues nothing. */
+export const FAST_POLL_MS = 5_000;
 
 /** Returns 250 ms, doubled for each attempt up to `maxMs`, with ±10% jitter. */
 export function requeueDelay(attempts: number, maxMs: number): number {

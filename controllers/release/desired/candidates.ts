@@ -1,17 +1,24 @@
 /** The three origins of a Render: the source, a pin, and the active Render as a fallback. @module */
 import { getSourceObject } from "../common/source_object.ts";
 import { requireGrant } from "../../../shared/cluster/target/mod.ts";
-import { activeRender, appliedRender, getSourceRef, type ReleaseStatus } from "../../../shared/api/mod.ts";
+import {
+  activeRender,
+  appliedRender,
+  getRestoreState,
+  getSourceRef,
+  type ReleaseStatus,
+} from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { activePin, conditionStatus } from "../common/queries.ts";
-import { waitsForReleases } from "../common/reasons.ts";
+import { reasonHas } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
 import { checkGrants, type ClusterChange, getTarget } from "../preconditions.ts";
 import { isMovingRemote } from "../../../shared/render/pipeline/mod.ts";
 import { resolveDependencies } from "../render/charts.ts";
 import { type Rendered, renderInputs } from "../render/renderer.ts";
 import { addContentDigest, findSource, type FoundSource, type Source } from "../render/source.ts";
+import { checkParent, type ParentContext } from "./parent.ts";
 import { findPinnedRender } from "./pin.ts";
 
 /** A Render that can be loaded on demand. */
@@ -23,12 +30,12 @@ export interface Candidate {
 }
 
 type ArtifactContext = Uses<"release" | "repositories" | "registries" | "clusters" | "listGrants">;
-type SourceContext = ArtifactContext & Uses<"artifacts" | "missingDependencies" | "waitingForCharts">;
-export type CandidateContext = SourceContext & Uses<"status" | "now" | "renderer" | "targets" | "peers">;
+type SourceContext = ArtifactContext & ParentContext & Uses<"artifacts" | "missingDependencies" | "waitingForCharts">;
+export type CandidateContext = SourceContext & Uses<"status" | "now" | "wallTime" | "renderer" | "targets" | "peers">;
 
 /** Returns the pinned Render if there is a pin, otherwise the source's. `refresh` bypasses cached values. */
 export async function preferredCandidate(ctx: CandidateContext, refresh: boolean): Promise<Candidate | Blocked> {
-  const { release, status, now, renderer } = ctx, pin = activePin(release, now);
+  const { release, status, wallTime, renderer } = ctx, pin = activePin(release, wallTime);
   if (!pin) return await sourceCandidate(ctx, refresh);
   const row = findPinnedRender(pin, status);
   if (row instanceof Blocked) return row;
@@ -68,15 +75,15 @@ export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): 
  * mutations and lifecycle actions must keep working. After `spec.remediation` has decided to roll back, returns that Render.
  */
 export function fallbackCandidate(
-  { release, status, now, renderer }: Uses<"release" | "status" | "now" | "renderer">,
+  { release, status, wallTime, renderer }: Uses<"release" | "status" | "wallTime" | "renderer">,
   { reason }: Blocked,
 ): Candidate | undefined {
   const row = activeRender(status);
-  // During an observation, another tool may have deployed something newer.
-  if (!row || status.observedSince) return undefined;
-  const isApplied = row === appliedRender(status), waitsForWave = waitsForReleases(reason);
+  // Something newer may be deployed: by another tool during an observation, or by Convoy after the backup was made.
+  if (!row || status.observedSince || getRestoreState(release)) return undefined;
+  const isApplied = row === appliedRender(status), waitsForWave = reasonHas(reason, "waitsForReleases");
   // A user who pins an older Render does not want the rest of this one.
-  if (!isApplied && waitsForWave && activePin(release, now)) return undefined;
+  if (!isApplied && waitsForWave && activePin(release, wallTime)) return undefined;
   const rollback = status.remediation?.rollback,
     stored = status.renders?.find((r) => r.renderRef === rollback?.renderRef);
   if (rollback && stored) {
@@ -128,7 +135,8 @@ export function currentArtifact(ctx: ArtifactContext): FoundSource | Blocked {
 
 async function loadSource(ctx: SourceContext): Promise<Source | Blocked> {
   const { release, artifacts, waitingForCharts } = ctx, found = currentArtifact(ctx);
-  const source = found instanceof Blocked ? found : await addContentDigest(found, release, artifacts);
+  if (found instanceof Blocked) return found;
+  const source = await checkParent(ctx, found) ?? await addContentDigest(found, release, artifacts);
   if (source instanceof Blocked) return source;
   const origin = () => {
     // Register before reading, so that any later change triggers a reconcile.

@@ -117,7 +117,7 @@ export async function resolveItems(
   return items;
 }
 
-function parseWave(object: Unstructured, key: EntryKey): number | Blocked {
+export function parseWave(object: Unstructured, key: EntryKey): number | Blocked {
   const annotation = WAVE_ANNOTATIONS.find((name) => object.metadata.annotations?.[name] !== undefined);
   if (annotation === undefined) return 0;
   const text = object.metadata.annotations![annotation]!;

@@ -4,11 +4,11 @@ import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { sha256 } from "../../common/mod.ts";
 import {
-  conditionStatus,
   hasSucceeded,
   isActionRunning,
   isHealthUnreachable,
   isSyncRequested,
+  rolloutStatus,
 } from "../common/queries.ts";
 import type { Uses } from "../context.ts";
 import type { ClusterChange, ConnectedCluster } from "../preconditions.ts";
@@ -31,21 +31,22 @@ export interface ApplyPlan {
 
 /** Plans the apply of `renderRef`. The result depends only on stored state, not on caches. */
 export function planApply(
-  { release, status, now }: Uses<"release" | "status" | "now">,
+  ctx: Uses<"release" | "status" | "wallTime" | "syncRequest">,
   renderRef: string,
   cluster: ClusterChange,
 ): ApplyPlan {
+  const { release, status, wallTime } = ctx;
   const active = activeRender(status)?.renderRef;
   if (cluster === "Replaced" || active === undefined) return { scope: "All", rollout: "Start" };
   if (active !== renderRef) {
     const isBaseline = !getRestoreState(release) &&
-      planApply({ release, status, now }, active, cluster).scope === "Drifted";
+      planApply(ctx, active, cluster).scope === "Drifted";
     return { scope: "All", rollout: "Start", ...(isBaseline ? { baseline: active } : {}) };
   }
-  const result = conditionStatus(status, "RolloutSucceeded"), isRunning = release.spec.desiredState === "Running";
+  const result = rolloutStatus(status), isRunning = release.spec.desiredState === "Running";
   const newAction = status.lifecycle?.id === release.status?.lifecycle?.id ? undefined : status.lifecycle?.action;
-  const overridesChanged = status.appliedOverrides !== overridesDigest(release, now);
-  const sync = isSyncRequested(release, status) || cluster === "Restored";
+  const overridesChanged = status.appliedOverrides !== overridesDigest(release, wallTime);
+  const sync = isSyncRequested(ctx) || cluster === "Restored";
   const isResumeRequested = isActionRunning(status) && status.lifecycle?.action === "Resume" &&
     (sync || overridesChanged);
   if (
@@ -84,7 +85,9 @@ export function settingsDigest({ spec }: Release): string {
   return sha256(canonicalJson(settings.map((value) => value ?? null))).slice(0, 32);
 }
 
-export type SettledContext = Uses<"release" | "status" | "now" | "inventory" | "applyCache" | "driftCache">;
+export type SettledContext = Uses<
+  "release" | "status" | "now" | "wallTime" | "syncRequest" | "inventory" | "applyCache" | "driftCache"
+>;
 
 /** Returns the name of the Render for these inputs if it is fully applied, with no pruning or hooks pending. */
 export function findSettledRender(ctx: SettledContext, inputs: string, cluster: ConnectedCluster): string | undefined {

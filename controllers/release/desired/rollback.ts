@@ -5,7 +5,7 @@ import { entryId } from "../../../shared/status/inventory/mod.ts";
 import { sha256 } from "../../common/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { activePin } from "../common/queries.ts";
-import { isRollbackReason } from "../common/reasons.ts";
+import { isRollbackReason } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "./items.ts";
 import type { Rendered } from "../render/renderer.ts";
@@ -28,11 +28,11 @@ export function rolloutSettingsDigest({ spec }: Release): string {
  * well as its name, because a chart may generate other objects each time.
  */
 export function checkRolledBack(
-  { release, status, now }: Uses<"release" | "status" | "now">,
+  { release, status, wallTime }: Uses<"release" | "status" | "wallTime">,
   candidate: { inputs: string } | { renderRef: string },
 ): Blocked | undefined {
   const { remediation } = status;
-  if (!remediation?.rollback || remediation.attemptRequested || activePin(release, now)) return undefined;
+  if (!remediation?.rollback || remediation.attemptRequested || activePin(release, wallTime)) return undefined;
   const isSame = "inputs" in candidate
     ? inputsDigest(release, candidate.inputs) === remediation.inputs
     : candidate.renderRef === remediation.renderRef;

@@ -1,10 +1,14 @@
 /** Cluster waves order the rollout and the deletion of the Releases on one cluster. @module */
 import { FINALIZER, type Release } from "../../../shared/api/mod.ts";
+import { describeNotReady, type Milestone, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { formatList } from "../common/format.ts";
 import { isPassive } from "../common/queries.ts";
-import { describeNotReady, FAST_POLL_MS, type IsBehind, SLOW_POLL_MS } from "../desired/readiness.ts";
+import { FAST_POLL_MS, SLOW_POLL_MS } from "../common/requeue.ts";
+
+/** Returns why a rollout cannot build on another Release yet, or undefined if it can. */
+export type DescribeUnready = (other: Release, until: Milestone) => string | undefined;
 
 /** A Release of a lower cluster wave that is not ready. */
 interface BlockingRelease {
@@ -23,16 +27,15 @@ export function listLowerWaves(release: Release, others: readonly Release[]): Re
 /**
  * Returns the Releases of lower waves that are not Applied and Healthy at their current generation, lowest wave first.
  * @param others all Releases on the cluster
- * @param isBehind whether a Release has yet to apply the revision that is to be rolled out
  */
 export function findBlockingReleases(
   release: Release,
   others: readonly Release[],
-  isBehind?: IsBehind,
+  describeUnready: DescribeUnready = (other, until) => describeNotReady(readReleaseState(other), until),
 ): BlockingRelease[] {
   return listLowerWaves(release, others)
     .flatMap((other) => {
-      const reason = describeNotReady(other, "Healthy", isBehind);
+      const reason = describeUnready(other, "Healthy");
       const needsPolling = ["Applied", "Healthy"].every((type) =>
         findCondition(other.status?.conditions, type)?.status === "True"
       );

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import type { Release } from "../../../shared/api/mod.ts";
 import { assertBlocked } from "../../../tests/support/release/blocked.ts";
 import { checkLowerWaves, findTerminatingHigherWaves } from "./cluster_wave.ts";
-import { describeNotReady } from "../desired/readiness.ts";
 
 function release(
   name: string,
@@ -45,20 +44,22 @@ Deno.test("checkLowerWaves() does not wait for a Release that is being deleted",
   );
 });
 
-Deno.test("describeNotReady() ignores conditions that describe an earlier spec or Render", () => {
-  assert.match(describeNotReady(release("a", 0, "True", "True", { generation: 3 }))!, /new spec/);
+const describeLower = (lower: Release) => checkLowerWaves(release("me", 1), [lower])?.message;
+
+Deno.test("checkLowerWaves() ignores conditions that describe an earlier spec or Render", () => {
+  assert.match(describeLower(release("a", 0, "True", "True", { generation: 3 }))!, /new spec/);
   const stale = release("a", 0, "True", "True");
   stale.status!.waves = [{ wave: 0, objects: 2, applied: 2, healthy: 1 }];
-  assert.match(describeNotReady(stale)!, /1 of 2/);
+  assert.match(describeLower(stale)!, /1 of 2/);
 });
 
-Deno.test("describeNotReady() includes the fix for a suspended Release and for a blocked prune", () => {
+Deno.test("checkLowerWaves() includes the fix for a suspended Release and for a blocked prune", () => {
   const suspended = release("a", 0, "True", "True");
   suspended.spec.suspend = true;
-  assert.match(describeNotReady(suspended)!, /it is suspended; set its spec.suspend: false/);
+  assert.match(describeLower(suspended)!, /it is suspended; set its spec.suspend: false/);
   const blocked = release("a", 0, "False", "True");
   blocked.status!.conditions![0]!.reason = "PruneBlocked";
-  assert.match(describeNotReady(blocked)!, /PruneBlocked.*convoy sync a --confirm-prune/);
+  assert.match(describeLower(blocked)!, /PruneBlocked.*convoy sync a --confirm-prune/);
 });
 
 Deno.test("checkLowerWaves() polls quickly only if no watch event is expected, and ignores retired Releases", () => {

@@ -5,7 +5,8 @@ import { Blocked } from "../common/blocked.ts";
 import { formatList } from "../common/format.ts";
 import { dependencyKey, releasesDependingOn, releasesOfTenant } from "../common/indexes.ts";
 import { isPassive } from "../common/queries.ts";
-import { describeNotReady, type IsBehind, SLOW_POLL_MS } from "../desired/readiness.ts";
+import { SLOW_POLL_MS } from "../common/requeue.ts";
+import type { DescribeUnready } from "./cluster_wave.ts";
 
 /** Limits the length of a cycle's path in a message. */
 const MAX_PATH = 20;
@@ -23,20 +24,24 @@ interface Link {
 export function checkDependencies(
   releases: Informer<Release>,
   release: Release,
-  isBehind: IsBehind,
+  describeUnready: DescribeUnready,
 ): Blocked | undefined {
   const unmet = (release.spec.dependsOn ?? []).flatMap((dependency) => {
-    const reason = describeUnmet(releases.get(dependencyKey(release, dependency.name)), dependency, isBehind);
+    const reason = describeUnmet(releases.get(dependencyKey(release, dependency.name)), dependency, describeUnready);
     return reason ? [`${dependency.name} (${reason})`] : [];
   });
   if (unmet.length === 0) return undefined;
   return new Blocked("WaitingForDependency", `spec.dependsOn waits for ${formatList(unmet)}`, SLOW_POLL_MS);
 }
 
-function describeUnmet(other: Release | undefined, { until }: Dependency, isBehind: IsBehind): string | undefined {
+function describeUnmet(
+  other: Release | undefined,
+  { until }: Dependency,
+  describeUnready: DescribeUnready,
+): string | undefined {
   if (!other) return "not found in this namespace; create it or remove it from spec.dependsOn";
   if (other.metadata.deletionTimestamp) return "it is being deleted";
-  return describeNotReady(other, until === "Applied" ? "Applied" : "RolledOut", isBehind);
+  return describeUnready(other, until === "Applied" ? "Applied" : "RolledOut");
 }
 
 /** Returns the dependencies whose health a rollout relies on. */
@@ -49,7 +54,7 @@ export function listHealthDependencies(releases: Informer<Release>, release: Rel
 
 /** Returns `Blocked` if the Release waits for itself, through dependencies and cluster waves. */
 export function checkCycle(releases: Informer<Release>, release: Release): Blocked | undefined {
-  if (!release.spec.dependsOn?.length || release.spec.observeOnly) return undefined;
+  if (!release.spec.dependsOn?.length) return undefined;
   const path = findWaitPath(releases, release, release, (other) => !isPassive(other));
   if (!path) return undefined;
   const names = path.map(({ release: { metadata, spec }, isLowerWave }) =>

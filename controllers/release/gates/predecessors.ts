@@ -1,27 +1,63 @@
 /** Holds a rollout back until its lower cluster waves and its dependencies are ready. @module */
 import type { Release } from "../../../shared/api/mod.ts";
+import { describeNotReady, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { formatList } from "../common/format.ts";
 import { releasesOfTenant } from "../common/indexes.ts";
+import { activePin } from "../common/queries.ts";
+import { FAST_POLL_MS } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
+import { isRollbackTarget } from "../desired/rollback.ts";
+import type { DesiredState, SettledState } from "../desired/select_render.ts";
 import { relatedReleases } from "../peers/foreign_releases.ts";
-import type { Rendered } from "../render/renderer.ts";
-import { checkLowerWaves, listLowerWaves } from "./cluster_wave.ts";
-import { checkDependencies, listHealthDependencies } from "./dependencies.ts";
-import { FAST_POLL_MS } from "../desired/readiness.ts";
+import { checkLowerWaves, type DescribeUnready, listLowerWaves } from "./cluster_wave.ts";
+import { checkCycle, checkDependencies, listHealthDependencies } from "./dependencies.ts";
 
 const HEARTBEAT_POLL_MS = 1_000;
 
-type PredecessorContext = Uses<"release" | "releases" | "foreign" | "peers" | "heartbeats" | "now">;
+type PredecessorContext = Uses<
+  "release" | "status" | "releases" | "foreign" | "peers" | "heartbeats" | "wallTime" | "signal"
+>;
 
-/** Returns `Blocked` while a Release that comes before this one is not ready for the rollout of `rendered`. */
-export function checkPredecessors(ctx: PredecessorContext, rendered: Rendered): Blocked | undefined {
-  const { release, peers, now } = ctx, releases = relatedReleases(ctx);
-  const isBehind = (other: Release) => peers.isBehind(other, release, rendered, now);
+/** Returns `Blocked` if the Release waits for itself. The active Render is maintained even then. */
+export function checkOrderIsPossible(
+  ctx: PredecessorContext,
+  selected: DesiredState | SettledState,
+): Blocked | undefined {
+  return selected.isFallback || isPinnedInPlace(ctx, selected)
+    ? undefined
+    : checkCycle(relatedReleases(ctx), ctx.release);
+}
+
+/**
+ * Returns `Blocked` while a Release that comes before this one is not ready. Only a new or resumed rollout waits. A running
+ * rollout, a sync, a mutation, a pin and a rollback do not.
+ */
+export async function checkPredecessors(ctx: PredecessorContext, desired: DesiredState): Promise<Blocked | undefined> {
+  const { release, status, peers, wallTime } = ctx;
+  const { plan, rendered } = desired;
+  const isOrdered = plan.rollout === "Resume" || (plan.rollout === "Start" && !isRollbackTarget(status, rendered));
+  if (!isOrdered || (plan.rollout === "Start" && isPinnedInPlace(ctx, desired))) return undefined;
+  const releases = relatedReleases(ctx);
+  const describeUnready: DescribeUnready = (other, until) =>
+    describeNotReady(readReleaseState(other), until) ??
+      (!other.spec.observeOnly && peers.isBehind(other, release, rendered, wallTime)
+        ? "it has not applied this revision yet"
+        : undefined);
   const others = release.spec.clusterWave > 0 ? releasesOfTenant(releases, release) : [];
-  return checkDependencies(releases, release, isBehind) ?? checkLowerWaves(release, others, isBehind) ??
-    confirmHealth(ctx, listLowerWaves(release, others), listHealthDependencies(releases, release));
+  return checkDependencies(releases, release, describeUnready) ?? checkLowerWaves(release, others, describeUnready) ??
+    confirmHealth(ctx, listLowerWaves(release, others), listHealthDependencies(releases, release)) ??
+    await ctx.foreign?.confirmDependencies(release, ctx.signal);
+}
+
+/** Whether a pin selects the Render of an installed application. A new installation still needs its dependencies. */
+function isPinnedInPlace(
+  { release, status, wallTime }: PredecessorContext,
+  { cluster }: DesiredState | SettledState,
+): boolean {
+  return activePin(release, wallTime) !== undefined && cluster.change !== "Replaced" &&
+    status.interruptedBy !== "Retirement";
 }
 
 /** Returns `Blocked` until the health loop has confirmed that the health of these Releases is current. */

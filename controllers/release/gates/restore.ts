@@ -13,16 +13,15 @@ import { formatCount, haveRelisted } from "../../common/mod.ts";
 import { Blocked, catchTargetErrors } from "../common/blocked.ts";
 import { formatList, formatObjectRef } from "../common/format.ts";
 import { toObjectKey } from "../common/object_key.ts";
-import { activePin, conditionStatus, isActionRunning, isOrphaned } from "../common/queries.ts";
+import { activePin, isActionRunning, isOrphaned, rolloutStatus } from "../common/queries.ts";
 import type { ReconcileContext, Uses } from "../context.ts";
 import { currentArtifact } from "../desired/candidates.ts";
 import type { DesiredState } from "../desired/select_render.ts";
-import { getTarget } from "../preconditions.ts";
+import { type ConnectedCluster, getTarget } from "../preconditions.ts";
 import { findUntracked, type Recovery } from "../prune/recover.ts";
 import { createManifestFinder } from "../render/manifests.ts";
+import type { Outcome } from "../status/outcome.ts";
 import { describeReverts, type Risk } from "./reverts.ts";
-
-type TargetContext = ReconcileContext & Uses<"target">;
 
 /** Whether the Release was restored and has not been compared with its cluster yet. */
 export function isUnchecked(release: Release): boolean {
@@ -42,8 +41,8 @@ export function awaitsInformers(
 
 /** Blocks until the source has an artifact. A restore clears the status of sources, so any artifact is a new one. */
 export function awaitSource(ctx: ReconcileContext): Blocked | undefined {
-  const { release, now } = ctx;
-  if (!isUnchecked(release) || (isConfirmed(release) && activePin(release, now))) return undefined;
+  const { release, wallTime } = ctx;
+  if (!isUnchecked(release) || (isConfirmed(release) && activePin(release, wallTime))) return undefined;
   // Without the status, the message does not claim that the backup's revision is the applied one.
   const found = currentArtifact({ ...ctx, release: { ...release, status: {} } });
   if (!(found instanceof Blocked)) return undefined;
@@ -54,8 +53,9 @@ export function awaitSource(ctx: ReconcileContext): Blocked | undefined {
 }
 
 /** Blocks a rollout that would undo later changes. Otherwise adds the untracked objects to the inventory. */
-export async function checkRollout(ctx: TargetContext, desired: DesiredState): Promise<Blocked | undefined> {
-  const { release, status, now } = ctx;
+export async function checkRollout(reconcile: ReconcileContext, desired: DesiredState): Promise<Blocked | undefined> {
+  const ctx = { ...reconcile, target: desired.cluster.target };
+  const { release, status, wallTime } = ctx;
   if (!isUnchecked(release)) return undefined;
   if (!isConfirmed(release)) {
     const risk: Risk | undefined = isActionRunning(status)
@@ -65,7 +65,8 @@ export async function checkRollout(ctx: TargetContext, desired: DesiredState): P
   }
   const untracked = await findUntracked(ctx), find = createManifestFinder(desired.objects, release, { hooks: true });
   // Without a new Render from the source, the objects probably belong to a spec that the backup lacks.
-  const isOldRender = activePin(release, now) || desired.rendered.renderRef === getRestoreState(release)?.renderRef;
+  const isOldRender = activePin(release, wallTime) ||
+    desired.rendered.renderRef === getRestoreState(release)?.renderRef;
   const atRisk = untracked.entries.filter((entry) => {
     const { group, version, kind } = entry;
     const apiVersion = group ? `${group}/${version}` : "v1";
@@ -88,9 +89,13 @@ export function needsFullApply(release: Release, { plan }: DesiredState): boolea
 }
 
 /** Blocks a retirement that still has objects to delete, because the Release may have been resumed after the backup. */
-export async function checkRetirement(ctx: TargetContext): Promise<Blocked | undefined> {
+export async function checkRetirement(
+  ctx: ReconcileContext,
+  { target }: ConnectedCluster,
+): Promise<Blocked | undefined> {
   if (!isUnchecked(ctx.release)) return undefined;
-  const untracked = await findUntracked(ctx), count = untracked.entries.length + managedEntries(ctx.inventory()).length;
+  const untracked = await findUntracked({ ...ctx, target }),
+    count = untracked.entries.length + managedEntries(ctx.inventory()).length;
   if (count > 0 && !isConfirmed(ctx.release)) {
     return needsConfirmation(ctx.release, "uninstall the retired application");
   }
@@ -117,11 +122,9 @@ export async function checkDeletion(ctx: ReconcileContext): Promise<Blocked | un
 }
 
 /** Removes the annotations when the first rollout after the restore has a result. */
-export async function finishCatchUp(ctx: ReconcileContext): Promise<void> {
-  const { release, status } = ctx;
-  const hasResult = conditionStatus(status, "RolloutSucceeded") !== "Unknown" ||
-    release.spec.desiredState === "Retired";
-  if (getRestoreState(release)?.checked && hasResult) await writeState(ctx, undefined);
+export async function finishCatchUp(ctx: ReconcileContext, { rollout, retirement }: Outcome): Promise<void> {
+  const hasResult = retirement || (rollout && rolloutStatus(ctx.status) !== "Unknown");
+  if (getRestoreState(ctx.release)?.checked && hasResult) await writeState(ctx, undefined);
 }
 
 async function accept(ctx: ReconcileContext, { entries, hooks, listErrors }: Recovery): Promise<void> {

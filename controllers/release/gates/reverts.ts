@@ -31,13 +31,13 @@ export interface Risk {
  * that Convoy last applied, so this needs no clock and ignores drift.
  */
 export async function describeReverts(
-  ctx: Uses<"release" | "status" | "now" | "client" | "target" | "signal">,
+  ctx: Uses<"release" | "status" | "wallTime" | "client" | "target" | "signal">,
   { items, objects }: DesiredState,
 ): Promise<Risk | undefined> {
-  const { release, status, now, target, signal } = ctx, active = getRestoreState(release)?.renderRef;
+  const { release, status, wallTime, target, signal } = ctx, active = getRestoreState(release)?.renderRef;
   // A pin does not follow the source, so all of its Render comes from the backup.
-  const stored = active && !activePin(release, now) && await loadStoredObjects(active, release, ctx.client);
-  const overridden = stored && applyOverrides(stored, release, now);
+  const stored = active && !activePin(release, wallTime) && await loadStoredObjects(active, release, ctx.client);
+  const overridden = stored && applyOverrides(stored, release, wallTime);
   const findOld = createManifestFinder(
     !overridden || overridden instanceof Blocked ? objects : overridden.objects,
     release,

@@ -2,7 +2,7 @@
 import { activeRender, durationMs, type HookRecord, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import { type HookPhase, runsToCompletion } from "../../../shared/render/pipeline/mod.ts";
 import { hookId, recordedHooks } from "../../../shared/status/inventory/mod.ts";
-import { conditionStatus, hasSucceeded } from "../common/queries.ts";
+import { hasSucceeded, rolloutStatus } from "../common/queries.ts";
 import { earliestRequeue } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import { findLegacySyncHooks } from "../desired/legacy_hooks.ts";
@@ -32,7 +32,7 @@ export function rolloutHookContext(
       return timeout ? { timeout: durationMs(timeout), ...hook } : hook;
     });
   const attemptedAt = Math.max(startedAt, Date.parse(last?.startedAt ?? "") || 0);
-  const isUnobserved = ctx.healthOutage !== undefined && conditionStatus(status, "RolloutSucceeded") !== "False";
+  const isUnobserved = ctx.healthOutage !== undefined && rolloutStatus(status) !== "False";
   return {
     ...ctx,
     hooks,
@@ -72,7 +72,7 @@ export async function checkHooks(ctx: HookContext & Uses<"objects">, isHealthy: 
  */
 export function getHooksEndTime(
   inventory: ReleaseInventory | undefined,
-  { release: { spec }, status, now }: Uses<"release" | "status" | "now">,
+  { release: { spec }, status, now, wallTime }: Uses<"release" | "status" | "now" | "wallTime">,
 ): number {
   const renderRef = activeRender(status)?.renderRef;
   const phases = ["PreApply", "Sync", ...(spec.postHooks === "AfterApply" ? ["PostApply"] : [])];
@@ -80,7 +80,9 @@ export function getHooksEndTime(
     const startedAt = Date.parse(record.startedAt!), { timeoutSeconds } = record;
     if (!runsToCompletion(record)) return startedAt;
     const timeout = timeoutSeconds ? timeoutSeconds * 1000 : durationMs(spec.timeout);
-    return finishTime(record) ?? Math.min(now, startedAt + timeout);
+    // The health loop records the end by the wall clock.
+    const finishedAt = finishTime(record);
+    return Math.min(now, finishedAt === undefined ? startedAt + timeout : finishedAt + now - wallTime);
   };
   const started = recordedHooks(inventory).filter((r) => r.renderRef === renderRef && r.startedAt);
   return Math.max(0, ...started.filter((record) => phases.includes(record.phase)).map(getEndTime));

@@ -1,15 +1,18 @@
 /** Runs the last action requested through /lifecycle and reports its progress. @module */
-import type { HealthState, ReleaseStatus } from "../../../shared/api/mod.ts";
+import type { HealthState, Release, ReleaseStatus } from "../../../shared/api/mod.ts";
 import { isSuspendable } from "../../../shared/cluster/apply/mod.ts";
+import type { Blocked } from "../common/blocked.ts";
 import { formatList, formatObjectRef } from "../common/format.ts";
 import { isActionRunning, isHealthyOrSuspended } from "../common/queries.ts";
-import { appliedStatus } from "../common/reasons.ts";
+import { appliedStatus } from "../../../shared/api/state/mod.ts";
+import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
 import type { RolloutResult } from "../rollout/result.ts";
-import type { ActionProgress } from "./progress.ts";
+import { type ActionProgress, blockedActionProgress } from "./progress.ts";
 import { type RestartContext, restartWorkloads } from "./restart.ts";
 import { formatCount } from "../../common/mod.ts";
 
+const DESIRED_STATES: Readonly<Record<string, string>> = { Suspend: "Suspended", Resume: "Running", Retire: "Retired" };
 const ACTION_POLL_MS = 15_000;
 /** States of a suspended workload that may still have pods. */
 const NOT_STOPPED: ReadonlySet<HealthState | undefined> = new Set([undefined, "Progressing", "Unknown"]);
@@ -19,19 +22,29 @@ export async function reconcileAction(
   ctx: RestartContext,
   items: readonly ApplyItem[],
   rollout: RolloutResult,
+  blocked: Blocked | undefined,
 ): Promise<ActionProgress | undefined> {
-  const { status } = ctx, { reason, message } = rollout.applied;
-  if (status.lifecycle?.action !== "Restart" || !isActionRunning(status)) return evaluateAction(status, rollout);
+  const { status } = ctx;
+  const { reason, message } = rollout.applied;
+  if (status.lifecycle?.action !== "Restart" || !isActionRunning(status)) return evaluateAction(ctx, rollout, blocked);
   // A restart waits for an apply in progress, but not for one that has failed.
   return appliedStatus(reason) === "Unknown" ? waitingFor(message) : await restartWorkloads(ctx, items);
 }
 
-/** Checks whether the state that a Suspend, Resume or Rollback requests has been reached. */
+/**
+ * Checks whether the state that a Suspend, Resume or Rollback requests has been reached.
+ * @param blocked set if `rollout` is that of the fallback Render
+ */
 export function evaluateAction(
-  { lifecycle, history }: ReleaseStatus,
+  { release, status }: Uses<"release" | "status">,
   { applied, verdict, entries, healthOutage }: RolloutResult,
+  blocked: Blocked | undefined,
 ): ActionProgress | undefined {
+  const { lifecycle, history } = status;
   if (!lifecycle || lifecycle.action === "Restart") return undefined;
+  const undone = describeUndone(release, status);
+  if (undone) return { failed: undone };
+  if (lifecycle.action === "Rollback" && blocked) return blockedActionProgress(blocked);
   if (appliedStatus(applied.reason) === "Unknown") return waitingFor(applied.message);
   if (applied.reason !== "Applied" && applied.reason !== "PruneBlocked") return { failed: applied.message };
   if (lifecycle.action === "Rollback") {
@@ -48,6 +61,16 @@ export function evaluateAction(
   if (degraded.length > 0) return { failed: `degraded: ${formatList(degraded.map(formatObjectRef))}` };
   if (pending.length > 0) return waitingFor(`waiting for ${formatList(pending.map(formatObjectRef))}`);
   return { done: `${formatCount(workloads.length, "workload")} ${isSuspend ? "stopped" : "healthy"}` };
+}
+
+/** Returns why the spec no longer has the state that the action requested, if that is so. */
+function describeUndone({ spec }: Release, { lifecycle, pin }: ReleaseStatus): string | undefined {
+  const { action, requestedAt } = lifecycle!;
+  if (action === "Rollback") {
+    const isReplaced = pin?.since !== undefined && requestedAt !== undefined && pin.since !== requestedAt;
+    return !pin || isReplaced ? "spec.pin no longer selects the Render to return to" : undefined;
+  }
+  return DESIRED_STATES[action] === spec.desiredState ? undefined : `spec.desiredState is ${spec.desiredState}`;
 }
 
 function waitingFor(pending: string): ActionProgress {

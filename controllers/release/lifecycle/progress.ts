@@ -1,6 +1,6 @@
 /** The progress of a lifecycle action, which `LifecycleSucceeded` reports. @module */
 import type { Blocked } from "../common/blocked.ts";
-import { appliedStatus } from "../common/reasons.ts";
+import { appliedStatus } from "../../../shared/api/state/mod.ts";
 
 /** The state of a lifecycle action, with its message. `after` is the delay until the next check, in ms. */
 export type ActionProgress = { done: string } | { failed: string } | { pending: string; after?: number };

@@ -12,7 +12,10 @@ import { type DeleteHooks, hasPhaseStarted, runDeleteHooks } from "../hooks/unin
 import { removeAll, type RemoveAllContext } from "../prune/remove_all.ts";
 import { findClaims, waitForSuccessors } from "../prune/successor.ts";
 
-export type UninstallContext = HookDeps & RemoveAllContext & Uses<"now" | "peers" | "releases" | "healthOutage">;
+export type UninstallContext =
+  & HookDeps
+  & RemoveAllContext
+  & Uses<"now" | "wallTime" | "peers" | "releases" | "healthOutage">;
 
 /** Advances the uninstall, and returns undefined when it is complete. The caller clears or deletes the inventory. */
 export async function uninstall(

@@ -1,5 +1,4 @@
-/** Finalizes a deleted Release: removes its objects, its inventory and its finalizer. Each step is idempotent. @module */
-import { relatedReleases } from "../peers/foreign_releases.ts";
+/** Mode Delete: removes the objects, the inventory and the finalizer. Each step is idempotent. @module */
 import {
   clusterKey,
   durationMs,
@@ -21,14 +20,13 @@ import {
   toMembershipEntry,
 } from "../../../shared/status/inventory/mod.ts";
 import { Blocked, catchTargetErrors } from "../common/blocked.ts";
-import { formatList } from "../common/format.ts";
-import { releasesOfTenant } from "../common/indexes.ts";
 import { DELETION_POLICY_ANNOTATION, isOrphaned } from "../common/queries.ts";
 import { toObjectKey } from "../common/object_key.ts";
 import { earliestRequeue, POLL_MS } from "../common/requeue.ts";
 import type { TargetDeps, Uses } from "../context.ts";
-import { findTerminatingHigherWaves } from "../gates/cluster_wave.ts";
-import { findTerminatingDependents } from "../gates/dependencies.ts";
+import { checkDependents, checkHigherWaves } from "../gates/deletion_order.ts";
+import type { Gate } from "../gates/gate.ts";
+import { checkDeletion } from "../gates/restore.ts";
 import { loadDeleteHooks } from "../hooks/uninstall.ts";
 import { omitTerminatingNamespace } from "../lifecycle/host_namespace.ts";
 import { uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
@@ -36,19 +34,33 @@ import { checkGrants, getTarget } from "../preconditions.ts";
 import { describeRecovery, findByOwnerLabel } from "../prune/recover.ts";
 import { orphanEntries } from "../prune/remove.ts";
 import { formatCount, ignoreNotFound } from "../../common/mod.ts";
+import type { Mode } from "./mode.ts";
 
-type FinalizeContext = Omit<UninstallContext, "target"> & TargetDeps & Uses<"repositories" | "registries" | "foreign">;
+type FinalizeContext = Omit<UninstallContext, "target"> & TargetDeps & Uses<"repositories" | "registries">;
 
-/**
- * Continues the deletion. Returns undefined once the finalizer is removed. After `spec.deletionTimeout` the deletion is
- * reported as failed, but it is still retried.
- */
-export async function finalize(ctx: FinalizeContext): Promise<Blocked | undefined> {
-  const { release, now, pruneCache } = ctx;
-  ctx.peers.forget(keyOf(release));
-  if (!release.metadata.finalizers?.includes(FINALIZER)) return undefined;
-  const blocked = await deleteRelease(ctx);
-  if (!blocked) return undefined;
+export const deleteMode: Mode<Release> = {
+  select(ctx) {
+    ctx.peers.forget(keyOf(ctx.release));
+    return Promise.resolve({ subject: ctx.release });
+  },
+
+  gates: [checkDeletion, whileUninstalling(checkHigherWaves), whileUninstalling(checkDependents)],
+
+  async act(ctx, decision) {
+    if (decision.blocked?.reason === "RestoreBlocked") return { blocked: decision.blocked };
+    if (!ctx.release.metadata.finalizers?.includes(FINALIZER)) return undefined;
+    const blocked = decision.blocked ?? await deleteRelease(ctx);
+    return blocked && { blocked: describeDelay(ctx, blocked) };
+  },
+};
+
+/** The order between Releases matters only while objects have to be deleted. */
+function whileUninstalling(gate: Gate<Release>): Gate<Release> {
+  return (ctx, release) => isOrphaned(release) || ctx.pruneCache.isUninstalled ? undefined : gate(ctx, release);
+}
+
+/** After `spec.deletionTimeout` the deletion is reported as failed, but it is still retried. */
+function describeDelay({ release, now, pruneCache }: FinalizeContext, blocked: Blocked): Blocked {
   const { reason, message, requeueAfter = POLL_MS } = blocked;
   const { deletionTimeout } = release.spec, startedAt = Date.parse(release.metadata.deletionTimestamp ?? "");
   const remaining = deletionTimeout ? startedAt + durationMs(deletionTimeout) - now : Infinity;
@@ -72,31 +84,13 @@ async function deleteRelease(ctx: FinalizeContext): Promise<Blocked | undefined>
     const entries = release.spec.observeOnly ? [] : [...managedEntries(inventory), ...hookEntries(inventory)];
     await orphanObjects(entries, ctx);
   } else if (!pruneCache.isUninstalled) {
-    const blocked = checkHigherWaves(ctx) ?? checkDependents(ctx) ?? await removeObjects(inventory, ctx);
+    const blocked = await removeObjects(inventory, ctx);
     if (blocked) return blocked;
   }
   if (inventory) await deleteInventory(inventory, client, signal);
   pruneCache.isUninstalled = true;
   await removeFinalizer(release, client, signal);
   return undefined;
-}
-
-function checkHigherWaves({ release, releases }: FinalizeContext): Blocked | undefined {
-  const higher = findTerminatingHigherWaves(release, releasesOfTenant(releases, release)).filter((other) =>
-    !isOrphaned(other)
-  );
-  if (higher.length === 0) return;
-  const names = formatList(higher.map((o) => `${o.metadata.name} (wave ${o.spec.clusterWave})`));
-  const message =
-    `Cluster wave ${release.spec.clusterWave} waits for higher waves that are also being deleted: ${names}`;
-  return new Blocked("Deleting", message, POLL_MS);
-}
-
-function checkDependents(ctx: FinalizeContext): Blocked | undefined {
-  const dependents = findTerminatingDependents(relatedReleases(ctx), ctx.release).filter((other) => !isOrphaned(other));
-  if (dependents.length === 0) return;
-  const names = formatList(dependents.map((other) => other.metadata.name).sort());
-  return new Blocked("Deleting", `Waiting for dependents that are also being deleted: ${names}`, POLL_MS);
 }
 
 /** Reads the inventory from the API server, because a stale cache would leave objects behind permanently. */
@@ -206,20 +200,6 @@ async function orphanObjects(entries: readonly ManagedEntry[], ctx: FinalizeCont
 async function deleteInventory(inventory: ReleaseInventory, client: KubeClient, signal: AbortSignal): Promise<void> {
   const { uid } = inventory.metadata, options = { signal, ...(uid ? { preconditions: { uid } } : {}) };
   await ignoreNotFound(client.delete(RELEASE_INVENTORIES, toObjectKey(inventory.metadata), options));
-}
-
-/** Adds the finalizer with an Update unless the Release has it or is being deleted. Returns the current Release. */
-export async function ensureFinalizer(
-  { client, writer }: Uses<"client" | "writer">,
-  release: Release,
-  signal: AbortSignal,
-): Promise<Release> {
-  const { finalizers = [], deletionTimestamp } = release.metadata;
-  if (deletionTimestamp || finalizers.includes(FINALIZER)) return release;
-  const metadata = { ...release.metadata, finalizers: [...finalizers, FINALIZER] };
-  const updated = await client.update<Release>(RELEASES, { ...release, metadata }, { signal });
-  writer.writeCache.record(updated);
-  return updated;
 }
 
 async function removeFinalizer(release: Release, client: KubeClient, signal: AbortSignal): Promise<void> {

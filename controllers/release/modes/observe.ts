@@ -1,82 +1,114 @@
-/** Lists the objects of a Render for the drift and health loops, without applying them. See docs/migrating.md. @module */
+/**
+ * Mode Observe: stores the Render in `status.next` and lists its objects for the drift and health loops, without applying
+ * them. See docs/migrating.md.
+ * @module
+ */
 import type { Release } from "../../../shared/api/mod.ts";
+import { reasonHas } from "../../../shared/api/state/mod.ts";
+import type { Target } from "../../../shared/cluster/target/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
 import { isPrerequisite, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
 import { membershipWriter, monitoredEntries, toMembershipEntry } from "../../../shared/status/inventory/mod.ts";
 import { formatCount } from "../../common/mod.ts";
 import { Blocked, catchTargetErrors } from "../common/blocked.ts";
 import { isSyncRequested } from "../common/queries.ts";
-import { earliestRequeue } from "../common/requeue.ts";
 import type { ReconcileContext } from "../context.ts";
 import { preferredCandidate } from "../desired/candidates.ts";
-import { checkGrantedObjects } from "../gates/granted_objects.ts";
 import { resolveItems } from "../desired/items.ts";
 import { applyOverrides } from "../desired/overrides.ts";
 import { awaitArtifact } from "../desired/select_render.ts";
+import { type Gate, passGates } from "../gates/gate.ts";
+import { checkGrantedObjects } from "../gates/granted_objects.ts";
 import { replaceNext } from "../next_render.ts";
-import { getTarget } from "../preconditions.ts";
+import { checkPreconditions, getTarget } from "../preconditions.ts";
 import { loadOrRecoverEntries } from "../prune/recover.ts";
-import type { StatusBuilder } from "../status/builder.ts";
-import type { Outcome } from "../status/compute.ts";
-import { recordSyncHandled } from "../status/requests.ts";
+import type { Rendered } from "../render/renderer.ts";
+import type { Outcome } from "../status/outcome.ts";
+import type { Mode } from "./mode.ts";
+
+interface Observed {
+  target: Target;
+  rendered: Rendered;
+  /** The rendered objects with overrides applied. */
+  objects: readonly Unstructured[];
+}
+
+const GATES: readonly Gate<Observed>[] = [
+  ({ release }, { objects, target }) => checkGrantedObjects(objects, release, target),
+];
+
+export const observeMode: Mode<Observed> = {
+  async select(ctx) {
+    const cluster = await checkPreconditions(ctx);
+    return { subject: cluster instanceof Blocked ? cluster : await selectObserved(ctx) };
+  },
+
+  gates: GATES,
+
+  async act(ctx, { subject, blocked }) {
+    if (subject) return await observe(ctx, subject);
+    // A paused Release keeps observing.
+    if (blocked!.reason === "Suspended") return await continueObservation(ctx, blocked!);
+    return { blocked, isSyncHandled: !reasonHas(blocked!.reason, "targetUnavailable") };
+  },
+};
+
+/** Keeps the observation up to date while something else is reported, such as the wait of a takeover. */
+export async function continueObservation(ctx: ReconcileContext, blocked: Blocked): Promise<Outcome> {
+  if (reasonHas(blocked.reason, "targetUnavailable")) return { blocked };
+  const subject = await catchTargetErrors(ctx.release, async () => passGates(ctx, GATES, await selectObserved(ctx)));
+  const outcome = subject instanceof Blocked ? { blocked: subject } : await observe(ctx, subject);
+  return { ...outcome, blocked, isSyncHandled: true, requeueAfter: outcome.blocked?.requeueAfter };
+}
+
+async function selectObserved(ctx: ReconcileContext): Promise<Observed | Blocked> {
+  const { release, wallTime } = ctx;
+  if (release.spec.desiredState === "Retired") return describeObservation(release);
+  try {
+    const candidate = await preferredCandidate(ctx, isSyncRequested(ctx));
+    const rendered = candidate instanceof Blocked ? candidate : await candidate.load();
+    if (rendered instanceof Blocked) return rendered;
+    const overridden = applyOverrides(rendered.objects, release, wallTime);
+    if (overridden instanceof Blocked) return overridden;
+    return { target: await getTarget(ctx), rendered, objects: overridden.objects };
+  } catch (error) {
+    if (!(error instanceof ArtifactPendingError)) throw error;
+    const { reason, message } = awaitArtifact(release, error);
+    return new Blocked(reason, message, error.retryMs);
+  }
+}
+
+async function observe(ctx: ReconcileContext, { target, rendered, objects }: Observed): Promise<Outcome> {
+  const { release, writer } = ctx;
+  const { renderRef, revision, digest, notes } = rendered;
+  const result = await catchTargetErrors(release, async (): Promise<Outcome | Blocked> => {
+    const items = await resolveItems(
+      selectManagedObjects(objects),
+      release,
+      target,
+      objects.filter(isPrerequisite),
+      monitoredEntries(ctx.inventory()),
+    );
+    if (items instanceof Blocked) return items;
+    // Objects that the Release applied earlier stay in the inventory, so that they are tracked when it continues.
+    const entries = (await loadOrRecoverEntries({ ...ctx, target })).map(toMembershipEntry);
+    const observed = items.map((item) => ({ ...item, renderRef }));
+    const next = await replaceNext(
+      ctx,
+      rendered,
+      () => membershipWriter.run({ writer, release, inventory: ctx.inventory(), entries, observed }),
+    );
+    const blocked = describeObservation(release, `; comparing ${formatCount(items.length, "object")} of ${revision}`);
+    return { blocked, next, notes, ...digest !== undefined && { attemptedRevision: revision } };
+  });
+  return { ...result instanceof Blocked ? { blocked: result } : result, isSyncHandled: true };
+}
 
 /** Also names a state that was requested before the observation began, because the takeover would enforce it. */
-export function blockWhileObserving({ spec: { desiredState = "Running" } }: Release, detail = ""): Blocked {
+function describeObservation({ spec: { desiredState = "Running" } }: Release, detail = ""): Blocked {
   const pending = desiredState === "Running"
     ? ""
     : `; spec.desiredState ${desiredState} takes effect when spec.observeOnly is removed, unless you set it to Running`;
   return new Blocked("ObserveOnly", `spec.observeOnly is true, so nothing is applied${detail}${pending}`);
-}
-
-const TARGET_UNAVAILABLE: ReadonlySet<string> = new Set(["ClusterNotFound", "ClusterUnreachable", "NotGranted"]);
-
-/**
- * Stores the Render in `status.next` and lists its objects in the inventory. This continues after `spec.observeOnly` is
- * switched off, until the takeover starts. Returns the outcome to report.
- */
-export async function reconcileObservation(
-  ctx: ReconcileContext,
-  builder: StatusBuilder,
-  outcome: Outcome,
-): Promise<Outcome> {
-  const { release, status } = ctx, { blocked } = outcome;
-  if (!status.observedSince || !blocked || TARGET_UNAVAILABLE.has(blocked.reason)) return outcome;
-  const result = release.spec.desiredState === "Retired"
-    ? blocked
-    : await catchTargetErrors(release, () => observe(ctx, builder)).catch((error) => {
-      if (!(error instanceof ArtifactPendingError)) throw error;
-      const { reason, message } = awaitArtifact(release, error);
-      return new Blocked(reason, message, error.retryMs);
-    });
-  recordSyncHandled(builder);
-  if (blocked.reason === "ObserveOnly" && release.spec.observeOnly) return { ...outcome, blocked: result };
-  return { ...outcome, requeueAfter: earliestRequeue(outcome.requeueAfter, result.requeueAfter) };
-}
-
-async function observe(ctx: ReconcileContext, builder: StatusBuilder): Promise<Blocked> {
-  const { release, status, now, writer } = ctx;
-  const candidate = await preferredCandidate(ctx, isSyncRequested(release, status));
-  const rendered = candidate instanceof Blocked ? candidate : await candidate.load();
-  if (rendered instanceof Blocked) return rendered;
-  const overridden = applyOverrides(rendered.objects, release, now);
-  if (overridden instanceof Blocked) return overridden;
-  const target = await getTarget(ctx), { objects } = overridden, { renderRef, revision } = rendered;
-  const items = await checkGrantedObjects(objects, release, target) ?? await resolveItems(
-    selectManagedObjects(objects),
-    release,
-    target,
-    objects.filter(isPrerequisite),
-    monitoredEntries(ctx.inventory()),
-  );
-  if (items instanceof Blocked) return items;
-  // Objects that the Release applied earlier stay in the inventory, so that they are tracked when it continues.
-  const entries = (await loadOrRecoverEntries({ ...ctx, target })).map(toMembershipEntry);
-  const observed = items.map((item) => ({ ...item, renderRef }));
-  builder.status.next = await replaceNext(
-    ctx,
-    rendered,
-    () => membershipWriter.run({ writer, release, inventory: ctx.inventory(), entries, observed }),
-  );
-  if (rendered.digest !== undefined) builder.status.attemptedRevision = revision;
-  return blockWhileObserving(release, `; comparing ${formatCount(items.length, "object")} of ${revision}`);
 }

@@ -1,4 +1,4 @@
-/** Retires a Release, which deletes its objects but keeps the Release, its Renders and its history. @module */
+/** Mode Retire: deletes the objects, but keeps the Release, its Renders and its history. @module */
 import { activeRender } from "../../../shared/api/mod.ts";
 import {
   managedEntries,
@@ -6,15 +6,28 @@ import {
   monitoredEntries,
   recordedHooks,
 } from "../../../shared/status/inventory/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked, catchTargetErrors } from "../common/blocked.ts";
 import type { Uses } from "../context.ts";
+import { checkRetirement } from "../gates/restore.ts";
 import { writeRecords } from "../hooks/context.ts";
 import { loadDeleteHooks } from "../hooks/uninstall.ts";
 import type { ActionProgress } from "../lifecycle/progress.ts";
 import { uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
+import { checkPreconditions, type ConnectedCluster } from "../preconditions.ts";
+import type { Mode } from "./mode.ts";
+
+export const retireMode: Mode<ConnectedCluster> = {
+  select: async (ctx) => ({ subject: await checkPreconditions(ctx) }),
+  gates: [checkRetirement],
+  async act(ctx, { subject, blocked }) {
+    if (!subject) return { blocked };
+    const outcome = await catchTargetErrors(ctx.release, () => retire({ ...ctx, target: subject.target }));
+    return outcome instanceof Blocked ? { blocked: outcome } : outcome;
+  },
+};
 
 /** Continues the retirement. The inventory is emptied last, so that a crash leaves no untracked objects. */
-export async function retire(
+async function retire(
   ctx: UninstallContext & Uses<"status">,
 ): Promise<{ blocked: Blocked; retirement: "InProgress" | "Done"; action: ActionProgress }> {
   const { release, status, inventory, writer } = ctx;

@@ -13,7 +13,7 @@ import { managedEntries, type ManagedEntry } from "../../../shared/status/invent
 import type { WriteThroughCache } from "../../../shared/status/release/mod.ts";
 import { releasesOfTenant } from "../common/indexes.ts";
 import { activePin, isDeletedOrRetired } from "../common/queries.ts";
-import type { AppliedReason } from "../common/reasons.ts";
+import { type AppliedReason, isCurrent } from "../../../shared/api/state/mod.ts";
 import { hasOtherValuesCommit } from "./shared_values.ts";
 import { getSourceArtifact, isPartial, type SourceOverlap, sourceOverlap } from "./source_overlap.ts";
 
@@ -43,8 +43,8 @@ export interface Peer {
 const MAX_TRACKED_PEERS = 16;
 
 interface PeerDeps {
-  releases: Informer<Release>;
-  inventories: Informer<ReleaseInventory>;
+  releases: Pick<Informer<Release>, "byIndex">;
+  inventories: Pick<Informer<ReleaseInventory>, "get">;
   writeCache: WriteThroughCache;
   sources: SourceDeps;
 }
@@ -83,7 +83,7 @@ export class PeerReleases {
 
   /** Whether the peer has rendered the newest revision of its source with its current spec. */
   isUpToDate({ release, lastRendered }: Peer): boolean {
-    const { metadata: { generation }, status } = release, artifact = getSourceArtifact(release, this.deps.sources);
+    const { status } = release, artifact = getSourceArtifact(release, this.deps.sources);
     // The status of a restored peer says nothing about the current revision.
     if (getRestoreState(release) && !(artifact && lastRendered)) return false;
     if (!artifact) return status?.renderRef !== undefined;
@@ -91,7 +91,7 @@ export class PeerReleases {
     // The status shows whether the peer rendered the revision before the controller restarted.
     const applied = findCondition(status?.conditions, "Applied");
     const { digest, revision = "" } = status?.source ?? {};
-    return applied?.status === "True" && applied.observedGeneration === generation &&
+    return applied?.status === "True" && isCurrent(applied, release) &&
       isSameRevision({ digest, revision }, artifact);
   }
 
@@ -109,8 +109,13 @@ export class PeerReleases {
    * Whether a Release is still at another revision of the source that both read, so that its status is outdated. A pinned
    * Release is never behind.
    */
-  isBehind(other: Release, release: Release, rendered: { digest?: string; revision: string }, now: number): boolean {
-    if (rendered.digest === undefined || activePin(other, now)) return false;
+  isBehind(
+    other: Release,
+    release: Release,
+    rendered: { digest?: string; revision: string },
+    wallTime: number,
+  ): boolean {
+    if (rendered.digest === undefined || activePin(other, wallTime)) return false;
     return hasOtherValuesCommit(other, release, rendered) ||
       (this.sourceOverlap(release, other) === "object" && !isSameRevision(other.status?.source, rendered));
   }

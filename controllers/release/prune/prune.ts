@@ -90,7 +90,7 @@ export function canCheckPeers({ digest, isFallback }: PruneContext["rendered"]):
 
 /** Returns a blocked result if deleting the entries exceeds `spec.maxPrune` or `spec.hub.maxDelete` and has not been confirmed. */
 export async function checkPruneLimit(
-  ctx: PruneContext,
+  ctx: RemoveContext & Uses<"status" | "rendered" | "inventory">,
   entries: readonly ManagedEntry[],
   options: RemoveOptions,
 ): Promise<PruneResult | undefined> {

@@ -10,7 +10,7 @@ import { type RemoveContext, removeEntries } from "./remove.ts";
 import { findPendingPeers } from "./successor.ts";
 import { formatCount } from "../../common/mod.ts";
 
-export type RemoveAllContext = RemoveContext & Uses<"now" | "events" | "pruneCache">;
+export type RemoveAllContext = RemoveContext & Uses<"now" | "wallTime" | "events" | "pruneCache">;
 
 interface PendingRemoval {
   /** Messages about the objects and Releases that the uninstall is waiting for. */

@@ -27,7 +27,7 @@ export function isSameHelmRelease(a: Release, b: Release): boolean {
  * @param hasHooks also waits for existing Releases to render a new commit, which otherwise only the deletion of objects does
  */
 export function waitForSuccessors(
-  ctx: Uses<"release" | "peers" | "now" | "hookCache">,
+  ctx: Uses<"release" | "peers" | "now" | "wallTime" | "hookCache">,
   hasHooks: boolean,
 ): Blocked | undefined {
   const { release, peers, now, hookCache } = ctx, { spec, metadata: { generation } } = release;
@@ -73,7 +73,7 @@ export async function findClaims(
  * A peer that the controller has yet to reconcile has no deadline, so downtime cannot use up its time. For the others the
  * deadline follows from stored timestamps. A peer that is pinned or has failed to render is not awaited.
  */
-export function findPendingPeers({ release, peers, now }: Uses<"release" | "peers" | "now">): string[] {
+export function findPendingPeers({ release, peers, wallTime }: Uses<"release" | "peers" | "wallTime">): string[] {
   if (release.spec.pruneHandover !== "Wait") return [];
   const requestedAt = release.metadata.deletionTimestamp ?? release.status?.lifecycle?.requestedAt;
   return peers.list(release).filter((peer) => {
@@ -83,6 +83,8 @@ export function findPendingPeers({ release, peers, now }: Uses<"release" | "peer
     if (!applied || applied.observedGeneration !== metadata.generation) return true;
     if (applied.reason === "SourceFailed" || applied.reason === "RenderFailed") return false;
     if (applied.status !== "False" && !spec.suspend && peers.hasUnattemptedRevision(other)) return true;
-    return [requestedAt, status?.reconciledAt].some((time) => time && now < Date.parse(time) + HANDOVER_TIMEOUT_MS);
+    return [requestedAt, status?.reconciledAt].some((time) =>
+      time && Math.abs(wallTime - Date.parse(time)) < HANDOVER_TIMEOUT_MS
+    );
   }).map((peer) => keyOf(peer.release));
 }

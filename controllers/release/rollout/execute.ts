@@ -43,7 +43,7 @@ export async function executePlan(
   const { status, applyCache: { results } } = ctx, isDone = hasSucceeded(status);
   let healthPoll = await recheckHealth(ctx, items), pruned: PruneResult | undefined;
   let budget = isDone ? Infinity : MAX_OBJECTS_PER_RECONCILE;
-  const deadline = isDone ? Infinity : ctx.now + MAX_APPLY_MS;
+  const deadline = isDone ? Infinity : ctx.startedAt + MAX_APPLY_MS;
   const inventory = ctx.inventory(), entries = entriesById(inventory);
   for (;;) {
     const state = describeObjects(ctx, items, entries);
@@ -57,7 +57,7 @@ export async function executePlan(
       budget -= unsent.length;
       await sendObjects(ctx, findPrerequisites(batch, items).filter((item) => item.wave > next.wave), entries);
       await sendObjects(ctx, batch, entries, deadline);
-      if (ctx.clock.now() >= deadline) budget = 0;
+      if (ctx.clock.monotonic() >= deadline) budget = 0;
       awaitPendingHandovers(ctx);
       healthPoll = await recheckHealth(ctx, items);
     } else if (next.do === "hooks") {

@@ -1,8 +1,8 @@
 /** Combines apply results and health into the result of a rollout. @module */
 import { durationMs, type InventoryEntry, type ReleaseInventory, type ReleaseStatus } from "../../../shared/api/mod.ts";
 import { entryId, type EntryKey, entryKey } from "../../../shared/status/inventory/mod.ts";
-import { conditionStatus, hasSucceeded } from "../common/queries.ts";
-import { type AppliedReason, appliedStatus } from "../common/reasons.ts";
+import { hasSucceeded, rolloutStatus } from "../common/queries.ts";
+import { type AppliedReason, appliedStatus } from "../../../shared/api/state/mod.ts";
 import { earliestRequeue } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import { getHooksEndTime } from "../hooks/rollout.ts";
@@ -64,17 +64,19 @@ interface Observations extends Omit<RolloutResult, "waves" | "verdict">, Pick<Ro
 
 /** Computes `status.waves` and the value of `RolloutSucceeded` from the observations of a reconcile. */
 export function toRolloutResult(
-  ctx: Uses<"release" | "status" | "now" | "inventory" | "applyCache" | "healthOutage" | "heartbeats">,
+  ctx: Uses<
+    "release" | "status" | "now" | "inventory" | "applyCache" | "wallTime" | "healthOutage" | "healthRecoveredAt"
+  >,
   { hooks, pruning, isTransient, ...result }: Observations,
 ): RolloutResult {
   const { release: { spec }, status, now, applyCache: { results } } = ctx, { applied, entries } = result;
   const hasStarted = (wave: number) => entries.some((entry) => entry.wave === wave && results.has(entryId(entry)));
   const waves = computeWaves(entries, status.waves ?? [], now, hasStarted);
-  const isRunning = (conditionStatus(status, "RolloutSucceeded") ?? "Unknown") === "Unknown";
+  const isRunning = rolloutStatus(status) === "Unknown";
   // Timeouts start again after an outage of the health loop, during which the rollout could not advance.
-  const recoveredAt = isRunning ? ctx.heartbeats?.recoveredAt("health", ctx.release) ?? 0 : 0;
+  const recoveredAt = isRunning ? ctx.healthRecoveredAt : 0;
   const notBefore = Math.max(getHooksEndTime(ctx.inventory(), ctx), recoveredAt);
-  const isTolerated = isTransient && conditionStatus(status, "RolloutSucceeded") === "Unknown";
+  const isTolerated = isTransient && rolloutStatus(status) === "Unknown";
   const verdict = evaluateRollout({
     entries,
     applied: {

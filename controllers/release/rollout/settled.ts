@@ -9,7 +9,7 @@ import { rolloutEntries, type RolloutResult, toRolloutResult } from "./result.ts
 
 /** Evaluates the waves and the rollout from the health in the inventory. */
 export function evaluateSettled(
-  ctx: SettledContext & Uses<"peers" | "healthOutage" | "heartbeats">,
+  ctx: SettledContext & Uses<"peers" | "healthOutage" | "healthRecoveredAt">,
   { settledRef: renderRef, source }: SettledState,
   isFallback: boolean,
 ): RolloutResult {

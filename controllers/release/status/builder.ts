@@ -1,38 +1,56 @@
-/** The working copy of a Release's status during one reconcile. @module */
-import { describeRollback, type Release, type ReleaseStatus } from "../../../shared/api/mod.ts";
-import { cloneJson } from "../../../shared/base/json/mod.ts";
-import type { Clock } from "../../../shared/base/runtime/mod.ts";
-import { keyOf } from "../../../shared/kube/client/mod.ts";
+/** The working copy from which the functions in this folder build a new status. @module */
+import type { Release, ReleaseStatus } from "../../../shared/api/mod.ts";
+import { type AppliedReason, appliedStatus } from "../../../shared/api/state/mod.ts";
 import { findCondition, setCondition } from "../../../shared/kube/controller/mod.ts";
-import { type WriterDeps, writeReleaseStatus } from "../../../shared/status/release/mod.ts";
-import { type ControllerCondition, hasSucceeded } from "../common/queries.ts";
-import { type AppliedReason, appliedStatus, type RolloutReason } from "../common/reasons.ts";
-import { setRolloutResult } from "./history.ts";
+import type { ControllerCondition } from "../common/queries.ts";
+import type { Uses } from "../context.ts";
 
-type ConditionStatus = "True" | "False" | "Unknown";
+export type Condition = NonNullable<ReleaseStatus["conditions"]>[number];
 
-/** A copy of the cached status, with setters for the controller's conditions. */
+/** What every computation of the status reads. */
+export type StatusInputs = Uses<"release" | "now" | "wallTime" | "syncRequest"> & {
+  statusWriter: { readonly written: Release };
+};
+
+/** A copy of a status, with setters for the controller's conditions. The original is never modified. */
 export class StatusBuilder {
+  /** Only its own fields and those of `remediation` and `lifecycle` may be assigned. Other values are shared. */
   readonly status: ReleaseStatus;
-  /** The Release as cached or as last written. Changes are relative to it. */
-  base: Release;
+  readonly release: Release;
+  readonly now: number;
+  readonly wallTime: number;
+  readonly syncRequest: string | undefined;
+  /** The status as cached or as last written. */
+  readonly written: ReleaseStatus;
 
-  /** @param now the start of the reconcile, in ms since the epoch */
-  constructor(readonly release: Release, readonly now: number) {
-    this.base = release;
-    this.status = cloneJson(release.status ?? {});
-    if (release.metadata.generation !== undefined) this.status.observedGeneration = release.metadata.generation;
+  constructor({ release, now, wallTime, syncRequest, statusWriter }: StatusInputs, status: ReleaseStatus) {
+    const { remediation, lifecycle } = status;
+    this.status = {
+      ...status,
+      ...remediation && { remediation: { ...remediation } },
+      ...lifecycle && { lifecycle: { ...lifecycle } },
+    };
+    this.release = release;
+    this.now = now;
+    this.wallTime = wallTime;
+    this.syncRequest = syncRequest;
+    this.written = statusWriter.written.status ?? {};
   }
 
-  condition(type: ControllerCondition): NonNullable<ReleaseStatus["conditions"]>[number] | undefined {
+  condition(type: ControllerCondition): Condition | undefined {
     return findCondition(this.status.conditions, type);
   }
 
-  set(type: ControllerCondition, status: ConditionStatus, reason: string, message: string): void {
-    // The transition time is relative to the stored status, because a value that was never written is not a transition.
-    const observedGeneration = this.release.metadata.generation;
+  set(
+    type: ControllerCondition,
+    status: "True" | "False" | "Unknown",
+    reason: string,
+    message: string,
+    observedGeneration = this.release.metadata.generation,
+  ): void {
     const condition = { type, status, reason, message: message.slice(0, 4096), observedGeneration };
-    const next = findCondition(setCondition(this.base.status?.conditions, condition, this.now), type)!;
+    // The transition time is relative to the stored status, because a value that was never written is not a transition.
+    const next = findCondition(setCondition(this.written.conditions, condition, this.wallTime), type)!;
     const list = this.status.conditions ?? [];
     this.status.conditions = this.condition(type) ? list.map((c) => c.type === type ? next : c) : [...list, next];
   }
@@ -42,28 +60,7 @@ export class StatusBuilder {
     this.set("Applied", appliedStatus(reason), reason, message);
   }
 
-  /**
-   * Sets `RolloutSucceeded` and the result of the last history entry. The result of an automatic rollback goes only into
-   * the history, because the condition must keep reporting the failed revision.
-   */
-  setRolloutSucceeded(status: ConditionStatus, reason: RolloutReason, message: string): void {
-    const isFinal = status === "True" && hasSucceeded(this.status);
-    this.set("RolloutSucceeded", status, reason, message);
-    // No pod ran while suspended, so a rollback must not choose this rollout.
-    const result = status === "True" && this.release.spec.desiredState === "Suspended" ? "Suspended" : reason;
-    const history = setRolloutResult(this.status.history, { status, reason: result, message }, this.now);
-    if (history && !isFinal) this.status.history = history;
-    const rollback = describeRollback(this.status);
-    if (rollback) this.set("RolloutSucceeded", "False", rollback.reason, rollback.message);
-  }
-
   remove(type: "LifecycleSucceeded"): void {
     if (this.condition(type)) this.status.conditions = this.status.conditions!.filter((c) => c.type !== type);
-  }
-
-  /** Writes the status if it has changed. */
-  async write({ writer, clock }: { writer: WriterDeps; clock: Clock }): Promise<void> {
-    await writeReleaseStatus(writer, this.base, this.status, clock.now());
-    this.base = writer.writeCache.latest("Release", keyOf(this.base), this.base) ?? this.base;
   }
 }

@@ -1,94 +1,117 @@
-/** Derives the controller's conditions from the results of a reconcile. @module */
+/** Computes the controller's part of the status from the outcome of a reconcile. @module */
 import {
   activeRender,
   durationMs,
   getRestoreState,
+  GROUP,
   type ReleaseInventory,
   type ReleaseStatus,
 } from "../../../shared/api/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
-import type { Blocked } from "../common/blocked.ts";
-import { conditionStatus, isActionRunning } from "../common/queries.ts";
+import { conditionStatus, hasSucceeded, isActionRunning, rolloutStatus } from "../common/queries.ts";
 import { earliestRequeue, POLL_MS } from "../common/requeue.ts";
+import type { Uses } from "../context.ts";
 import { getHooksEndTime } from "../hooks/rollout.ts";
 import { type ActionProgress, blockedActionProgress } from "../lifecycle/progress.ts";
-import { rolloutStart } from "../rollout/evaluate.ts";
+import { rolloutStart, type RolloutVerdict } from "../rollout/evaluate.ts";
 import type { RolloutResult } from "../rollout/result.ts";
-import type { StatusBuilder } from "./builder.ts";
-import { recordSyncHandled } from "./requests.ts";
+import { recordApproval } from "./approval.ts";
+import { StatusBuilder, type StatusInputs } from "./builder.ts";
+import { setRolloutResult } from "./history.ts";
+import type { Outcome } from "./outcome.ts";
+import { endRemediation, recordRemediation } from "./remediation.ts";
+import { deriveRolloutSucceeded } from "./rollout_condition.ts";
 
-/** The results of the reconcile steps. At least one of `blocked` and `rollout` is set. */
-export interface Outcome {
-  /** The reason why the newest desired state was not applied. A rollout of the previous Render may have run instead. */
-  blocked?: Blocked | undefined;
-  rollout?: RolloutResult;
-  retirement?: "InProgress" | "Done";
-  action?: ActionProgress | undefined;
-  /** The source revision that the controller tried to render. */
-  attemptedRevision?: string | undefined;
-  /** Identifies the inputs of the pinned or newest Render. */
-  inputs?: string | undefined;
-  /** An additional requeue delay in ms. */
-  requeueAfter?: number | undefined;
-}
+/** Limits the size of `status.warnings`. */
+const MAX_WARNINGS = 20;
+const MAX_WARNING_LENGTH = 1024;
 
-/**
- * Updates the status from the outcome. Returns the ms until the next reconcile is needed.
- * @param observedSince when the last outage of the health loop ended (ms), or the current time during an outage
- */
+type ComputeInputs = StatusInputs & Uses<"status" | "inventory" | "healthOutage" | "healthRecoveredAt">;
+
+/** Returns the new status, and the ms until the next reconcile is needed. It modifies none of its arguments. */
 export function computeStatus(
-  builder: StatusBuilder,
-  { blocked, rollout, retirement, action, attemptedRevision, requeueAfter }: Outcome,
-  inventory: ReleaseInventory | undefined,
-  observedSince = 0,
-): number | undefined {
-  const { status, release } = builder, { reason, message } = blocked ?? rollout!.applied;
-  builder.setApplied(reason, message);
-  if (release.metadata.deletionTimestamp) return blocked?.requeueAfter;
-  if (attemptedRevision !== undefined) status.attemptedRevision = attemptedRevision;
-  // A sync request stays pending while the target is unavailable, unless there is nothing to reapply.
-  if (retirement || reason === "RenderFailed" || reason === "RestoreBlocked" || !activeRender(status)) {
-    recordSyncHandled(builder);
-  }
-  // The rollout and the action in a backup do not time out, because their real results are unknown.
-  if (!rollout && !retirement && getRestoreState(release)) return earliestRequeue(requeueAfter, blocked?.requeueAfter);
-  let timeout: number | undefined;
-  if (rollout) recordRollout(builder, rollout);
-  else if (retirement) recordRetirement(status, retirement);
-  else timeout = recordBlockedRollout(builder, blocked!, inventory);
-  const progress = rollout || retirement ? action : blockedActionProgress(blocked!);
-  const needsHealth = rollout
-    ? status.lifecycle?.action !== "Restart"
-    : retirement && inventory?.hooks?.some(({ phase }) => phase === "PreDelete" || phase === "PostDelete");
-  return earliestRequeue(
-    requeueAfter,
-    blocked?.requeueAfter,
-    rollout?.requeueAfter,
-    timeout,
-    recordAction(builder, progress, needsHealth ? observedSince : 0),
-  );
-}
-
-/** Reports an apply as unfinished. Used for writes that must precede a side effect. */
-export function recordCheckpoint(builder: StatusBuilder, message: string): void {
-  delete builder.status.appliedGeneration;
-  delete builder.status.applyingGeneration;
-  builder.setApplied("Progressing", message);
-}
-
-function recordRollout(builder: StatusBuilder, { waves, verdict, entries, completed }: RolloutResult): void {
+  ctx: ComputeInputs,
+  outcome: Outcome,
+): { status: ReleaseStatus; requeueAfter?: number | undefined } {
+  const { blocked, rollout, retirement, checkpoint } = outcome;
+  const builder = new StatusBuilder(ctx, outcome.started ?? ctx.status);
   const { status, release } = builder;
+  const applied = checkpoint ? { reason: "Progressing" as const, message: checkpoint } : blocked ?? rollout!.applied;
+  builder.setApplied(applied.reason, applied.message);
+  if (release.metadata.deletionTimestamp) return { status, requeueAfter: blocked?.requeueAfter };
+  recordSource(builder, outcome, ctx.inventory());
+  if (outcome.hasCheckpoint) {
+    delete status.appliedGeneration;
+    delete status.applyingGeneration;
+  }
+  // A rollout that this reconcile has opened is running, even if nothing has evaluated it yet.
+  const opened = status.history !== ctx.status.history ? progressing(applied.message) : undefined;
+  if (checkpoint) {
+    deriveRolloutSucceeded(builder, opened, false);
+    return { status };
+  }
+
+  recordApproval(builder, outcome);
+  // A sync request stays pending while the target is unavailable, unless there is nothing to reapply.
+  const needsNoApply = retirement || applied.reason === "RenderFailed" || applied.reason === "RestoreBlocked";
+  if (outcome.isSyncHandled || needsNoApply || !activeRender(status)) status.handledSyncRequest = ctx.syncRequest;
+  if (rollout) recordRollout(builder, rollout);
+  if (rollout?.completed && !blocked) endRemediation(builder, rollout.completed.renderRef);
+  if (retirement) recordRetirement(status, retirement);
+  // The rollout and the action in a backup do not time out, because their real results are unknown.
+  const isFromBackup = !rollout && !retirement && getRestoreState(release) !== undefined;
+  const verdict = rollout?.verdict ??
+    (retirement || isFromBackup ? undefined : evaluateBlockedRollout(builder, outcome, ctx.inventory())) ?? opened;
+  if (verdict) recordResult(builder, verdict);
+  const requeueAfter = earliestRequeue(
+    outcome.requeueAfter,
+    outcome.rereadAfter,
+    blocked?.requeueAfter,
+    rollout ? rollout.requeueAfter : verdict?.requeueAfter,
+    isFromBackup ? undefined : recordLifecycle(builder, outcome, ctx),
+    recordRemediation(builder, outcome, verdict, ctx.healthOutage !== undefined),
+  );
+  deriveRolloutSucceeded(builder, verdict, blocked !== undefined);
+  return { status, requeueAfter };
+}
+
+/** Records what is known about the source's current revision. */
+function recordSource({ status }: StatusBuilder, outcome: Outcome, inventory: ReleaseInventory | undefined): void {
+  const { attemptedRevision, notes, sourceRender, checkpoint } = outcome;
+  if ("next" in outcome) status.next = outcome.next;
+  if (sourceRender) status.sourceRender = hasChildren(inventory) ? sourceRender : undefined;
+  if (notes) status.warnings = notes.slice(0, MAX_WARNINGS).map((note) => note.slice(0, MAX_WARNING_LENGTH));
+  if (attemptedRevision !== undefined && !checkpoint) status.attemptedRevision = attemptedRevision;
+}
+
+/** Whether the Release manages other Releases. */
+export function hasChildren(inventory: ReleaseInventory | undefined): boolean {
+  return inventory?.inventory?.some(({ group, kind }) => group === GROUP && kind === "Release") ?? false;
+}
+
+function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {
+  const { status, release } = builder;
+  const { waves, verdict, entries, completed, corrections } = rollout;
   status.waves = waves;
+  if (corrections) status.corrections = corrections;
   status.degradedBeforeRollout = verdict.status === "True"
     ? []
     : entries.filter((entry) => entry.degradedBeforeRollout).map(entryId);
-  builder.setRolloutSucceeded(verdict.status, verdict.reason, verdict.message);
   status.applyingGeneration = completed ? undefined : release.metadata.generation;
   if (!completed) return;
   status.renderRef = completed.renderRef;
   status.source = completed.source;
   status.appliedGeneration = release.metadata.generation;
+}
+
+/** Stores the verdict in the last history entry. Success is final. */
+function recordResult({ release, status, now }: StatusBuilder, verdict: RolloutVerdict): void {
+  if (hasSucceeded(status)) return;
+  // No pod ran while suspended, so a rollback must not choose this rollout.
+  const reason = verdict.status === "True" && release.spec.desiredState === "Suspended" ? "Suspended" : verdict.reason;
+  const history = setRolloutResult(status.history, { ...verdict, reason }, now);
+  if (history) status.history = history;
 }
 
 function recordRetirement(status: ReleaseStatus, retirement: Outcome["retirement"]): void {
@@ -100,33 +123,49 @@ function recordRetirement(status: ReleaseStatus, retirement: Outcome["retirement
   status.waves = [];
 }
 
-/** A blocked rollout still times out, unless it is suspended. Returns the requeue delay in ms. */
-function recordBlockedRollout(
+/** A blocked rollout still times out, unless it is paused. Returns undefined if there is nothing to report. */
+function evaluateBlockedRollout(
   builder: StatusBuilder,
-  { reason, message }: Blocked,
+  { blocked }: Outcome,
   inventory: ReleaseInventory | undefined,
-): number | undefined {
-  const { status, now, release: { spec } } = builder, startedAt = rolloutStart(status);
-  if (status.observedSince || (conditionStatus(status, "RolloutSucceeded") ?? "Unknown") !== "Unknown") {
+): RolloutVerdict | undefined {
+  const { status, now, release: { spec } } = builder;
+  const { reason, message } = blocked!;
+  if (status.observedSince || rolloutStatus(status) !== "Unknown") return undefined;
+  const startedAt = rolloutStart(status);
+  if (startedAt === undefined) return progressing(`No rollout has started: ${message}`);
+  if (reason === "Suspended") {
+    status.interruptedBy ??= "Suspend";
     return undefined;
   }
-  if (startedAt === undefined) {
-    builder.setRolloutSucceeded("Unknown", "Progressing", `No rollout has started: ${message}`);
-  } else if (reason === "Suspended") status.interruptedBy ??= "Suspend";
-  else {
-    const remainingMs = Math.max(startedAt, getHooksEndTime(inventory, builder)) + durationMs(spec.timeout) - now;
-    if (remainingMs > 0) {
-      builder.setRolloutSucceeded("Unknown", "Progressing", message);
-      return earliestRequeue(remainingMs, POLL_MS);
-    }
-    builder.setRolloutSucceeded("False", "TimedOut", `Timed out after ${spec.timeout}: ${message}`);
-  }
-  return undefined;
+  const remainingMs = Math.max(startedAt, getHooksEndTime(inventory, builder)) + durationMs(spec.timeout) - now;
+  return remainingMs > 0
+    ? { ...progressing(message), requeueAfter: Math.min(remainingMs, POLL_MS) }
+    : { status: "False", reason: "TimedOut", message: `Timed out after ${spec.timeout}: ${message}` };
 }
 
-/** Sets `LifecycleSucceeded`. A failed action can still succeed later. Returns the ms until the next check. */
+function progressing(message: string): RolloutVerdict {
+  return { status: "Unknown", reason: "Progressing", message };
+}
+
+/** Sets `LifecycleSucceeded`. Returns the ms until the next check. */
+function recordLifecycle(
+  builder: StatusBuilder,
+  { blocked, rollout, retirement, action }: Outcome,
+  { inventory, healthOutage, healthRecoveredAt, now }: ComputeInputs,
+): number | undefined {
+  const needsHealth = rollout
+    ? builder.status.lifecycle?.action !== "Restart"
+    : retirement && inventory()?.hooks?.some(({ phase }) => phase === "PreDelete" || phase === "PostDelete");
+  // The timeout starts again after an outage of the health loop.
+  const notBefore = !needsHealth ? 0 : healthOutage ? now : healthRecoveredAt;
+  return recordAction(builder, rollout || retirement ? action : blockedActionProgress(blocked!), notBefore);
+}
+
+/** A failed action can still succeed later. */
 function recordAction(builder: StatusBuilder, progress: ActionProgress | undefined, notBefore = 0): number | undefined {
-  const { status, now, release: { spec: { timeout } } } = builder, { lifecycle } = status;
+  const { status, now, release: { spec: { timeout } } } = builder;
+  const { lifecycle } = status;
   if (!lifecycle || !progress) return undefined;
   const recovers = "done" in progress && conditionStatus(status, "LifecycleSucceeded") === "False";
   if (!isActionRunning(status) && !recovers) return undefined;

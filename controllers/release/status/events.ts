@@ -4,7 +4,8 @@ import type { Metrics } from "../../../shared/base/runtime/mod.ts";
 import { type EventRecorder, findCondition } from "../../../shared/kube/controller/mod.ts";
 import { formatList } from "../common/format.ts";
 import { rolloutCounter } from "../common/metrics.ts";
-import { type AppliedReason, type EventReason, isRollbackReason } from "../common/reasons.ts";
+import { type AppliedReason, isRollbackReason } from "../../../shared/api/state/mod.ts";
+import type { EventReason } from "../common/reasons.ts";
 
 interface PendingEvent {
   type: "Normal" | "Warning";

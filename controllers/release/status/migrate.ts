@@ -1,18 +1,13 @@
 /** Fills in the status fields that version 0.1.0 did not write. @module */
-import {
-  activeRender,
-  pendingFetchRequest,
-  type Release,
-  type ReleaseStatus,
-  SYNC_REQUESTED_AT,
-} from "../../../shared/api/mod.ts";
+import { activeRender, pendingFetchRequest, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import { activeMutations } from "../../../shared/cluster/apply/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
-import { conditionStatus, hasSucceeded } from "../common/queries.ts";
+import { conditionStatus, hasSucceeded, rolloutStatus } from "../common/queries.ts";
 import { overridesDigest } from "../desired/overrides.ts";
+import type { StatusBuilder } from "./builder.ts";
 
 /** Derives the fields from the conditions, so that upgrading Convoy reapplies nothing that was already applied. */
-export function migrateStatus(release: Release, status: ReleaseStatus, now: number): void {
+export function migrateStatus({ release, status, wallTime }: StatusBuilder): void {
   const active = activeRender(status);
   if (!active || status.appliedOverrides !== undefined) return;
   const applied = findCondition(status.conditions, "Applied"), { reason = "" } = applied ?? {};
@@ -20,14 +15,14 @@ export function migrateStatus(release: Release, status: ReleaseStatus, now: numb
   // Version 0.1.0 recorded no handled sync requests and never requested a fetch, so only one with a fetch is new.
   if (!pendingFetchRequest(release)) status.handledSyncRequest = request;
   const names = (list: readonly { name: string }[] = []) => list.map((m) => m.name).join();
-  const hasSameMutations = names(status.mutations) === names(activeMutations(release, now));
-  status.appliedOverrides = hasSameMutations ? overridesDigest(release, now) : "unknown";
+  const hasSameMutations = names(status.mutations) === names(activeMutations(release, wallTime));
+  status.appliedOverrides = hasSameMutations ? overridesDigest(release, wallTime) : "unknown";
   const isUnfinished = ["Progressing", "ApplyFailed", "OwnershipConflict"].includes(reason) ||
     (applied?.status !== "True" && (conditionStatus(status, "LifecycleSucceeded") ?? "True") !== "True");
   if (status.renderRef === active.renderRef && !isUnfinished) status.appliedGeneration = applied?.observedGeneration;
   const isEmpty = status.renderRef === undefined && !status.waves?.length && hasSucceeded(status);
   if (reason === "Retired" || isEmpty) status.interruptedBy = "Retirement";
-  else if (reason === "Suspended" && conditionStatus(status, "RolloutSucceeded") === "Unknown") {
+  else if (reason === "Suspended" && rolloutStatus(status) === "Unknown") {
     status.interruptedBy = "Suspend";
   }
 }

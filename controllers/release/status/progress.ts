@@ -1,6 +1,6 @@
 /** Detects that the progress in a Release's status is out of date, where no event would. @module */
 import type { ReleaseInventory } from "../../../shared/api/mod.ts";
-import { conditionStatus, isActionRunning } from "../common/queries.ts";
+import { hasSucceeded, isActionRunning } from "../common/queries.ts";
 import type { Uses } from "../context.ts";
 
 /**
@@ -19,7 +19,7 @@ export function checkProgress(
   // The delayed write will contain the newest messages.
   if (dueAt !== undefined && dueAt > clock.now()) return () => clock.now() >= dueAt;
   const cached = releases.get(key), status = cached && writer.writeCache.newest(cached).status;
-  if (!status || conditionStatus(status, "RolloutSucceeded") === "True" && !isActionRunning(status)) return undefined;
+  if (!status || hasSucceeded(status) && !isActionRunning(status)) return undefined;
   return checkMessages(inventories, key, seen?.metadata.resourceVersion, summarizeMessages(seen));
 }
 

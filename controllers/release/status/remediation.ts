@@ -10,49 +10,41 @@ import {
   pendingFetchRequest,
   type ReleaseStatus,
   type Remediation,
-  SYNC_REQUESTED_AT,
 } from "../../../shared/api/mod.ts";
 import { backoffDelay, rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import {
-  activePin,
-  conditionStatus,
-  isActionRunning,
-  isHealthUnreachable,
-  isSyncRequested,
-} from "../common/queries.ts";
-import { isRollbackReason } from "../common/reasons.ts";
+import { activePin, isActionRunning, isHealthUnreachable, isSyncRequested, rolloutStatus } from "../common/queries.ts";
+import { isRollbackReason, reasonHas } from "../../../shared/api/state/mod.ts";
 import { POLL_MS } from "../common/requeue.ts";
 import { overridesDigest } from "../desired/overrides.ts";
 import { inputsDigest, rolloutSettingsDigest } from "../desired/rollback.ts";
+import type { RolloutVerdict } from "../rollout/evaluate.ts";
 import type { StatusBuilder } from "./builder.ts";
-import type { Outcome } from "./compute.ts";
+import type { Outcome } from "./outcome.ts";
 
 const BACKOFF = { minMs: 5_000, maxMs: 300_000, jitter: 0 };
 const MAX_MESSAGE = 1024;
-/** Reasons of `Applied` that keep a rollout from running, whatever its revision. */
-const OUTAGES: readonly string[] = ["ClusterUnreachable", "ClusterNotFound", "NotGranted"];
 
 /** Starts over if a user asks for another attempt. After a rollback, the record stays until that attempt starts. */
 export function recordAttemptRequest(builder: StatusBuilder): void {
-  const { release, status, now } = builder, { remediation } = status, policy = release.spec.remediation;
+  const { release, status, wallTime } = builder, { remediation } = status, policy = release.spec.remediation;
   recordLastSuccess(builder);
   if (!remediation || status.observedSince) return void delete status.remediation;
   const isRequested = isExplicitSync(builder) || remediation.settings !== rolloutSettingsDigest(release) ||
-    activePin(release, now) || !(remediation.rollback ? policy?.rollback : policy);
+    activePin(release, wallTime) || !(remediation.rollback ? policy?.rollback : policy);
   if (!isRequested) return;
   if (remediation.rollback) remediation.attemptRequested = true;
   else delete status.remediation;
 }
 
 /** Lifecycle actions and mutations also request a sync, but must not bring back a failed revision. */
-function isExplicitSync({ release, status, now }: StatusBuilder): boolean {
-  if (!isSyncRequested(release, status)) return false;
-  const requestedAt = Date.parse(release.metadata.annotations?.[SYNC_REQUESTED_AT] ?? "");
+function isExplicitSync({ release, status, wallTime, syncRequest }: StatusBuilder): boolean {
+  if (!isSyncRequested({ status, syncRequest })) return false;
+  const requestedAt = Date.parse(syncRequest!);
   // An action that timed out during an outage is no longer running, but its sync request is still pending.
   const sinceAction = requestedAt - Date.parse(release.spec.lifecycle?.at ?? "");
   const isAction = isActionRunning(status) || (sinceAction >= 0 && sinceAction < 1000);
   return pendingFetchRequest(release) !== undefined ||
-    (!isAction && status.appliedOverrides === overridesDigest(release, now));
+    (!isAction && status.appliedOverrides === overridesDigest(release, wallTime));
 }
 
 /** Ends the remediation of an earlier rollout once the pinned or newest Render is applied instead. */
@@ -64,31 +56,33 @@ export function endRemediation({ status }: StatusBuilder, renderRef: string): vo
 export function recordRemediation(
   builder: StatusBuilder,
   outcome: Outcome,
+  verdict: RolloutVerdict | undefined,
   isHealthStale: boolean,
 ): number | undefined {
-  const { release, status, now } = builder, { spec } = release, reason = outcome.blocked?.reason ?? "";
-  if (release.metadata.deletionTimestamp || status.observedSince || (getRestoreState(release) && !outcome.rollout)) {
+  const { release, status, now, wallTime } = builder, { spec } = release, reason = outcome.blocked?.reason ?? "";
+  if (status.observedSince || (getRestoreState(release) && !outcome.rollout)) {
     return undefined;
   }
   recordLastSuccess(builder);
   if (status.remediation?.rollback) return void reportRollback(builder, outcome);
-  const result = conditionStatus(status, "RolloutSucceeded");
-  const applies = spec.remediation && (spec.desiredState ?? "Running") === "Running" && !activePin(release, now);
+  const result = rolloutStatus(status);
+  const applies = spec.remediation && (spec.desiredState ?? "Running") === "Running" && !activePin(release, wallTime);
   if (!applies || result === "True" || !status.history?.length) {
     if (status.interruptedBy === "Remediation") delete status.interruptedBy;
     return void delete status.remediation;
   }
-  if (OUTAGES.includes(reason) || isHealthUnreachable(status)) {
+  if (reasonHas(reason, "targetUnavailable") || isHealthUnreachable(status)) {
     recordOutage(builder);
     // A change of the Release's own Healthy condition does not enqueue it.
-    return OUTAGES.includes(reason) ? undefined : POLL_MS;
+    return reasonHas(reason, "targetUnavailable") ? undefined : POLL_MS;
   }
   if (status.interruptedBy || reason === "Suspended") return undefined;
   const wasDue = status.remediation?.nextRetryAt ?? status.remediation?.rollbackAt;
   cancelSchedule(status);
   if (result !== "False") return undefined;
 
-  const remediation = status.remediation = describeFailure(builder, outcome), { retries = 0 } = spec.remediation!;
+  const remediation = status.remediation = describeFailure(builder, outcome, verdict),
+    { retries = 0 } = spec.remediation!;
   const isRetry = retries < 0 || remediation.retries < retries, target = findRollbackTarget(status);
   if (!isRetry && !target) return undefined;
   // The delay before a rollback lets a briefly degraded object recover.
@@ -109,9 +103,9 @@ export function recordRemediation(
 }
 
 /** Time without a cluster is not a failure of the revision, so the attempt starts again without being counted. */
-function recordOutage({ status, base }: StatusBuilder): void {
+function recordOutage({ status, written }: StatusBuilder): void {
   const { reason, nextRetryAt, rollbackAt } = status.remediation ?? {};
-  const wasRunning = conditionStatus(base.status ?? {}, "RolloutSucceeded") === "Unknown";
+  const wasRunning = rolloutStatus(written) === "Unknown";
   if (!wasRunning && !(reason === "TimedOut" && (nextRetryAt || rollbackAt))) return;
   status.interruptedBy ??= "Remediation";
   cancelSchedule(status);
@@ -123,9 +117,14 @@ export function cancelSchedule({ remediation }: ReleaseStatus): void {
   delete remediation?.rollbackAt;
 }
 
-function describeFailure(builder: StatusBuilder, { blocked, inputs, attemptedRevision }: Outcome): Remediation {
-  const { release, status, now } = builder, { renderRef, revision } = status.history!.at(-1)!;
-  const { reason, message } = builder.condition("RolloutSucceeded")!;
+function describeFailure(
+  builder: StatusBuilder,
+  { blocked, inputs, attemptedRevision }: Outcome,
+  verdict: RolloutVerdict | undefined,
+): Remediation {
+  const { release, status, now } = builder, last = status.history!.at(-1)!;
+  const { renderRef, revision } = last;
+  const { reason, message = "" } = verdict ?? { reason: last.result, message: last.message };
   const before = status.remediation?.renderRef === renderRef ? status.remediation : undefined;
   const times = [activeRender(status)?.time, ...(status.waves ?? []).map((wave) => wave.startedAt), rfc3339(now)];
   return {
@@ -153,10 +152,9 @@ function findRollbackTarget(status: ReleaseStatus): Remediation["rollback"] {
   };
 }
 
-/** Reports the failed revision and the state of the rollback. `Applied` keeps a reason that concerns something else. */
+/** Reports the failed revision and the state of the rollback in `Applied`, unless its reason concerns something else. */
 function reportRollback(builder: StatusBuilder, { rollout }: Outcome): void {
   const { reason, message } = describeRollback(builder.status)!, applied = builder.condition("Applied");
-  builder.set("RolloutSucceeded", "False", reason, message);
   if (!isRollbackReason(applied?.reason)) return;
   const progress = rollout && reason !== "RollbackFailed" ? `. Rollback: ${rollout.verdict.message}` : "";
   builder.setApplied(reason, message + progress);

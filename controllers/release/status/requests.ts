@@ -1,19 +1,36 @@
-/** Records pin, lifecycle and sync requests and the retention policy in the status. @module */
-import { SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
+/** Records the requests in a Release's spec and annotations in its status, before anything acts on them. @module */
+import type { ReleaseStatus } from "../../../shared/api/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import { overlayIgnoredGeneration } from "../../../shared/render/pipeline/mod.ts";
 import { resolveRetention } from "../../../shared/status/release/mod.ts";
 import { activePin } from "../common/queries.ts";
-import type { StatusBuilder } from "./builder.ts";
+import { StatusBuilder, type StatusInputs } from "./builder.ts";
+import { migrateStatus } from "./migrate.ts";
+import { recordAttemptRequest } from "./remediation.ts";
 
-/** Copies the requests from the spec, and clears those that were removed or have expired. */
-export function recordRequests(builder: StatusBuilder): void {
-  const { release: { spec }, status, now } = builder;
+/** Returns the stored status with the current requests, and without those that were removed or have expired. */
+export function recordRequests(inputs: StatusInputs): ReleaseStatus {
+  const builder = new StatusBuilder(inputs, inputs.release.status ?? {});
+  const { release: { metadata, spec }, status, wallTime } = builder;
+  migrateStatus(builder);
+  if (metadata.generation !== undefined) status.observedGeneration = metadata.generation;
+  status.overlayIgnoredGeneration = overlayIgnoredGeneration(inputs.release);
+  if (metadata.deletionTimestamp) return status;
+  if (spec.observeOnly) status.observedSince ??= rfc3339(wallTime);
+  if (spec.syncPolicy !== "Manual") delete status.approval;
   status.resolvedRetentionPolicy = resolveRetention(spec);
-  const pin = activePin(builder.release, now);
+  const pin = activePin(builder.release, wallTime);
   if (pin) {
     const { at, ...rest } = pin;
     status.pin = { ...rest, ...(at === undefined ? {} : { since: at }) };
   } else delete status.pin;
+  recordActionRequest(builder);
+  recordAttemptRequest(builder);
+  return status;
+}
+
+function recordActionRequest(builder: StatusBuilder): void {
+  const { release: { spec }, status, now } = builder;
   if (!spec.lifecycle) {
     delete status.lifecycle;
     builder.remove("LifecycleSucceeded");
@@ -29,9 +46,4 @@ export function recordRequests(builder: StatusBuilder): void {
     startedAt: rfc3339(now),
   };
   builder.set("LifecycleSucceeded", "Unknown", "Progressing", `${action} has started`);
-}
-
-/** Records that the conditions reflect the current sync request. */
-export function recordSyncHandled({ release, status }: StatusBuilder): void {
-  status.handledSyncRequest = release.metadata.annotations?.[SYNC_REQUESTED_AT];
 }

@@ -1,35 +1,40 @@
-/** Keeps `RolloutSucceeded` from claiming success while a Release only observes, or waits for a sync. @module */
-import { activeRender } from "../../../shared/api/mod.ts";
-import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { findCondition } from "../../../shared/kube/controller/mod.ts";
+/** Derives `RolloutSucceeded`. It is only an output: the controller reads a rollout's result from the history. @module */
+import { activeRender, describeRollback } from "../../../shared/api/mod.ts";
 import { hasSucceeded } from "../common/queries.ts";
+import type { RolloutVerdict } from "../rollout/evaluate.ts";
 import type { StatusBuilder } from "./builder.ts";
 
-/** Starts an observation, and restores the result that {@link maskRolloutResult} hid from users. */
-export function recordHold(builder: StatusBuilder): void {
-  const { release, status, now } = builder;
-  if (release.spec.observeOnly) status.observedSince ??= rfc3339(now);
-  if (builder.condition("RolloutSucceeded")?.reason === "WaitingForSync") {
-    builder.set("RolloutSucceeded", "True", "Succeeded", `Rolled out ${activeRender(status)?.revision}`);
-  }
-}
-
-/** Sets the condition to Unknown, because `kubectl wait` would take True for the result of the newest revision. */
-export function maskRolloutResult(builder: StatusBuilder): void {
-  const { release, status } = builder, applied = builder.condition("Applied");
+/**
+ * Sets the condition, after `Applied` and the history. It keeps its value if the rollout was not evaluated.
+ *
+ * @param isFallback whether the verdict is about an earlier Render, because the desired one is blocked
+ */
+export function deriveRolloutSucceeded(
+  builder: StatusBuilder,
+  verdict: RolloutVerdict | undefined,
+  isFallback: boolean,
+): void {
+  const { release, status } = builder;
+  const stored = builder.condition("RolloutSucceeded");
+  const applied = builder.condition("Applied")!;
+  const revision = activeRender(status)?.revision;
+  const rollback = describeRollback(status);
+  const setUnknown = (reason: string, message: string) => builder.set("RolloutSucceeded", "Unknown", reason, message);
+  const wasHeld = stored?.reason === "ObserveOnly" || stored?.reason === "WaitingForSync";
   // A pause, an outage or the wait for another Release does not deploy the Render either.
-  const isStillHeld = findCondition(release.status?.conditions, "RolloutSucceeded")?.reason === "WaitingForSync" &&
-    applied?.status === "Unknown" && applied.reason !== "Retired" && release.spec.syncPolicy === "Manual";
-  // A retirement ends the observation without starting a rollout.
-  if (status.observedSince || builder.condition("RolloutSucceeded")?.reason === "ObserveOnly") {
-    const [reason, cause] = release.spec.observeOnly
-      ? ["ObserveOnly", "spec.observeOnly is true"]
-      : ["Progressing", applied?.message];
-    builder.set("RolloutSucceeded", "Unknown", reason, `No rollout has started: ${cause}`);
-  } else if (
-    (applied?.reason === "WaitingForSync" || isStillHeld) && hasSucceeded(status) && !status.remediation?.rollback
-  ) {
-    const message = `A new Render has not been synced. The rollout of ${activeRender(status)?.revision} succeeded`;
-    builder.set("RolloutSucceeded", "Unknown", "WaitingForSync", message);
-  }
+  const waitsForSync = applied.reason === "WaitingForSync" ||
+    (stored?.reason === "WaitingForSync" && applied.status === "Unknown" && release.spec.syncPolicy === "Manual");
+
+  if (release.spec.observeOnly) setUnknown("ObserveOnly", "No rollout has started: spec.observeOnly is true");
+  else if (status.observedSince || (wasHeld && applied.reason === "Retired")) {
+    setUnknown("Progressing", `No rollout has started: ${applied.message}`);
+  } else if (rollback) builder.set("RolloutSucceeded", "False", rollback.reason, rollback.message);
+  else if (waitsForSync && hasSucceeded(status)) {
+    // `kubectl wait` would take True for the result of the newest revision.
+    setUnknown("WaitingForSync", `A new Render has not been synced. The rollout of ${revision} succeeded`);
+  } else if (verdict?.status === "True" && isFallback) {
+    // `kubectl wait` ignores a condition of an earlier generation, so a blocked spec does not count as rolled out.
+    const message = `${verdict.message} at ${revision}; the newer desired state is not rolled out`;
+    builder.set("RolloutSucceeded", "True", verdict.reason, message, stored?.observedGeneration);
+  } else if (verdict) builder.set("RolloutSucceeded", verdict.status, verdict.reason, verdict.message);
 }

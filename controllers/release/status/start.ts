@@ -1,34 +1,44 @@
 /** Records the start of an apply, so that a restarted controller continues it. @module */
 import { activeRender, type ReleaseInventory, type ReleaseStatus, sourceObjectKey } from "../../../shared/api/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { putRender } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, managedEntries, recordedHooks } from "../../../shared/status/inventory/mod.ts";
-import { formatList } from "../common/format.ts";
 import type { Uses } from "../context.ts";
 import { overridesDigest } from "../desired/overrides.ts";
 import { settingsDigest } from "../desired/plan_apply.ts";
 import type { DesiredState } from "../desired/select_render.ts";
-import type { ConnectedCluster } from "../preconditions.ts";
 import type { Rendered } from "../render/renderer.ts";
 import { computeWaves } from "../rollout/evaluate.ts";
-import type { StatusBuilder } from "./builder.ts";
+import { spendApproval } from "./approval.ts";
+import { StatusBuilder, type StatusInputs } from "./builder.ts";
 import { appendRollout } from "./history.ts";
-import { cancelSchedule } from "./remediation.ts";
-import { recordSyncHandled } from "./requests.ts";
-import { formatCount } from "../../common/mod.ts";
+import { cancelSchedule, endRemediation } from "./remediation.ts";
 
 /** Limits the size of `status.degradedBeforeRollout`. */
 const MAX_DEGRADED = 100;
 
-/** Records the plan in the status. The Render of a new rollout is stored first, because the status refers to it. */
-export async function recordStart(
-  ctx: Uses<"release" | "now" | "client" | "events" | "inventory" | "repositories">,
-  builder: StatusBuilder,
+/** The size of a stored Render in bytes, and its number of objects. */
+interface RenderSize {
+  size: number;
+  objects: number;
+}
+
+/**
+ * Returns the status with the plan recorded in it.
+ * @param stored set if the plan starts the rollout of a new Render
+ */
+export function recordStart(
+  ctx: StatusInputs & Uses<"status" | "inventory" | "repositories">,
   desired: DesiredState,
-  cluster: ConnectedCluster,
-): Promise<void> {
-  const { release, now } = ctx, { status } = builder, { plan, rendered, mutations } = desired;
-  if (plan.rollout === "Start") await addRender(ctx, status, rendered);
+  stored: RenderSize | undefined,
+): ReleaseStatus {
+  const builder = new StatusBuilder(ctx, ctx.status);
+  const { release, status, now, wallTime } = builder;
+  const { plan, rendered, mutations, cluster } = desired;
+  if (!desired.isFallback) {
+    endRemediation(builder, rendered.renderRef);
+    spendApproval(builder);
+  }
+  if (stored) addRender(status, rendered, stored, now);
   recordInputs(status, rendered);
   if (plan.rollout) openRollout(ctx, builder, desired, cluster.change === "Replaced");
   if (plan.scope !== "Drifted") delete status.appliedGeneration;
@@ -37,24 +47,24 @@ export async function recordStart(
     delete status.corrections;
   }
   if (cluster.identity) status.clusterIdentity = cluster.identity;
-  status.appliedOverrides = overridesDigest(release, now);
+  status.appliedOverrides = overridesDigest(release, wallTime);
   status.appliedSettings = settingsDigest(release);
   status.mutations = mutations.length > 0 ? mutations : undefined;
-  recordSyncHandled(builder);
+  status.handledSyncRequest = ctx.syncRequest;
+  return status;
 }
 
-async function addRender(
-  { release, now, client, events }: Uses<"release" | "now" | "client" | "events">,
+function addRender(
   status: ReleaseStatus,
-  { renderRef, revision, valuesRevision, objects, inputs, lookedUpSecrets, notes }: Rendered,
-): Promise<void> {
-  const stored = await putRender(client, { ...release, status }, revision, objects, inputs, lookedUpSecrets),
-    last = activeRender(status);
+  { renderRef, revision, valuesRevision }: Rendered,
+  stored: RenderSize,
+  now: number,
+): void {
+  const last = activeRender(status);
   // Hook runs and prune confirmations are identified by the Render's timestamp, so it must increase.
   const time = rfc3339(Math.max(now, last ? Date.parse(last.time) + 1000 : 0));
   const others = (status.renders ?? []).filter((row) => row.renderRef !== renderRef);
   status.renders = [...others, { ...stored, renderRef, revision, ...(valuesRevision && { valuesRevision }), time }];
-  if (notes.length > 0) events.event(release, "Normal", "RenderNotes", formatList(notes));
 }
 
 /**
@@ -96,11 +106,6 @@ function openRollout(
   delete status.observedSince;
   status.degradedBeforeRollout = managedEntries(inventory()).filter((entry) => entry.state === "Degraded")
     .slice(0, MAX_DEGRADED).map(entryId);
-  builder.setRolloutSucceeded(
-    "Unknown",
-    "Progressing",
-    `Applying ${formatCount(rendered.objects.length, "object")} of ${revision}`,
-  );
 }
 
 /** Whether the install was superseded before its PostApply hooks started, for example because it never became healthy. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { Release, ReleaseStatus } from "../../../shared/api/mod.ts";
-import { StatusBuilder } from "./builder.ts";
+import { Blocked } from "../common/blocked.ts";
+import { computeStatus } from "./compute.ts";
 import { recordRequests } from "./requests.ts";
 import { StatusThrottle } from "./throttle.ts";
 
@@ -43,12 +44,11 @@ Deno.test("StatusThrottle.writeDelay(): a change of counts is delayed for at mos
 });
 
 Deno.test("StatusThrottle.writeDelay(): the first status of a Release that waits for its source is delayed", () => {
-  const created = { metadata: { name: "a", generation: 1 }, spec: {} } as Release,
-    builder = new StatusBuilder(created, 0);
-  recordRequests(builder);
-  builder.setApplied("Progressing", "Waiting for GitRepository");
-  builder.setRolloutSucceeded("Unknown", "Progressing", "No rollout has started");
-  assert.equal(new StatusThrottle().writeDelay("a", created, builder.status, 0), 8_000);
+  const release = { metadata: { name: "a", generation: 1 }, spec: { render: {} } } as Release;
+  const inputs = { release, now: 0, wallTime: 0, syncRequest: undefined, statusWriter: { written: release } };
+  const ctx = { ...inputs, status: recordRequests(inputs), inventory: () => undefined, healthRecoveredAt: 0 };
+  const { status } = computeStatus(ctx, { blocked: new Blocked("Progressing", "Waiting for GitRepository") });
+  assert.equal(new StatusThrottle().writeDelay("a", release, status, 0), 8_000);
 });
 
 for (

@@ -10,10 +10,10 @@ import {
   RESTORE_CONFIRMED,
   RESTORED,
 } from "../../../shared/api/mod.ts";
+import { describeNotReady, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { entryId, hookId } from "../../../shared/status/inventory/mod.ts";
-import { describeNotReady } from "../desired/readiness.ts";
 
 /** Whether the status of `Applied` or `Healthy` changed, which enqueues the higher cluster waves. */
 export function appliedOrHealthyChanged(old: Release, release: Release): boolean {
@@ -28,17 +28,19 @@ export function readinessChanged(old: Release, release: Release): boolean {
     one.metadata.generation ?? 0,
     one.status?.source ?? null,
     findCondition(one.status?.conditions, "Applied")?.reason ?? "",
-    ...(["Applied", "RolledOut"] as const).map((until) => describeNotReady(one, until) === undefined),
+    ...(["Applied", "RolledOut"] as const).map((until) => describeNotReady(readReleaseState(one), until) === undefined),
   ];
   return appliedOrHealthyChanged(old, release) || !equalJson(summarize(old), summarize(release));
 }
 
-/** Whether a Release has applied another revision or spec, or its apply has ended in another way. */
+/** Whether a Release has rendered or applied more of the Releases that it manages, or its apply has ended in another way. */
 export function applyChanged(old: Release, release: Release): boolean {
-  const summarize = ({ status }: Release): unknown => {
-    const applied = findCondition(status?.conditions, "Applied");
-    return [status?.source ?? null, applied ? [applied.status, applied.reason, applied.observedGeneration ?? 0] : null];
-  };
+  const summarize = ({ status }: Release): unknown => [
+    status?.sourceRender ?? null,
+    status?.renderRef ?? "",
+    status?.waves?.map(({ applied, objects }) => applied === objects) ?? [],
+    findCondition(status?.conditions, "Applied")?.reason ?? "",
+  ];
   return !equalJson(summarize(old), summarize(release));
 }
 

@@ -40,7 +40,7 @@ export const onDependencyChange: Trigger = (deps, enqueue) => {
 /** Enqueues the Releases that a Release manages in the hub. */
 export const onParentApply: Trigger = ({ releases, inventories }, enqueue) => [releases.addHandler({
   onUpdate(old, parent) {
-    if (!parent.spec.hub || !applyChanged(old, parent)) return;
+    if (!parent.status?.sourceRender || !applyChanged(old, parent)) return;
     for (const entry of managedEntries(inventories.get(keyOf(parent)))) {
       const key = keyOf({ metadata: entry });
       const isChild = entry.group === GROUP && entry.kind === "Release" && key !== keyOf(parent);

@@ -17,24 +17,20 @@ export interface ReasonProperties {
   rollback?: true;
   /** The newest Render is stored in `status.next` instead of being applied. */
   holdsRender?: true;
-  /** The desired Render could not be produced. */
-  noRender?: true;
-  /** The reason can arise after the desired Render was rolled out, so it does not contradict that result. */
-  mayFollowRollout?: true;
 }
 
 const TABLE = {
-  Applied: { status: "True", mayFollowRollout: true },
-  Progressing: { status: "Unknown", mayFollowRollout: true },
-  ApplyFailed: { status: "False", mayFollowRollout: true },
-  OwnershipConflict: { status: "False", mayFollowRollout: true },
-  PruneBlocked: { status: "False", mayFollowRollout: true },
+  Applied: { status: "True" },
+  Progressing: { status: "Unknown" },
+  ApplyFailed: { status: "False" },
+  OwnershipConflict: { status: "False" },
+  PruneBlocked: { status: "False" },
   HookFailed: { status: "False" },
-  SourceFailed: { status: "False", noRender: true },
-  RenderFailed: { status: "False", noRender: true, endsApproval: true },
-  EmptyRender: { status: "False", noRender: true, endsApproval: true },
-  ClusterUnreachable: { status: "Unknown", targetUnavailable: true, mayFollowRollout: true },
-  ClusterNotFound: { status: "False", targetUnavailable: true, mayFollowRollout: true, needsUser: true },
+  SourceFailed: { status: "False" },
+  RenderFailed: { status: "False", endsApproval: true },
+  EmptyRender: { status: "False", endsApproval: true },
+  ClusterUnreachable: { status: "Unknown", targetUnavailable: true },
+  ClusterNotFound: { status: "False", targetUnavailable: true, needsUser: true },
   NotGranted: { status: "False", targetUnavailable: true },
   WaitingForSync: { status: "Unknown", holdsRender: true, endsApproval: true },
   WaitingForClusterWave: { status: "Unknown", holdsRender: true, waitsForReleases: true },
@@ -43,7 +39,7 @@ const TABLE = {
   RollingBack: { status: "False", holdsRender: true, rollback: true },
   RolledBack: { status: "False", holdsRender: true, rollback: true },
   RollbackFailed: { status: "False", holdsRender: true, rollback: true },
-  Suspended: { status: "Unknown", requested: true, needsUser: true, holdsRender: true, mayFollowRollout: true },
+  Suspended: { status: "Unknown", requested: true, needsUser: true, holdsRender: true },
   ObserveOnly: { status: "Unknown", requested: true, needsUser: true },
   Retired: { status: "Unknown", requested: true, needsUser: true },
   RestorePending: { status: "Unknown" },

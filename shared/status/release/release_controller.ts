@@ -22,6 +22,8 @@ const OWNED_FIELDS = [
   "reconciledAt",
   "source",
   "renderRef",
+  "sourceRender",
+  "overlayIgnoredGeneration",
   "attemptedRevision",
   "handledSyncRequest",
   "approval",

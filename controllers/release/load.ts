@@ -1,0 +1,88 @@
+/** The first step of a reconcile: gathers the Release, its inventory and its pending requests. @module */
+import {
+  awaitsFetch,
+  FINALIZER,
+  listSourceUses,
+  type Release,
+  RELEASES,
+  SYNC_REQUESTED_AT,
+} from "../../shared/api/mod.ts";
+import { keyOf } from "../../shared/kube/client/mod.ts";
+import { membershipWriter } from "../../shared/status/inventory/mod.ts";
+import type { CacheStore } from "./caches/cache_store.ts";
+import { Blocked } from "./common/blocked.ts";
+import { getSourceObject } from "./common/source_object.ts";
+import type { ReconcileContext, ReconcilerDeps } from "./context.ts";
+import { currentArtifact } from "./desired/candidates.ts";
+import { awaitsInformers, isUnchecked } from "./gates/restore.ts";
+import { withoutStaleDrift } from "./stale_results.ts";
+import { bindApproval } from "./status/approval.ts";
+import { recordRequests } from "./status/requests.ts";
+import { StatusWriter } from "./common/status_writer.ts";
+
+/** Returns the context of the other steps, or undefined while an informer that they need is not up to date. */
+export async function load(
+  deps: ReconcilerDeps,
+  caches: CacheStore,
+  cached: Release,
+  signal: AbortSignal,
+): Promise<ReconcileContext | undefined> {
+  const { clock, writer, heartbeats } = deps;
+  const key = keyOf(cached);
+  const release = await ensureFinalizer(deps, writer.writeCache.newest(cached), signal);
+  if (awaitsInformers(deps, release) || deps.foreign?.isLoading(release)) return undefined;
+  if (isUnchecked(release)) caches.forget(key);
+  const readInventory = () => writer.writeCache.latest("ReleaseInventory", key, deps.inventories.get(key));
+  const wallTime = clock.now();
+  const startedAt = clock.monotonic();
+  const now = caches.readTime(release, wallTime, startedAt);
+  const recoveredAt = heartbeats?.recoveredAt("health", release);
+  const inputs = {
+    ...deps,
+    ...caches.get(release),
+    release,
+    now,
+    wallTime,
+    startedAt,
+    signal,
+    syncRequest: getSyncRequest(deps, release),
+    statusWriter: new StatusWriter(deps, release),
+    healthOutage: heartbeats?.describeStale("health", release),
+    healthRecoveredAt: recoveredAt ? Math.min(recoveredAt, wallTime) + now - wallTime : 0,
+    inventory: () => withoutStaleDrift(deps, release, readInventory()),
+  };
+  const ctx = { ...inputs, status: recordRequests(inputs) };
+  if (release.metadata.deletionTimestamp) return ctx;
+  if (deps.shard) await membershipWriter.recordCluster({ writer, release, inventory: readInventory() });
+  const approved = bindApproval(ctx, () => {
+    const found = currentArtifact(ctx);
+    return found instanceof Blocked ? undefined : found;
+  });
+  if (!approved) return ctx;
+  // The approval is stored first, so that a restart cannot bind it to a later revision.
+  await ctx.statusWriter.write({ ...release.status, approval: approved.approval });
+  return { ...ctx, status: approved };
+}
+
+/**
+ * Returns the sync request to act on. While a new one waits for its fetch, that is the one already handled. Otherwise the
+ * sync would reapply the previous revision and retry its failed hooks.
+ */
+function getSyncRequest(deps: ReconcilerDeps, release: Release): string | undefined {
+  const isWaiting = listSourceUses(release).some((use) => awaitsFetch(release, getSourceObject(deps, use)));
+  return isWaiting ? release.status?.handledSyncRequest : release.metadata.annotations?.[SYNC_REQUESTED_AT];
+}
+
+/** Adds the finalizer with an Update unless the Release has it or is being deleted. Returns the current Release. */
+async function ensureFinalizer(
+  { client, writer }: ReconcilerDeps,
+  release: Release,
+  signal: AbortSignal,
+): Promise<Release> {
+  const { finalizers = [], deletionTimestamp } = release.metadata;
+  if (deletionTimestamp || finalizers.includes(FINALIZER)) return release;
+  const metadata = { ...release.metadata, finalizers: [...finalizers, FINALIZER] };
+  const updated = await client.update<Release>(RELEASES, { ...release, metadata }, { signal });
+  writer.writeCache.record(updated);
+  return updated;
+}

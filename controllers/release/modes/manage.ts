@@ -1,0 +1,110 @@
+/** Mode Manage: rolls the pinned or newest Render out, or maintains the active one while that is blocked. @module */
+import { putRender } from "../../../shared/render/pipeline/mod.ts";
+import { Blocked, catchTargetErrors } from "../common/blocked.ts";
+import { formatList } from "../common/format.ts";
+import type { ReconcileContext } from "../context.ts";
+import { selectBlocked } from "../desired/rollback.ts";
+import { type DesiredState, isSettled, selectRender, type SettledState } from "../desired/select_render.ts";
+import type { Gate } from "../gates/gate.ts";
+import { checkGrantedObjects } from "../gates/granted_objects.ts";
+import { checkHubObjects } from "../gates/hub_objects.ts";
+import { checkApproval } from "../gates/manual_sync.ts";
+import { checkOrderIsPossible, checkPredecessors } from "../gates/predecessors.ts";
+import { awaitSource, checkRollout, needsFullApply } from "../gates/restore.ts";
+import { evaluateAction, reconcileAction } from "../lifecycle/action.ts";
+import { storeReviewedRender } from "../next_render.ts";
+import { checkPreconditions } from "../preconditions.ts";
+import { checkUninstallingEdits } from "../prune/fleet_limit.ts";
+import { reconcileRollout } from "../rollout/rollout.ts";
+import { evaluateSettled } from "../rollout/settled.ts";
+import { computeStatus } from "../status/compute.ts";
+import type { Outcome } from "../status/outcome.ts";
+import { recordStart } from "../status/start.ts";
+import type { Mode } from "./mode.ts";
+import { continueObservation } from "./observe.ts";
+
+type Subject = DesiredState | SettledState;
+
+/** A settled Render has passed the gate before, and none of its objects is applied again. */
+function unlessSettled(gate: Gate<DesiredState>): Gate<Subject> {
+  return (ctx, subject) => isSettled(subject) ? undefined : gate(ctx, subject);
+}
+
+export const manageMode: Mode<Subject> = {
+  async select(ctx) {
+    const cluster = await checkPreconditions(ctx);
+    if (cluster instanceof Blocked) return { subject: cluster };
+    const unfetched = awaitSource(ctx);
+    if (unfetched) return { subject: unfetched };
+    return await selectRender(ctx, cluster);
+  },
+
+  gates: [
+    checkOrderIsPossible,
+    unlessSettled(({ release }, { objects, cluster }) => checkHubObjects(objects, release, !!cluster.target.grant)),
+    unlessSettled(({ release }, { objects, cluster }) => checkGrantedObjects(objects, release, cluster.target)),
+    unlessSettled((ctx, { rendered }) => checkApproval(ctx, rendered)),
+    unlessSettled(checkPredecessors),
+    unlessSettled(checkRollout),
+  ],
+
+  async act(ctx, { subject, blocked }) {
+    // The takeover of an observed Release has not started.
+    if (blocked && ctx.status.observedSince) return await continueObservation(ctx, blocked);
+    const outcome = !subject
+      ? { blocked }
+      : isSettled(subject)
+      ? evaluate(ctx, subject, blocked)
+      : await rollOut(ctx, subject, blocked);
+    const next = await storeReviewedRender({ ...ctx, status: outcome.started ?? ctx.status }, outcome.blocked);
+    return { ...outcome, ...next };
+  },
+};
+
+/** @param blocked set if the subject is the fallback */
+function evaluate(ctx: ReconcileContext, settled: SettledState, blocked: Blocked | undefined): Outcome {
+  const rollout = evaluateSettled(ctx, settled, blocked !== undefined);
+  const sourceRender = blocked ? undefined : describeSourceRender(settled.source, settled.settledRef);
+  return { blocked, rollout, sourceRender, action: evaluateAction(ctx, rollout, blocked) };
+}
+
+/** @param blocked set if the subject is the fallback */
+async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Blocked | undefined): Promise<Outcome> {
+  const { release, client, events, statusWriter } = ctx;
+  const { rendered, objects, items, cluster, plan } = subject;
+  const desired: DesiredState = needsFullApply(release, subject)
+    ? { ...subject, plan: { ...plan, scope: "All" } }
+    : subject;
+  // The Render of a new rollout is stored first, because the status refers to it.
+  const stored = plan.rollout !== "Start" ? undefined : await putRender(
+    client,
+    { ...release, status: ctx.status },
+    rendered.revision,
+    rendered.objects,
+    rendered.inputs,
+    rendered.lookedUpSecrets,
+  );
+  if (stored && rendered.notes?.length) events.event(release, "Normal", "RenderNotes", formatList(rendered.notes));
+  const outcome: Outcome = {
+    blocked,
+    started: recordStart(ctx, desired, stored),
+    ...blocked ? {} : { notes: rendered.notes, sourceRender: describeSourceRender(desired.source, rendered.renderRef) },
+  };
+  const checkpoint = (message: string): Promise<void> => {
+    outcome.hasCheckpoint = true;
+    return statusWriter.write(computeStatus(ctx, { ...outcome, checkpoint: message }).status);
+  };
+  const rolloutCtx = { ...ctx, status: outcome.started!, target: cluster.target, rendered, objects, checkpoint };
+  const result = await catchTargetErrors(release, async () => {
+    // A confirmation names the rollout, so the deletion limit is checked once that is recorded.
+    const rollout = await checkUninstallingEdits(rolloutCtx, items) ?? await reconcileRollout(rolloutCtx, desired);
+    if (rollout instanceof Blocked) return selectBlocked(blocked, rollout);
+    return { rollout, action: await reconcileAction(rolloutCtx, items, rollout, blocked) };
+  });
+  return result instanceof Blocked ? { ...outcome, blocked: result } : { ...outcome, ...result };
+}
+
+/** A pinned Render has no digest, and says nothing about the source. */
+function describeSourceRender({ digest, ...revisions }: Subject["source"], renderRef: string): Outcome["sourceRender"] {
+  return digest === undefined ? undefined : { ...revisions, renderRef };
+}

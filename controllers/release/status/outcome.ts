@@ -1,0 +1,31 @@
+/** What the steps of a reconcile return. The status is computed from it. @module */
+import type { ReleaseStatus } from "../../../shared/api/mod.ts";
+import type { Blocked } from "../common/blocked.ts";
+import type { Attempt } from "../desired/selection.ts";
+import type { ActionProgress } from "../lifecycle/progress.ts";
+import type { RolloutResult } from "../rollout/result.ts";
+
+/** At least one of `blocked`, `rollout` and `checkpoint` is set. */
+export interface Outcome extends Attempt {
+  /** Why the desired state was not applied. A rollout of the previous Render may have run instead. */
+  blocked?: Blocked | undefined;
+  /** The result of `recordStart`, if an apply was started or continued. */
+  started?: ReleaseStatus;
+  rollout?: RolloutResult;
+  retirement?: "InProgress" | "Done";
+  action?: ActionProgress | undefined;
+  /** Set while the steps are still running: what they are about to do. */
+  checkpoint?: string;
+  /** Whether a checkpoint was written, which marks the apply as unfinished. */
+  hasCheckpoint?: boolean;
+  /** The Render that was stored for `status.next`. If the key is absent, that field stays as it is. */
+  next?: ReleaseStatus["next"];
+  /** The stored Render of the source's current revision, if it is known. */
+  sourceRender?: ReleaseStatus["sourceRender"];
+  /** The warnings of the pinned or newest Render, if they are known. */
+  notes?: readonly string[] | undefined;
+  /** Whether a sync request needs no apply to be complete. */
+  isSyncHandled?: boolean;
+  /** An additional requeue delay in ms. */
+  requeueAfter?: number | undefined;
+}

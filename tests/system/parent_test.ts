@@ -1,0 +1,119 @@
+/** A Release that another one manages never combines one commit's files with another commit's spec. */
+import assert from "node:assert/strict";
+import { API_VERSION, RELEASES, RENDERS } from "../../shared/api/mod.ts";
+import { ignoreNotFound, type Unstructured } from "../../shared/kube/client/mod.ts";
+import { getRender } from "../../shared/render/pipeline/mod.ts";
+import { eventually } from "../support/base/mod.ts";
+import { configMap, deployment } from "../support/system/manifests.ts";
+import { runConvoy } from "../support/system/run_convoy.ts";
+import { condition, CONFIG_MAPS, NS, startSystem, type System } from "../support/system/system.ts";
+
+function child(name: string, wave: number, spec: object = {}): string {
+  return JSON.stringify({
+    apiVersion: API_VERSION,
+    kind: "Release",
+    metadata: { name, annotations: { "convoy.kumodo.io/wave": `${wave}` } },
+    spec: { cluster: { name: "c1" }, source: { git: { repository: "apps", path: name } }, ...spec },
+  });
+}
+
+/** The files and the spec of `shop` both name the version, so a mixed Render shows in its ConfigMap. */
+function shop(version: string, { repository = "apps", inConfigMap = false } = {}): Record<string, string> {
+  const variables = { SPEC: `v${version}` };
+  const substitute = inConfigMap ? { variablesFrom: [{ kind: "ConfigMap", name: "shop" }] } : { variables };
+  return {
+    "shop/config.yaml": configMap("shop", { files: `v${version}`, spec: "${SPEC}" }, NS),
+    "hub/shop.yaml": child("shop", 1, { source: { git: { repository, path: "shop" } }, render: { substitute } }),
+    ...inConfigMap && {
+      "hub/variables.yaml": configMap("shop", variables, NS).replace(
+        "metadata: {",
+        'metadata: {annotations: {convoy.kumodo.io/wave: "1"}, ',
+      ),
+    },
+  };
+}
+
+const first = (image: string) => ({ "first/app.yaml": deployment("first", { image, namespace: NS }) });
+
+async function start(files: Record<string, string>): Promise<System> {
+  const system = await startSystem();
+  await system.repository.commit({ ...first("img:1"), "hub/first.yaml": child("first", 0), ...files });
+  await system.addRepository();
+  await system.addRepository({}, "mirror");
+  await convoy(system, "bootstrap", "--git", system.repository.url, "--branch", "main", "--path", "hub", "-n", NS);
+  return system;
+}
+
+async function convoy(system: System, ...args: string[]): Promise<void> {
+  const { code, err } = await runConvoy(system.ready.kubeconfig!, ...args);
+  assert.equal(code, 0, err);
+}
+
+async function readShop(system: System): Promise<string> {
+  const client = await system.cluster().client();
+  const live = await ignoreNotFound(client.get<Unstructured>(CONFIG_MAPS, { namespace: NS, name: "shop" }));
+  client.close();
+  return Object.entries(live?.data ?? {}).sort().map(([, value]) => value).join(" ");
+}
+
+const untilShop = (system: System, data: string) =>
+  eventually(async () => await readShop(system) === data, { on: `shop to have ${data}`, timeout: 60_000 });
+
+/** Waits until `shop` has decided about the commit, and returns its `Applied` condition. */
+async function untilDecided(system: System, head: string): Promise<string> {
+  const release = await system.until("shop", (r) => r.status?.attemptedRevision?.endsWith(head) === true, head);
+  return `${condition(release, "Applied")?.reason}: ${condition(release, "Applied")?.message}`;
+}
+
+async function assertNoMixedRender({ client }: System): Promise<void> {
+  for (const { metadata } of (await client.list(RENDERS, { namespace: NS })).items) {
+    for (const { data } of (await getRender(client, NS, metadata.name)).objects) {
+      assert.equal(Object(data).files, Object(data).spec);
+    }
+  }
+}
+
+const LAYOUTS = {
+  "the same GitRepository": {},
+  "another GitRepository of the same branch": { repository: "mirror" },
+  "variables that the parent manages": { inConfigMap: true },
+};
+
+for (const [name, layout] of Object.entries(LAYOUTS)) {
+  Deno.test(`C64 a child with ${name} waits until its parent has applied the commit's spec`, async () => {
+    await using system = await start(shop("1", layout));
+    const slow = { "hub/first.yaml": child("first", 0, { interval: "7m" }), ...first("img:broken") };
+    const head = await system.repository.commit({ ...shop("2", layout), ...slow });
+    assert.match(await untilDecided(system, head), /^WaitingForDependency: .*Release default\/fleet/);
+    assert.equal(await readShop(system), "v1 v1");
+    await system.repository.commit(first("img:2"));
+    await untilShop(system, "v2 v2");
+    await assertNoMixedRender(system);
+  });
+}
+
+Deno.test("C64 a held parent holds only the children whose spec the commit changes", async () => {
+  await using system = await start(shop("1"));
+  await convoy(system, "pause", "fleet");
+  await system.repository.commit({ "shop/config.yaml": configMap("shop", { files: "v1", spec: "v1", n: "2" }, NS) });
+  await untilShop(system, "v1 2 v1");
+
+  // The commit that introduces manual sync must itself wait for a sync.
+  const manual = child("shop", 1, { syncPolicy: "Manual" });
+  const files = { "hub/shop.yaml": manual, "shop/config.yaml": configMap("shop", { n: "3" }, NS) };
+  assert.match(await untilDecided(system, await system.repository.commit(files)), /^WaitingForDependency/);
+  await convoy(system, "unpause", "fleet");
+  await system.until("shop", (release) => condition(release, "Applied")?.reason === "WaitingForSync", "the hold");
+  assert.equal(await readShop(system), "v1 2 v1");
+});
+
+Deno.test("C64 a child whose removal is not confirmed keeps its objects, although its directory is deleted", async () => {
+  await using system = await start({ ...shop("1"), "hub/shop.yaml": child("shop", 1, { allowEmpty: true }) });
+  const head = await system.repository.commit({ "hub/shop.yaml": null, "shop/config.yaml": null });
+  await system.until("fleet", (release) => condition(release, "Applied")?.reason === "PruneBlocked", "the guard");
+  assert.match(await untilDecided(system, head), /^WaitingForDependency/);
+  assert.notEqual(await readShop(system), "");
+
+  await system.client.delete(RELEASES, { namespace: NS, name: "shop" });
+  await untilShop(system, "");
+});
