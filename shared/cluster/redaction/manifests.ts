@@ -5,9 +5,9 @@ import type { Unstructured } from "../../kube/client/mod.ts";
 import { findFragments, listForms, MIN_SECRET_LENGTH } from "./search.ts";
 import { isVocabulary } from "./vocabulary.ts";
 
-/** Matches `PARENT.FIELD` for the fields that name a container, a volume or another object. */
+/** Matches `PARENT.FIELD` for the fields that name a container, a volume, a finalizer or another object. */
 const NAME_FIELD =
-  /^(containers|initContainers|volumes|configMap|imagePullSecrets|\w+Ref)\.name$|KeyRef\.key$|\.(secret|claim|serviceAccount|storageClass|priorityClass)Name$/;
+  /^(containers|initContainers|volumes|configMap|imagePullSecrets|\w+Ref)\.name$|KeyRef\.key$|^metadata\.finalizers$|\.(secret|claim|serviceAccount|storageClass|priorityClass)Name$/;
 
 interface ManifestStrings {
   /** The kinds, namespaces and names of the objects. The inventory lists them in any case. */
