@@ -6,6 +6,7 @@ import {
   PatchError,
   serializePatched,
   type SortedObjects,
+  strategicMerge,
 } from "../../../shared/kube/patch/mod.ts";
 import { badRequest, conflict, failure, tooLarge, unprocessablePatch, unsupportedMediaType } from "../errors.ts";
 import { cloneJson, isObject, type JsonObject, type JsonValue, parseJson } from "../../../shared/base/json/mod.ts";
@@ -14,7 +15,6 @@ import { applyPatch, ConflictError, goText, type Obj, TypedError } from "../../.
 import { mediaType, parseApplyBody, parseJsonPatchBody, parseMergeBody, parseStrategicBody } from "../codec/body.ts";
 import { applyFieldValidation, decodeObject, findTypeMetaError, normalizeApplyResult } from "./decode.ts";
 import { goQuote } from "../go_text.ts";
-import { strategicMerge } from "./patch_strategic.ts";
 import type { FieldValidation } from "./query_options.ts";
 import type { ServedKind, ServedResource } from "../registry.ts";
 import { mayEmbed } from "../schema/embedded.ts";

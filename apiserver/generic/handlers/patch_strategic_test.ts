@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { builtinKinds } from "../../builtin/mod.ts";
 import type { JsonObject, JsonValue } from "../../../shared/base/json/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
-import { strategicMerge } from "./patch_strategic.ts";
+import { strategicMerge } from "../../../shared/kube/patch/mod.ts";
 import { getGoSchema } from "../schema/go_schema.ts";
 
 const [deployment] = builtinKinds((k) => k.kind === "Deployment");

@@ -4,11 +4,18 @@
  * kube-apiserver usually returns 500 with the same message.
  * @module
  */
-import { canonicalJson, isObject, type JsonObject, type JsonValue, setKey } from "../../../shared/base/json/mod.ts";
-import { getChildNode, goText, goType, type SchemaNode } from "../../../shared/kube/ssa/mod.ts";
-import { badRequest, unprocessablePatch } from "../errors.ts";
+import { canonicalJson, isObject, type JsonObject, type JsonValue, setKey } from "../../base/json/mod.ts";
+import { getChildNode, goText, goType, type SchemaNode } from "../ssa/mod.ts";
+import { failure, type StatusError } from "../client/mod.ts";
 
-const ORDER = "$setElementOrder/", DELETE = "$deleteFromPrimitiveList/", PATCH = "$patch", RETAIN = "$retainKeys";
+const ORDER = "$setElementOrder/";
+const DELETE = "$deleteFromPrimitiveList/";
+const PATCH = "$patch";
+const RETAIN = "$retainKeys";
+
+function badRequest(message: string): StatusError {
+  return failure(400, "BadRequest", message);
+}
 
 /**
  * Merges `patch` into `target`, mutating both. Error messages quote the mutated patch, as in kube-apiserver.
@@ -84,7 +91,9 @@ function mergeLists(
 function isMapList(...lists: JsonValue[][]): boolean {
   const items = lists.flat();
   const type = goType(items[0]!);
-  if (type === "[]interface {}") throw unprocessablePatch();
+  if (type === "[]interface {}") {
+    throw failure(422, "Invalid", "the server rejected our request due to an error in our request", {});
+  }
   if (items.some((item) => goType(item) !== type)) {
     throw badRequest(`list element types are not identical: ${goText(lists)}`);
   }
@@ -232,9 +241,11 @@ function sortItems(
   const listed = items.filter(({ at }) => at >= 0).sort((a, b) => a.at - b.at);
   const others = items.filter(({ at }) => at < 0);
   const out: JsonValue[] = [];
-  let n = 0, o = 0;
+  let n = 0;
+  let o = 0;
   while (n < listed.length && o < others.length) {
-    const other = others[o]!.oldIndex, next = listed[n]!.oldIndex;
+    const other = others[o]!.oldIndex;
+    const next = listed[n]!.oldIndex;
     out.push(other >= 0 && next >= 0 && other < next ? others[o++]!.item : listed[n++]!.item);
   }
   return [...out, ...[...listed.slice(n), ...others.slice(o)].map(({ item }) => item)];
