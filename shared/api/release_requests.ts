@@ -57,13 +57,15 @@ export const mutation = withRules(
     target: target.describe("Selects the objects to patch."),
     jsonPatch: atomicList(operation, 100).optional().describe("A JSON patch (RFC 6902)."),
     mergePatch: anyObject().optional()
-      .describe("A JSON merge patch (RFC 7386)."),
+      .describe("A JSON merge patch (RFC 7386). It replaces each list that it contains."),
+    strategicMergePatch: anyObject().optional()
+      .describe("A strategic merge patch, as for kubectl patch. It merges lists such as containers by key."),
     reason: reason(),
     expiresAt: expiresAt(),
     by: by(),
     at: at(),
   }),
-  oneOf(["jsonPatch", "mergePatch"], 1),
+  oneOf(["jsonPatch", "mergePatch", "strategicMergePatch"], 1),
 );
 
 export const lifecycle = z.object({

@@ -92,12 +92,12 @@ export class FieldReader {
     return value;
   }
 
-  /** Reports an error unless exactly one of the two fields is set. */
-  oneOf(a: string, b: string): void {
-    const set = [a, b].filter((name) => this.raw(name) !== undefined);
-    if (set.length === 1) return;
-    if (set.length === 0) this.fail(a, "FieldValueRequired", `Required value: one of ${a} and ${b} must be set`);
-    else this.fail(b, "FieldValueForbidden", `Forbidden: may not be set together with ${a}`);
+  /** Reports an error unless exactly one of the fields is set. */
+  oneOf(...names: [string, ...string[]]): void {
+    const [first, second] = names.filter((name) => this.raw(name) !== undefined);
+    const list = `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
+    if (!first) this.fail(names[0], "FieldValueRequired", `Required value: one of ${list} must be set`);
+    else if (second) this.fail(second, "FieldValueForbidden", `Forbidden: may not be set together with ${first}`);
   }
 
   /** Reports every field that has not been read as unknown. Call this after reading all fields. */

@@ -11,8 +11,9 @@ const MAX_OPERATIONS = 100;
 const OPERATIONS = ["add", "remove", "replace", "move", "copy", "test"] as const;
 
 /**
- * PUT `{mutations: [{name, target, jsonPatch | mergePatch, reason?, expiresAt?}]}` replaces the list. Unchanged
- * mutations keep their user and time. DELETE removes all mutations, or only the one given in `?name=`.
+ * PUT `{mutations: [{name, target, PATCH, reason?, expiresAt?}], keepOthers?}` replaces the list. With `keepOthers`, it
+ * replaces only the mutations of the same name, and appends the requested ones. Unchanged mutations keep their user and
+ * time. DELETE removes all mutations, or only the one given in `?name=`.
  */
 export const mutations: ActionHandler = {
   methods: ["PUT", "DELETE"],
@@ -26,16 +27,21 @@ export const mutations: ActionHandler = {
         requestSync(release, ctx.now);
       });
     }
-    const requested = readBody(ctx, (fields) => readMutations(fields, ctx.now));
+    const { requested, keepOthers } = readBody(ctx, (fields) => ({
+      requested: readMutations(fields, ctx.now),
+      keepOthers: fields.boolean("keepOthers"),
+    }));
     return ctx.modify((release) => {
       const spec = ensureSpec(release);
       const before = objectItems(spec["mutations"]);
-      spec["mutations"] = requested.map((mutation) => {
+      const others = before.filter((old) => keepOthers && !requested.some(({ name }) => name === old["name"]));
+      const updated = requested.map((mutation) => {
         const unchanged = before.find((old) =>
           equalJson({ ...old, by: null, at: null }, { ...mutation, by: null, at: null })
         );
         return unchanged ?? { ...mutation, by: ctx.user.name, at: rfc3339(ctx.now) };
       });
+      spec["mutations"] = [...others, ...updated];
       requestSync(release, ctx.now);
     });
   },
@@ -74,11 +80,12 @@ function readMutation(fields: FieldReader, now: number): JsonObject {
   put("name", fields.text("name", { required: true, max: 63 }));
   const target = fields.record("target", { required: true });
   if (target) put("target", readTarget(new FieldReader(target, fields.errors, fields.fieldPath("target"))));
-  fields.oneOf("jsonPatch", "mergePatch");
+  fields.oneOf("jsonPatch", "mergePatch", "strategicMergePatch");
   const patch = fields.list("jsonPatch", { max: MAX_OPERATIONS });
   patch?.forEach((operation, i) => checkOperation(operation, `${fields.fieldPath("jsonPatch")}[${i}]`, fields.errors));
   put("jsonPatch", patch);
   put("mergePatch", fields.record("mergePatch"));
+  put("strategicMergePatch", fields.record("strategicMergePatch"));
   put("reason", fields.text("reason"));
   put("expiresAt", fields.futureTime("expiresAt", now));
   // The server sets `by` and `at`. They are accepted and ignored so that clients can send back a mutation they read.

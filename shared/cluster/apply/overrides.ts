@@ -5,9 +5,11 @@
  * @module
  */
 import type { Release } from "../../api/mod.ts";
-import { canonicalJson, cloneJson, isObject, type JsonObject } from "../../base/json/mod.ts";
+import { canonicalJson, cloneJson, equalJson, isObject, type JsonObject } from "../../base/json/mod.ts";
 import { jsonPatch, mergePatch, PatchError } from "../../kube/patch/mod.ts";
-import { parseApiVersion, type Unstructured } from "../../kube/client/mod.ts";
+import { parseApiVersion, StatusError, type Unstructured } from "../../kube/client/mod.ts";
+import { findSkip } from "./annotations.ts";
+import { findDroppedFields, mergeByKey } from "./mutation_lists.ts";
 import { ObjectSizes } from "./size_limits.ts";
 
 type Mutation = NonNullable<Release["spec"]["mutations"]>[number];
@@ -50,11 +52,15 @@ export function msUntilExpiry({ spec }: Pick<Release, "spec">, now: number): num
 
 /** Returns a key that identifies the overrides active at `now`, or "" if there are none. */
 export function overridesKey(release: Pick<Release, "spec">, now: number): string {
-  const mutations = activeMutations(release, now), isSuspended = release.spec.desiredState === "Suspended";
+  const mutations = activeMutations(release, now);
+  const isSuspended = release.spec.desiredState === "Suspended";
   if (mutations.length === 0 && !isSuspended) return "";
   return canonicalJson([
     isSuspended,
-    mutations.map(({ target, jsonPatch, mergePatch }) => [target, jsonPatch, mergePatch]),
+    // The last patch form is appended only if set, so that the stored keys of other mutations stay valid.
+    mutations.map((
+      m,
+    ) => [m.target, m.jsonPatch, m.mergePatch, ...m.strategicMergePatch ? [m.strategicMergePatch] : []]),
   ]);
 }
 
@@ -77,8 +83,25 @@ export function applyOverrides(object: Unstructured, release: Pick<Release, "spe
   return overrideObject(activeMutations(release, now), object, release.spec);
 }
 
-function overrideObject(active: readonly Mutation[], object: Unstructured, spec: Release["spec"]): Unstructured {
-  const mutated = active.filter((m) => isTarget(m, object, spec)).reduce(mutate, object);
+/** One mutation's effect on one object. */
+interface MutationStep {
+  mutation: Mutation;
+  before: Unstructured;
+  after: Unstructured;
+}
+
+function overrideObject(
+  active: readonly Mutation[],
+  object: Unstructured,
+  spec: Release["spec"],
+  onStep?: (step: MutationStep) => void,
+): Unstructured {
+  let mutated = object;
+  for (const mutation of active.filter((m) => isTarget(m, object, spec))) {
+    const before = mutated;
+    mutated = mutate(before, mutation);
+    onStep?.({ mutation, before, after: mutated });
+  }
   if (hasReplicas(mutated) && !hasReplicas(object)) {
     mutated.metadata.annotations = { ...mutated.metadata.annotations, [MUTATED_REPLICAS_ANNOTATION]: "true" };
   }
@@ -97,25 +120,49 @@ export function applyOverridesToAll(
 ): { objects: readonly Unstructured[]; mutations: MutationStatus[] } {
   if (overridesKey(release, now) === "") return { objects, mutations: [] };
   const active = activeMutations(release, now);
-  const mutations = active.map((m): MutationStatus => {
-    const found = objects.filter((object) => isTarget(m, object, release.spec)).length;
-    return {
-      name: m.name,
-      objects: found,
-      ...(m.expiresAt === undefined ? {} : { expiresAt: m.expiresAt }),
-      ...(found > 0 ? {} : { message: `the target matches no rendered object${groupHint(m, objects, release.spec)}` }),
-    };
-  });
+  const effects = new Map(active.map((m): [Mutation, MutationEffect] => [m, { objects: 0, isChanging: false }]));
   const sizes = new ObjectSizes();
   const overridden = objects.map((object) => {
-    const next = overrideObject(active, object, release.spec), excess = next !== object && sizes.add(next);
+    const next = overrideObject(active, object, release.spec, (step) => addStep(effects.get(step.mutation)!, step));
+    const excess = next !== object && sizes.add(next);
     if (!excess) return next;
     const fix = "make the mutations smaller, or narrow their targets";
     throw new MutationError(
       `spec.mutations cannot be applied: ${object.kind} ${object.metadata.name} ${excess}; ${fix}`,
     );
   });
+  const mutations = [...effects].map(([mutation, effect]): MutationStatus => {
+    const { name, expiresAt } = mutation;
+    const message = effect.objects === 0
+      ? `the target matches no rendered object${groupHint(mutation, objects, release.spec)}`
+      : effect.warning ?? (effect.isChanging ? undefined : "the patch changes nothing in the objects that it matches");
+    return { name, objects: effect.objects, ...(expiresAt && { expiresAt }), ...(message && { message }) };
+  });
   return { objects: overridden, mutations };
+}
+
+interface MutationEffect {
+  objects: number;
+  isChanging: boolean;
+  /** The first unexpected result. */
+  warning?: string | undefined;
+}
+
+function addStep(effect: MutationEffect, { mutation, before, after }: MutationStep): void {
+  effect.objects++;
+  if (equalJson(before, after)) return;
+  effect.isChanging = true;
+  if (effect.warning) return;
+  const title = `${before.kind} ${before.metadata.name}`;
+  const dropped = mutation.mergePatch ? findDroppedFields(before, mutation.mergePatch as JsonObject) : [];
+  // A mutation is meant for an object that exists.
+  const skip = findSkip(before, before);
+  if (dropped.length > 0) {
+    effect.warning = `mergePatch replaces whole lists, so ${title} loses ${dropped.slice(0, 3).join("; ")}. ` +
+      "To keep them, use strategicMergePatch or jsonPatch";
+  } else if (skip && findSkip(after, after)) {
+    effect.warning = `${title} is not updated, because it has ${skip.marker}`;
+  }
 }
 
 export function findMutationNames(object: Unstructured, release: Pick<Release, "spec">, now: number): string[] {
@@ -157,6 +204,18 @@ function mutate(object: Unstructured, mutation: Mutation): Unstructured {
     if (excess) throw fail(`the result ${excess}`);
   };
   if (mutation.mergePatch) next = mergePatch(next as JsonObject, cloneJson(mutation.mergePatch) as JsonObject);
+  try {
+    if (mutation.strategicMergePatch) next = mergeByKey(object, mutation.strategicMergePatch as JsonObject);
+  } catch (error) {
+    if (!(error instanceof StatusError)) throw error;
+    // The error quotes the object, which may contain Secret data.
+    const key = /does not contain declared merge key: (\w+)$/.exec(error.message)?.[1];
+    throw fail(
+      key
+        ? `a list item in strategicMergePatch lacks its merge key "${key}"`
+        : "strategicMergePatch has an invalid directive, or a list whose items have the wrong type",
+    );
+  }
   for (const [i, operation] of (mutation.jsonPatch ?? []).entries()) {
     try {
       next = jsonPatch(next as JsonObject, [operation as JsonObject]);

@@ -96,3 +96,52 @@ Deno.test("mutations cannot grow one object, or all objects together, without li
     { name: "MutationError", message: /limit of 64 MiB/ },
   );
 });
+
+const pod = (containers: object[]): object => ({ template: { spec: { containers } } });
+const sidecar = { name: "proxy", image: "p" };
+const main = { name: "c", image: "a", env: [{ name: "A", value: "secret text" }] };
+
+Deno.test("a strategicMergePatch merges the lists of a custom resource by name, if the names are unique", () => {
+  const mounts = [{ name: "v", mountPath: "/a" }, { name: "v", mountPath: "/b" }];
+  const rollout = object("Rollout", { ...pod([main, sidecar]), mounts, steps: [{ a: 1 }] }, "argoproj.io/v1alpha1");
+  const replaced = { mounts: [mounts[1]], steps: [{ b: 2 }] };
+  const strategicMergePatch = { spec: { ...pod([{ name: "c", image: "b" }]), ...replaced } };
+  const mutations = [{ name: "m", target: { group: "argoproj.io", kind: "Rollout" }, strategicMergePatch }];
+  assert.deepEqual(applyOverrides(rollout, release({ mutations }), NOW).spec, {
+    ...pod([{ ...main, image: "b" }, sidecar]),
+    ...replaced,
+  });
+});
+
+Deno.test("a malformed strategicMergePatch fails without quoting the object", () => {
+  const apply = (containers: unknown[]) => () => {
+    const mutations = [{ name: "m", target, strategicMergePatch: { spec: pod(containers as object[]) } }];
+    applyOverrides(object("Deployment", pod([main])), release({ mutations }), NOW);
+  };
+  assert.throws(apply([{ image: "b" }]), /lacks its merge key "name"/);
+  for (const containers of [["text"], [null], [[]], [{ $patch: "nope" }]]) {
+    assert.throws(
+      apply(containers),
+      (error: Error) => error.name === "MutationError" && !/secret text/.test(error.message),
+    );
+  }
+});
+
+Deno.test("a mergePatch is reported only for what it drops from a list by omission", () => {
+  const describe = (containers: object[]): string | undefined => {
+    const mutations = [{ name: "m", target, mergePatch: { spec: pod(containers) } }];
+    return applyOverridesToAll([object("Deployment", pod([main]))], release({ mutations }), NOW).mutations[0]!.message;
+  };
+  assert.match(describe([{ name: "c", image: "b" }])!, /loses env of spec.template.spec.containers\[0]\. /);
+  assert.match(describe([{ ...main, env: [{ name: "B" }] }])!, /1 of the 1 items of .*containers\[0].env/);
+  assert.equal(describe([sidecar, { ...main, image: "b" }]), undefined);
+  assert.equal(describe([{ ...main, env: null }]), undefined);
+});
+
+Deno.test("overridesKey() is the same as in earlier versions for their patch forms", () => {
+  const mutations = [{ name: "m", target, mergePatch: { a: 1 } }];
+  assert.equal(
+    overridesKey(release({ mutations }), NOW),
+    '[false,[[{"group":"apps","kind":"Deployment"},null,{"a":1}]]]',
+  );
+});
