@@ -1,34 +1,29 @@
 import { type Command, Option } from "commander";
 import { findRender } from "../../apiserver/mod.ts";
-import { type Release, RELEASE_INVENTORIES, type ReleaseInventory, RELEASES } from "../../shared/api/mod.ts";
-import {
-  type AddedFields,
-  compareObjects,
-  formatAddedFields,
-  formatChangedPaths,
-  formatObjectPath,
-  type ReleaseDiff,
-  type ReportEntry,
-  serializeReport,
-  toReportEntries,
-  unifiedDiff,
-} from "../../shared/cluster/diff/mod.ts";
-import { managedEntries } from "../../shared/status/inventory/mod.ts";
-import { parseJson } from "../../shared/base/json/mod.ts";
+import { type Release, RELEASES } from "../../shared/api/mod.ts";
+import { equalJson } from "../../shared/base/json/mod.ts";
+import { formatChangedPaths, type ReleaseDiff } from "../../shared/cluster/diff/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { hasReason, ignoreNotFound, type KubeClient, type Unstructured } from "../../shared/kube/client/mod.ts";
-import {
-  isPrerequisite,
-  type RenderContent,
-  SecretTexts,
-  selectManagedObjects,
-} from "../../shared/render/pipeline/mod.ts";
+import { hasReason, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { explainChanges, isDeployedRender, previewHooks } from "../../shared/rollout/mod.ts";
 import { type ApiConnection, type ConnectOptions, withConnection } from "../connect.ts";
+import {
+  compareSides,
+  compareWithCluster,
+  type DiffFormat,
+  type DiffResult,
+  formatReport,
+  readInventory,
+  readRender,
+  readStoredSide,
+  type Side,
+} from "./preview/compare.ts";
+import { describeUnrendered } from "./preview/unrendered.ts";
 import { renderFolder } from "../folder_render.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
-import { LiveCluster } from "../live_cluster.ts";
+import { connectToLiveCluster, type LiveCluster } from "../live_cluster.ts";
 import { ClusterAccessError } from "../target/connection.ts";
-import { ExitCodeError, serialize, UsageError } from "../output.ts";
+import { ExitCodeError, UsageError } from "../output.ts";
 import { completeNames } from "../targets.ts";
 import { addConnectOptions, createNameParser, type Print, releasePath } from "./shared.ts";
 
@@ -37,14 +32,10 @@ interface DiffOptions extends ConnectOptions {
   to?: string;
   folder?: string;
   valuesDir?: string;
-  output: "text" | "json" | "yaml";
+  output: DiffFormat;
 }
 
-interface DiffResult {
-  text: string;
-  changedObjects: number;
-  /** Number of objects that could not be compared. */
-  unknown: number;
+interface CommandResult extends DiffResult {
   /** The command that approves the Render that was compared. */
   syncCommand?: string;
 }
@@ -56,13 +47,6 @@ interface Selection {
   isDefault?: boolean;
   /** Whether `to` is the name of the Render that waits for a sync. */
   awaitsSync?: boolean;
-}
-
-/** One side of a comparison. `origin` identifies it in JSON and YAML output, and `label` in text output. */
-interface Side extends RenderContent {
-  origin: object;
-  label: string;
-  addedFields?: AddedFields[];
 }
 
 const HELP: CommandHelp = {
@@ -80,6 +64,7 @@ export function addDiff(program: Command, print: Print, printError: Print): void
     .description(
       "Compare two states of a Release, by default the applied Render and the live objects. " +
         "For a Release that only observes or waits for a sync, the default is the live objects and the pending Render. " +
+        "With --from live, it shows what a rollout would do to the cluster. " +
         "The command changes nothing and masks the values of Secret objects. " +
         "If the cluster cannot be read from here, it warns and reports the last observed drift. " +
         "It exits with 0 if there are no differences, 1 if there are, and 2 if the comparison failed or is incomplete.",
@@ -97,12 +82,13 @@ export function addDiff(program: Command, print: Print, printError: Print): void
         .default("text"),
     )
     .action(async (name: string, options: DiffOptions) => {
-      let result: DiffResult;
+      let result: CommandResult;
       try {
         result = await withConnection(options, (convoy) => diff(convoy, name, options, printError));
       } catch (error) {
         throw new ExitCodeError(2, error);
       }
+      for (const warning of result.warnings ?? []) printError(`warning: ${warning}`);
       if (result.text !== "") print(result.text.trimEnd());
       if (result.syncCommand) printError(`To deploy exactly this Render: ${result.syncCommand}`);
       if (result.unknown > 0) throw new ExitCodeError(2, new Error(`${result.unknown} objects could not be compared`));
@@ -110,14 +96,45 @@ export function addDiff(program: Command, print: Print, printError: Print): void
     });
 }
 
-async function diff(convoy: ApiConnection, name: string, options: DiffOptions, printError: Print): Promise<DiffResult> {
+async function diff(
+  convoy: ApiConnection,
+  name: string,
+  options: DiffOptions,
+  printError: Print,
+): Promise<CommandResult> {
   if (options.folder !== undefined && options.to !== undefined) {
     throw new UsageError("Cannot use --folder together with --to: both select the new side of the diff");
   }
-  const sides = await selectSides(convoy, name, options),
-    result = await diffSides(convoy, name, sides, options, printError);
+  if (options.valuesDir !== undefined && options.folder === undefined) {
+    throw new UsageError("Cannot use --values-dir without --folder: stored Renders already contain their values");
+  }
+  if (options.from === "" || options.to === "") throw new UsageError("Cannot compare: --from or --to is empty");
+  const sides = await selectSides(convoy, name, options);
+  const result = await diffSides(convoy, name, sides, options, printError);
+  if (options.to !== undefined && result.changedObjects === 0) await checkEmptyDiff(convoy, name, sides, printError);
   if (!sides.awaitsSync || options.output !== "text") return result;
   return { ...result, syncCommand: `convoy sync ${name} --revision ${sides.to} -n ${convoy.namespace} --wait` };
+}
+
+/** Explains a diff that is empty because it had nothing new to compare. @throws Error if that hides a newer revision */
+async function checkEmptyDiff(
+  { client, namespace }: ApiConnection,
+  name: string,
+  { from, to }: Selection,
+  printError: Print,
+): Promise<void> {
+  if (to === "live" || from === "none") return;
+  const release = await client.get<Release>(RELEASES, { namespace, name }).catch((error) => {
+    if (!hasReason(error, "Forbidden")) throw error;
+  });
+  if (!release) return;
+  const { renderRef, revision } = findRender(release, to);
+  const isSame = from !== "live" && findRender(release, from).renderRef === renderRef;
+  const unrendered = to === "latest" ? await describeUnrendered(client, release) : undefined;
+  if (unrendered) {
+    throw new Error(`Cannot show the changes to Release ${name}: "latest" is still ${revision}, and ${unrendered}`);
+  }
+  if (isSame) printError(`warning: "${from}" and "${to}" are the same Render, of ${revision}`);
 }
 
 async function diffSides(
@@ -133,10 +150,10 @@ async function diffSides(
   if (options.folder === undefined && !isLive) {
     const query = `${path}/diff?${new URLSearchParams({ from, to })}`;
     if (options.output !== "text") {
-      return formatReport(await client.raw<ReleaseDiff>({ method: "GET", path: query }), options);
+      return formatReport(await client.raw<ReleaseDiff>({ method: "GET", path: query }), options.output);
     }
     const text = await convoy.text(query);
-    return { text, changedObjects: text === "" ? 0 : 1, unknown: 0 };
+    return { text, changedObjects: /^--- /m.test(text) ? 1 : 0, unknown: 0 };
   }
   if (from === "live" && to === "live" && options.folder === undefined) {
     throw new UsageError("Cannot compare the live objects with themselves: select a Render with --from or --to");
@@ -144,7 +161,7 @@ async function diffSides(
   const release = await client.get<Release>(RELEASES, { namespace, name });
   let cluster: LiveCluster | undefined;
   try {
-    cluster = await LiveCluster.connect(convoy, release);
+    cluster = await connectToLiveCluster(convoy, release);
   } catch (error) {
     if (!(error instanceof ClusterAccessError)) throw error;
     if (isDefault && from === "live") {
@@ -166,52 +183,33 @@ async function diffSides(
     printError(`warning: ${error.message}. Charts are rendered with Helm's default capabilities`);
   }
   try {
-    const load = (renderRef: string) => ignoreNotFound(readRender(client, path, renderRef));
-    const loadStoredSide = async (ref: string): Promise<Side> => {
-      const { renderRef, revision } = findRender(release, ref), label = `${renderRef.slice(0, 19)} ${revision}`;
-      return { ...await readRender(client, path, renderRef), origin: { renderRef, revision }, label };
-    };
     const renderLocalSide = async (dir: string): Promise<Side> => {
-      const { objects, lookedUpSecrets, notes } = await renderFolder(dir, release, {
+      const { objects, lookedUpSecrets, notes, action } = await renderFolder(dir, release, {
         convoy: client,
         cluster,
-        load,
+        load: (renderRef) => ignoreNotFound(readRender(client, release, renderRef)),
         valuesDir: options.valuesDir,
       });
-      for (const note of notes) printError(`warning: ${note}`);
-      return { objects, lookedUpSecrets, origin: { folder: dir }, label: dir };
+      for (const note of notes ?? []) printError(`warning: ${note}`);
+      return { objects, lookedUpSecrets, action, origin: { folder: dir }, label: dir };
     };
+    const format = options.output;
     const other = options.folder === undefined
-      ? await loadStoredSide(from === "live" ? to : from)
+      ? await readStoredSide(client, release, from === "live" ? to : from)
       : await renderLocalSide(options.folder);
-    if (!isLive) return compareSides(release, await loadStoredSide(from), other, [], options);
-    // Hooks and prerequisites are not kept in sync with the cluster.
-    const objects = selectManagedObjects(other.objects), prerequisites = other.objects.filter(isPrerequisite);
-    const entries = (await readInventoryEntries(client, release))
-      .filter(({ kind, name }) => !prerequisites.some((p) => p.kind === kind && p.metadata.name === name));
-    const { desired, live, unknown, addedFields } = await cluster!.compare(release, objects, entries);
-    const deployed = await Promise.all(
-      [...new Set(entries.map((e) => e.renderRef).concat(release.status?.renderRef ?? []))].map(load),
-    );
-    const lookedUpSecrets = [other, ...deployed].flatMap((render) => render?.lookedUpSecrets ?? []);
-    for (const entry of unknown) {
-      entry.message = SecretTexts.of(lookedUpSecrets).mask(entry.message ?? "");
-      printError(`warning: ${formatObjectPath(entry)}: ${entry.message}`);
+    if (isLive) return await compareWithCluster(client, cluster!, release, other, { format, isDrift: from !== "live" });
+    const stored = await readStoredSide(client, release, from);
+    if (!isDeployedRender(release, stored.renderRef!) || equalJson(stored.objects, other.objects)) {
+      return compareSides(release, stored, other, format);
     }
-    const { name: title } = release.spec.cluster;
-    const sides = [{
-      objects: live,
-      addedFields,
-      lookedUpSecrets,
-      origin: { live: true, cluster: title },
-      label: `live on ${title}`,
-    }, {
-      ...other,
-      objects: desired,
-    }] as const;
-    return from === "live"
-      ? compareSides(release, ...sides, unknown, options)
-      : compareSides(release, sides[1], sides[0], unknown, options);
+    const now = Date.now();
+    const notes = explainChanges(stored.objects, other.objects, { release, ignoreRules: cluster?.ignoreRules, now });
+    // The inventory matters only until the first rollout has succeeded.
+    const inventory = release.status?.history?.at(-1)?.result === "Succeeded"
+      ? undefined
+      : await readInventory(client, release);
+    const hooks = previewHooks(release, inventory, other.objects, { renderRef: "local", action: other.action }, now);
+    return compareSides(release, stored, other, format, { notes, hooks });
   } finally {
     cluster?.close();
   }
@@ -241,36 +239,6 @@ async function selectSides(
   return to === "live" ? { from: "next", to } : { from: "live", to: to ?? "next" };
 }
 
-async function readRender(client: KubeClient, releasePath: string, renderRef: string): Promise<RenderContent> {
-  const { items, metadata } = await client.raw<{ items: Unstructured[]; metadata: { lookedUpSecrets?: string[] } }>({
-    method: "GET",
-    path: `${releasePath}/render?ref=${renderRef}&lookedUpSecrets=true`,
-  });
-  return { objects: items, lookedUpSecrets: metadata.lookedUpSecrets };
-}
-
-function compareSides(
-  release: Release,
-  from: Side,
-  to: Side,
-  unknown: readonly ReportEntry[],
-  options: DiffOptions,
-): DiffResult {
-  const secrets = [from, to].flatMap((side) => side.lookedUpSecrets ?? []);
-  const changes = [...compareObjects(from.objects, to.objects, secrets)];
-  const entries = [...toReportEntries(changes), ...unknown];
-  const pieces = serializeReport(
-    release,
-    { from: from.origin, to: to.origin, addedFields: from.addedFields ?? to.addedFields ?? [] },
-    entries,
-    to.objects.length + unknown.length,
-    "json",
-  );
-  const labels = { from: from.label, to: to.label };
-  const text = () => changes.map((change) => unifiedDiff(change, labels)).join("");
-  return formatReport(parseJson([...pieces].join("")) as unknown as ReleaseDiff, options, text);
-}
-
 /** Returns the last observed drift from the API server, for when the target cluster cannot be read directly. */
 async function fetchObservedDrift(
   client: KubeClient,
@@ -280,21 +248,8 @@ async function fetchObservedDrift(
 ): Promise<DiffResult> {
   const query = new URLSearchParams({ from, to: "live" });
   const report = await client.raw<ReleaseDiff>({ method: "GET", path: `${path}/diff?${query}` });
-  return formatReport(report, options, () => report.objects.map(formatChangedPaths).join(""));
-}
-
-function formatReport(report: ReleaseDiff, { output }: DiffOptions, text = () => ""): DiffResult {
-  const { unknown } = report.summary;
-  return {
-    text: output === "text"
-      ? text() + (report.addedFields ?? []).map(formatAddedFields).join("")
-      : serialize(report, output),
-    changedObjects: report.objects.length - unknown,
-    unknown,
-  };
-}
-
-async function readInventoryEntries(client: KubeClient, { metadata }: Release) {
-  const key = { namespace: metadata.namespace ?? "", name: metadata.name };
-  return managedEntries(await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, key)));
+  if ("unchecked" in report.to) {
+    throw new Error("Cannot show the drift: the Release has no inventory yet. Try again later");
+  }
+  return formatReport(report, options.output, () => report.objects.map(formatChangedPaths).join(""));
 }

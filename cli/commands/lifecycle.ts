@@ -3,15 +3,17 @@
  * @module
  */
 import type { Command } from "commander";
+import { findRender } from "../../apiserver/mod.ts";
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
 import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { type ConnectOptions, withConnection } from "../connect.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
-import { parseFormat } from "../output.ts";
+import { parseFormat, UsageError } from "../output.ts";
 import { runTargetAction } from "../target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions, type Target } from "../targets.ts";
 import { parseTimeout, poll, type Progress, rereadRelease } from "../wait/poll.ts";
 import { createWaveReporter } from "../wait/waves.ts";
+import { printRollbackPreview } from "./preview/preview_request.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 
 const ACTIONS = {
@@ -52,6 +54,7 @@ const HELP: Record<Action, CommandHelp> = {
     group: "lifecycle",
     summary: "Return to the last successful revision",
     examples: {
+      "Review the changes and the hooks": "convoy rollback web --dry-run",
       "Roll back and wait for it": "convoy rollback web --wait",
     },
   },
@@ -84,6 +87,7 @@ interface Options extends ConnectOptions, SelectOptions {
   reason?: string;
   wait?: boolean;
   yes?: boolean;
+  dryRun?: boolean;
   timeout: string;
 }
 
@@ -97,12 +101,14 @@ export function addLifecycle(program: Command, io: CommandIo): void {
       .option("-o, --output <format>", "output format: name|json|yaml", "name")
       .action((args: string[], options: Options) => runAction(action, args, options, io));
     if (CONSEQUENCES[action]) command.option("-y, --yes", "do not ask for confirmation on a terminal");
+    if (action === "Rollback") command.option("--dry-run", "print the changes and the hooks without rolling back");
   }
 }
 
 async function runAction(action: Action, args: string[], options: Options, io: CommandIo): Promise<void> {
   const format = parseFormat(options.output, ["name", "json", "yaml"]), selection = parseSelection(args, options);
   const timeoutMs = parseTimeout(options.timeout);
+  if (options.dryRun && options.wait) throw new UsageError("Cannot use --wait together with --dry-run");
   await withConnection(options, (api) =>
     runTargetAction<Release>(api, selection, {
       format,
@@ -111,7 +117,7 @@ async function runAction(action: Action, args: string[], options: Options, io: C
       async request({ namespace, name }) {
         const requested = await api.client.raw<Release>({
           method: "POST",
-          path: `${releasePath(namespace, name)}/lifecycle`,
+          path: `${releasePath(namespace, name)}/lifecycle${options.dryRun ? "?dryRun=All" : ""}`,
           body: { action, ...(options.reason === undefined ? {} : { reason: options.reason }) },
         });
         // Users of other tools type suspend to pause, and a script gets no confirmation prompt.
@@ -124,6 +130,7 @@ async function runAction(action: Action, args: string[], options: Options, io: C
         if (requested.spec.suspend) {
           io.printError(`warning: the Release is paused, so nothing changes until "convoy unpause ${name}"`);
         }
+        if (options.dryRun && format === "name") await printRollbackPreview(api, requested, io);
         return requested;
       },
       wait: !options.wait ? undefined : (requested, { startedAt, report }) => {
@@ -140,7 +147,9 @@ async function runAction(action: Action, args: string[], options: Options, io: C
         });
       },
       describe: (release, title) =>
-        `${title}: ${options.wait ? getLifecycleCondition(release)!.message : `${action} was requested`}`,
+        options.dryRun
+          ? `${title} would return to ${findRender(release, release.spec.pin!.renderRef!).revision} (dry run)`
+          : `${title}: ${options.wait ? getLifecycleCondition(release)!.message : `${action} was requested`}`,
     }));
 }
 

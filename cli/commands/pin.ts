@@ -1,10 +1,7 @@
-/** Implements `convoy pin`, `unpin`, `mutate` and `history`. @module */
+/** Implements `convoy pin`, `unpin` and `history`. @module */
 import type { Command } from "commander";
-import { describeReadError, readTextFile } from "../../shared/base/text/mod.ts";
 import { findRender } from "../../apiserver/mod.ts";
 import { type Release, RELEASES, type ReleaseStatus } from "../../shared/api/mod.ts";
-import { isObject } from "../../shared/base/json/mod.ts";
-import { parseDocuments } from "../../shared/base/yaml/mod.ts";
 import { type ConnectOptions, withConnection } from "../connect.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
 import { formatRows, parseFormat, serialize, UsageError } from "../output.ts";
@@ -12,7 +9,8 @@ import { runTargetAction } from "../target_action.ts";
 import { addTargetArguments, isSingleName, listSelected, parseSelection, type SelectOptions } from "../targets.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
-import { parseDuration } from "../wait/poll.ts";
+import { addMutate } from "./mutate.ts";
+import { parseExpiry, warnIfInactive } from "./requests.ts";
 
 interface Options extends ConnectOptions, SelectOptions {
   output: string;
@@ -22,10 +20,6 @@ interface PinOptions extends Options {
   revision?: string;
   reason?: string;
   for?: string;
-}
-interface MutateOptions extends Options {
-  filename?: string;
-  clear?: string | true;
 }
 
 const FORMATS = ["name", "json", "yaml"] as const;
@@ -45,14 +39,6 @@ const HELP = {
     examples: {
       "Remove the pin of a Release": "convoy unpin web",
       "Remove the pins of several Releases": "convoy unpin -l env=prod",
-    },
-  },
-  mutate: {
-    group: "lifecycle",
-    summary: "Patch rendered objects without a commit",
-    examples: {
-      "Apply an emergency patch": "convoy mutate web -f hotfix.yaml",
-      "Remove all patches": "convoy mutate web --clear",
     },
   },
   history: {
@@ -76,19 +62,19 @@ export function addPin(program: Command, io: CommandIo): void {
     .option("--reason <text>", "reason to record with the pin")
     .option("--for <duration>", "duration after which the pin expires, such as 30m or 2h (default: no expiry)")
     .action(async (args: string[], options: PinOptions) => {
-      if (options.render !== "applied" && options.revision) {
+      if (options.render !== "applied" && options.revision !== undefined) {
         throw new UsageError("Cannot use --render together with --revision: pass only one of them");
       }
-      const ms = options.for === undefined ? undefined : parseDuration(options.for) ?? 0;
-      if (ms === 0) throw new UsageError(`Cannot pin for "${options.for}": --for takes a duration such as 30m or 2h`);
+      if (options.revision === "" || options.render === "") {
+        throw new UsageError("Cannot pin: the value of --revision or --render is empty");
+      }
+      const expiresAt = parseExpiry("pin", options.for);
       await updateReleases(args, options, io, async (client, path) => {
-        const { renderRef, revision, valuesRevision } = findRender(
-          await client.raw({ method: "GET", path }),
-          options.revision ?? options.render,
-        );
-        // With a values repository, several Renders have the same source revision.
-        const target = options.revision && !valuesRevision ? { revision } : { renderRef };
-        const expiresAt = ms === undefined ? {} : { expiresAt: new Date(Date.now() + ms).toISOString() };
+        const release = await client.raw<Release>({ method: "GET", path });
+        const { renderRef, revision, valuesRevision } = findRender(release, options.revision ?? options.render);
+        // A pin to a revision selects its newest Render, but other values or settings can give it several.
+        const isNewest = release.status?.renders?.findLast((row) => row.revision === revision)?.renderRef === renderRef;
+        const target = options.revision && !valuesRevision && isNewest ? { revision } : { renderRef };
         const body = { ...target, ...(options.reason ? { reason: options.reason } : {}), ...expiresAt };
         return await client.raw<Release>({ method: "PUT", path: `${path}/pin`, body });
       }, "is pinned");
@@ -103,26 +89,7 @@ export function addPin(program: Command, io: CommandIo): void {
         "is unpinned",
       )
     );
-  command(
-    "mutate",
-    "Patch a Release's rendered objects without changing the source, with an optional expiry.",
-  )
-    .option(
-      "-f, --filename <file>",
-      "YAML or JSON file that replaces all mutations, in the form mutations: [{name, target, mergePatch or jsonPatch, reason, expiresAt}]",
-    )
-    .option("--clear [name]", "remove the named mutation, or all mutations if no name is given")
-    .action(async (args: string[], options: MutateOptions) => {
-      if ((options.filename === undefined) === (options.clear === undefined)) {
-        throw new UsageError("Cannot change mutations: pass exactly one of --filename and --clear");
-      }
-      const body = options.filename === undefined ? undefined : await readMutations(options.filename);
-      const query = typeof options.clear === "string" ? `?name=${encodeURIComponent(options.clear)}` : "";
-      await updateReleases(args, options, io, (client, path) => {
-        const request = body ? { method: "PUT" as const, body } : { method: "DELETE" as const };
-        return client.raw<Release>({ ...request, path: `${path}/mutations${query}` });
-      }, body ? "has new mutations" : query ? `no longer has the mutation ${options.clear}` : "has no mutations");
-    });
+  addMutate(program, io);
   command("history", "Show the recent rollouts of a Release.", "table|json|yaml", "table")
     .action(async (args: string[], options: Options) => {
       const format = parseFormat(options.output, ["table", "json", "yaml"]);
@@ -179,26 +146,17 @@ async function updateReleases(
   send: (client: KubeClient, path: string) => Promise<Release>,
   outcome: string,
 ): Promise<void> {
-  const format = parseFormat(options.output, FORMATS), selection = parseSelection(args, options);
+  const format = parseFormat(options.output, FORMATS);
+  const selection = parseSelection(args, options);
   await withConnection(options, (api) =>
     runTargetAction(api, selection, {
       format,
       io,
-      request: ({ namespace, name }) => send(api.client, releasePath(namespace, name)),
+      async request({ namespace, name }) {
+        const release = await send(api.client, releasePath(namespace, name));
+        warnIfInactive(release, io);
+        return release;
+      },
       describe: (_, title) => `${title} ${outcome}`,
     }));
-}
-
-async function readMutations(file: string): Promise<Record<string, unknown>> {
-  const text = await readTextFile(file).catch((error) => {
-    throw new UsageError(`Cannot read ${file}: ${describeReadError(error)}`);
-  });
-  const documents = parseDocuments(text, { file }), value = documents[0]?.value;
-  if (documents.length > 1) {
-    throw new UsageError(
-      `Cannot use ${file}: it has ${documents.length} documents; combine them into one list of mutations`,
-    );
-  }
-  if (!isObject(value)) throw new UsageError(`Cannot use ${file}: it must contain an object with the key mutations`);
-  return value;
 }

@@ -53,7 +53,11 @@ export async function connectToTarget(
 }
 
 /** Connects with a Cluster's kubeconfig, whose Secret the user must be allowed to read. */
-export async function connectAsCluster(api: ApiConnection, cluster: Cluster): Promise<TargetConnection> {
+export async function connectAsCluster(
+  api: ApiConnection,
+  cluster: Cluster,
+  signal?: AbortSignal,
+): Promise<TargetConnection> {
   // Only a kube-apiserver serves APIServices, so the user is already connected to the cluster that hosts Convoy.
   if (
     cluster.spec.inCluster &&
@@ -72,7 +76,7 @@ export async function connectAsCluster(api: ApiConnection, cluster: Cluster): Pr
       throw new KubeconfigError("spec.inCluster credentials are available only inside the cluster");
     },
   });
-  return await probe({ client, transport: transport!, close: client.close });
+  return await probe({ client, transport: transport!, close: client.close }, signal);
 }
 
 /** Converts the errors of connecting to a ClusterAccessError. */
@@ -86,9 +90,9 @@ export async function withClusterAccess<T>(release: Release, connect: () => Prom
   }
 }
 
-async function probe(connection: TargetConnection): Promise<TargetConnection> {
+async function probe(connection: TargetConnection, signal?: AbortSignal): Promise<TargetConnection> {
   try {
-    await connection.client.raw({ method: "GET", path: "/version" });
+    await connection.client.raw({ method: "GET", path: "/version", ...(signal && { signal }) });
     return connection;
   } catch (error) {
     connection.close();

@@ -1,6 +1,13 @@
 /** Builds the response that compares two Renders of a Release. @module */
 import type { Release } from "../../../shared/api/mod.ts";
-import { compareObjects, serializeReport, toReportEntries, unifiedDiff } from "../../../shared/cluster/diff/mod.ts";
+import {
+  compareObjects,
+  type DiffRemarks,
+  formatRemarks,
+  serializeReport,
+  toReportEntries,
+  unifiedDiff,
+} from "../../../shared/cluster/diff/mod.ts";
 import type { StoredRender } from "../../../shared/render/pipeline/mod.ts";
 import type { ServerResponse } from "../../generic/mod.ts";
 import { type OutputFormat, streamResponse } from "./output_format.ts";
@@ -18,6 +25,7 @@ export function respondWithDiff(
   to: RenderSide,
   format: OutputFormat,
   isStrict: boolean,
+  remarks: DiffRemarks = {},
 ): Promise<ServerResponse> {
   const valuesHidden = isStrict && [from, to].some((side) => side.secretInputs !== false);
   const secrets = [from, to].flatMap(({ lookedUpSecrets = [], objects }) =>
@@ -28,10 +36,13 @@ export function respondWithDiff(
   if (format === "text") {
     const labels = { from: formatLabel(from), to: formatLabel(to) };
     const header = (index: number) => valuesHidden && index === 0 ? VALUES_HIDDEN : "";
-    return streamResponse(format, changes.map((change, i) => header(i) + unifiedDiff(change, labels)));
+    return streamResponse(format, [
+      ...changes.map((change, i) => header(i) + unifiedDiff(change, labels)),
+      formatRemarks(remarks),
+    ]);
   }
   const side = ({ renderRef, revision }: RetainedRender) => ({ renderRef, revision });
-  const sides = { from: side(from), to: side(to), ...(valuesHidden ? { valuesHidden } : {}) };
+  const sides = { from: side(from), to: side(to), ...(valuesHidden ? { valuesHidden } : {}), ...remarks };
   return streamResponse(format, serializeReport(release, sides, toReportEntries(changes), to.objects.length, format));
 }
 

@@ -5,8 +5,8 @@
  */
 import type { InventoryEntry, Release, ReleaseInventory } from "../../../shared/api/mod.ts";
 import {
-  formatAddedFields,
   formatChangedPaths,
+  formatRemarks,
   type ReportEntry,
   serializeReport,
 } from "../../../shared/cluster/diff/mod.ts";
@@ -37,7 +37,8 @@ export async function respondWithLiveDiff(
         `"convoy diff ${release.metadata.name} --from REF --to live", which reads the cluster directly`,
     );
   }
-  const managed = monitoredEntries(inventory), paths = await overrides(managed.map(entryKey));
+  const managed = monitoredEntries(inventory);
+  const paths = await overrides(managed.map(entryKey));
   const entries = managed.flatMap((entry): ReportEntry | [] =>
     outage
       ? { ...entryKey(entry), change: "Unknown", message: outage }
@@ -49,11 +50,14 @@ export async function respondWithLiveDiff(
       : []
   );
   if (format === "text") {
-    return await streamResponse(format, [...entries.map(formatChangedPaths), ...addedFields.map(formatAddedFields)]);
+    if (!inventory) {
+      return await streamResponse(format, ["# The drift is unknown: the Release has no inventory yet.\n"]);
+    }
+    return await streamResponse(format, [...entries.map(formatChangedPaths), formatRemarks({ addedFields })]);
   }
   const sides = {
     from: { renderRef: from.renderRef, revision: from.revision },
-    to: { live: true, cluster: release.spec.cluster.name },
+    to: { live: true, cluster: release.spec.cluster.name, ...(!inventory && { unchecked: true }) },
     addedFields,
   };
   // Objects that are missing from the cluster do not count as live.

@@ -1,17 +1,23 @@
 /** The read-only `releases/render` and `releases/diff` subresources. @module */
 import {
   API_VERSION,
+  type Cluster,
+  CLUSTERS,
+  getClusterRef,
   GROUP,
+  isHubOnly,
   type Release,
   RELEASE_INVENTORIES,
   type ReleaseInventory,
 } from "../../../shared/api/mod.ts";
+import type { DiffRemarks } from "../../../shared/cluster/diff/mod.ts";
+import { explainChanges, isDeployedRender, previewHooks } from "../../../shared/rollout/mod.ts";
 import type { StoredRender } from "../../../shared/render/pipeline/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
-import { createKubeClient, hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { createKubeClient, hasReason, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { type ApiHandler, badRequest, inProcessTransport, type ReadHandler } from "../../generic/mod.ts";
 import { LOOPBACK_USER } from "../../serving/mod.ts";
-import { respondWithDiff } from "./diff.ts";
+import { type RenderSide, respondWithDiff } from "./diff.ts";
 import { negotiateFormat } from "./output_format.ts";
 import { respondWithLiveDiff } from "./live_diff.ts";
 import { findRender, readRender } from "./refs.ts";
@@ -56,7 +62,8 @@ export function releaseReads(
         if (to === "live") {
           const findOverrides = (keys: readonly EntryKey[]) =>
             findOverriddenPaths(client(), release, from, keys, Date.now());
-          const outage = describeStaleDrift?.(release), inventory = await getInventory(client(), release);
+          const outage = describeStaleDrift?.(release);
+          const inventory = await getInventory(client(), release);
           return await respondWithLiveDiff(release, from, inventory, format, findOverrides, outage);
         }
         const [before, after] = await Promise.all([from, findRender(release, to)].map(async (render) => ({
@@ -64,9 +71,31 @@ export function releaseReads(
           renderRef: render.renderRef,
           revision: render.revision,
         })));
-        return respondWithDiff(release, before!, after!, format, mask === "strict");
+        const isPreview = (isFirst || isDeployedRender(release, from.renderRef)) && from.renderRef !== after!.renderRef;
+        const isPinned = ctx.query.get("pin") === "true" || undefined;
+        const remarks = isPreview ? await explainRollout(client(), release, before!, after!, isPinned) : {};
+        return respondWithDiff(release, before!, after!, format, mask === "strict", remarks);
       },
     },
+  };
+}
+
+/** Returns what the rollout of `to` does in addition to the differences between the Renders, or instead of them. */
+async function explainRollout(
+  client: KubeClient,
+  release: Release,
+  from: RenderSide,
+  to: RenderSide,
+  isPinned: boolean | undefined,
+): Promise<DiffRemarks> {
+  const now = Date.now();
+  const cluster = isHubOnly(release)
+    ? undefined
+    : await ignoreNotFound(client.get<Cluster>(CLUSTERS, getClusterRef(release)));
+  const inventory = await getInventory(client, release);
+  return {
+    notes: explainChanges(from.objects, to.objects, { release, ignoreRules: cluster?.spec.drift?.ignore, now }),
+    hooks: previewHooks(release, inventory, to.objects, { renderRef: to.renderRef, isPinned }, now),
   };
 }
 

@@ -22,7 +22,8 @@ const MAX_LISTED = 5;
  * @throws StatusError 404 if nothing matches, 400 if a prefix is ambiguous
  */
 export function findRender(release: Release, ref: string): RetainedRender {
-  const renders = release.status?.renders ?? [], applied = release.status?.renderRef;
+  const renders = release.status?.renders ?? [];
+  const applied = release.status?.renderRef;
   if (ref === "" || ref === "applied") {
     if (applied === undefined) throw notFound(release, "no Render has been fully applied yet");
     return { renderRef: applied, revision: renders.find((r) => r.renderRef === applied)?.revision ?? "" };
@@ -47,14 +48,22 @@ export function findRender(release: Release, ref: string): RetainedRender {
   if (count > 1) {
     throw badRequest(`${JSON.stringify(ref)} matches ${count} Renders: use a longer prefix`);
   }
+  const commits = new Set(all.map((r) => parseHash(r.revision)).filter((hash) => hash?.startsWith(ref)));
+  if (count === 0 && ref.length >= MIN_PREFIX_LENGTH && commits.size > 1) {
+    throw badRequest(`${JSON.stringify(ref)} matches ${commits.size} revisions: use a longer prefix`);
+  }
   const found = matches[0] ?? all.findLast((r) => matchesRevision(r.revision, ref)) ??
     renders.findLast((r) => r.valuesRevision !== undefined && matchesRevision(r.valuesRevision, ref));
   if (!found) throw notFound(release, `nothing matches ${JSON.stringify(ref.slice(0, 253))}`);
   return found;
 }
 
+function parseHash(revision: string): string | undefined {
+  return /(?:sha1|sha256):([0-9a-f]+)$/.exec(revision)?.[1];
+}
+
 function matchesRevision(revision: string, ref: string): boolean {
-  const hash = /(?:sha1|sha256):([0-9a-f]+)$/.exec(revision)?.[1];
+  const hash = parseHash(revision);
   const [name] = revision.split("@");
   return revision === ref || name === ref || (ref.length >= MIN_PREFIX_LENGTH && hash?.startsWith(ref) === true);
 }

@@ -7,6 +7,7 @@ import {
   applyObject,
   checkOwnership,
   desiredObject,
+  dryRunApply,
   findSkip,
   getLive,
   impersonation,
@@ -28,13 +29,15 @@ import type { Uses } from "../context.ts";
 
 /** The field manager for objects in `crds/`. All Releases share it, because they share these objects. */
 const FIELD_MANAGER = "convoy-crds";
-const FAST_POLL_MS = 250, SLOW_POLL_MS = 5_000;
+const FAST_POLL_MS = 250;
+const SLOW_POLL_MS = 5_000;
 
 type CrdContext = Uses<"release" | "now" | "target" | "events" | "signal" | "rendered" | "objects">;
 
 /** Creates missing CRDs and upgrades existing ones if allowed. Returns `Blocked` until their kinds are served. */
 export async function installCrds(ctx: CrdContext, { onlyMissing = false } = {}): Promise<Blocked | undefined> {
-  const { release, target, events } = ctx, outdated: string[] = [];
+  const { release, target, events } = ctx;
+  const outdated: string[] = [];
   let waiting: Blocked | undefined;
   for (const manifest of ctx.objects.filter(isPrerequisite).map(unmarkPrerequisite)) {
     if (findSkip(manifest)) continue;
@@ -71,28 +74,83 @@ export async function installCrds(ctx: CrdContext, { onlyMissing = false } = {})
   return waiting;
 }
 
+interface InstallPlan {
+  live: Unstructured | undefined;
+  body: Unstructured;
+  /** `Apply` is for an object that the Release owns, and `Upgrade` for a shared one. */
+  step: "Skip" | "Apply" | "Upgrade" | "Create";
+}
+
+async function planInstall(
+  { release, target, signal }: Uses<"release" | "target" | "signal">,
+  resource: Resource,
+  manifest: Unstructured,
+  onlyMissing: boolean,
+): Promise<InstallPlan> {
+  const body = cloneJson(manifest);
+  if (resource.namespaced) body.metadata.namespace = resolveObjectNamespace(manifest, release, resource);
+  // This read is not impersonated, so that a ServiceAccount that is confined to a namespace can use an existing CRD.
+  const live = await getLive(isCrd(body) ? unconfined(target) : target, resource, objectKey(body), signal);
+  const owner = live ? checkOwnership(live, release) : "none";
+  const isOwn = owner === "own" || owner === "former";
+  // Version 0.1.0 applied crds/ like any other object. Its Releases keep updating the ones that they own.
+  const upgrades = release.spec.render.helm?.upgradeCRDs ?? isOwn;
+  if (live && (onlyMissing || !upgrades || owner === "other" || findSkip(body, live))) {
+    return { live, body, step: "Skip" };
+  }
+  if (isOwn) {
+    body.metadata.annotations = { ...body.metadata.annotations, "convoy.kumodo.io/prune": "Disabled" };
+    return { live, body: desiredObject(body, release, resource), step: "Apply" };
+  }
+  if (live) keepInjectedCa(body, live);
+  return { live, body, step: upgrades ? "Upgrade" : "Create" };
+}
+
+/** Returns an object from `crds/` before and after {@link installCrds}, or nothing if it stays the same. */
+export async function previewCrd(
+  ctx: Uses<"release" | "target" | "signal">,
+  manifest: Unstructured,
+): Promise<{ live?: Unstructured; desired?: Unstructured; note?: string }> {
+  const { release, target, signal } = ctx;
+  const resource = await target.resourceFor(getGroupVersionKind(manifest));
+  if (!resource) return { desired: manifest };
+  const { live, body, step } = await planInstall(ctx, resource, manifest, false);
+  if (!live) return { desired: body };
+  if (step === "Skip") {
+    return contains(live.spec, manifest.spec)
+      ? {}
+      : { note: "differs from the chart's crds/, but will not be updated" };
+  }
+  const options = { ...impersonation(release), signal };
+  const desired = step === "Apply"
+    ? (await dryRunApply(target, resource, body, release, { ...options, live }))!.result
+    : await target.client.apply<Unstructured>(resource, body, {
+      ...options,
+      fieldManager: FIELD_MANAGER,
+      force: true,
+      dryRun: true,
+    });
+  return { live, desired };
+}
+
 async function installObject(
-  { release, target, signal }: CrdContext,
+  ctx: CrdContext,
   resource: Resource,
   manifest: Unstructured,
   onlyMissing: boolean,
 ): Promise<{ live: Unstructured; isSkipped: boolean }> {
-  const body = cloneJson(manifest), options = { ...impersonation(release), signal };
-  if (resource.namespaced) body.metadata.namespace = resolveObjectNamespace(manifest, release, resource);
-  // This read is not impersonated, so that a ServiceAccount that is confined to a namespace can use an existing CRD.
-  const live = await getLive(isCrd(body) ? unconfined(target) : target, resource, objectKey(body), signal);
-  const owner = live ? checkOwnership(live, release) : "none", isOwn = owner === "own" || owner === "former";
-  // Version 0.1.0 applied crds/ like any other object. Its Releases keep updating the ones that they own.
-  const upgrades = release.spec.render.helm?.upgradeCRDs ?? isOwn;
-  if (live && (onlyMissing || !upgrades || owner === "other" || findSkip(body, live))) return { live, isSkipped: true };
-  if (isOwn) {
-    body.metadata.annotations = { ...body.metadata.annotations, "convoy.kumodo.io/prune": "Disabled" };
-    const outcome = await applyObject(target, resource, desiredObject(body, release, resource), release, options);
+  const { release, target, signal } = ctx;
+  const options = { ...impersonation(release), signal };
+  const { live, body, step } = await planInstall(ctx, resource, manifest, onlyMissing);
+  if (step === "Skip") return { live: live!, isSkipped: true };
+  if (step === "Apply") {
+    const outcome = await applyObject(target, resource, body, release, options);
     return { live: "object" in outcome ? outcome.object : outcome.live, isSkipped: false };
   }
-  if (live) keepInjectedCa(body, live);
   const write = { ...options, fieldManager: FIELD_MANAGER };
-  if (upgrades) return { live: await target.client.apply(resource, body, { ...write, force: true }), isSkipped: false };
+  if (step === "Upgrade") {
+    return { live: await target.client.apply(resource, body, { ...write, force: true }), isSkipped: false };
+  }
   try {
     return { live: await target.client.create(resource, body, write), isSkipped: false };
   } catch (error) {

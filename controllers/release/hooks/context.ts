@@ -1,5 +1,5 @@
 /** The context that the hook steps share, and access to the hook records in the inventory. @module */
-import { type HookRecord, type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../../shared/api/mod.ts";
+import { type HookRecord, RELEASE_INVENTORIES, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import { resolveObjectNamespace } from "../../../shared/cluster/apply/mod.ts";
 import {
   type EntryKey,
@@ -11,12 +11,11 @@ import {
 import { toObjectKey } from "../common/object_key.ts";
 import type { Uses } from "../context.ts";
 import type { Rendered } from "../render/renderer.ts";
-import type { RenderHook } from "./select.ts";
+import type { RenderHook } from "../../../shared/rollout/mod.ts";
 import { computeHookStates, type HookOperation, type HookStatus } from "./state.ts";
 import { ignoreNotFound } from "../../common/mod.ts";
 
-/** The Release annotation that skips all hooks when it is set to `Disabled`. */
-export const HOOKS_ANNOTATION = "convoy.kumodo.io/hooks";
+export { areHooksDisabled } from "../../../shared/rollout/mod.ts";
 
 /** The annotation of a hook's Job or Pod that names the Render for which it runs. */
 export const HOOK_RENDER_ANNOTATION = "convoy.kumodo.io/hook-render";
@@ -30,10 +29,6 @@ export interface HookContext extends HookDeps {
   operation: HookOperation;
   hooks: readonly RenderHook[];
   mask: Rendered["mask"];
-}
-
-export function areHooksDisabled({ metadata }: Pick<Release, "metadata">): boolean {
-  return metadata.annotations?.[HOOKS_ANNOTATION] === "Disabled";
 }
 
 export function isDeleteHook({ phase }: Pick<HookRecord, "phase">): boolean {

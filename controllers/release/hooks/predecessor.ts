@@ -24,7 +24,7 @@ import { formatObjectRef } from "../common/format.ts";
 import { hasRunningContainer } from "./active.ts";
 import { HOOK_RENDER_ANNOTATION, type HookContext, hookKey } from "./context.ts";
 import { deleteLive, findLive, isInInventory, isTransient, type LiveObject } from "./live.ts";
-import type { RenderHook } from "./select.ts";
+import type { RenderHook } from "../../../shared/rollout/mod.ts";
 import { finishTime } from "./state.ts";
 
 /**

@@ -8,9 +8,9 @@ import type { Uses } from "../context.ts";
 import { applyOverrides } from "../desired/overrides.ts";
 import { createStoredRenderMask } from "../render/renderer.ts";
 import { applyDeletePolicies } from "./cleanup.ts";
-import { areHooksDisabled, type HookContext, HOOKS_ANNOTATION, hookStates } from "./context.ts";
+import { type HookContext, hookStates } from "./context.ts";
 import { formatHooks, nextHookStep } from "./plan.ts";
-import { selectHooks } from "./select.ts";
+import { areHooksDisabled, HOOKS_ANNOTATION, selectHooks } from "../../../shared/rollout/mod.ts";
 import { startHooks } from "./start.ts";
 
 type DeletePhase = "PreDelete" | "PostDelete";

@@ -110,6 +110,14 @@ export async function applyObject(
   }
 }
 
+/** Returns the outcome of an apply that may not write this live object. */
+export function findObstacle(desired: Unstructured, live: Unstructured, release: Release): ApplyOutcome | undefined {
+  if (checkOwnership(live, release) === "other") return { kind: "conflict", live, owner: formatOwner(live) };
+  if (live.metadata.deletionTimestamp) return { kind: "terminating", live };
+  const skipped = findSkip(desired, live);
+  return skipped && { kind: "unchanged", object: live, live, adopted: false, skipped };
+}
+
 class Apply {
   readonly #context: WriteContext;
   readonly #warnings = new Set<string>();
@@ -150,10 +158,8 @@ class Apply {
     let live = this.#isUnconfirmed ? cached : absent && !cached ? undefined : await this.#read();
     for (let attempt = 1;; attempt++) {
       if (live) {
-        if (checkOwnership(live, this.release) === "other") return { kind: "conflict", live, owner: formatOwner(live) };
-        if (live.metadata.deletionTimestamp) return { kind: "terminating", live };
-        const skipped = findSkip(this.desired, live);
-        if (skipped) return { kind: "unchanged", object: live, live, adopted: false, skipped };
+        const obstacle = findObstacle(this.desired, live, this.release);
+        if (obstacle) return obstacle;
         if (!this.#created) this.#before ??= live;
       }
       try {
@@ -188,7 +194,8 @@ class Apply {
 
   /** Whether the first request for this object is its apply. Any other conclusion needs a current read. */
   #startsWithWrite(live: Unstructured): boolean {
-    const { release, desired } = this, { uid, resourceVersion, managedFields, deletionTimestamp } = live.metadata;
+    const { release, desired } = this;
+    const { uid, resourceVersion, managedFields, deletionTimestamp } = live.metadata;
     if (!uid || !resourceVersion || !managedFields || deletionTimestamp) return false;
     if (checkOwnership(live, release) !== "own" || findSkip(desired, live)) return false;
     if (dependsOnAutoscalers(desired, live)) return false;

@@ -89,7 +89,8 @@ function findScaledCounts(desired: Unstructured, live: Unstructured): ReplicaCou
   const wasSuspended = live.metadata.annotations?.[REPLICAS_ANNOTATION] !== undefined;
   const hasCustomPath = !isScaled({ ...parseApiVersion(live.apiVersion), kind: live.kind });
   return numberPaths(desired.spec, ["spec"]).flatMap((path) => {
-    const manifest = field(desired, ...path), current = field(live, ...path);
+    const manifest = field(desired, ...path);
+    const current = field(live, ...path);
     if (typeof current !== "number" || manifest === current && !wasScaled) return [];
     const owners = entries.filter((entry) => parseEntryFields(entry)?.has(path.map((name) => `f:${name}`)));
     // A CRD can put the count anywhere in the spec. Scaling to 0 records no owner, because a Scale omits that value.
@@ -130,7 +131,7 @@ async function listAutoscalers(
   return [...list.items.filter((live) => !isOwn(live) || findKeepMarker(live, "prune")), ...rendered];
 }
 
-function isScaleTarget({ spec }: Unstructured, live: Unstructured): boolean {
+export function isScaleTarget({ spec }: Unstructured, live: Unstructured): boolean {
   const ref = field(spec, "scaleTargetRef");
   return isObject(ref) && ref.name === live.metadata.name && (ref.kind || "Deployment") === live.kind &&
     parseApiVersion(String(ref.apiVersion || "apps/v1")).group === parseApiVersion(live.apiVersion).group;

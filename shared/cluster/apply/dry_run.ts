@@ -30,16 +30,19 @@ export async function dryRunApply(
   resource: Resource,
   desired: Unstructured,
   release: Release,
-  options: Omit<RequestOptions, "onWarning"> & { live?: Unstructured } = {},
+  options: Omit<RequestOptions, "onWarning"> & {
+    live?: Unstructured;
+    manifests?: readonly Unstructured[] | undefined;
+  } = {},
 ): Promise<DryRun | undefined> {
-  const { live: cached, ...requests } = options;
+  const { live: cached, manifests, ...requests } = options;
   try {
     const live = cached?.metadata.managedFields
       ? cached
       : await getLive(target, resource, objectKey(desired), requests.signal, requests.impersonate);
     if (!live) return undefined;
     if (findSkip(desired, live)) return { live, result: live };
-    const autoscaled = await findAutoscaledPaths(target, release, desired, live, requests);
+    const autoscaled = await findAutoscaledPaths(target, release, desired, live, { ...requests, manifests });
     const policy = resolveApplyPolicy(release, desired, live, target, autoscaled);
     const { body } = withoutIgnoredPaths(desired, live, policy);
     const context = { target, resource, options: { ...requests, dryRun: true } };

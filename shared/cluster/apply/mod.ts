@@ -8,6 +8,8 @@
  * 3. Omit the preserved fields (`ignored_paths.ts`), and stop if nothing would change (`settled.ts`).
  * 4. Write the object (`write.ts`). An immutable change may lead to recreation (`recreate.ts`).
  *
+ * `preview.ts` adds the checks for creation and recreation to the dry run.
+ *
  * @module
  */
 export { findSkip, ignoresDrift, unsupportedAnnotations } from "./annotations.ts";
@@ -20,17 +22,17 @@ export {
   wasLabeledManually,
 } from "./attribution.ts";
 export { resolveIgnoreRules } from "./ignore_rules.ts";
-export { dependsOnAutoscalers, isAutoscaler } from "./autoscaled.ts";
+export { dependsOnAutoscalers, isAutoscaler, isScaleTarget } from "./autoscaled.ts";
 export { desiredObject, resolveObjectNamespace } from "./desired.ts";
 export { dryRunApply, isApplyNoOp } from "./dry_run.ts";
-export { dryRunForDiff } from "./dry_run_for_diff.ts";
+export { type ApplyPreview, previewApply } from "./preview.ts";
 export { digestDriftSettings, isUntouched } from "./verified.ts";
 export { impersonation } from "./impersonation.ts";
 export { APPLY_MANAGER, isOwnEntry, ownFields, wasApplied } from "./manager.ts";
-export { ensureNamespace } from "./namespace.ts";
+export { ensureNamespace, previewNamespace } from "./namespace.ts";
 export { checkOwnership, formatOwner } from "./owner.ts";
 export { OWNER_ANNOTATION, OWNER_LABEL } from "../target/mod.ts";
-export { immutableFields, toDryRunReplacement } from "./recreate.ts";
+export { immutableFields, mayRecreate, toDryRunReplacement } from "./recreate.ts";
 export { getLive, objectKey, sendApply } from "./requests.ts";
 export { releaseObject, removeObject, type RemoveOutcome } from "./remove.ts";
 export {

@@ -61,6 +61,22 @@ export async function ensureNamespace(
   }
 }
 
+/** Returns the Namespace before and after {@link ensureNamespace}, or undefined if that would not write it. */
+export async function previewNamespace(
+  target: Pick<Target, "client" | "unconfined">,
+  release: Release,
+): Promise<{ live: Unstructured | undefined; result: Unstructured } | undefined> {
+  const name = release.spec.render.targetNamespace;
+  if (!release.spec.createNamespace || !name) return undefined;
+  const live = await getLive(unconfined(target), NAMESPACES, { name });
+  const fieldManager = namespaceManager(release);
+  const { metadata, needsWrite } = planNamespace(release, live, fieldManager);
+  if (!needsWrite || live?.metadata.deletionTimestamp) return undefined;
+  const body: Unstructured = { apiVersion: "v1", kind: "Namespace", metadata: { name, ...metadata } };
+  const options = { ...impersonation(release), fieldManager, force: true, dryRun: true };
+  return { live, result: live ? await target.client.apply(NAMESPACES, body, options) : body };
+}
+
 function namespaceManager(release: Release): string {
   const manager = MANAGER_PREFIX + keyOf(release);
   if (manager.length <= MAX_MANAGER_LENGTH) return manager;
@@ -88,9 +104,11 @@ function planNamespace(release: Release, live: Unstructured | undefined, fieldMa
     needsWrite: !live,
   };
   for (const section of ["labels", "annotations"] as const) {
-    const desired = plan.metadata[section], current = live?.metadata[section] ?? {};
+    const desired = plan.metadata[section];
+    const current = live?.metadata[section] ?? {};
     for (const key of Object.keys({ ...current, ...desired })) {
-      const isOwn = own.has(fieldPath(section, key)), isShared = peers.has(fieldPath(section, key));
+      const isOwn = own.has(fieldPath(section, key));
+      const isShared = peers.has(fieldPath(section, key));
       if (desired[key] !== undefined && desired[key] !== current[key] && isShared) {
         plan.conflicts.push(`${section}[${key}]`);
         delete desired[key];

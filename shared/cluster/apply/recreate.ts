@@ -5,7 +5,7 @@
  * @module
  */
 import { goesToHub, type Release } from "../../api/mod.ts";
-import { dataLossWarning, DeletionGuard, isContainerKind, isStorage } from "../deletion/mod.ts";
+import { dataLossWarning, type DeleteOptions, DeletionGuard, isContainerKind, isStorage } from "../deletion/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
 import {
   parseApiVersion,
@@ -31,7 +31,7 @@ const FORCE_MARKERS: readonly { key: string; value: RegExp; alsoLabel?: true }[]
   { key: "argocd.argoproj.io/hook", value: /(^|,)\s*Sync\s*(,|$)/ },
 ];
 
-interface Recreation {
+export interface Recreation {
   target: Target;
   resource: Resource;
   desired: Unstructured;
@@ -45,7 +45,8 @@ export function mayRecreate(desired: Unstructured, release: Release): true | str
     return "objects in the hub are never recreated, so revert the change or use a new name";
   }
   if (isRequested(desired, release)) return true;
-  const { annotations, labels } = desired.metadata, own = annotations?.[RECREATE_ANNOTATION];
+  const { annotations, labels } = desired.metadata;
+  const own = annotations?.[RECREATE_ANNOTATION];
   const warning = dataLossWarning(desired);
   const fix = `annotate its manifest ${RECREATE_ANNOTATION}: Enabled to have it deleted and recreated` +
     (warning ? ` (${warning}), or revert the change` : "");
@@ -82,7 +83,29 @@ export async function deleteForRecreation(
   rejection: StatusError,
   fields: readonly string[],
 ): Promise<boolean> {
-  const { target, resource, desired, release, options } = recreation;
+  const { resource, options } = recreation;
+  const { guard, deleteOptions } = await checkRecreation(recreation, live, rejection, fields);
+  await options.onRecreate?.(live);
+  options.signal?.throwIfAborted();
+  try {
+    return !("reason" in await guard.delete(resource, live, deleteOptions));
+  } catch (error) {
+    if (error instanceof StatusError && error.code === 409) return false;
+    throw error;
+  }
+}
+
+/**
+ * Checks, without changing anything, that the object may be recreated. Returns the guard that allowed it.
+ * @throws StatusError if the object may not be deleted, or the new one would be rejected
+ */
+export async function checkRecreation(
+  recreation: Recreation,
+  live: Unstructured,
+  rejection: StatusError,
+  fields: readonly string[],
+): Promise<{ guard: DeletionGuard; deleteOptions: DeleteOptions }> {
+  const { target, desired, release } = recreation;
   const allowed = mayRecreate(desired, release);
   if (allowed !== true) throw immutableFieldError(rejection, fields, allowed);
   const guard = new DeletionGuard({
@@ -100,14 +123,7 @@ export async function deleteForRecreation(
   } catch (error) {
     if (!(error instanceof StatusError) || !isBlockedByOldObject(error)) throw error;
   }
-  await options.onRecreate?.(live);
-  options.signal?.throwIfAborted();
-  try {
-    return !("reason" in await guard.delete(resource, live, deleteOptions));
-  } catch (error) {
-    if (error instanceof StatusError && error.code === 409) return false;
-    throw error;
-  }
+  return { guard, deleteOptions };
 }
 
 /**
@@ -121,17 +137,23 @@ export async function isRecreationFutile(
 ): Promise<boolean> {
   const { desired, release } = recreation;
   if (fields.length === 0 || mayRecreate(desired, release) !== true) return false;
+  const created = await createTrialCopy(recreation, live);
+  return created !== undefined && fields.every((field) => {
+    const specified = valueAt(desired, field);
+    return specified !== undefined &&
+      equalJson(projectField(created, specified, field), projectField(live, specified, field));
+  });
+}
+
+/** Returns the result of a dry run that creates the object under another name, or undefined if it is rejected. */
+export async function createTrialCopy(recreation: Recreation, live: Unstructured): Promise<Unstructured | undefined> {
+  const { desired } = recreation;
   const metadata = { ...desired.metadata, name: `${desired.metadata.name.slice(0, 50)}-trial` };
   try {
-    const created = await dryRunCreate(recreation, toDryRunReplacement({ ...desired, metadata }, live));
-    return fields.every((field) => {
-      const specified = valueAt(desired, field);
-      return specified !== undefined &&
-        equalJson(projectField(created, specified, field), projectField(live, specified, field));
-    });
+    return await dryRunCreate(recreation, toDryRunReplacement({ ...desired, metadata }, live));
   } catch (error) {
-    // Some kinds reject the trial name. The later dry run under the real name validates the object.
-    if (error instanceof StatusError) return false;
+    // Some kinds reject the trial name. The dry run under the real name validates the object.
+    if (error instanceof StatusError) return undefined;
     throw error;
   }
 }
@@ -174,9 +196,9 @@ export function immutableFieldError(error: StatusError, fields: readonly string[
 export function withLiveFields(desired: Unstructured, live: Unstructured, fields: readonly string[]): Unstructured {
   const out = { ...desired };
   for (const field of fields) {
-    const [section, key] = splitField(field),
-      specified = valueAt(desired, field),
-      value = projectField(live, specified, field);
+    const [section, key] = splitField(field);
+    const specified = valueAt(desired, field);
+    const value = projectField(live, specified, field);
     if (specified === undefined) continue;
     if (key === undefined) {
       if (value === undefined) delete out[section];
@@ -196,7 +218,8 @@ function splitField(field: string): [section: string, key: string | undefined] {
 }
 
 function valueAt(object: Unstructured, field: string): JsonValue | undefined {
-  const [section, key] = splitField(field), value = object[section] as JsonValue | undefined;
+  const [section, key] = splitField(field);
+  const value = object[section] as JsonValue | undefined;
   return key === undefined ? value : isObject(value) ? value[key] : undefined;
 }
 

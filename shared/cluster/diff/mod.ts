@@ -3,8 +3,11 @@ export { changedFields } from "./fields.ts";
 export { compareObjects, formatObjectPath, type ObjectChange } from "./objects.ts";
 export {
   type AddedFields,
-  formatAddedFields,
+  type DiffRemarks,
   formatChangedPaths,
+  formatRemarks,
+  type ObjectNote,
+  type PlannedHook,
   type ReleaseDiff,
   type ReportEntry,
   serializeReport,

@@ -26,10 +26,29 @@ export interface AddedFields extends Pick<ReportEntry, "group" | "kind" | "names
   paths: string[];
 }
 
-export interface ReleaseDiff {
+/** Explains how a rollout treats an object, where the compared objects do not show it. */
+export interface ObjectNote extends Pick<ReportEntry, "group" | "kind" | "namespace" | "name"> {
+  message: string;
+}
+
+/** A hook that the rollout of the new side would run. */
+export interface PlannedHook {
+  phase: string;
+  kind: string;
+  name: string;
+}
+
+/** The parts of a diff that do not count as changes. */
+export interface DiffRemarks {
+  addedFields?: AddedFields[] | undefined;
+  notes?: ObjectNote[] | undefined;
+  /** In execution order. */
+  hooks?: PlannedHook[] | undefined;
+}
+
+export interface ReleaseDiff extends DiffRemarks {
   from: object;
   to: object;
-  addedFields?: AddedFields[];
   objects: ReportEntry[];
   summary: Record<"added" | "removed" | "changed" | "unknown" | "unchanged", number>;
 }
@@ -48,7 +67,7 @@ export function* toReportEntries(changes: Iterable<ObjectChange>): Generator<Rep
  */
 export function* serializeReport(
   { metadata: { name, namespace } }: Pick<Release, "metadata">,
-  { addedFields, ...sides }: Pick<ReleaseDiff, "from" | "to" | "addedFields">,
+  { addedFields, notes, hooks, ...sides }: Pick<ReleaseDiff, "from" | "to"> & DiffRemarks,
   entries: Iterable<ReportEntry>,
   total: number,
   format: "json" | "yaml",
@@ -59,6 +78,8 @@ export function* serializeReport(
     metadata: { name, namespace },
     ...sides,
     ...(addedFields?.length ? { addedFields } : {}),
+    ...(notes?.length ? { notes } : {}),
+    ...(hooks?.length ? { hooks } : {}),
   };
   const isJson = format === "json";
   yield isJson ? `${stringifyJson(header).slice(0, -1)},"objects":[` : toYaml(header, { sortKeys: false });
@@ -87,8 +108,17 @@ export function formatChangedPaths(entry: ReportEntry): string {
   return header + (entry.fields ?? []).map(({ path }) => `  ${path}\n`).join("");
 }
 
-/** Formats manual additions as comment lines, which can follow a unified diff. */
-export function formatAddedFields(entry: AddedFields): string {
-  return `# ${formatObjectPath(entry)}: added manually, not drift\n` +
-    entry.paths.map((path) => `#   ${path}\n`).join("");
+/** Formats the remarks as comment lines, which can follow a unified diff. */
+export function formatRemarks({ addedFields = [], notes = [], hooks = [] }: DiffRemarks): string {
+  const lines = [
+    ...addedFields.flatMap((entry) => [
+      `${formatObjectPath(entry)}: added manually, not drift`,
+      ...entry.paths.map((path) => `  ${path}`),
+    ]),
+    ...notes.map((note) => `${formatObjectPath(note)}: ${note.message}`),
+    ...hooks.map(({ phase, kind, name }) =>
+      `Hook ${kind}/${name} ${phase === "OnFailure" ? "runs if the rollout fails" : "will run"} (${phase})`
+    ),
+  ];
+  return lines.map((line) => `# ${line.replaceAll("\n", " ")}\n`).join("");
 }

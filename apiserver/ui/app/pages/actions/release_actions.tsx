@@ -78,9 +78,10 @@ function access(
 function diffTo(
   { metadata: { namespace = "", name }, status }: Release,
   to: string | undefined,
+  pin = false,
 ): DiffRequest | undefined {
   const from = activeRender(status)?.renderRef;
-  return from && to && from !== to ? { namespace, name, from, to } : undefined;
+  return from && to && from !== to ? { namespace, name, from, to, pin } : undefined;
 }
 
 function warnings({ spec }: Release, ...more: (string | false)[]): string {
@@ -186,7 +187,7 @@ function pin(release: Release, active: RenderRow): Action {
       summary: `${selected(form) === active ? "Reapplies" : "Rolls out"} ${describeRender(release, selected(form))}. ` +
         "New revisions are not applied until the pin is removed or expires.",
       warning: warnings(release),
-      diff: diffTo(release, selected(form).renderRef),
+      diff: diffTo(release, selected(form).renderRef, true),
       inputs: (
         <div class="form-row">
           <label>
@@ -251,7 +252,7 @@ function rollBack(release: Release, target: RenderRow): Action {
         describeRender(release, target)
       } and pins the Release to it. Unpin it to follow the source again.`,
       warning: warnings(release),
-      diff: diffTo(release, target.renderRef),
+      diff: diffTo(release, target.renderRef, true),
     }),
     body: ({ reason }) => ({ action: "Rollback", renderRef: target.renderRef, reason }),
   };

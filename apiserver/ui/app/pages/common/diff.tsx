@@ -12,26 +12,44 @@ import { Banner, type ObjectKey } from "./layout.tsx";
 export interface DiffRequest extends ObjectKey {
   from: string;
   to: string;
+  /** Whether a pin or a rollback selects `to`, which decides its hooks. */
+  pin?: boolean;
 }
 
 export interface Diff {
   objects: StructuredPatch[];
   valuesHidden: boolean;
+  /** The hooks that the rollout runs, and the changes that it does not apply as shown. */
+  remarks: string[];
 }
 
-const OBJECTS_PER_PAGE = 25, LINES_PER_PAGE = 300, NO_FILE = "/dev/null";
+const OBJECTS_PER_PAGE = 25;
+const LINES_PER_PAGE = 300;
+const NO_FILE = "/dev/null";
 
 /** The server masks Secret data, so it never reaches the browser. The text format keeps 64-bit integers exact. */
 export function useDiff(diff: DiffRequest | undefined): Loaded<Diff> {
-  const query = diff && new URLSearchParams({ from: diff.from, to: diff.to, output: "text", mask: "strict" });
+  const query = diff &&
+    new URLSearchParams({
+      from: diff.from,
+      to: diff.to,
+      output: "text",
+      mask: "strict",
+      ...(diff.pin && { pin: "true" }),
+    });
   const path = diff && `${apiPath(RELEASES, diff.namespace, diff.name, "diff")}?${query}`;
   const [state, setState] = useState<Loaded<Diff> & { path?: string }>({});
   useEffect(() => {
     if (!path) return;
     const abort = new AbortController();
     request(path, { signal: abort.signal }).then((response) => response.text()).then((text) => {
-      const objects = parsePatch(text).filter((patch) => patch.oldFileName);
-      setState({ path, data: { objects, valuesHidden: text.startsWith("#") } });
+      const lines = text.split("\n");
+      const objects = parsePatch(lines.filter((line) => !line.startsWith("#")).join("\n"))
+        .filter((patch) => patch.oldFileName);
+      // A comment before the first object announces hidden values. The remarks follow the last one.
+      const valuesHidden = objects.length > 0 && text.startsWith("#");
+      const remarks = lines.slice(valuesHidden ? 1 : 0).flatMap((line) => line.startsWith("#") ? line.slice(2) : []);
+      setState({ path, data: { objects, valuesHidden, remarks } });
     }).catch((error) => abort.signal.aborted || setState({ path, error: toApiError(error) }));
     return () => abort.abort();
   }, [path]);
@@ -42,7 +60,7 @@ function changeOf({ oldFileName, newFileName }: StructuredPatch): "Added" | "Rem
   return oldFileName === NO_FILE ? "Added" : newFileName === NO_FILE ? "Removed" : "Changed";
 }
 
-export function DiffView({ diff: { objects, valuesHidden } }: { diff: Diff }): JSX.Element {
+export function DiffView({ diff: { objects, valuesHidden, remarks } }: { diff: Diff }): JSX.Element {
   const [limit, setLimit] = useState(OBJECTS_PER_PAGE);
   if (objects.length === 0) {
     return <Empty icon="ok" title="No differences">Both Renders contain the same objects.</Empty>;
@@ -63,6 +81,11 @@ export function DiffView({ diff: { objects, valuesHidden } }: { diff: Diff }): J
           Values are hidden, because these Renders may contain data from Secrets or encrypted files.
         </Banner>
       )}
+      {remarks.length > 0 && (
+        <ul class="affected mono" aria-label="Hooks and notes">
+          {remarks.map((remark, i) => <li key={i}>{remark}</li>)}
+        </ul>
+      )}
       {sorted.slice(0, limit).map((patch, i) => <ObjectDiff key={i} patch={patch} />)}
       {limit < objects.length && (
         <button type="button" onClick={() => setLimit(limit * 2)}>
@@ -74,7 +97,8 @@ export function DiffView({ diff: { objects, valuesHidden } }: { diff: Diff }): J
 }
 
 function ObjectDiff({ patch }: { patch: StructuredPatch }): JSX.Element {
-  const [limit, setLimit] = useState(LINES_PER_PAGE), change = changeOf(patch);
+  const [limit, setLimit] = useState(LINES_PER_PAGE);
+  const change = changeOf(patch);
   const lines = patch.hunks.flatMap((hunk) => [...hunk.newStart > 1 ? ["@ ⋯"] : [], ...hunk.lines]);
   const classes: Partial<Record<string, string>> = { "+": "added", "-": "removed", "@": "gap" };
   return (

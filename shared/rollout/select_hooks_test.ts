@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
-import type { Unstructured } from "../../../shared/kube/client/mod.ts";
-import { selectHooks } from "./select.ts";
+import type { Unstructured } from "../kube/client/mod.ts";
+import { selectHooks } from "./select_hooks.ts";
 
-const own = "convoy.kumodo.io/hook", helm = "helm.sh/hook";
+const own = "convoy.kumodo.io/hook";
+const helm = "helm.sh/hook";
 const object = (kind: string, name: string, annotations: Record<string, string>, namespace = "apps"): Unstructured => ({
   apiVersion: kind === "Job" ? "batch/v1" : "v1",
   kind,

@@ -1,0 +1,307 @@
+/**
+ * Predicts what a rollout does to the target cluster, for `convoy diff`. It calls the checks of the rollout itself, and
+ * sends only reads and dry runs.
+ * @module
+ */
+import { goesToHub, type Release, type ReleaseInventory } from "../../../shared/api/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import {
+  type ApplyPreview,
+  checkOwnership,
+  desiredObject,
+  findAddedPaths,
+  findMutationNames,
+  findSkip,
+  getLive,
+  ignoresDrift,
+  impersonation,
+  isAutoscaler,
+  previewApply,
+  previewNamespace,
+  resolveIgnoreRules,
+} from "../../../shared/cluster/apply/mod.ts";
+import type { AddedFields, ObjectNote, ReportEntry } from "../../../shared/cluster/diff/mod.ts";
+import { diffPaths, SERVER_METADATA } from "../../../shared/cluster/drift/mod.ts";
+import type { Target } from "../../../shared/cluster/target/mod.ts";
+import { type KubeClient, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import {
+  getGroupVersionKind,
+  isPrerequisite,
+  isSyncHook,
+  selectManagedObjects,
+  unmarkPrerequisite,
+} from "../../../shared/render/pipeline/mod.ts";
+import {
+  entryId,
+  type EntryKey,
+  entryKey,
+  managedEntries,
+  type ManagedEntry,
+} from "../../../shared/status/inventory/mod.ts";
+import { previewCrd } from "../apply/crds.ts";
+import { findExpiredJobs, hasTtl } from "../apply/finished_jobs.ts";
+import { Blocked } from "../common/blocked.ts";
+import { forEachLimit } from "../common/concurrency.ts";
+import { checkGrantedObjects } from "../desired/granted_objects.ts";
+import { checkHubObjects } from "../desired/hub_objects.ts";
+import { type ApplyItem, findCustomKinds, resolveItems } from "../desired/items.ts";
+import { findLegacySyncHooks } from "../desired/legacy_hooks.ts";
+import { applyOverrides } from "../desired/overrides.ts";
+import { checkPruneLimit } from "../prune/prune.ts";
+import { locateEntry, previewRemoval, type RemoveOptions } from "../prune/remove.ts";
+import { findClaims } from "../prune/successor.ts";
+import { createManifestFinder, loadLastManifests } from "../render/manifests.ts";
+import type { Rendered } from "../render/renderer.ts";
+import { findUnchangedManifests } from "../rollout/unchanged_manifests.ts";
+import { readPeers } from "./peers.ts";
+
+export interface PreviewInput {
+  release: Release;
+  inventory: ReleaseInventory | undefined;
+  /** The client for Convoy's API server. */
+  client: KubeClient;
+  target: Target;
+  /** `renderRef` is any other name for objects that are not a stored Render. */
+  rendered: Rendered;
+  /** The manifests that were applied last. A skipped object gets a note only if its manifest differs. */
+  deployed: readonly Unstructured[];
+  /** Compares the Render as it is stored: without overrides, CRDs from `crds/` and the rules for pruning. */
+  isDrift: boolean;
+  now: number;
+  signal: AbortSignal;
+}
+
+/** The objects before and after a rollout, without their status and server-managed metadata. */
+export interface RolloutPreview {
+  live: Unstructured[];
+  desired: Unstructured[];
+  /** Objects that the target rejects, or that could not be read. */
+  unknown: ReportEntry[];
+  addedFields: AddedFields[];
+
+  notes: ObjectNote[];
+}
+
+interface ObjectPreview {
+  key: EntryKey;
+  live?: Unstructured | undefined;
+  desired?: Unstructured | undefined;
+  error?: string;
+  note?: string | undefined;
+  added?: string[];
+}
+
+/** @throws Error if the rollout would not start, TransportError if the cluster becomes unreachable */
+export async function previewRollout(input: PreviewInput): Promise<RolloutPreview> {
+  const { release, target, rendered, inventory, isDrift, now } = input;
+  const { objects } = isDrift ? rendered : unlessBlocked(applyOverrides(rendered.objects, release, now));
+  if (!isDrift) {
+    unlessBlocked(checkHubObjects(objects, release, target.grant !== undefined));
+    unlessBlocked(await checkGrantedObjects(objects, release, target));
+  }
+  const entries = managedEntries(inventory);
+  const prerequisites = objects.filter(isPrerequisite);
+  const legacy = findLegacySyncHooks({ release, inventory: () => inventory }, rendered.renderRef, objects);
+  const managed = [...selectManagedObjects(objects), ...legacy];
+  const items = unlessBlocked(await resolveItems(managed, release, target, prerequisites, entries));
+  // An object that has become a hook or has moved to crds/ leaves the inventory, but is not pruned.
+  const find = createManifestFinder(objects, release, { hooks: true });
+  const ids = new Set(items.map(({ id }) => id));
+  const stale = entries.filter((entry) => !ids.has(entryId(entry)) && !find(entryKey(entry)));
+  if (!isDrift && stale.length > 0 && items.length === 0 && !release.spec.allowEmpty && !objects.some(isSyncHook)) {
+    throw new Error(`${rendered.revision} has no objects, so nothing would be deleted without spec.allowEmpty: true`);
+  }
+  const removals = await previewStale(input, items, stale);
+  // The replica count stays while its autoscaler moves to another Release.
+  const manifests = removals.isAutoscalerMoving || isDrift ? undefined : rendered.objects;
+  const results = [
+    ...isDrift ? [] : await previewPrerequisites(input, items, prerequisites),
+    ...await previewItems(input, items, objects, manifests),
+    ...removals.previews,
+  ];
+  return {
+    live: results.flatMap(({ live }) => live ? stripServerFields(live) : []),
+    desired: results.flatMap(({ desired }) => desired ? stripServerFields(desired) : []),
+    unknown: results.flatMap(({ key, error }) => error ? { ...key, change: "Unknown", message: error } : []),
+    addedFields: results.flatMap(({ key, added }) => added?.length ? { ...key, paths: added } : []),
+    notes: results.flatMap(({ key, note }) => note ? { ...key, message: note } : []),
+  };
+}
+
+function unlessBlocked<T>(result: T | Blocked): T {
+  if (result instanceof Blocked) throw new Error(`The rollout would fail with ${result.reason}: ${result.message}`);
+  return result;
+}
+
+/** Covers `spec.createNamespace` and a chart's `crds/`. */
+async function previewPrerequisites(
+  input: PreviewInput,
+  items: readonly ApplyItem[],
+  prerequisites: readonly Unstructured[],
+): Promise<ObjectPreview[]> {
+  const { release, target } = input;
+  const key = { group: "", kind: "Namespace", namespace: "", name: release.spec.render.targetNamespace ?? "" };
+  const namespace = await orUnknown(key, async () => {
+    const change = items.some(({ id }) => id === entryId(key)) ? undefined : await previewNamespace(target, release);
+    return { live: change?.live, desired: change?.result };
+  });
+  const manifests = prerequisites.map(unmarkPrerequisite).filter((manifest) => !findSkip(manifest));
+  const crds = await mapLimit(manifests, (manifest) => {
+    const key = entryKey({ ...getGroupVersionKind(manifest), ...manifest.metadata });
+    return orUnknown(key, () => previewCrd(input, manifest));
+  });
+  return [namespace, ...crds];
+}
+
+async function previewItems(
+  input: PreviewInput,
+  items: readonly ApplyItem[],
+  objects: readonly Unstructured[],
+  manifests: readonly Unstructured[] | undefined,
+): Promise<ObjectPreview[]> {
+  const { release, target, signal, isDrift, now } = input;
+  const expired = new Set(await findFinishedJobs(input, items));
+  const customKinds = findCustomKinds(objects);
+  const findDeployed = createManifestFinder(input.deployed, release);
+  return await mapLimit(items, (item) =>
+    orUnknown(entryKey(item), async () => {
+      const { object, resource, group, kind } = item;
+      const isNew = !isDrift && !equalJson(findDeployed(item), object);
+      const isCustom = customKinds.has(`${group}/${kind}`);
+      if (expired.has(item)) return { note: isNew ? "will not run again: it has completed" : undefined };
+      if (!resource && !findSkip(object)) {
+        if (isDrift || isCustom) return { desired: object };
+        return { error: `kind ${kind} in ${object.apiVersion} is not served by the cluster` };
+      }
+      const desired = resource ? desiredObject(object, release, resource) : object;
+      // Objects in the hub are compared with the user's own permissions.
+      const identity = goesToHub(release, group) ? {} : impersonation(release);
+      const options = { ...identity, signal, manifests, skipsValidation: isDrift || isCustom };
+      const outcome = await previewApply(target, resource!, desired, release, options);
+      const preview = describeOutcome(input, desired, outcome, isNew);
+      if (!isDrift) return preview;
+      const names = findMutationNames(object, release, now);
+      const isMutated = names.length > 0 && preview.live !== preview.desired;
+      return {
+        ...preview,
+        note: isMutated ? `is patched by mutation ${names.join(", ")}, which is not drift` : undefined,
+      };
+    }));
+}
+
+/** Returns the Jobs that their TTL has removed and that the rollout does not create again. */
+async function findFinishedJobs(input: PreviewInput, items: readonly ApplyItem[]): Promise<ApplyItem[]> {
+  const ctx = { ...input, status: input.release.status ?? {} };
+  const jobs = items.filter(hasTtl);
+  const known = managedEntries(input.inventory);
+  const unchanged = await findUnchangedManifests(ctx, jobs, known);
+  const { renderRef } = input.rendered;
+  const entries = known.map((entry) => ({ ...entry, renderRef, unchanged: unchanged.has(entryId(entry)) }));
+  return await findExpiredJobs(ctx, jobs, new Map(entries.map((entry) => [entryId(entry), entry])));
+}
+
+function describeOutcome(
+  { release, target, isDrift }: PreviewInput,
+  manifest: Unstructured,
+  outcome: ApplyPreview,
+  isNew: boolean,
+): Omit<ObjectPreview, "key"> {
+  const { live } = outcome;
+  if (outcome.kind === "conflict") return { error: `it belongs to Release ${outcome.owner}` };
+  if (outcome.kind === "terminating") {
+    return { live, desired: manifest, note: "is terminating, and will be created again after its deletion" };
+  }
+  const { object } = outcome;
+  if (outcome.kind === "irreversible") {
+    return { live, desired: object, note: "the cluster rejects this change, so the apply will fail" };
+  }
+  if (outcome.skipped) {
+    const note = `will not be ${live ? "updated" : "applied"}, because it has ${outcome.skipped.marker}`;
+    return { live, desired: live, note: isNew ? note : undefined };
+  }
+  if (!live) return { desired: object };
+  if (outcome.recreated) {
+    return { live, desired: object, note: "will be deleted and recreated, because an immutable field changes" };
+  }
+  const ignore = resolveIgnoreRules(release, manifest, live, target).paths;
+  const changed = diffPaths(live, object, { ignore });
+  // A suspension also scales a workload whose replica count is ignored.
+  const isChanged = changed.length > 0 || (!isDrift && diffPaths(live, object).length > 0);
+  const added = ignoresDrift(manifest, live) ? [] : findAddedPaths(live, manifest, ignore, changed);
+  return { live, desired: isChanged ? object : live, added };
+}
+
+/** Returns the objects that the inventory lists, but the Render does not. Only those that are deleted have a live side. */
+async function previewStale(
+  input: PreviewInput,
+  items: readonly ApplyItem[],
+  stale: readonly ManagedEntry[],
+): Promise<{ previews: ObjectPreview[]; isAutoscalerMoving: boolean }> {
+  const { release, client, target, signal, isDrift } = input;
+  const notes = new Map<ManagedEntry, string>();
+  const spared = new Set<ManagedEntry>();
+  const errors = new Map<ManagedEntry, string>();
+  const spare = (entry: ManagedEntry, reason: string): void => {
+    spared.add(entry);
+    if (!isDrift) notes.set(entry, `will not be deleted: ${reason}`);
+  };
+  let isAutoscalerMoving = false;
+  if (!release.spec.prune) { for (const entry of stale) spare(entry, "spec.prune is false"); }
+  else if (!isDrift && stale.length > 0) {
+    // A confirmation of the current rollout's prune, or its automatic rollback, does not carry over to a new one.
+    const isCurrent = input.rendered.renderRef === release.status?.renderRef;
+    const { remediation: _remediation, renders: _renders, ...later } = release.status ?? {};
+    const status = isCurrent ? release.status! : later;
+    const peers = await readPeers(client, release);
+    const ctx = { ...input, release: { ...release, status }, status, peers, inventory: () => input.inventory };
+    const claims = await findClaims(ctx, stale.map(entryKey));
+    const unclaimed = stale.filter((entry) => !claims.has(entryId(entry)));
+    for (const entry of stale.filter((entry) => claims.has(entryId(entry)))) {
+      spare(entry, `it is handed over to Release ${claims.get(entryId(entry))}`);
+      isAutoscalerMoving ||= isAutoscaler(entry);
+    }
+    const manifests = await loadLastManifests(unclaimed, release, client);
+    const options: RemoveOptions = { cause: "prune", manifests, desired: items };
+    const isLimited = await checkPruneLimit(ctx, unclaimed, options) !== undefined;
+    for (const [entry, outcome] of await previewRemoval(ctx, unclaimed, options)) {
+      if (outcome.kind === "keep" || outcome.kind === "hold") spare(entry, outcome.reason);
+      else if (outcome.kind === "failed") errors.set(entry, outcome.reason);
+      else if (isLimited) notes.set(entry, 'exceeds the deletion limit, and waits for "convoy sync --confirm-prune"');
+    }
+  }
+  const previews = await mapLimit(stale, (entry) =>
+    orUnknown(entryKey(entry), async () => {
+      if (errors.has(entry)) return { error: errors.get(entry)! };
+      if (spared.has(entry)) return { note: notes.get(entry) };
+      const location = await locateEntry(entry, target);
+      const live = location && await getLive(target, location.resource, location.key, signal);
+      const owner = live && checkOwnership(live, release);
+      return owner === "own" || owner === "former" ? { live, note: notes.get(entry) } : {};
+    }));
+  return { previews, isAutoscalerMoving };
+}
+
+/** Converts an API error into the result for one object. For Secrets the message is dropped, as it may quote data. */
+async function orUnknown(key: EntryKey, preview: () => Promise<Omit<ObjectPreview, "key">>): Promise<ObjectPreview> {
+  try {
+    return { key, ...await preview() };
+  } catch (error) {
+    if (!(error instanceof StatusError)) throw error;
+    const isHidden = key.kind === "Secret";
+    return { key, error: isHidden ? `the cluster rejected the request: ${error.reason || error.code}` : error.message };
+  }
+}
+
+function stripServerFields({ status: _, metadata, ...rest }: Unstructured): Unstructured {
+  const isServerField = (key: string): boolean => key !== "deletionTimestamp" && SERVER_METADATA.has(key);
+  const fields = Object.entries(metadata).filter(([key]) => !isServerField(key));
+  return { ...rest, metadata: Object.fromEntries(fields) } as unknown as Unstructured;
+}
+
+async function mapLimit<T, R>(values: readonly T[], convert: (value: T) => Promise<R>): Promise<R[]> {
+  const results: R[] = [];
+  await forEachLimit([...values.entries()], async ([index, value]) => {
+    results[index] = await convert(value);
+  });
+  return results;
+}

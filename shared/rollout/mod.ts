@@ -1,0 +1,11 @@
+/** The decisions about a rollout that the Release controller shares with the previews of the API server and the CLI. @module */
+export { type RenderHook, selectHooks } from "./select_hooks.ts";
+export {
+  areHooksDisabled,
+  HOOKS_ANNOTATION,
+  isPostInstallPending,
+  previewHooks,
+  rolloutPhases,
+  selectAction,
+} from "./rollout_hooks.ts";
+export { explainChanges, isDeployedRender } from "./explain_changes.ts";
