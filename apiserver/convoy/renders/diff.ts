@@ -8,11 +8,12 @@ import {
   toReportEntries,
   unifiedDiff,
 } from "../../../shared/cluster/diff/mod.ts";
+import { listSecretValues } from "../../../shared/cluster/redaction/mod.ts";
 import type { StoredRender } from "../../../shared/render/pipeline/mod.ts";
 import type { ServerResponse } from "../../generic/mod.ts";
 import { type OutputFormat, streamResponse } from "./output_format.ts";
 import type { RetainedRender } from "./refs.ts";
-import { hideValues, listSecretValues } from "./strict_mask.ts";
+import { hideValues } from "./strict_mask.ts";
 
 export type RenderSide = RetainedRender & StoredRender;
 

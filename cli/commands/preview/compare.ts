@@ -14,9 +14,10 @@ import {
   toReportEntries,
   unifiedDiff,
 } from "../../../shared/cluster/diff/mod.ts";
+import { createRedactor } from "../../../shared/cluster/redaction/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, type KubeClient, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import { type RenderContent, type RolloutAction, SecretTexts } from "../../../shared/render/pipeline/mod.ts";
+import type { RenderContent, RolloutAction } from "../../../shared/render/pipeline/mod.ts";
 import { previewHooks } from "../../../shared/rollout/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { releasePath } from "../shared.ts";
@@ -87,8 +88,8 @@ export async function compareWithCluster(
   // Local files that give the active Render start no new rollout.
   const renderRef = side.renderRef ?? (active && equalJson(current, side.objects) ? active : "local");
   const lookedUpSecrets = [side, ...deployed].flatMap((render) => render?.lookedUpSecrets ?? []);
-  const secrets = SecretTexts.of(lookedUpSecrets);
-  const mask = (text: string): string => secrets.mask(text);
+  // The diff itself shows what a Secret input becomes in another kind, so only the known values are removed.
+  const mask = createRedactor({ hasSecretInputs: false, secrets: lookedUpSecrets, objects: side.objects });
   const rendered = { renderRef, revision: side.label, objects: side.objects, inputs: "", rollout: 0, notes: [], mask };
   const input = { release, inventory, client, target, rendered, deployed: current ?? [], isDrift, now, signal };
   const { live, desired, addedFields, ...preview } = await previewRollout(input);

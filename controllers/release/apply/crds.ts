@@ -61,8 +61,7 @@ export async function installCrds(ctx: CrdContext, { onlyMissing = false } = {})
       }
     } catch (error) {
       if (!(error instanceof StatusError)) throw error;
-      const cause = ctx.rendered.mask(error.message) ?? `HTTP ${error.code}`;
-      return new Rejected(`Cannot install ${title}: ${cause}`, error);
+      return new Rejected(`Cannot install ${title}: ${ctx.rendered.mask(error.message)}`, error);
     }
   }
   if (waiting) target.invalidateDiscovery();

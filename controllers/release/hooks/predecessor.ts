@@ -60,7 +60,7 @@ export async function removePredecessor(ctx: HookContext, hook: RenderHook): Pro
   if (!runsToCompletion && !await shouldRecreate(ctx, hook, found)) return undefined;
   const denial = await deleteLive(ctx, found, { manifest: object, foreground: runsToCompletion }).catch((error) => {
     if (!hasReason(error, "Forbidden")) throw error;
-    return { reason: ctx.mask(error.message) ?? "Forbidden" };
+    return { reason: ctx.mask(error.message) };
   });
   if (!denial) {
     const remaining = await findLive(ctx, found.key);

@@ -1,12 +1,17 @@
 /** Loads and runs the PreDelete and PostDelete hooks. @module */
 import { activeRender, durationMs, goesToHub, type Release, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
-import { getGroupVersionKind, getRender, isHook, RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
+import {
+  createRenderRedactor,
+  getGroupVersionKind,
+  getRender,
+  isHook,
+  RenderStoreError,
+} from "../../../shared/render/pipeline/mod.ts";
 import { recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { earliestRequeue, POLL_MS } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import { applyOverrides } from "../desired/overrides.ts";
-import { createStoredRenderMask } from "../render/renderer.ts";
 import { applyDeletePolicies } from "./cleanup.ts";
 import { type HookContext, hookStates } from "./context.ts";
 import { formatHooks, nextHookStep } from "./plan.ts";
@@ -29,7 +34,8 @@ export async function loadDeleteHooks(
   const { metadata, spec, status } = release, renderRef = status?.renderRef ?? activeRender(status)?.renderRef;
   if (renderRef === undefined || areHooksDisabled(release)) return undefined;
   try {
-    const { objects, lookedUpSecrets } = await getRender(client, metadata.namespace ?? "", renderRef);
+    const render = await getRender(client, metadata.namespace ?? "", renderRef);
+    const { objects } = render;
     // A Render from before `spec.hub` was set has not been checked for hooks in the hub.
     const onCluster = objects.filter((object) =>
       isHook(object) && !goesToHub(release, getGroupVersionKind(object).group)
@@ -41,9 +47,7 @@ export async function loadDeleteHooks(
     const retries = [metadata.annotations?.[SYNC_REQUESTED_AT], status?.history?.at(-1)?.startedAt];
     const attemptedAt = Math.max(startedAt, ...retries.map((t) => Math.ceil((Date.parse(t ?? "") || 0) / 1000) * 1000));
     const operation = { renderRef, startedAt, attemptedAt, now, timeout: durationMs(spec.timeout) };
-    return hooks.length > 0
-      ? { hooks, objects, operation, mask: createStoredRenderMask(release, lookedUpSecrets) }
-      : undefined;
+    return hooks.length > 0 ? { hooks, objects, operation, mask: createRenderRedactor(release, [render]) } : undefined;
   } catch (error) {
     if (!(error instanceof RenderStoreError)) throw error;
     const text = `Cannot run delete hooks, if there are any: ${error.message}`;
