@@ -1,6 +1,6 @@
 /** Compares what `convoy diff`, `mutate` and `rollback` predict with what the rollout then does to the cluster. */
 import assert from "node:assert/strict";
-import { SECRETS } from "../../shared/api/mod.ts";
+import { API_VERSION, RELEASE_SETS, type ReleaseSet, SECRETS } from "../../shared/api/mod.ts";
 import { toYaml } from "../../shared/base/yaml/mod.ts";
 import { compareObjects, type ReleaseDiff, toReportEntries } from "../../shared/cluster/diff/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
@@ -364,4 +364,36 @@ Deno.test("U6: a rollback's preview lists the hooks that it then runs", async ()
     "# Hook Job/migrate will run (PreApply)",
     "# Hook Job/upgrade will run (PreApply)",
   ]);
+});
+
+Deno.test("diff --to latest fails for a Release whose newest revision waits for a ReleaseSet's approval", async () => {
+  await using system = await startSystem({ clusters: ["c1", "c2"] });
+  const convoy = createCli(system);
+  await system.repository.commit({ "web/all.yaml": join(namespace(), config("app", "1")) });
+  await system.addRepository();
+  const metadata = { name: "web", namespace: NS };
+  await system.apply(RELEASE_SETS, {
+    apiVersion: API_VERSION,
+    kind: "ReleaseSet",
+    metadata,
+    spec: {
+      clusters: { selector: {} },
+      template: { spec: { source: { git: { repository: "apps", path: "web" } } } },
+      strategy: { steps: [{ clusters: { names: ["c1"] } }, { approval: "Required" }] },
+    },
+  });
+  const until = (reason: string): Promise<unknown> =>
+    eventually(async () => {
+      const { status } = await system.client.get<ReleaseSet>(RELEASE_SETS, metadata);
+      return status?.conditions?.some((condition) => condition.reason === reason);
+    }, { timeout: 60_000, on: reason });
+  await until("WaitingForApproval");
+  await convoy("approve", "web");
+  await until("Succeeded");
+  await system.repository.commit({ "web/all.yaml": join(namespace(), config("app", "2")) });
+  await until("WaitingForApproval");
+  const waiting = await convoy("diff", "web-c2", "--to", "latest");
+  assert.deepEqual([waiting.code, /ReleaseSet web has not updated it yet/.test(waiting.err)], [2, true]);
+  const updated = await convoy("diff", "web-c1", "--to", "latest");
+  assert.deepEqual([updated.code, /are the same Render/.test(updated.err)], [0, true]);
 });

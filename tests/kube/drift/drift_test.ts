@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { type Cluster, CLUSTERS, RELEASES, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import { systemClock } from "../../../shared/base/runtime/mod.ts";
+import type { ReleaseDiff } from "../../../shared/cluster/diff/mod.ts";
 import { withOwnerLabel } from "../../../shared/cluster/target/mod.ts";
 import { createRestMapper, parseApiVersion, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
@@ -94,8 +95,32 @@ class Scenario {
 }
 
 const scenarios: Record<string, (s: Scenario) => Promise<void>> = {
+  async "a diff predicts a recreation, a rejected object and a prune that exceeds its limit"(s) {
+    const annotations = { "kustomize.toolkit.fluxcd.io/force": "enabled" };
+    const job = (image: string): object => {
+      const spec = { template: { spec: { restartPolicy: "Never", containers: [{ name: "c", image }] } } };
+      return manifest("Job", "import", { apiVersion: "batch/v1", spec }, { annotations });
+    };
+    await s.install([job("img:1"), manifest("ConfigMap", "old")], { createNamespace: {}, maxPrune: 0 });
+    const convoy = (command: string) => runConvoy(s.system.ready.kubeconfig!, command, s.id);
+    await convoy("pause");
+    await s.commit([job("img:2"), manifest("ConfigMap", "bad", { data: { "no spaces": "" } })]);
+    await s.system.until(s.id, (release) => release.status?.next !== undefined, "the pending Render");
+    const { code, out } = await s.diff("--from", "live", "--to", "next", "-o", "json");
+    const { objects, notes }: ReleaseDiff = JSON.parse(out);
+    assert.deepEqual([code, objects.map(({ name, change, fields }) => [name, change, fields])], [2, [
+      ["import", "Changed", [{ path: `${CONTAINER}/image`, from: "img:1", to: "img:2" }]],
+      ["old", "Removed", undefined],
+      ["bad", "Unknown", undefined],
+    ]]);
+    assert.match(notes!.map(({ message }) => message).join("\n"), /recreated.*\n.*--confirm-prune/);
+    await convoy("unpause");
+    await settle(async () => assert.match(await s.kubectl("get job import -o wide"), /img:2/));
+    assert.match(await s.kubectl("get configmap -o name"), /^(?![^]*bad)[^]*old/);
+  },
   async "settled objects of many kinds have no drift, and one changed field of each is found"(s) {
-    const cases = driftCases(s.id), mapper = createRestMapper(s.real.client, { clock: systemClock });
+    const cases = driftCases(s.id);
+    const mapper = createRestMapper(s.real.client, { clock: systemClock });
     await s.install(cases.map(({ object }) => object), {});
     await settle(async () => {
       // No ingress controller or metrics server is running.
