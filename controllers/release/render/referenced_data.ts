@@ -118,7 +118,7 @@ export class ReferencedData {
     refresh: boolean,
     load: () => Promise<Data | undefined>,
   ): Promise<Data | undefined> {
-    const at = this.clock.now(), cached = this.#cache.get(id);
+    const at = this.clock.monotonic(), cached = this.#cache.get(id);
     if (!refresh && cached?.version === version && at - cached.at < CACHE_MS) return await cached.data;
     const entry = { at, version, data: load() };
     this.#cache.set(id, entry);

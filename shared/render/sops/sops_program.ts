@@ -59,13 +59,15 @@ export class SopsProgram {
       const id = createHash("sha256").update(canonicalJson([namespace, key.entry, env])).digest("hex");
       return { id, key, program: { ...program, env } };
     });
-    const cached = attempts.map(({ id }) => this.#dataKeys.get(id)).find((e) => e && clock.now() - e.at < CACHE_MS);
+    const cached = attempts.map(({ id }) => this.#dataKeys.get(id)).find((e) =>
+      e && clock.monotonic() - e.at < CACHE_MS
+    );
     if (cached) return cached.dataKey;
     let failure: string | undefined;
     for (const { id, key, program } of attempts) {
       try {
         const dataKey = await this.#run(program, key);
-        this.#dataKeys.set(id, { at: clock.now(), dataKey });
+        this.#dataKeys.set(id, { at: clock.monotonic(), dataKey });
         return dataKey;
       } catch (error) {
         if (!(error instanceof ProgramError)) throw error;

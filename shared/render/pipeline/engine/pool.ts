@@ -92,7 +92,7 @@ export class EnginePool {
   async #attempt(run: PoolJob, maxMemoryBytes: number): Promise<Uint8Array | undefined> {
     run.signal?.throwIfAborted();
     if (this.#closed) throw closedError();
-    const queuedAt = this.options.clock.now(), release = await this.#slots.acquire(run.signal);
+    const queuedAt = this.options.clock.monotonic(), release = await this.#slots.acquire(run.signal);
     try {
       const worker = await this.#take(queuedAt);
       let isReusable = false;
@@ -126,7 +126,7 @@ export class EnginePool {
     idle?.cancelTimer();
     if (idle) return idle.worker;
     const { clock, hasSpareCores } = this.options;
-    const waitMs = EXTRA_WORKER_MS - (hasSpareCores ? clock.now() - Math.max(queuedAt, this.#startedAt) : 0);
+    const waitMs = EXTRA_WORKER_MS - (hasSpareCores ? clock.monotonic() - Math.max(queuedAt, this.#startedAt) : 0);
     if (this.#all.size > 0 && waitMs > 0) {
       const worker = await this.#waitForWorker(Math.min(waitMs, EXTRA_WORKER_MS));
       if (worker) return worker;
@@ -134,7 +134,7 @@ export class EnginePool {
     const started = this.#start();
     this.#starting = started.catch(() => {}).then(() => {
       this.#starting = undefined;
-      this.#startedAt = clock.now();
+      this.#startedAt = clock.monotonic();
     });
     return await started;
   }
