@@ -2,6 +2,7 @@
 import { Buffer } from "node:buffer";
 import type { Notification, Secret } from "../../shared/api/mod.ts";
 import type { HostAllowlist } from "../../shared/base/net/mod.ts";
+import { tryDecodeText } from "../../shared/base/text/mod.ts";
 import { NotificationFailure } from "./failure.ts";
 
 /** The public endpoints of Slack, Teams Workflows, GitHub and GitLab. */
@@ -35,7 +36,11 @@ export function readDestination(
   if (!secret) {
     throw new NotificationFailure("SecretMissing", `${title} not found: create it or correct spec.secretRef`);
   }
-  const read = (key: string): string => Buffer.from(secret.data?.[key] ?? "", "base64").toString().trim();
+  const read = (key: string): string => {
+    const text = tryDecodeText(Buffer.from(secret.data?.[key] ?? "", "base64"));
+    if (text === undefined) throw invalid(key, "UTF-8 text");
+    return text.trim();
+  };
   const readRequired = (key: string): string => {
     if (read(key)) return read(key);
     throw new NotificationFailure("SecretMissing", `${title} needs the key "${key}" for the type ${spec.type}`);

@@ -1,6 +1,6 @@
 /** A commit is deployed whichever of a render's files it changes. */
 import assert from "node:assert/strict";
-import { CONFIG_MAPS, startSystem } from "../support/system/system.ts";
+import { CONFIG_MAPS, DEPLOYMENTS, startSystem } from "../support/system/system.ts";
 
 function program(name: string, value: string): string {
   return `{apiVersion: 'v1', kind: 'ConfigMap', metadata: {name: '${name}'}, data: {v: ${value}}}`;
@@ -32,4 +32,25 @@ Deno.test("S1, C60: a commit to an imported Jsonnet file is deployed", async () 
   };
   await expectValue(first, "1");
   await expectValue(await system.repository.commit({ "lib/v.libsonnet": "'2'", "vendor/w.libsonnet": "'2'" }), "2");
+});
+
+Deno.test("U3: an image override applies to plain manifests, and a field without effect is reported", async () => {
+  await using system = await startSystem();
+  const template = { metadata: { labels: { a: "b" } }, spec: { containers: [{ name: "c", image: "nginx:1.27" }] } };
+  const spec = { selector: { matchLabels: { a: "b" } }, template };
+  const deployment = { apiVersion: "apps/v1", kind: "Deployment", metadata: { name: "web" }, spec };
+  await system.repository.commit({ "web/web.json": JSON.stringify(deployment) });
+  await system.addRepository();
+  const client = await system.cluster().client();
+  const deploy = async (render: object): Promise<{ image: string | undefined; warnings: string }> => {
+    await system.addRelease("web", { spec: { render } });
+    const { status } = await system.untilRolledOut("web");
+    const live = await client.get(DEPLOYMENTS, { namespace: "default", name: "web" }) as unknown as typeof deployment;
+    return { image: live.spec.template.spec.containers[0]?.image, warnings: status?.warnings?.join() ?? "" };
+  };
+  const overlay = (name: string): object => ({ kustomize: { images: [{ name, newTag: "1.28" }] } });
+  assert.deepEqual(await deploy({}), { image: "nginx:1.27", warnings: "" });
+  // The Render stays the same.
+  assert.match((await deploy(overlay("ngnix"))).warnings, /^spec\.render\.kustomize\.images\[0\] has no effect/);
+  assert.deepEqual(await deploy(overlay("nginx")), { image: "nginx:1.28", warnings: "" });
 });

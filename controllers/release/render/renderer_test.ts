@@ -203,6 +203,18 @@ Deno.test("Renderer", async (t) => {
     assert.match((await scenario.tryRender() as Blocked).message, /: \[redacted\] \[redacted\]$/);
   });
 
+  await t.step("a restart does not replace a Render that was rolled back with new generated values", async () => {
+    await scenario.start(configMap(`key: "{{ uuidv4 }}", copy: "${LOOKUP}", v: "{{ .Values.v }}"`));
+    const good = await scenario.deploy("v: good");
+    const { renderRef } = await scenario.deploy("v: bad");
+    const status = scenario.release.status!;
+    const remediation = { renderRef, inputs: "of an earlier version", rollback: { renderRef: good.renderRef } };
+    Object.assign(status, { renderRef: good.renderRef, renders: status.renders!.toReversed(), remediation });
+    scenario.restart();
+    assert.equal((await scenario.render("v: bad")).renderRef, renderRef);
+    assert.equal(getData(await scenario.render("v: fixed")).v, "fixed");
+  });
+
   await t.step("a lookup of a generated name terminates", async () => {
     await scenario.start(configMap('found: "{{ len (lookup "v1" "Secret" "default" (randAlpha 8)) }}"'));
     assert.deepEqual(getData(await scenario.render()), { found: "0" });

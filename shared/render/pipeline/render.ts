@@ -8,6 +8,7 @@ import { objectId, readChart } from "./chart.ts";
 import { addDocument, type LocatedObject, readObjects } from "./documents.ts";
 import { EngineError, EngineFailure, type EngineFile, type HelmOutput, type KustomizeJob } from "./engine/mod.ts";
 import { createFileError, createProblem, MAX_PROBLEMS, RenderError, type RenderProblem } from "./error.ts";
+import { findUnmatchedEntries } from "./ignored_settings.ts";
 import type { ChartJob, RenderJob } from "./job.ts";
 import { createCounterpartFinder, type EarlierObject, keepGenerated, type Sample } from "./keep_generated.ts";
 import { isChartFile, selectDocuments } from "./kustomize_charts.ts";
@@ -53,8 +54,11 @@ interface ReleaseTools extends RenderTools {
  */
 export async function renderObjects(job: RenderJob, tools: RenderTools): Promise<RenderedObjects> {
   return await withMaskedErrors(job, tools, async () => {
-    const { objects, hooks, notes, ...rest } = await renderFiles(job, tools);
+    const { objects, hooks, notes: found, ...rest } = await renderFiles(job, tools);
     const { variables, settings } = job;
+    const overlay = job.type === "Kustomize" || job.postRender ? settings.kustomize : undefined;
+    const unmatched = findUnmatchedEntries(overlay, [...objects, ...hooks].map(({ object }) => object));
+    const notes = [...job.notes, ...unmatched, ...found];
     const substitute = (located: LocatedObject[]) =>
       variables ? substituteObjects(located, variables, settings.substitute?.strict ?? true, job.unreadable) : located;
     return { ...rest, objects: substitute(objects), hooks: substitute(hooks), notes: maskAll(job, tools, notes) };
@@ -104,7 +108,7 @@ async function renderFiles(job: RenderJob, tools: RenderTools): Promise<Rendered
 }
 
 async function renderPlainFolder(job: RenderJob & { type: "Manifests" }, tools: RenderTools): Promise<RenderedObjects> {
-  const problems: RenderProblem[] = [], notes = [...job.notes], { jsonnet } = job;
+  const problems: RenderProblem[] = [], notes: RenderProblem[] = [], { jsonnet } = job;
   const files = job.files.map(({ path, data }) => ({ path, read: () => Promise.resolve(data) }));
   const objects = await readObjects(files, problems, notes);
   const evaluated = jsonnet ? await runEngine(job.folder, [], () => tools.engines.jsonnet(jsonnet, tools.limits)) : [];

@@ -138,7 +138,8 @@ class Resolver {
     const job = atRevision(this.job, active.rollout);
     const recorded = active.row.inputs;
     if (this.#isSameJob(active) || (job.type === "Helm" && await this.#isEquivalent(job, active))) {
-      return await this.#toResult(active, active.rollout, { recorded });
+      const result = await this.#toResult(active, active.rollout, { recorded });
+      return { ...result, notes: await this.#findNotes(active) };
     }
     // The render below repeats the install, so it would miss a change that only applies if `.Release.IsUpgrade`.
     if (job.type === "Helm" && recorded?.upgrade && recorded.source !== shorten(job.sourceDigest)) {
@@ -148,6 +149,21 @@ class Resolver {
     const rendered = await this.#tryRender(active.rollout);
     if (!rendered || !haveSameObjects(rendered, active)) return undefined;
     return await this.#toResult(active, active.rollout, { rendered });
+  }
+
+  /** Renders only for the warnings, unless the stored ones are known to be those of the active Render. */
+  async #findNotes({ rollout }: ActiveRender): Promise<ResolvedRender["notes"]> {
+    const { conditions = [], next, warnings = [] } = this.#status;
+    const isBehind = next !== undefined ||
+      conditions.some(({ type, status }) => type === "Applied" && status !== "True");
+    // Earlier versions stored no warnings.
+    if (!isBehind && (warnings.length > 0 || this.job.notes.length === 0)) return [];
+    try {
+      return (await this.#render(rollout)).notes.map(describeProblem);
+    } catch (error) {
+      if (error instanceof RenderError) return [];
+      throw error;
+    }
   }
 
   /** Finds the Render that was rolled back if the job is the same, so that new generated values do not pass for a fix. */
