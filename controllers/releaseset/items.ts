@@ -1,5 +1,6 @@
 /** Lists the items of a ReleaseSet: the entries of a list, or the directories or files of a Git repository. @module */
 import { posix } from "node:path";
+import { decodeText, describeReadError } from "../../shared/base/text/mod.ts";
 import { GIT_REPOSITORIES, type GitRepository, type GrantLister, type ReleaseSet } from "../../shared/api/mod.ts";
 import { isCurrent } from "../../shared/api/state/mod.ts";
 import { Expander, ExpressionError } from "../../shared/api/releaseset/mod.ts";
@@ -113,10 +114,9 @@ async function readGitItems(git: NonNullable<Items["git"]>, files: ArtifactFile[
     }
     try {
       if (!bytes || bytes.length > MAX_FILE_BYTES) throw new Error(`it exceeds ${MAX_FILE_BYTES / 1024} KiB`);
-      const text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
-      items.push({ value: { ...value, data: parseYaml(text).value } });
+      items.push({ value: { ...value, data: parseYaml(decodeText(bytes, file.path)).value } });
     } catch (error) {
-      items.push({ value, error: `Cannot parse ${file.path}: ${(error as Error).message}` });
+      items.push({ value, error: `Cannot parse ${file.path}: ${describeReadError(error)}` });
     }
   }
   return items;

@@ -275,7 +275,7 @@ export class Renderer {
       valuesRevision,
       rollout,
       digests,
-      notes: [],
+      notes: undefined,
       inputs: "",
       mask,
     };

@@ -215,6 +215,29 @@ Deno.test("Renderer", async (t) => {
     assert.equal(getData(await scenario.render("v: fixed")).v, "fixed");
   });
 
+  await t.step("U3: an overlay that an earlier version ignored applies after the next spec change", async () => {
+    await scenario.start("");
+    const { release } = scenario;
+    const digest = JSON.stringify({ "a.yaml": configMap("") });
+    const source = { artifact: { digest, revision: "main", lastUpdateTime: "" }, path: ".", content: digest };
+    const inputs = { values: [], variables: [], clusterSecrets: [], target: "" };
+    const render = async (): Promise<Rendered> =>
+      await scenario.renderer.render(release, source, inputs, () => Promise.reject(new Error("unused"))) as Rendered;
+    release.spec.render.kustomize = { namePrefix: "x-" };
+    release.status = { observedGeneration: 1 };
+    const ignored = await render();
+    assert.doesNotMatch(ignored.objects[0]!.metadata.name!, /^x-/);
+    release.status = { observedGeneration: 1, renderRef: ignored.renderRef, renders: [await scenario.store(ignored)] };
+    scenario.restart();
+    const upgraded = await render();
+    assert.equal(upgraded.renderRef, ignored.renderRef);
+    assert.match(upgraded.notes!.join(), /render\.kustomize is ignored/);
+    release.metadata.generation = 2;
+    const applied = await render();
+    assert.match(applied.objects[0]!.metadata.name!, /^x-/);
+    assert.deepEqual(applied.notes, []);
+  });
+
   await t.step("a lookup of a generated name terminates", async () => {
     await scenario.start(configMap('found: "{{ len (lookup "v1" "Secret" "default" (randAlpha 8)) }}"'));
     assert.deepEqual(getData(await scenario.render()), { found: "0" });

@@ -11,11 +11,11 @@ export function overlayIgnoredGeneration({ metadata, spec, status = {} }: Releas
   const { type = "Auto", kustomize } = spec.render;
   if (type !== "Auto" || kustomize?.patches !== undefined || !hasChanges(kustomize)) return undefined;
   // This version writes the field together with the first generation that it observes.
-  const generation = (status as { overlayIgnoredGeneration?: number }).overlayIgnoredGeneration ??
+  const generation = status.overlayIgnoredGeneration ??
     status.observedGeneration ?? 0;
   return generation === metadata.generation ? generation : 0;
 }
 
 export function ignoresOverlay(release: Release): boolean {
-  return overlayIgnoredGeneration(release) !== undefined;
+  return Boolean(overlayIgnoredGeneration(release));
 }

@@ -39,7 +39,7 @@ export interface ResolvedRender extends RenderContent {
   /** The value of `.Release.Revision` that the objects were rendered with. */
   rollout: number;
   /** Warnings for the user. Undefined if they are unknown, because a stored Render was used without rendering. */
-  notes: readonly string[];
+  notes: readonly string[] | undefined;
   /** The digests to record in `status.renders[].inputs`. Set only for charts. */
   digests?: RenderRow["inputs"];
   /** Set if the target cluster was checked for an existing installation. */
@@ -157,11 +157,11 @@ class Resolver {
     const isBehind = next !== undefined ||
       conditions.some(({ type, status }) => type === "Applied" && status !== "True");
     // Earlier versions stored no warnings.
-    if (!isBehind && (warnings.length > 0 || this.job.notes.length === 0)) return [];
+    if (!isBehind && (warnings.length > 0 || this.job.notes.length === 0)) return undefined;
     try {
       return (await this.#render(rollout)).notes.map(describeProblem);
     } catch (error) {
-      if (error instanceof RenderError) return [];
+      if (error instanceof RenderError) return undefined;
       throw error;
     }
   }
@@ -251,7 +251,7 @@ class Resolver {
     rollout: number,
     { recorded, rendered }: { recorded?: RenderRow["inputs"]; rendered?: RenderedRelease },
   ): Promise<ResolvedRender> {
-    const job = atRevision(this.job, rollout), notes = rendered?.notes.map(describeProblem) ?? [];
+    const job = atRevision(this.job, rollout), notes = rendered?.notes.map(describeProblem);
     const result = { objects, lookedUpSecrets, rollout, inputs: job.digest, notes };
     if (job.type !== "Helm") return result;
     const digests = { ...recorded, job: shorten(job.digest), source: shorten(job.sourceDigest) };
