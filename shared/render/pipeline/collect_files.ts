@@ -3,21 +3,15 @@ import type { ReleaseSpec } from "../../api/mod.ts";
 import { collectChart } from "./chart.ts";
 import type { EngineFile, KustomizeJob } from "./engine/contract.ts";
 import { createFileError } from "./error.ts";
+import type { FileSettings } from "./file_settings.ts";
 import { KUSTOMIZATION_NAMES } from "./kustomization_file.ts";
 import { createKustomizeJob, createPostRenderJob } from "./overlay.ts";
 import { type PlainFolder, readPlainFolder } from "./plain_folder.ts";
 import type { ChartValues } from "./secret_texts.ts";
 import type { FileDecryptor, SourceFiles } from "./source_files.ts";
-import { readValuesFiles, type ValuesFileSettings } from "./values_files.ts";
+import { readValuesFiles } from "./values_files.ts";
 
-type Render = ReleaseSpec["render"];
-
-export type RenderType = Exclude<Render["type"], "Auto">;
-
-/** The settings that determine which files are read. */
-export type FileSettings =
-  & { [K in "type" | "include" | "exclude" | "recurse" | "jsonnet" | "kustomize"]?: Render[K] | undefined }
-  & { helm?: ValuesFileSettings | undefined };
+export type RenderType = Exclude<ReleaseSpec["render"]["type"], "Auto">;
 
 interface CollectContext {
   decryption: FileDecryptor;

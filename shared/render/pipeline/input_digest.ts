@@ -6,9 +6,10 @@
  */
 import { canonicalJson } from "../../base/json/mod.ts";
 import { ArtifactError, type ArtifactRef, type ArtifactStore, sha256 } from "../artifact/mod.ts";
-import { collectFiles, type FileSettings } from "./collect_files.ts";
+import { collectFiles } from "./collect_files.ts";
 import type { ManifestFile } from "./documents.ts";
 import { RenderError } from "./error.ts";
+import { type FileSettings, selectFileSettings } from "./file_settings.ts";
 import { ReadCache } from "./read_cache.ts";
 import { findMount } from "./remote_mounts.ts";
 import { RenderGate } from "./render_gate.ts";
@@ -54,24 +55,6 @@ export async function digestSourceInputs(
   if (value !== "Remote") return digest;
   // The path digest selects the version of a remote that can move.
   return `${digest} ${await artifacts.pathDigest(artifact, path, settings.kustomize?.components)}`;
-}
-
-/** Drops the settings that refer to no file, so that Releases which differ only in those share their record. */
-export function selectFileSettings(render: FileSettings): FileSettings {
-  const { type, include, exclude, recurse, jsonnet, kustomize, helm } = render;
-  return {
-    type,
-    include,
-    exclude,
-    recurse,
-    jsonnet: jsonnet && {
-      libraries: jsonnet.libraries,
-      externalVariables: jsonnet.externalVariables?.filter(({ code }) => code),
-      topLevelArguments: jsonnet.topLevelArguments?.filter(({ code }) => code),
-    },
-    kustomize: { components: kustomize?.components },
-    helm: { valuesFiles: helm?.valuesFiles, ignoreMissingValuesFiles: true },
-  };
 }
 
 /** Returns a digest of the files that a render reads from the values repository. @throws ArtifactError */

@@ -46,7 +46,8 @@ export {
 } from "./hooks.ts";
 export { cleanPath, ListedFiles, MAX_SOURCE_BYTES, type SourceFiles } from "./source_files.ts";
 export { decodeVariable, Substitution, SubstitutionLimitError, type Variable } from "./substitute/mod.ts";
-export { digestSourceInputs, digestValuesInputs, type InputStore, selectFileSettings } from "./input_digest.ts";
+export { digestSourceInputs, digestValuesInputs, type InputStore } from "./input_digest.ts";
+export { selectFileSettings } from "./file_settings.ts";
 export { ignoresOverlay, overlayIgnoredGeneration } from "./ignored_overlay.ts";
 export { listArtifact } from "./read_cache.ts";
 export { listValuesPaths } from "./values_files.ts";

@@ -3,7 +3,7 @@ import { posix } from "node:path";
 import { compileGlobs, GlobError } from "../../base/globs/mod.ts";
 import { isObject } from "../../base/json/mod.ts";
 import { ParseBudget } from "../../base/yaml/mod.ts";
-import type { FileSettings } from "./collect_files.ts";
+import type { FileSettings } from "./file_settings.ts";
 import { isManifest, type ManifestFile } from "./documents.ts";
 import type { EngineFile, JsonnetJob, KustomizeJob } from "./engine/contract.ts";
 import { createFileError, createProblem, RenderError, type RenderProblem } from "./error.ts";

@@ -1,1 +1,0 @@
-export { entryChanged } from "./triggers/predicates.ts";
