@@ -32,7 +32,7 @@ const FIELD_MANAGER = "convoy-crds";
 const FAST_POLL_MS = 250;
 const SLOW_POLL_MS = 5_000;
 
-type CrdContext = Uses<"release" | "now" | "target" | "events" | "signal" | "rendered" | "objects">;
+type CrdContext = Uses<"release" | "wallTime" | "target" | "events" | "signal" | "rendered" | "objects">;
 
 /** Creates missing CRDs and upgrades existing ones if allowed. Returns `Blocked` until their kinds are served. */
 export async function installCrds(ctx: CrdContext, { onlyMissing = false } = {}): Promise<Blocked | undefined> {
@@ -52,7 +52,7 @@ export async function installCrds(ctx: CrdContext, { onlyMissing = false } = {})
       const conflict = findNameConflict(live);
       if (conflict) return fail(conflict);
       if (!await isServed(ctx, live)) {
-        const age = ctx.now - Date.parse(live.metadata.creationTimestamp ?? "");
+        const age = ctx.wallTime - Date.parse(live.metadata.creationTimestamp ?? "");
         waiting ??= new Blocked(
           "Progressing",
           `Waiting for ${title} to be established`,

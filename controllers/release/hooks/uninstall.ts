@@ -29,7 +29,9 @@ export type DeleteHooks = Pick<HookContext, "hooks" | "operation" | "mask"> & Us
  * @returns undefined if there are none, and Blocked if a mutation cannot be applied to a hook
  */
 export async function loadDeleteHooks(
-  { release, client, events, hookCache, now }: Uses<"release" | "client" | "events" | "hookCache" | "now">,
+  { release, client, events, hookCache, now, wallTime }: Uses<
+    "release" | "client" | "events" | "hookCache" | "now" | "wallTime"
+  >,
 ): Promise<DeleteHooks | Blocked | undefined> {
   const { metadata, spec, status } = release, renderRef = status?.renderRef ?? activeRender(status)?.renderRef;
   if (renderRef === undefined || areHooksDisabled(release)) return undefined;
@@ -40,7 +42,7 @@ export async function loadDeleteHooks(
     const onCluster = objects.filter((object) =>
       isHook(object) && !goesToHub(release, getGroupVersionKind(object).group)
     );
-    const overridden = applyOverrides(onCluster, release, now);
+    const overridden = applyOverrides(onCluster, release, wallTime);
     if (overridden instanceof Blocked) return overridden;
     const hooks = selectHooks(overridden.objects, ["PreDelete", "PostDelete"], "Upgrade");
     const startedAt = uninstallStart(release);
