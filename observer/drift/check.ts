@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { type Release, rendersSecrets } from "../../shared/api/mod.ts";
+import type { Release } from "../../shared/api/mod.ts";
 import {
   checkOwnership,
   dependsOnAutoscalers,
@@ -35,7 +35,7 @@ import {
   StatusError,
   type Unstructured,
 } from "../../shared/kube/client/mod.ts";
-import { SecretTexts } from "../../shared/render/pipeline/mod.ts";
+import type { Redact } from "../../shared/cluster/redaction/mod.ts";
 import { getManagedFieldsTime, type Target } from "../../shared/cluster/target/mod.ts";
 import type { CrdSchemas } from "./crd_schemas.ts";
 import type { DriftResult, StoredDrift } from "./cache.ts";
@@ -57,8 +57,8 @@ export interface CheckInput {
   resource: Resource;
   /** The rendered manifest, with the Release's overrides applied. */
   rendered: Unstructured;
-  /** Secret data that a chart looked up and may have copied into the object. */
-  secrets: readonly string[];
+  /** Removes Secret data from text of the target cluster. */
+  redact: Redact;
   /** The live object from the watch cache, if it is cached. */
   cached: Unstructured | undefined;
   /** Whether the check predicts a takeover. The markers that only silence drift then have no effect. */
@@ -121,11 +121,11 @@ async function compareWithDryRun(input: CheckInput): Promise<CheckResult> {
     const { fields, applied } = difference, added = findAddedPaths(live, desired, ignore, fields);
     const finding: DriftResult = fields.length === 0 ? { state: "InSync" } : {
       state: "Drifted",
-      fields: truncateFields(fields),
+      fields: listFields(fields, input),
       changedBy: summarizeAuthors(findDriftAuthors(live, fields, applied), live),
     };
     if (difference.isEstimate) finding.estimated = true;
-    if (added.length > 0) finding.added = truncateFields(added);
+    if (added.length > 0) finding.added = listFields(added, input);
     const result = { finding, version, unlabeled, scaled: dependsOnAutoscalers(desired, live) };
     const matches = fields.length === 0 && !input.isObserved && !live.metadata.deletionTimestamp;
     return matches ? { ...result, matchedBy: applied ? "DryRun" : "ManagedFields" } : result;
@@ -214,19 +214,20 @@ function expiresAfterFinishing(rendered: Unstructured): boolean {
     rendered.spec.ttlSecondsAfterFinished !== undefined;
 }
 
-/** Describes a rejected dry run. The server's message is omitted if it could quote Secret data. */
-function describeRejection({ release, secrets }: CheckInput, error: StatusError): string {
+function describeRejection({ redact }: CheckInput, error: StatusError): string {
   const summary = `the dry run was rejected (${error.code}${error.reason ? ` ${error.reason}` : ""})`;
-  if (rendersSecrets(release)) return summary;
-  // Mask the original message, because a truncated secret would no longer match.
-  const original = error.cause instanceof StatusError ? error.cause.message : error.message;
-  const masked = SecretTexts.of(secrets).mask(original), text = masked === original ? error.message : masked;
+  const text = redact(error.message);
   return `${summary}: ${text.length > MAX_MESSAGE_LENGTH ? `${text.slice(0, MAX_MESSAGE_LENGTH)}…` : text}`;
 }
 
-function truncateFields(fields: string[]): string[] {
-  if (fields.length <= MAX_FIELDS) return fields;
-  return [...fields.slice(0, MAX_FIELDS), `… and ${fields.length - MAX_FIELDS} more`];
+/** Limits the JSON pointers and redacts them, because a map key can be made from a Secret. */
+function listFields(fields: string[], { redact }: CheckInput): string[] {
+  const redactKey = (segment: string): string => {
+    const key = segment.replaceAll("~1", "/").replaceAll("~0", "~");
+    return key.length < 4 || redact(key) === key ? segment : "[redacted]";
+  };
+  const shown = fields.slice(0, MAX_FIELDS).map((pointer) => pointer.replace(/[^/]+/g, redactKey));
+  return fields.length <= MAX_FIELDS ? shown : [...shown, `… and ${fields.length - MAX_FIELDS} more`];
 }
 
 function getResourceVersion(object: Unstructured | undefined): string | undefined {

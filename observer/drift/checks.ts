@@ -6,7 +6,7 @@ import { backoffDelay } from "../../shared/base/runtime/mod.ts";
 import { applyOverrides, findSkip, MutationError } from "../../shared/cluster/apply/mod.ts";
 import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
 import { isOlder, type Resource } from "../../shared/kube/client/mod.ts";
-import { getRender, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
+import { createRenderRedactor, getRender, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
 import { entryId, isObserved, type ManagedEntry, toRenderName } from "../../shared/status/inventory/mod.ts";
 import { type ClusterView, findManifest, isApplied, type ObserverDeps } from "../live/mod.ts";
 import type { CachedCheck, DriftCache, DriftResult } from "./cache.ts";
@@ -211,7 +211,7 @@ export class DriftChecks {
   async #compare(
     { release, view, cache: { specKey }, signal }: CheckContext,
     entry: ManagedEntry,
-    object: Pick<CheckInput, "resource" | "rendered" | "secrets" | "cached">,
+    object: Pick<CheckInput, "resource" | "rendered" | "redact" | "cached">,
   ): ReturnType<typeof checkObject> {
     const { target } = view;
     const shared = unconfined(target);
@@ -230,7 +230,7 @@ export class DriftChecks {
     release: Release,
     entry: ManagedEntry,
     resource: Pick<Resource, "namespaced">,
-  ): Promise<Pick<CheckInput, "rendered" | "secrets"> | string> {
+  ): Promise<Pick<CheckInput, "rendered" | "redact"> | string> {
     try {
       const render = await getRender(
         this.#deps.client,
@@ -241,7 +241,7 @@ export class DriftChecks {
       if (!rendered) return "the object is in the inventory but not in the Render";
       return {
         rendered: applyOverrides(rendered, release, this.#deps.clock.now()),
-        secrets: render.lookedUpSecrets ?? [],
+        redact: createRenderRedactor(release, [render]),
       };
     } catch (error) {
       if (error instanceof RenderStoreError || error instanceof MutationError) return error.message;

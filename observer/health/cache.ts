@@ -27,8 +27,8 @@ export class HealthCache extends ReleaseCache {
   readonly finished = new Map<string, Unstructured>();
   /** The monotonic time at which an object of the Release was first assessed as Progressing. */
   progressingSince: number | undefined;
-  /** Whether a chart copied Secret data into other objects, by Render. */
-  readonly hasLookedUpSecrets = new Map<string, boolean>();
+  /** Whether a Render or its predecessor had Secret inputs, by Render. */
+  readonly hasSecretInputs = new Map<string, boolean>();
 
   entry(id: string): EntryCache {
     let entry = this.entries.get(id);

@@ -3,9 +3,8 @@ import { type HealthRuleObject, type Release, type ReleaseInventory, rendersSecr
 import { equalJson, type JsonObject } from "../../shared/base/json/mod.ts";
 import { type CompiledHealthRules, compileHealthRules } from "../../shared/cluster/health/mod.ts";
 import { type Informer, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { getRender, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
+import { hasSecretInputs, loadRenderFacts } from "../../shared/render/pipeline/mod.ts";
 import type { ManagedEntry } from "../../shared/status/inventory/mod.ts";
-import { toRenderName } from "../../shared/status/inventory/mod.ts";
 import type { HealthCache } from "./cache.ts";
 
 /** Returns the rules for a Release. Their messages cannot read manifest values that may have come from a Secret. */
@@ -23,13 +22,10 @@ export async function loadRules(
   const refs = new Set(
     covered.flatMap(({ renderRef, assessedRenderRef }) => [renderRef, assessedRenderRef ?? renderRef]),
   );
-  const known = cache.hasLookedUpSecrets;
+  const known = cache.hasSecretInputs;
   for (const ref of known.keys()) if (!refs.has(ref)) known.delete(ref);
   for (const ref of refs.difference(known)) {
-    const render = await getRender(client, release.metadata.namespace ?? "", toRenderName(ref)).catch((error) => {
-      if (!(error instanceof RenderStoreError)) throw error;
-    });
-    known.set(ref, !render || Boolean(render.lookedUpSecrets?.length));
+    known.set(ref, hasSecretInputs(release, await loadRenderFacts(client, release, ref)));
   }
   return compile(known.values().some(Boolean));
 }

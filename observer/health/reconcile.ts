@@ -28,6 +28,7 @@ import { loadRules } from "./custom_rules.ts";
 import { Causes } from "./causes/causes.ts";
 import { confirmWatched } from "./confirm_watched.ts";
 import { confirmEntries, findUnconfirmedEntries } from "./observe.ts";
+import { createHealthRedactor, redactResults } from "./redact_results.ts";
 import { StorageClasses } from "./storage_classes.ts";
 import { computeHealthyCondition, summarizeHealth } from "./condition.ts";
 
@@ -82,7 +83,9 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
     results: HealthResults,
   ): Promise<Report | number> {
     const { writer, clock } = this.#deps;
-    await this.causes.explain(release, inventory, results);
+    const redact = createHealthRedactor(this.#deps, release);
+    await this.causes.explain(release, inventory, results, redact);
+    await redactResults(results, inventory, redact);
     const settleMs = settleDelay(results.entries, cache, clock.monotonic());
     if (settleMs > 0) return settleMs;
     const condition = computeHealthyCondition(release, results.entries);

@@ -14,9 +14,9 @@ import {
 } from "../../../shared/status/inventory/mod.ts";
 import { formatList, formatObjectRef, type ObserverDeps } from "../../live/mod.ts";
 import { runningHooks } from "../hooks.ts";
+import type { RedactFor } from "../redact_results.ts";
 import { isWorkload } from "./finder.ts";
 import { CausePoller, type PollerDeps } from "./poller.ts";
-import { withholdSecrets } from "./withhold.ts";
 
 /** Periodic searches per second, in total and per cluster. */
 const TOTAL_RATE = 25;
@@ -65,7 +65,12 @@ export class Causes {
   }
 
   /** Adds the known causes to `results`, and starts and stops pollers. A poller enqueues the Release on a change. */
-  async explain(release: Release, inventory: ReleaseInventory | undefined, results: Results): Promise<void> {
+  async explain(
+    release: Release,
+    inventory: ReleaseInventory | undefined,
+    results: Results,
+    redact: RedactFor,
+  ): Promise<void> {
     const key = keyOf(release);
     const before = this.#pollers.get(key);
     const pollers = new Map<string, CausePoller>();
@@ -96,9 +101,9 @@ export class Causes {
       const poller = pollers.get(id);
       const cause = (poller ?? recorded)?.cause;
       const isSearching = poller?.urgentSearch !== undefined;
-      const withhold = (text: string): Promise<string> => withholdSecrets(this.#deps.client, release, renderRef, text);
-      result.message &&= await withhold(result.message);
-      if (cause) addCause(result, await withhold(cause));
+      // The stored cause is redacted, so the texts can be compared only in that form.
+      result.message &&= await redact(renderRef, result.message);
+      if (cause) addCause(result, await redact(renderRef, cause));
       if (!result.object && !isSearching) {
         poller?.stop();
         pollers.delete(id);

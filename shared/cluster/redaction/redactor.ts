@@ -26,9 +26,11 @@ export interface RedactionContext {
 
 /** Longer text is truncated, which bounds the work. No stored message is that long. */
 const MAX_TEXT_LENGTH = 16_384;
+const MAX_WORD_LENGTH = 300;
 /** The phrases in which a server names its own configuration or a condition, and those of Convoy that hold a name or a count. */
 const SERVER_PHRASES = [
-  /(?:webhook|PodSecurity|User|resource|API group) "[\w.:@/-]*"/,
+  /(?:admission webhook|calling webhook|PodSecurity) "[\w.:/-]*"/,
+  /User "[\w.:@/-]*" cannot \w+ resource "[a-z\d/-]*" in API group "[a-z\d.-]*"/,
   /(?:ValidatingAdmissionPolicy|with binding) '[\w.-]+'/,
   /(?:exceeded|failed) quota: [\w.-]+/,
   /supported values: "[\w./-]*"(?:, "[\w./-]*")*/,
@@ -128,6 +130,7 @@ function isClosing(gap: string, token: string): boolean {
 }
 
 function classifyWord(token: string, words: ReadonlySet<string>): Verdict {
+  if (token.length > MAX_WORD_LENGTH || /^\W{4,}$/.test(token)) return "Drop";
   // List indexes, positions in a file and endings as in `node(s)` are no data.
   const bare = token.replace(/\[\d{1,3}\]|(?<=\.[a-z]+):\d+(?::\d+)?\b|\(s\)|'s$/g, "");
   if (isVocabulary(bare.replace(/^\(|[,:;.)]+$/g, ""))) return bare.length > 1 ? "Keep" : "Filler";
@@ -148,7 +151,7 @@ function isPublicName(part: string, words: ReadonlySet<string>): boolean {
 /** A quoted string is a value unless it names an object, a field or a file. */
 function isQuotedName(content: string, words: ReadonlySet<string>): boolean {
   const isName = (part: string): boolean => part === "redacted" || isPublicName(part, words);
-  return !/\s/.test(content) && toParts(content.replace(/\[\d{1,3}\]/g, "")).every(isName) ||
+  return !/\s|^\W{4,}$/.test(content) && toParts(content.replace(/\[\d{1,3}\]/g, "")).every(isName) ||
     // An unknown field is in the manifest, but its parents need not be.
     /^(spec|metadata)\./.test(content) && words.size > 0 && classifyWord(content, words) === "Keep";
 }

@@ -41,6 +41,7 @@ Deno.test("with Secret inputs, values are dropped without being known", () => {
       ["access denied for user 'default' on 10.0.0.1", "access denied for user [redacted] on [redacted]"],
       ["cannot connect to mysql://user:secret@host", "cannot connect to [redacted]"],
       ["cannot use top-secret Secret123 12-34-56", "cannot use [redacted]"],
+      [`denied for User "zebra" with "*?*?*?" or *?*?*?`, "denied for User [redacted] with [redacted] or [redacted]"],
       ["cannot use secret value", "cannot use [redacted]"],
       ['bad "truncated zebra', "bad [redacted]truncated [redacted]"],
       ["cannot pull image example.com/web:1 (ImagePullBackOff)", "cannot pull image [redacted] (ImagePullBackOff)"],

@@ -8,6 +8,8 @@ export const MIN_SECRET_LENGTH = 4;
 const FRAGMENT_LENGTH = 8;
 /** Longer values, such as encoded files, are searched for only as a whole. */
 const MAX_FRAGMENTED_LENGTH = 1024;
+/** Bounds the work for a large encrypted file. Further values are also searched for only as a whole. */
+const MAX_FRAGMENTED_VALUES = 5_000;
 
 /** Returns the values and their lines: plain, with the JSON escapes of JavaScript and Go, URL-encoded and in base64. */
 export function listForms(values: Iterable<string>): string[] {
@@ -48,7 +50,7 @@ export function findFragments(words: readonly string[], values: readonly string[
     ({ fragment }) => fragment,
   );
   const found = new Set<string>();
-  for (const value of byFragment.size > 0 ? values : []) {
+  for (const value of byFragment.size > 0 ? values.slice(0, MAX_FRAGMENTED_VALUES) : []) {
     if (value.length > MAX_FRAGMENTED_LENGTH || /\s/.test(value.trim())) continue;
     // The base64 form of a value depends on its offset in the encoded text.
     const shifted = [" ", "  "].map((prefix) => Buffer.from(prefix + value).toString("base64"));

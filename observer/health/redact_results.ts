@@ -1,0 +1,50 @@
+/** Removes Secret data from the results of the health loop. @module */
+import type { HealthRuleObject, Release, ReleaseInventory } from "../../shared/api/mod.ts";
+import { stringifyJson } from "../../shared/base/json/mod.ts";
+import { createRedactor, type Redact } from "../../shared/cluster/redaction/mod.ts";
+import type { Informer, KubeClient } from "../../shared/kube/client/mod.ts";
+import { loadRedactor } from "../../shared/render/pipeline/mod.ts";
+import { hookId, recordedHooks } from "../../shared/status/inventory/mod.ts";
+import type { InventoryHealth } from "./assess_entries.ts";
+import type { HookHealth } from "./hooks.ts";
+
+/** Redacts text about an object of the Render. */
+export type RedactFor = (renderRef: string, text: string) => Promise<string>;
+
+const redactBlindly: Redact = createRedactor({ hasSecretInputs: true });
+
+/** Returns the redactor for one reconcile. It reads each Render at most once. */
+export function createHealthRedactor(
+  { client, healthRules }: { client: KubeClient; healthRules: Informer<HealthRuleObject> },
+  release: Release,
+): RedactFor {
+  const redactors = new Map<string, Redact>();
+  return async (renderRef, text) => {
+    // Text from the object follows a colon. A count such as "1 of 3 available" needs no Render.
+    if (!text.includes(":") && redactBlindly(text) === text) return text;
+    if (!redactors.has(renderRef)) {
+      const publicTexts = Array.from(healthRules.list(), ({ spec }) => stringifyJson(spec));
+      redactors.set(renderRef, await loadRedactor(client, release, renderRef, { publicTexts }));
+    }
+    return redactors.get(renderRef)!(text);
+  };
+}
+
+/** Redacts every message and cause in place. The condition, the inventory and the events are made from the results. */
+export async function redactResults(
+  { entries, hooks }: Pick<InventoryHealth, "entries"> & { hooks: HookHealth[] },
+  inventory: ReleaseInventory | undefined,
+  redact: RedactFor,
+): Promise<void> {
+  const hookRenders = new Map(recordedHooks(inventory).map((hook) => [hookId(hook), hook.renderRef]));
+  const subjects = [
+    ...entries.map((result) => ({ result, renderRef: result.assessedRenderRef ?? result.entry.renderRef })),
+    ...hooks.map((result) => ({ result, renderRef: hookRenders.get(hookId(result)) ?? "" })),
+  ];
+  for (const { result, renderRef } of subjects) {
+    // A healthy fleet should not have to read its Renders.
+    if (result.state === "Healthy" && redactBlindly(result.message ?? "") === result.message) continue;
+    result.message &&= await redact(renderRef, result.message);
+    result.cause &&= await redact(renderRef, result.cause);
+  }
+}
