@@ -49,19 +49,23 @@ class EventExpiry {
 
   async start(): Promise<void> {
     const { storage, clock, logger, ttlSeconds = EVENT_TTL_SECONDS } = this.#options;
-    const now = clock.now(), ttlMs = ttlSeconds * 1000;
+    const ttlMs = ttlSeconds * 1000;
+    const now = clock.now();
+    const dueIfNew = clock.monotonic() + ttlMs;
     const found: [string, { revision: number; at: number }][] = [];
     const revision = await scan(
       storage,
       PREFIX,
       ({ key, value, revision }) =>
-        void found.push([key, { revision, at: Math.min(parseLastChange(value) ?? now, now) + ttlMs }]),
+        void found.push([key, { revision, at: dueIfNew - Math.max(0, now - (parseLastChange(value) ?? now)) }]),
       (error) => logger.error("A stored Event is unreadable and will not expire", error),
     );
     this.#due = new Map(found.sort(([, a], [, b]) => a.at - b.at));
     const cancel = await storage.watch(PREFIX, revision, (event) => {
       this.#due.delete(event.key);
-      if (event.type !== "DELETE") this.#due.set(event.key, { revision: event.revision, at: clock.now() + ttlMs });
+      if (event.type !== "DELETE") {
+        this.#due.set(event.key, { revision: event.revision, at: clock.monotonic() + ttlMs });
+      }
       this.#schedule();
     }, (error) => {
       if (this.#stopped) return;
@@ -95,7 +99,7 @@ class EventExpiry {
   #schedule(pause = 0): void {
     const first = this.#due.values().next().value;
     if (this.#stopped || this.#busy || !first) return;
-    const now = this.#options.clock.now();
+    const now = this.#options.clock.monotonic();
     const at = Math.max(now + pause, this.#due.size > this.#options.max ? now : first.at);
     if (this.#timer && this.#timer.at <= at) return;
     this.#timer?.cancel();
@@ -112,7 +116,7 @@ class EventExpiry {
 
   async #sweep(): Promise<void> {
     const { storage, clock, max, logger } = this.#options;
-    const now = clock.now();
+    const now = clock.monotonic();
     const batch: Promise<unknown>[] = [];
     const failed: [string, { revision: number; at: number }][] = [];
     let size = this.#due.size;

@@ -95,13 +95,14 @@ export async function startLoops(
   const { allowExecPlugins, credentialPlugins } = options;
   const connectTargets = (informers: InformerFactory) =>
     createTargets({ ...shared, signal: closed.signal, informers, allowExecPlugins, credentialPlugins });
-  const sharedTargets = options.sharded ? undefined : connectTargets(informers), shards: ShardCaches[] = [];
+  const sharedTargets = options.sharded ? undefined : connectTargets(informers);
+  const shards: ShardCaches[] = [];
   if (options.allowExecPlugins) {
     logger.info("Anyone who can write a kubeconfig Secret can run any program as this process", {
       warning: "--allow-exec-plugins is unsafe; replace it with an allowlist in --credential-plugins",
     });
   }
-  const accessKey = cacheAccessKey(shared.client, () => clock.now(), options.systemNamespace);
+  const accessKey = cacheAccessKey(shared.client, () => clock.monotonic(), options.systemNamespace);
   const artifacts = new DiskArtifactStore(options.dataDir, {
     accessKey,
     clock,

@@ -31,8 +31,9 @@ function createReviewer(
   const path = `/apis/${apiVersion}/${kind.toLowerCase()}s`;
   return (spec) => {
     // Hashing keeps tokens out of the cache.
-    const key = createHash("sha256").update(JSON.stringify(spec)).digest("base64"), cached = cache.get(key);
-    if (cached && clock.now() < cached.expiresAt) return cached.status;
+    const key = createHash("sha256").update(JSON.stringify(spec)).digest("base64");
+    const cached = cache.get(key);
+    if (cached && clock.monotonic() < cached.expiresAt) return cached.status;
     const status: Promise<ReviewStatus> = client.raw<{ status?: ReviewStatus }>({
       method: "POST",
       path,
@@ -40,7 +41,7 @@ function createReviewer(
     })
       .then(({ status: result = {} }) => {
         const ttl = result.allowed || result.authenticated ? ALLOW_TTL_MS : DENY_TTL_MS;
-        cache.set(key, { status, expiresAt: clock.now() + ttl });
+        cache.set(key, { status, expiresAt: clock.monotonic() + ttl });
         return result;
       }).catch((error) => {
         cache.delete(key);

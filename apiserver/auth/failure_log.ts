@@ -6,11 +6,11 @@ const LOG_INTERVAL_MS = 1_000;
 
 /** Creates a rate-limited logger. Each line includes the number of failures suppressed since the previous line. */
 export function createAuthFailureLog(logger: Logger, clock: Clock): (cause: string) => void {
-  let last = -Infinity, suppressed = 0;
+  let last = -Infinity;
+  let suppressed = 0;
   return (cause) => {
-    const now = clock.now();
-    // Math.abs handles a system clock that was set back.
-    if (Math.abs(now - last) < LOG_INTERVAL_MS) {
+    const now = clock.monotonic();
+    if (now - last < LOG_INTERVAL_MS) {
       suppressed++;
       return;
     }

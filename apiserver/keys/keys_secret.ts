@@ -62,7 +62,8 @@ export class KeysSecret implements EncryptionFile {
    */
   async load(storage: Storage | undefined): Promise<void> {
     const { host, name, clock } = this.#options;
-    let rejected: Entries | undefined, failure: DecryptionFailed | undefined;
+    let rejected: Entries | undefined;
+    let failure: DecryptionFailed | undefined;
     while (!this.#keys) {
       await editSecret(host, name, async (secret) => {
         // Another replica may add the key during the check, so a failure counts only if the Secret is still the same.
@@ -97,7 +98,7 @@ export class KeysSecret implements EncryptionFile {
       });
     }
     // During a rolling update, other replicas on the same etcd still write with the previous value of --encrypt.
-    if (storage?.reread) this.#rewriteAt = [clock.now() + PROPAGATION_MS];
+    if (storage?.reread) this.#rewriteAt = [clock.monotonic() + PROPAGATION_MS];
   }
 
   /** Adopts changes of the Secret, restores what was deleted from it, and advances rotations. */
@@ -130,17 +131,18 @@ export class KeysSecret implements EncryptionFile {
 
   /** Returns true once for each time that stored values may need to be rewritten. */
   reload(): boolean {
-    const isDue = (this.#rewriteAt[0] ?? Infinity) <= this.#options.clock.now();
+    const isDue = (this.#rewriteAt[0] ?? Infinity) <= this.#options.clock.monotonic();
     if (isDue) this.#rewriteAt.shift();
     return isDue;
   }
 
   #activate(keys: SharedKeys): void {
-    const { name, logger } = this.#options, previous = this.keys;
+    const { name, logger } = this.#options;
+    const previous = this.keys;
     this.#keys = keys;
     if (!isDeepStrictEqual(keys.encryption, previous.encryption)) {
       this.codec.rules = this.#toRules(keys);
-      this.#rewriteAt.unshift(0);
+      this.#rewriteAt.unshift(-Infinity);
     }
     if (keys.rotation?.activateAt === previous.rotation?.activateAt) return;
     if (keys.rotation) logger.info("Key rotation started", { name, activateAt: keys.rotation.activateAt });
@@ -153,7 +155,8 @@ export class KeysSecret implements EncryptionFile {
   }
 
   async #readPkiDir(): Promise<Partial<SharedKeys>> {
-    const { pkiDir } = this.#options, entries: Entries = {};
+    const { pkiDir } = this.#options;
+    const entries: Entries = {};
     if (pkiDir === undefined) return {};
     for (const file of [CA_ENTRY, SIGNING_ENTRY]) entries[file] = await readFileIfExists(join(pkiDir, file));
     return await parseKeys(entries, pkiDir);

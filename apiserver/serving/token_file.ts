@@ -44,7 +44,8 @@ export function parseTokens(text: string, file = "the token file"): TokenEntry[]
 /** Splits a CSV line into fields. Returns undefined if a quote is not closed. */
 function splitCsv(line: string): string[] | undefined {
   const fields: string[] = [];
-  let field = "", quoted = false;
+  let field = "";
+  let quoted = false;
   for (let i = 0; i < line.length; i++) {
     const c = line[i];
     if (quoted && c === '"' && line[i + 1] === '"') field += line[++i];
@@ -99,11 +100,12 @@ export function watchTokenFile(path: string, clock: Clock, logger: Logger): () =
     }
     return parseTokens(text, path);
   };
-  let entries = read(), seen = readFingerprint(), checkedAt = clock.now();
+  let entries = read();
+  let seen = readFingerprint();
+  let checkedAt = clock.monotonic();
   return () => {
-    // The absolute difference also handles a clock that was set back.
-    if (Math.abs(clock.now() - checkedAt) < CHECK_INTERVAL_MS) return entries;
-    checkedAt = clock.now();
+    if (clock.monotonic() - checkedAt < CHECK_INTERVAL_MS) return entries;
+    checkedAt = clock.monotonic();
     try {
       const current = readFingerprint();
       if (current === seen) return entries;

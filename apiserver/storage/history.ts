@@ -16,7 +16,7 @@ export class RevisionTimes {
   constructor(readonly clock: Clock, readonly precisionMs = 10_000) {}
 
   record(revision: number): void {
-    const at = this.clock.now();
+    const at = this.clock.monotonic();
     const last = this.#buckets.at(-1);
     if (!last || at - last.start >= this.precisionMs) this.#buckets.push({ start: at, at, revision });
     else Object.assign(last, { at, revision });
@@ -24,7 +24,7 @@ export class RevisionTimes {
 
   /** Returns the newest revision known to be older than `ageMs`, or 0 if there is none, and drops earlier buckets. */
   olderThan(ageMs: number): number {
-    const limit = this.clock.now() - ageMs;
+    const limit = this.clock.monotonic() - ageMs;
     let n = 0;
     while (n < this.#buckets.length && this.#buckets[n]!.at <= limit) n++;
     if (n === 0) return 0;

@@ -81,7 +81,7 @@ async function runDemo(flags: DemoFlags, timeoutMs: number, print: Print): Promi
   });
   const logger = createLogger({ format: "text", level: options.logLevel });
   const stop = stopOnSignals({ logger });
-  const started = Date.now();
+  const started = performance.now();
   const manifests = readDemoObjects(NAMESPACE);
   const names = clusterNames(manifests);
   const simulated = await startSimClusters({
@@ -113,7 +113,7 @@ async function runDemo(flags: DemoFlags, timeoutMs: number, print: Print): Promi
         write: (text) => Deno.stdout.writeSync(new TextEncoder().encode(text)),
         signal: AbortSignal.any([stop.signal, AbortSignal.timeout(timeoutMs)]),
       });
-      const seconds = ((Date.now() - started) / 1000).toFixed(1);
+      const seconds = ((performance.now() - started) / 1000).toFixed(1);
       print(`\nAll ${releases.size} Releases are Applied, InSync, Healthy and rolled out after ${seconds} s.`);
       if (flags.once) return;
       await createProblems(running.admin!, kubeconfigs);
@@ -131,7 +131,8 @@ async function runDemo(flags: DemoFlags, timeoutMs: number, print: Print): Promi
 }
 
 async function printHintsAndWait(dir: string, running: RunningProcess, print: Print): Promise<void> {
-  const transport = await kubeconfigFileTransport(running.ready.kubeconfig!), ui = startLoopbackUi({ transport });
+  const transport = await kubeconfigFileTransport(running.ready.kubeconfig!);
+  const ui = startLoopbackUi({ transport });
   const convoy = formatConvoyCommand();
   print(`
 The demo has added two problems. Find their causes from another terminal:

@@ -65,10 +65,10 @@ async function superviseAll(specs: ProcessSpec[], signal: AbortSignal, print: Pr
     if (spec.after) await Promise.race([ready.get(spec.after)!.promise, aborted]);
     const backoff = new Backoff(RESTART_BACKOFF);
     while (!signal.aborted) {
-      const started = Date.now();
+      const started = performance.now();
       const code = await runOnce(spec, signal, print, () => ready.get(spec.group)!.resolve());
       if (signal.aborted) break;
-      if (Date.now() - started > STEADY_MS) backoff.reset();
+      if (performance.now() - started > STEADY_MS) backoff.reset();
       const restartInMs = backoff.next();
       print(JSON.stringify({ process: spec.name, ended: code, restartInMs }));
       await sleep(systemClock, restartInMs, signal).catch(() => {});

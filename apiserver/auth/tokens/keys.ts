@@ -36,7 +36,8 @@ async function parseKey(
   file: string,
   needPrivate: boolean,
 ): Promise<{ verify: VerifyKey; sign?: CryptoKey }> {
-  let privateKey: KeyObject | undefined, publicKey: KeyObject;
+  let privateKey: KeyObject | undefined;
+  let publicKey: KeyObject;
   try {
     if (/PRIVATE KEY-----/.test(pem)) privateKey = createPrivateKey(pem);
     publicKey = createPublicKey(pem);
@@ -105,12 +106,13 @@ export async function loadFileKeys(
     return { text, load };
   };
   const first = await read();
-  let keys = await first.load(), seen = first.text, checkedAt = options.clock.now();
+  let keys = await first.load();
+  let seen = first.text;
+  let checkedAt = options.clock.monotonic();
   return {
     async current() {
-      // Math.abs handles a system clock that was set back.
-      if (Math.abs(options.clock.now() - checkedAt) < RECHECK_INTERVAL_MS) return keys;
-      checkedAt = options.clock.now();
+      if (options.clock.monotonic() - checkedAt < RECHECK_INTERVAL_MS) return keys;
+      checkedAt = options.clock.monotonic();
       try {
         const now = await read();
         if (now.text !== seen) {
@@ -130,7 +132,8 @@ export function toTokenKeys(getPems: () => readonly string[]): TokenKeys {
   let cached: { text: string; keys: Promise<KeySet> } | undefined;
   return {
     current() {
-      const pems = getPems(), text = pems.join("");
+      const pems = getPems();
+      const text = pems.join("");
       if (cached?.text !== text) {
         const [signing, ...additional] = pems.map((pem) => ({ pem, file: "the keys Secret" }));
         cached = { text, keys: buildKeySet(signing!, additional) };
@@ -162,12 +165,14 @@ export async function openGeneratedKeys(
   let keys: KeySet | undefined;
   let renewal: Promise<KeySet> | undefined;
   const isRenewalDue = () => {
-    const now = options.clock.now(), [first] = stored;
+    const now = options.clock.now();
+    const [first] = stored;
     return !first || now - first.createdAt >= ROTATE_AFTER_MS ||
       stored.some((key) => key.retiredAt !== undefined && now - key.retiredAt > options.maxTokenMs);
   };
   const renew = async () => {
-    const now = options.clock.now(), [first] = stored;
+    const now = options.clock.now();
+    const [first] = stored;
     let next = stored.filter((key) => key.retiredAt === undefined || now - key.retiredAt <= options.maxTokenMs);
     if (!first || now - first.createdAt >= ROTATE_AFTER_MS) {
       next = [
@@ -187,13 +192,13 @@ export async function openGeneratedKeys(
   };
   let failedAt = -Infinity;
   const current = () => {
-    if (keys && (Math.abs(options.clock.now() - failedAt) < RECHECK_INTERVAL_MS || !isRenewalDue())) {
+    if (keys && (options.clock.monotonic() - failedAt < RECHECK_INTERVAL_MS || !isRenewalDue())) {
       return Promise.resolve(keys);
     }
     return renewal ??= renew().catch((error) => {
       if (!keys) throw error;
       // Keep the previous keys so that a full disk does not invalidate every token.
-      failedAt = options.clock.now();
+      failedAt = options.clock.monotonic();
       options.logger?.error("Cannot rotate the ServiceAccount keys; keeping the previous keys", error);
       return keys;
     }).finally(() => renewal = undefined);

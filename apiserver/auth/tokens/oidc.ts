@@ -32,7 +32,8 @@ export interface OidcOptions {
 /** Only asymmetric algorithms are allowed. With HMAC, the public key could be used to forge tokens. */
 const ALGORITHMS = ["RS256", "RS384", "RS512", "ES256", "ES384", "ES512", "PS256", "PS384", "PS512"];
 /** Keys are refetched after KEYS_TTL_MS or when a token uses an unknown key, but at most once per MIN_REFETCH_MS. */
-const KEYS_TTL_MS = 600_000, MIN_REFETCH_MS = 10_000;
+const KEYS_TTL_MS = 600_000;
+const MIN_REFETCH_MS = 10_000;
 /** Allowed clock skew for the `nbf` claim. As in kube-apiserver, `exp` has no leeway. */
 const NBF_LEEWAY_SECONDS = 300;
 const MAX_RESPONSE_BYTES = 1024 * 1024;
@@ -167,9 +168,8 @@ class IssuerKeys {
 
   /** Returns the key set, refetching it if needed. @throws Error if no keys are available */
   async get(unknownKey: boolean): Promise<LocalKeys> {
-    const now = this.options.clock.now();
-    // Math.abs handles a system clock that was set back.
-    const passed = (since: number, ms: number) => Math.abs(now - since) >= ms;
+    const now = this.options.clock.monotonic();
+    const passed = (since: number, ms: number) => now - since >= ms;
     const stale = passed(this.#fetchedAt, KEYS_TTL_MS) || unknownKey || !this.#set;
     if (!this.#running && stale && passed(this.#triedAt, this.#refetchMs)) {
       this.#triedAt = now;
@@ -195,7 +195,7 @@ class IssuerKeys {
     const set = await this.#getJson(jwksUri);
     if (!Array.isArray(set["keys"])) throw new Error("The issuer's key set has no keys");
     this.#set = createLocalJWKSet(set as unknown as JSONWebKeySet);
-    this.#fetchedAt = this.options.clock.now();
+    this.#fetchedAt = this.options.clock.monotonic();
     return this.#set;
   }
 

@@ -9,7 +9,8 @@ import { GRANT } from "./methods.ts";
 /** Limits the keys per lease, because etcd deletes all of them in one transaction. */
 const MAX_KEYS_PER_LEASE = 1_000;
 /** As in kube-apiserver, a key may outlive its TTL by this fraction, up to a maximum number of seconds. */
-const TTL_SLACK_FRACTION = 0.05, MAX_TTL_SLACK_SECONDS = 60;
+const TTL_SLACK_FRACTION = 0.05;
+const MAX_TTL_SLACK_SECONDS = 60;
 
 interface Lease {
   id: bigint;
@@ -30,7 +31,7 @@ export class Leases {
       const newest = cached ?? this.#grant(ttl);
       const lease = await newest;
       // Always accept a lease that was granted for this call, even if the grant was slow.
-      if (!cached || lease.expiresAt - this.clock.now() >= ttl * 1000 && lease.keys < MAX_KEYS_PER_LEASE) {
+      if (!cached || lease.expiresAt - this.clock.monotonic() >= ttl * 1000 && lease.keys < MAX_KEYS_PER_LEASE) {
         lease.keys++;
         return lease.id;
       }
@@ -45,7 +46,7 @@ export class Leases {
 
   #grant(ttl: number): Promise<Lease> {
     const leaseSeconds = Math.ceil(ttl + Math.min(MAX_TTL_SLACK_SECONDS, Math.max(1, ttl * TTL_SLACK_FRACTION)));
-    const requestedAt = this.clock.now();
+    const requestedAt = this.clock.monotonic();
     const lease = this.connection.call(GRANT, { TTL: BigInt(leaseSeconds) }, this.timeoutMs)
       .then(({ value }) => ({ id: value.ID, expiresAt: requestedAt + leaseSeconds * 1000, keys: 0 }));
     this.#newest.set(ttl, lease);
