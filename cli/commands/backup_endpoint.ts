@@ -13,6 +13,7 @@ import {
 import { AGGREGATED_KEY, loadEncryptionFile, openStorage, type ValueCodec } from "../../apiserver/storage/mod.ts";
 import { API_VERSION } from "../../shared/api/mod.ts";
 import { silentLogger } from "../../shared/base/runtime/mod.ts";
+import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { type KubeClient, StatusError } from "../../shared/kube/client/mod.ts";
 import { type ConnectOptions, withConnection } from "../connect.ts";
 import { addEtcdAccessFlags, completeEtcdOptions, type EtcdFlags } from "../etcd_options.ts";
@@ -59,7 +60,8 @@ export async function withEndpoint<T>(
   const url = flags.storage ?? (flags.dataDir === undefined ? undefined : `sqlite:${join(flags.dataDir, "convoy.db")}`);
   const etcd = completeEtcdOptions(flags, url ?? "");
   if (url === undefined) return await withConnection(flags, ({ client }) => action(toApiEndpoint(client)));
-  const file = /^sqlite:(?!:memory:)(.+)/.exec(url)?.[1], codec = loadCodec(flags);
+  const file = /^sqlite:(?!:memory:)(.+)/.exec(url)?.[1];
+  const codec = loadCodec(flags);
   if (!file && !url.startsWith("etcd:")) {
     throw new UsageError(`Cannot ${verb} "${url}": --storage takes sqlite:FILE or etcd:https://HOST:PORT,…`);
   }
@@ -82,12 +84,17 @@ export async function withEndpoint<T>(
 }
 
 function toApiEndpoint(client: KubeClient): BackupEndpoint {
-  const post = <T>(resource: string, body: object) =>
-    client.raw<T>({ method: "POST", path: `/apis/${API_VERSION}/${resource}`, body }).catch((error) => {
+  const post = <T>(resource: string, body: object, isResult: (result: JsonObject) => boolean) =>
+    client.raw<T>({ method: "POST", path: `/apis/${API_VERSION}/${resource}`, body, isResult }).catch((error) => {
       if (!(error instanceof StatusError) || error.status.details?.causes?.[0]?.reason !== "NotServed") throw error;
       throw new Error(
         `${error.message}. If the server is too old to serve ${resource}, stop it and use --data-dir or --storage`,
       );
     });
-  return { client, backup: (request) => post("backups", request), restore: (request) => post("restores", request) };
+  return {
+    client,
+    backup: (request) => post("backups", request, ({ records }) => Array.isArray(records)),
+    restore: (request) =>
+      post("restores", request, (result) => Object.keys(result).every((key) => key === "remaining")),
+  };
 }

@@ -82,11 +82,11 @@ export function createKubeClient(transport: Transport, options: KubeClientOption
   async function requestJson<T>(
     request: TransportRequest,
     operation: string,
-    onWarning?: WriteOptions["onWarning"],
+    { onWarning, isResult }: Pick<WriteOptions, "onWarning"> & Pick<Exchange, "isResult"> = {},
   ): Promise<T> {
     return await send(request, (response) => {
       if (onWarning) { for (const text of parseWarnings(response.headers.warning)) onWarning(text); }
-      return readResult<T>({ request, response: limited(response), operation });
+      return readResult<T>({ request, response: limited(response), operation, isResult });
     });
   }
 
@@ -142,7 +142,7 @@ export function createKubeClient(transport: Transport, options: KubeClientOption
       body: stringifyJson(body),
       ...pickSignal(options),
     };
-    return await requestJson<T>(request, operation, (text) => options.onWarning?.(text));
+    return await requestJson<T>(request, operation, options);
   }
 
   // The methods are async so that invalid arguments reject the promise, like every other error.
@@ -209,17 +209,21 @@ export function createKubeClient(transport: Transport, options: KubeClientOption
       }, `delete ${formatObjectRef(resource, key)}`);
     },
     async raw(request) {
-      return requestJson({
-        method: request.method,
-        path: request.path,
-        headers: {
-          ...impersonationHeaders(request),
-          ...(request.accept ? { accept: request.accept } : {}),
-          ...(request.body === undefined ? {} : { "content-type": request.contentType ?? "application/json" }),
+      return requestJson(
+        {
+          method: request.method,
+          path: request.path,
+          headers: {
+            ...impersonationHeaders(request),
+            ...(request.accept ? { accept: request.accept } : {}),
+            ...(request.body === undefined ? {} : { "content-type": request.contentType ?? "application/json" }),
+          },
+          ...(request.body === undefined ? {} : { body: stringifyJson(request.body) }),
+          ...pickSignal(request),
         },
-        ...(request.body === undefined ? {} : { body: stringifyJson(request.body) }),
-        ...pickSignal(request),
-      }, `${request.method} ${request.path.split("?")[0]}`);
+        `${request.method} ${request.path.split("?")[0]}`,
+        request,
+      );
     },
     close: () => transport.close(),
   };

@@ -150,6 +150,8 @@ export interface KubeClient {
       contentType?: string;
       /** The Accept header. @default "application/json" */
       accept?: string;
+      /** Recognizes the result of an endpoint below `/apis` that returns no API object. */
+      isResult?: (body: JsonObject) => boolean;
       signal?: AbortSignal;
     } & Pick<WriteOptions, "impersonate">,
   ): Promise<T>;

@@ -28,6 +28,8 @@ export interface Exchange {
   response: TransportResponse;
   /** Describes the request in messages, such as `get ConfigMap shop/web`. */
   operation: string;
+  /** Replaces the check of a successful response's form. */
+  isResult?: ((body: JsonObject) => boolean) | undefined;
 }
 
 type GetJson = <T>(path: string, signal: AbortSignal | undefined) => Promise<T>;
@@ -42,7 +44,7 @@ export class OriginVerifier {
 
   /** Checks the parsed body of a successful response. @throws UnexpectedResponseError */
   verifyResult(body: unknown, exchange: Exchange): void {
-    if (!isExpectedResult(body, exchange.request)) throw unexpected(exchange, "with a body of the wrong form");
+    if (!isExpectedResult(body, exchange)) throw unexpected(exchange, "with a body of the wrong form");
     this.#sendsAuditId = AUDIT_ID_HEADER in exchange.response.headers;
   }
 
@@ -176,7 +178,8 @@ function deniesOtherResource({ status: { details }, message }: StatusError, path
   return resource.endsWith("/proxy") || resource === "clusters" && (details?.group ?? "") !== path?.group;
 }
 
-function isExpectedResult(body: unknown, { method, path }: TransportRequest): boolean {
+function isExpectedResult(body: unknown, { request: { method, path }, isResult }: Exchange): boolean {
+  if (isResult) return isObject(body) && isResult(body);
   const root = path.split("?")[0]!;
   const target = parseApiPath(path);
   if (!target && !["/api", "/apis", "/version"].includes(root)) return true;
@@ -186,7 +189,7 @@ function isExpectedResult(body: unknown, { method, path }: TransportRequest): bo
     return hasList(body, body.kind === "APIGroupDiscoveryList" ? "items" : root === "/api" ? "versions" : "groups");
   }
   if (!target.plural) return hasList(body, target.version ? "resources" : "versions");
-  if (target.subresource && !["status", "scale"].includes(target.subresource)) return true;
+  if (target.subresource) return method === "GET" || typeof body.kind === "string" || isObject(body.metadata);
   if (method === "GET" && body.kind === "Table") return hasList(body, "rows");
   if (method === "GET" && !target.name) return isObject(body.metadata) && hasList(body, "items");
   if (body.kind === "Status") return method === "DELETE" || method === "POST";
