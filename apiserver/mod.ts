@@ -4,4 +4,5 @@ export { servedKinds } from "./served_kinds.ts";
 export { findRender } from "./convoy/renders/mod.ts";
 export type { RunningApiServer, StartApiServerOptions } from "./contract.ts";
 export { startApiServer } from "./start.ts";
+export { CANNOT_WRITE } from "./storage_warning.ts";
 export type { KeyOptions } from "./credentials.ts";

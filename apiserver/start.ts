@@ -34,6 +34,7 @@ import { SYSTEM_NAMESPACE } from "../shared/api/mod.ts";
 import { isWebhookPath, openWebhookReceiver } from "./convoy/webhooks/mod.ts";
 import { createKubeClient } from "../shared/kube/client/mod.ts";
 import { Credentials } from "./credentials.ts";
+import { withStorageWarning } from "./storage_warning.ts";
 import { awaitStorage } from "./await_storage.ts";
 import { servedKinds } from "./served_kinds.ts";
 import { createNamespaces, maintainDefaultAccounts } from "./namespaces.ts";
@@ -212,7 +213,7 @@ async function start(
   cleanups.push(await expireEvents({ storage, clock, logger, ttlSeconds: options.eventTtlSeconds }));
   if (encryption) cleanups.push(rewriteStale({ storage, file: encryption, kinds, clock: systemClock, logger }));
 
-  const fenced = withFencing(api, { systemNamespace, readLease, clock });
+  const fenced = withFencing(withStorageWarning(api, storage), { systemNamespace, readLease, clock });
   const outerHandler = createOuterHandler({
     api: serveBackups(heartbeats ? withStaleWarnings(fenced, heartbeats) : fenced, {
       storage,

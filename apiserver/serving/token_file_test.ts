@@ -60,7 +60,8 @@ Deno.test("watchTokenFile reloads a changed file and keeps the previous tokens i
   assert.deepEqual([await lookUpUser("two"), await lookUpUser("three")], ["invalid", "carol-the-third"]);
   // A revoked token must stop working even if the clock is set back by a day.
   await Deno.writeTextFile(file, "four,dave-the-fourth,1");
-  await clock.advance(-86_400_000);
+  clock.shiftWallClock(-86_400_000);
+  await clock.advance(1_000);
   assert.deepEqual([await lookUpUser("three"), await lookUpUser("four")], ["invalid", "dave-the-fourth"]);
   assert.equal(await authenticator.authenticate({ headers: {} }), undefined);
   await Deno.remove(folder, { recursive: true });

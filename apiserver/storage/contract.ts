@@ -171,6 +171,8 @@ export interface Storage {
   raiseRevision?(revision: number): Promise<number>;
   /** Checks that a value can be stored. Only stores with a size limit implement it. @throws StorageTooLarge */
   checkSize?(key: string, value: string): void;
+  /** Returns the cause and the fix if the store rejects writes although it can be read, as with a full disk. */
+  describeWriteProblem?(): string | undefined;
   /** Erases the remnants of replaced, deleted and compacted values from disk. Only file-based stores implement it. */
   scrub?(): Promise<void>;
   close(): Promise<void>;

@@ -1,4 +1,5 @@
 /** Runs the checks of `convoy check` in order. All of them only read. @module */
+import { CANNOT_WRITE } from "../../apiserver/mod.ts";
 import {
   API_VERSION,
   CLUSTERS,
@@ -27,22 +28,37 @@ const SKIPPED: Finding = {
   message: "version, permissions, roles, Clusters, sources and Notifications need Convoy's API",
 };
 
+const STORAGE_FIX = 'Fix the cause that the storage check names, and run "convoy check" again. Convoy needs no restart';
+
+const ROLES_UNKNOWN: Finding = {
+  check: "roles",
+  result: "unknown",
+  message: "heartbeats and Leases cannot be renewed while the storage fails",
+  fix: STORAGE_FIX,
+};
+
 export async function* runChecks(options: CheckOptions): AsyncIterable<Finding> {
+  const warnings: string[] = [];
   let api: ApiConnection;
   try {
-    api = await connect(options);
+    api = await connect({ ...options, onWarnings: (latest) => warnings.push(...latest) });
   } catch (error) {
     const fix = "Select a valid kubeconfig with --kubeconfig and --context";
     return yield* [{ check: "kubeconfig", result: "failed", message: (error as Error).message, fix }, SKIPPED];
   }
   try {
-    yield* checkInstallation(api, options);
+    yield* checkInstallation(api, options, warnings);
   } finally {
     api.client.close();
   }
 }
 
-async function* checkInstallation(api: ApiConnection, options: CheckOptions): AsyncIterable<Finding> {
+/** @param warnings receives the warnings of the server's responses */
+async function* checkInstallation(
+  api: ApiConnection,
+  options: CheckOptions,
+  warnings: readonly string[],
+): AsyncIterable<Finding> {
   const { client, context: { server } } = api;
   const attempt = (check: string, work: Promise<Finding | Finding[]>, onError = notChecked): Promise<Finding[]> =>
     limitTime(work, options.timeoutMs).then((found) => [found].flat(), (error) => [onError(check, error)]);
@@ -70,24 +86,38 @@ async function* checkInstallation(api: ApiConnection, options: CheckOptions): As
   yield discovery!;
   if (discovery!.result !== "ok") return yield SKIPPED;
 
-  if (isStandalone) yield* await attempt("storage", checkStorage(api));
+  const cannotWrite = warnings.find((text) => text.startsWith(CANNOT_WRITE));
+  const storage: Finding[] = cannotWrite
+    ? [{ check: "storage", result: "failed", message: cannotWrite, fix: STORAGE_FIX }]
+    : isStandalone
+    ? await attempt("storage", checkStorage(api))
+    : [];
+  yield* storage;
+  const isStorageBroken = storage.some(({ result }) => result === "failed");
   yield* await attempt("version", checkVersion(client));
   yield* await attempt("permissions", checkPermissions(api));
-  const roles = await attempt("roles", checkRoles(api, options.systemNamespace, isStandalone));
-  yield* mergeRoles(roles);
+  const roles = isStorageBroken
+    ? [ROLES_UNKNOWN]
+    : await attempt("roles", checkRoles(api, options.systemNamespace, isStandalone));
+  yield* isStorageBroken ? roles : mergeRoles(roles);
   for (const resource of [CLUSTERS, GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES, NOTIFICATIONS]) {
     const isRoleRunning = roles.some(({ check, result }) => check === getRoleName(resource) && result === "ok");
     const allNamespaces = options.namespace === undefined;
-    yield* await attempt(resource.plural, checkObjects(api, resource, { allNamespaces, isRoleRunning }));
+    const findings = await attempt(resource.plural, checkObjects(api, resource, { allNamespaces, isRoleRunning }));
+    // No status is current, and no other fix can be stored.
+    yield* findings.map((finding) => isStorageBroken && finding.fix ? { ...finding, fix: STORAGE_FIX } : finding);
   }
 }
 
 function checkStorage(api: ApiConnection): Promise<Finding> {
-  return api.text("/readyz").then(() => passed("storage", "the API server can read it"), (error): Finding => {
-    if (!(error instanceof StatusError) || error.code < 500) throw error;
-    const fix = "Check the API server's log, and its disk or etcd";
-    return { check: "storage", result: "failed", message: `the API server is not ready: ${error.message}`, fix };
-  });
+  return api.text("/readyz").then(
+    () => passed("storage", "the API server can read it, and reports no failing writes"),
+    (error): Finding => {
+      if (!(error instanceof StatusError) || error.code < 500) throw error;
+      const fix = "Check the API server's log, and its disk or etcd";
+      return { check: "storage", result: "failed", message: `the API server is not ready: ${error.message}`, fix };
+    },
+  );
 }
 
 function connectionFailed(check: string, error: unknown): Finding {

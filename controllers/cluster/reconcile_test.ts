@@ -164,8 +164,21 @@ Deno.test("ClusterReconciler warns about expiring credentials until they are ren
   assert.deepEqual(await fixture.run(), { after: 324_000 });
   assert.equal(fixture.condition("CredentialsExpiring"), undefined);
   await fixture.clock.advance(324_000);
+  assert.deepEqual(await fixture.run(), { after: 36_000 });
+  assert.equal(fixture.condition("CredentialsExpiring")?.reason, "TokenExpires");
+  await fixture.clock.advance(36_000);
   await fixture.run();
   assert.equal(fixture.condition("CredentialsExpiring")?.reason, "TokenExpires");
+  assert.match(fixture.condition("CredentialsExpiring")!.message, /^The token in Secret a\/b expired at /);
+});
+
+Deno.test("S7 ClusterReconciler probes on time after the wall clock was set back", async () => {
+  const fixture = new Fixture();
+  const { after } = await fixture.run() as { after: number };
+  fixture.clock.shiftWallClock(-DAY);
+  await fixture.clock.advance(after);
+  await fixture.run();
+  assert.equal(fixture.probes, 2);
 });
 
 Deno.test("ClusterReconciler throttles updates of the Release count", async () => {

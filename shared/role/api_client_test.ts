@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
-import { RELEASES } from "../api/mod.ts";
+import { RELEASES, requireConvoyApi, SECRETS } from "../api/mod.ts";
 import { failure, StatusError, type Transport, TransportError } from "../kube/client/mod.ts";
 import { LEASES, TransientError } from "../kube/controller/mod.ts";
 import { eventually } from "../../tests/support/base/mod.ts";
+import { PROXY_RESPONSES, PROXY_UNAUTHORIZED } from "../../tests/support/cluster/proxy_responses.ts";
 import { createApiClient } from "./mod.ts";
 
 Deno.test("P9: an outage of Convoy's API cannot be mistaken for an error of a target cluster", async () => {
@@ -13,10 +14,26 @@ Deno.test("P9: an outage of Convoy's API cannot be mistaken for an error of a ta
   await assert.rejects(list(failure(403, "Forbidden", "denied")), StatusError);
 });
 
+Deno.test("A1 a proxy in front of Convoy's API causes an outage, and never a missing object", async () => {
+  const key = { namespace: "a", name: "b" };
+  for (const { status, headers, body } of [...Object.values(PROXY_RESPONSES), PROXY_UNAUTHORIZED]) {
+    const response = { status, headers, text: () => Promise.resolve(body), async *lines() {} };
+    const client = createApiClient(requireConvoyApi({ request: () => Promise.resolve(response), close() {} }), {});
+    for (const resource of [RELEASES, SECRETS, LEASES]) {
+      await assert.rejects(client.get(resource, key), TransientError);
+      await assert.rejects(client.list(resource), TransientError);
+      await assert.rejects(client.delete(resource, key), TransientError);
+      await assert.rejects(client.patch(resource, key, { type: "merge", body: {} }), TransientError);
+    }
+  }
+});
+
 Deno.test("requests beyond maxInFlight wait in the client, except those for Leases", async () => {
-  const paths: string[] = [], response = Promise.withResolvers<never>();
+  const paths: string[] = [];
+  const response = Promise.withResolvers<never>();
   const transport: Transport = { request: ({ path }) => (paths.push(path), response.promise), close() {} };
-  const client = createApiClient(transport, { maxInFlight: 1 }), key = { namespace: "a", name: "b" };
+  const client = createApiClient(transport, { maxInFlight: 1 });
+  const key = { namespace: "a", name: "b" };
   const requests = Promise.allSettled([RELEASES, RELEASES, LEASES].map((resource) => client.get(resource, key)));
   await eventually(() => paths.length === 2);
   assert.ok(client.isSaturated!() && paths.some((path) => path.includes("/leases/")));

@@ -1,5 +1,6 @@
 /** Tests the behavior of the store and the API server when etcd exceeds its storage quota. @module */
 import assert from "node:assert/strict";
+import { API_VERSION } from "../../shared/api/mod.ts";
 import { type KubeList, type KubeObject, StatusError } from "../../shared/kube/client/mod.ts";
 import { EtcdConnection } from "../../apiserver/storage/etcd/connection.ts";
 import { EtcdStorage } from "../../apiserver/storage/mod.ts";
@@ -15,7 +16,17 @@ for (const version of ETCD_VERSIONS) {
     async () => {
       const etcd = await startEtcd({ version, args: ["--quota-backend-bytes", String(24 * 1024 * 1024)] });
       try {
-        await withApi({ storage: `etcd:${etcd.url}` }, async (client) => {
+        await withApi({ storage: `etcd:${etcd.url}` }, async (client, server) => {
+          const readWarning = async (): Promise<string> => {
+            const user = { name: "root", groups: ["system:masters"] };
+            const { headers } = await server.handler.handle({
+              method: "GET",
+              path: `/apis/${API_VERSION}`,
+              headers: {},
+              user,
+            });
+            return headers.warning ?? "";
+          };
           const noise = () => Array.from({ length: 20_000 }, () => crypto.randomUUID()).join("");
           const configMap = (name: string) => ({
             apiVersion: "v1",
@@ -37,6 +48,7 @@ for (const version of ETCD_VERSIONS) {
             rejection.message,
             /etcd is unavailable: .*database space exceeded.*compact.*defrag.*alarm disarm.*--quota-backend-bytes/,
           );
+          assert.match(await readWarning(), /Writes fail: .*database space exceeded/);
           const list = () => client.raw<KubeList<KubeObject>>({ method: "GET", path: PATH });
           // If etcd applied the write that exceeded the quota, that create succeeded and the next one was rejected.
           assert.deepEqual((await list()).items.map((i) => i.metadata.name).sort(), created.toSorted());
@@ -59,6 +71,7 @@ for (const version of ETCD_VERSIONS) {
           for (const alarm of alarms) await callMaintenanceApi("alarm", { action: "DEACTIVATE", ...alarm });
           await client.raw({ method: "POST", path: PATH, body: { ...configMap("again"), data: {} } });
           assert.deepEqual((await list()).items.map((i) => i.metadata.name).sort(), [...created, "again"].sort());
+          assert.equal(await readWarning(), "");
         });
       } finally {
         await etcd.stop();

@@ -117,7 +117,8 @@ Deno.test("createOidcVerifier: maps claims to a user and groups with kube-apiser
 Deno.test("createOidcVerifier: rejects an invalid audience, issuer, validity period, signature or algorithm", () =>
   withIssuer(async (issuer, clock, createCheck) => {
     const check = createCheck({ usernamePrefix: "-" });
-    const now = clock.now(), seconds = Math.floor(now / 1000);
+    const now = clock.now();
+    const seconds = Math.floor(now / 1000);
     assert.equal(await check(await issuer.token({ sub: "u" }, { now })), "u");
     assert.match(
       await check(await issuer.token({ sub: "u" }, { now, aud: "other" })),
@@ -200,7 +201,8 @@ Deno.test("createOidcVerifier: times out a stalled response and fetches the keys
     // New keys are still fetched after the clock is set back by a day.
     issuer.keys = [];
     await issuer.addKey("new");
-    await clock.advance(-86_400_000);
+    clock.shiftWallClock(-86_400_000);
+    await clock.advance(10_000);
     assert.equal(await check(await token()), "u");
   }));
 

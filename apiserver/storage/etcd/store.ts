@@ -38,6 +38,7 @@ import type { TxnRequest } from "./gen/etcd.ts";
 import { Leases } from "./leases.ts";
 import { RANGE, TXN } from "./methods.ts";
 import type { EtcdStorageOptions } from "./options.ts";
+import { WriteFailure } from "../write_failure.ts";
 import { KeySpace } from "./key_space.ts";
 import { RAISE_BATCH_SIZE, repeatWrite } from "./bulk.ts";
 import { createTxn, deleteTxn, getCurrentValue, putTxn } from "./txn.ts";
@@ -57,6 +58,7 @@ export class EtcdStorage implements Storage {
   readonly expires = true;
   readonly #connection: EtcdConnection;
   readonly #space: KeySpace;
+  readonly #writeFailure: WriteFailure;
   readonly #cache: WatchCache;
   readonly #feed: EtcdFeed;
   readonly #leases: Leases;
@@ -80,6 +82,7 @@ export class EtcdStorage implements Storage {
     this.#maxBytes = options.maxRequestBytes ?? 1_572_864;
     this.#connection = new EtcdConnection(endpoints, options);
     this.#space = new KeySpace(prefix, options.codec ?? plainCodec);
+    this.#writeFailure = new WriteFailure(clock);
     this.#cache = new WatchCache(options.cache);
     this.#feed = new EtcdFeed(this.#connection, this.#space, this.#cache, { timeoutMs: this.#timeoutMs, logger });
     this.#leases = new Leases(this.#connection, clock, this.#timeoutMs);
@@ -183,7 +186,8 @@ export class EtcdStorage implements Storage {
   }
 
   async raiseRevision(revision: number): Promise<number> {
-    const current = await this.currentRevision(), remaining = Math.max(0, revision + 1 - current);
+    const current = await this.currentRevision();
+    const remaining = Math.max(0, revision + 1 - current);
     const steps = Math.min(remaining, RAISE_BATCH_SIZE);
     const put = { key: this.#space.internalKey("raised"), value: new Uint8Array() };
     const request = createTxn([], { case: "requestPut", value: put });
@@ -251,6 +255,10 @@ export class EtcdStorage implements Storage {
     }
   }
 
+  describeWriteProblem(): string | undefined {
+    return this.#writeFailure.message;
+  }
+
   async #trackWrite<T>(run: () => Promise<T>): Promise<T> {
     const started = performance.now();
     const running = run();
@@ -280,6 +288,7 @@ export class EtcdStorage implements Storage {
           break;
         } catch (error) {
           if (!(error instanceof StorageUnavailable)) throw error;
+          if (isQuotaExceeded(error.cause)) this.#writeFailure.record(error.message);
           if (isQuotaExceeded(error.cause) || (expected === 0 && error.outcomeUnknown)) {
             return { key, value, revision: await this.#findWrite({ key, value, expected, since }, error) };
           }
@@ -287,6 +296,7 @@ export class EtcdStorage implements Storage {
           await this.#leases.drop(lease);
         }
       }
+      this.#writeFailure.record(undefined);
       if (result.succeeded) return { key, value, revision: result.revision };
       if (!result.lost) throw new StorageConflict(result.current);
       // The conflict may have been caused by an earlier attempt of this write whose response was lost.

@@ -2,6 +2,7 @@
  * The embedded store. It uses one SQLite file in WAL mode and syncs every write to disk before acknowledging it.
  * @module
  */
+import { statfsSync } from "node:fs";
 import { type Clock, systemClock } from "../../../shared/base/runtime/mod.ts";
 import {
   type ListOptions,
@@ -24,6 +25,7 @@ import { openDatabase } from "./open.ts";
 import { SqliteStatements } from "./statements.ts";
 import type { ValueCodec } from "../value_codec.ts";
 import { createEvent, WatchHub } from "../watch_hub.ts";
+import { WriteFailure } from "../write_failure.ts";
 
 export interface SqliteStorageOptions {
   history?: Partial<HistoryLimits>;
@@ -51,6 +53,7 @@ export class SqliteStorage implements Storage {
   readonly #limits: HistoryLimits;
   readonly #times: RevisionTimes;
   readonly #group: GroupCommit;
+  readonly #writeFailure: WriteFailure;
   readonly #revisionMarker: RevisionMarker | undefined;
   /** The latest committed revision. */
   #revision: number;
@@ -64,6 +67,7 @@ export class SqliteStorage implements Storage {
   constructor(readonly file: string, readonly options: SqliteStorageOptions = {}) {
     this.#limits = { count: 20_000, ageMs: 600_000, ...options.history };
     this.#times = new RevisionTimes(options.clock ?? systemClock);
+    this.#writeFailure = new WriteFailure(options.clock ?? systemClock);
     const db = openDatabase(file);
     if (options.maxPages) db.exec(`PRAGMA max_page_count = ${Math.trunc(options.maxPages)}`);
     // Plaintext written before encryption was enabled must not remain in freed pages.
@@ -185,12 +189,19 @@ export class SqliteStorage implements Storage {
     if (this.#closing) throw new StorageClosed();
   }
 
+  describeWriteProblem(): string | undefined {
+    // Small writes can still succeed on a full disk, because SQLite reuses its write-ahead log.
+    return this.file !== ":memory:" && isDiskFull(this.file) ? DISK_FULL : this.#writeFailure.message;
+  }
+
   async #write<T>(run: () => T): Promise<T> {
     this.#assertOpen();
     try {
       return await this.#group.add(run);
     } catch (error) {
-      throw toDiskError(error) ?? error;
+      const diskError = toDiskError(error);
+      if (diskError) this.#writeFailure.record(diskError.message);
+      throw diskError ?? error;
     }
   }
 
@@ -216,7 +227,8 @@ export class SqliteStorage implements Storage {
 
   #createGroupCommit(): GroupCommit {
     const { db } = this.#sql;
-    let compacted = this.#compacted, started = 0;
+    let compacted = this.#compacted;
+    let started = 0;
     return new GroupCommit({
       begin: () => {
         started = performance.now();
@@ -242,6 +254,7 @@ export class SqliteStorage implements Storage {
         this.#revision = this.#next;
         this.#revisionMarker?.record(this.#revision);
         this.#times.record(this.#revision);
+        if (writes > 0) this.#writeFailure.record(undefined);
         const events = this.#events;
         this.#events = [];
         this.options.onCommit?.(writes, (performance.now() - started) / 1000);
@@ -260,9 +273,23 @@ export class SqliteStorage implements Storage {
   }
 }
 
+const DISK_FULL = "the API server's storage disk is full: free up space on it";
+/** Less space than this does not hold an ordinary transaction. */
+const MIN_FREE_BYTES = 256 * 1024;
+
+function isDiskFull(file: string): boolean {
+  try {
+    const { blocks, bavail, bsize } = statfsSync(file);
+    // Some network file systems report no sizes.
+    return blocks > 0 && bavail * bsize < MIN_FREE_BYTES;
+  } catch {
+    return false;
+  }
+}
+
 /** Maps SQLite's messages to messages for clients, because node:sqlite identifies disk errors only by their text. */
 const DISK_ERRORS: Readonly<Record<string, string>> = {
-  "database or disk is full": "the API server's storage disk is full: free up space on it",
+  "database or disk is full": DISK_FULL,
   "disk I/O error": "the API server's storage disk reported an I/O error: check the disk",
   "attempt to write a readonly database": "the API server's database file is read-only: remount its volume as writable",
 };

@@ -45,15 +45,26 @@ export class SourceFailure extends Error {
   }
 }
 
+export function diskFullFailure(cause?: unknown): SourceFailure {
+  const message = "Cannot fetch: the disk of Convoy's data directory is full; free up space on it";
+  return new SourceFailure("FetchFailed", message, { cause });
+}
+
+function isDiskFull(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  return "code" in error && (error.code === "ENOSPC" || error.code === "EDQUOT") || isDiskFull(error.cause);
+}
+
 /** Converts artifact store and file system errors to a SourceFailure. Returns other errors unchanged. */
 export function asFailure(error: unknown): unknown {
+  if (isDiskFull(error)) return diskFullFailure(error);
   if (error instanceof ArtifactError) {
     const reason = error.problem === "TooLarge" ? "TooLarge" : "InvalidArtifact";
     return new SourceFailure(reason, error.message, { cause: error });
   }
   const code = error instanceof Error ? (error as { code?: unknown }).code : undefined;
   if (error instanceof SourceFailure || typeof code !== "string" || !/^E[A-Z]+$/.test(code)) return error;
-  const message = `Cannot fetch: Convoy's data directory is not usable (${code}); check free space and permissions`;
+  const message = `Cannot fetch: Convoy's data directory is not usable (${code}); check its permissions and its disk`;
   return new SourceFailure("FetchFailed", message, { cause: error });
 }
 

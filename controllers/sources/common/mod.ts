@@ -1,6 +1,6 @@
 /** Code shared by the source roles: scheduling, Secrets, status writes, pruning and the registry reconciler. @module */
 export { runSourceController } from "./source_controller.ts";
-export { asFailure, type FailureReason, printable, SourceFailure } from "./failure.ts";
+export { asFailure, diskFullFailure, type FailureReason, printable, SourceFailure } from "./failure.ts";
 export { requestedAt, watchFetchRequests } from "./fetch_requests.ts";
 export type { Registry } from "./registry_cache.ts";
 export {

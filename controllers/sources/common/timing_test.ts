@@ -42,7 +42,11 @@ Deno.test("withTimeLimit() aborts slow operations, propagates other results and 
 Deno.test("asFailure() converts a full disk to a failure and leaves programming errors unchanged", () => {
   const full = asFailure(Object.assign(new Error("write"), { code: "ENOSPC" }));
   assert.ok(full instanceof SourceFailure);
-  assert.match(full.message, /data directory is not usable \(ENOSPC\); check free space/);
+  assert.match(full.message, /the disk of Convoy's data directory is full/);
+  const wrapped = asFailure(new SourceFailure("InvalidArtifact", "truncated", { cause: full.cause })) as SourceFailure;
+  assert.deepEqual([wrapped.reason, wrapped.message], ["FetchFailed", full.message]);
+  const denied = asFailure(Object.assign(new Error("open"), { code: "EACCES" })) as SourceFailure;
+  assert.match(denied.message, /data directory is not usable \(EACCES\)/);
   const bug = new TypeError("x is undefined");
   assert.equal(asFailure(bug), bug);
 });

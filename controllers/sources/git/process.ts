@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import process from "node:process";
 import type { Readable, Writable } from "node:stream";
 import { type Environment, formatByteLimit } from "../../../shared/base/net/mod.ts";
-import { SourceFailure } from "../common/mod.ts";
+import { diskFullFailure, SourceFailure } from "../common/mod.ts";
 import { processTreeMemory } from "./memory.ts";
 
 export interface GitOptions {
@@ -118,6 +118,8 @@ export function runSshKeygen(args: readonly string[], options: GitOptions, input
   return run("ssh-keygen", args, options, undefined, input);
 }
 
+const DISK_FULL = /^(?!remote:).*(no space left on device|out of diskspace|disk quota exceeded)/im;
+
 async function run(
   program: string,
   args: readonly string[],
@@ -126,13 +128,15 @@ async function run(
   input = "",
 ): Promise<GitResult> {
   options.signal.throwIfAborted();
-  const overflow = new AbortController(), { host = "the remote", memoryBytes } = options;
+  const overflow = new AbortController();
+  const { host = "the remote", memoryBytes } = options;
   const exceed = (detail: string) => overflow.abort(new SourceFailure("TooLarge", `Cannot fetch: ${detail}`));
   const signal = AbortSignal.any([options.signal, overflow.signal]);
   const child = start(program, args, { ...options, signal }, options.protocols.includes("http"));
   child.stdin.end(input);
   const stdout: Buffer[] = [];
-  let bytes = 0, trace = "";
+  let bytes = 0;
+  let trace = "";
   child.stdout.on("data", (part: Buffer) => {
     bytes += part.length;
     if (bytes <= maxBytes) stdout.push(part);
@@ -147,6 +151,8 @@ async function run(
   const code = await waitForExit(child, program).finally(() => clearInterval(watch));
   options.signal.throwIfAborted();
   overflow.signal.throwIfAborted();
+  // git goes on to report what it could not write as invalid or interrupted, which callers would blame on the remote.
+  if (code !== 0 && DISK_FULL.test(stderr())) throw diskFullFailure();
   return { code, stdout: Buffer.concat(stdout), stderr: stderr(), headers: lastResponseHeaders(trace) };
 }
 
