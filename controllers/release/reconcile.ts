@@ -2,6 +2,7 @@
 import { type Mode as ModeName, selectMode } from "../../shared/api/state/mod.ts";
 import { msUntilExpiry } from "../../shared/cluster/apply/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
+import { WriteThrottle } from "../../shared/status/release/mod.ts";
 import { RELIST_POLL_MS } from "../common/mod.ts";
 import { CacheStore } from "./caches/cache_store.ts";
 import { Blocked, catchTargetErrors } from "./common/blocked.ts";
@@ -17,9 +18,7 @@ import { observeMode } from "./modes/observe.ts";
 import { retireMode } from "./modes/retire.ts";
 import { retainRenders } from "./stored_renders.ts";
 import { computeStatus } from "./status/compute.ts";
-import { checkProgress } from "./status/progress.ts";
 import { report } from "./status/report.ts";
-import { StatusThrottle } from "./status/throttle.ts";
 
 const MODES: Readonly<Record<ModeName, Mode<unknown>>> = {
   Delete: deleteMode,
@@ -28,22 +27,19 @@ const MODES: Readonly<Record<ModeName, Mode<unknown>>> = {
   Manage: manageMode,
 };
 
-const isAlways = (): boolean => true;
-
 /** Reconciles Releases. Different keys may run concurrently, but each key only once at a time. */
 export class ReleaseReconciler {
   readonly #caches = new CacheStore();
-  readonly #throttle = new StatusThrottle();
+  readonly #throttle = new WriteThrottle();
 
   constructor(private readonly deps: ReconcilerDeps) {}
 
   /** Reconciles one Release. */
   async reconcile(key: string, signal: AbortSignal): Promise<Action> {
-    const before = this.deps.inventories.get(key);
     const after = await this.#runSteps(key, signal);
-    // A rollout that has yielded continues ahead of those that have not started, because its timeout is running.
-    const when = after === 1 ? isAlways : checkProgress(this.deps, key, before, this.#throttle.dueAt(key));
-    return after === undefined ? { await: "change", when } : { after, when };
+    if (after === undefined) return { await: "change" };
+    // A rollout that has yielded or owes a status write goes ahead of those that have not started.
+    return { after, priority: after === 1 || this.#throttle.dueAt(key) !== undefined };
   }
 
   /** Returns the requeue delay in ms, or undefined to wait for a change. */

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import type { Release, ReleaseStatus } from "../../../shared/api/mod.ts";
+import { selectControllerDelay, WriteThrottle } from "../../../shared/status/release/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { computeStatus } from "./compute.ts";
 import { recordRequests } from "./requests.ts";
-import { StatusThrottle } from "./throttle.ts";
 
 const condition = (type: string, status: "True" | "False" | "Unknown", reason: string, message = "") => ({
   type,
@@ -31,24 +31,26 @@ const APPLIED: ReleaseStatus = {
   waves: wave(0),
 };
 const withChanges = (changes: Partial<ReleaseStatus>): ReleaseStatus => ({ ...APPLIED, ...changes });
+const writeDelay = (throttle: WriteThrottle, written: Release, next: ReleaseStatus, now: number) =>
+  throttle.delay("a", selectControllerDelay(written.status ?? {}, next), now);
 
-Deno.test("StatusThrottle.writeDelay(): a change of counts is delayed for at most five seconds", () => {
-  const throttle = new StatusThrottle(), written = release(APPLIED);
+Deno.test("the controller's write delay: a change of counts is delayed for at most five seconds", () => {
+  const throttle = new WriteThrottle(), written = release(APPLIED);
   const counted = withChanges({
     waves: wave(3),
     conditions: [APPLIED.conditions![0]!, condition("RolloutSucceeded", "Unknown", "Progressing", "3 of 4")],
   });
-  assert.deepEqual([1000, 2000, 5999].map((now) => throttle.writeDelay("a", written, counted, now)), [5000, 4000, 1]);
-  assert.equal(throttle.writeDelay("a", written, counted, 6000), 0);
-  assert.equal(throttle.writeDelay("a", written, counted, 6001), 5000);
+  assert.deepEqual([1000, 2000, 5999].map((now) => writeDelay(throttle, written, counted, now)), [5000, 4000, 1]);
+  assert.equal(writeDelay(throttle, written, counted, 6000), 0);
+  assert.equal(writeDelay(throttle, written, counted, 6001), 5000);
 });
 
-Deno.test("StatusThrottle.writeDelay(): the first status of a Release that waits for its source is delayed", () => {
+Deno.test("the controller's write delay: the first status of a Release that waits for its source is delayed", () => {
   const release = { metadata: { name: "a", generation: 1 }, spec: { render: {} } } as Release;
   const inputs = { release, now: 0, wallTime: 0, syncRequest: undefined, statusWriter: { written: release } };
   const ctx = { ...inputs, status: recordRequests(inputs), inventory: () => undefined, healthRecoveredAt: 0 };
   const { status } = computeStatus(ctx, { blocked: new Blocked("Progressing", "Waiting for GitRepository") });
-  assert.equal(new StatusThrottle().writeDelay("a", release, status, 0), 8_000);
+  assert.equal(writeDelay(new WriteThrottle(), release, status, 0), 8_000);
 });
 
 for (
@@ -69,9 +71,9 @@ for (
     ["an unreachable cluster", withChanges({ conditions: [condition("Applied", "Unknown", "ClusterUnreachable")] })],
   ] as const
 ) {
-  Deno.test(`StatusThrottle.writeDelay(): ${change} is written immediately`, () => {
-    const throttle = new StatusThrottle();
-    throttle.writeDelay("a", release(APPLIED), withChanges({ waves: wave(2) }), 0);
-    assert.equal(throttle.writeDelay("a", release(APPLIED), next, 0), 0);
+  Deno.test(`the controller's write delay: ${change} is written immediately`, () => {
+    const throttle = new WriteThrottle();
+    writeDelay(throttle, release(APPLIED), withChanges({ waves: wave(2) }), 0);
+    assert.equal(writeDelay(throttle, release(APPLIED), next, 0), 0);
   });
 }
