@@ -104,7 +104,9 @@ async function restartWorkload(
     restartCache.polls = 0;
     return { pending: `${text} is restarting`, after: requeueDelay(2, 1000) };
   }
-  const { state, message: summary } = assess(live, createHealthContext(ctx));
+  const assessment = assess(live, createHealthContext(ctx));
+  const { state } = assessment;
+  const summary = rendered.mask(assessment.message);
   const cause = managedEntries(ctx.inventory()).find((entry) => entryId(entry) === item.id)?.cause;
   const message = cause && !ctx.healthOutage ? `${summary}; ${cause}` : summary;
   if (state === "Degraded") {

@@ -148,8 +148,7 @@ async function removeEntry(
   { manifests, cause }: RemoveOptions,
   dryRun = false,
 ): Promise<Outcome> {
-  const redact = async ({ message }: StatusError): Promise<string> =>
-    (await loadRedactor(client, release, entry.renderRef))(message);
+  const redact = async (text: string): Promise<string> => (await loadRedactor(client, release, entry.renderRef))(text);
   async function attempt(): Promise<RemoveOutcome> {
     const location = await locateEntry(entry, target),
       options = { guard, manifest: manifests.find(entry), dryRun, signal };
@@ -165,9 +164,13 @@ async function removeEntry(
       target.invalidateDiscovery();
       outcome = await attempt();
     }
+    if (outcome.kind === "deleting") return { ...outcome, holders: await Promise.all(outcome.holders.map(redact)) };
     if (outcome.kind !== "forbidden") return outcome;
     if (await isKnownApplied(entry, release, client)) throw outcome.error;
-    return { kind: "keep", reason: `no apply of it is known to have succeeded, and ${await redact(outcome.error)}` };
+    return {
+      kind: "keep",
+      reason: `no apply of it is known to have succeeded, and ${await redact(outcome.error.message)}`,
+    };
   } catch (error) {
     if (error instanceof DiscoveryError) return { kind: "failed", reason: `cannot be read: ${error.message}` };
     if (!(error instanceof StatusError)) throw error;
@@ -175,7 +178,7 @@ async function removeEntry(
     // Suggest a fix only if the impersonated user was denied. Reads use the Cluster's own user instead.
     const isUser = user && error.code === 403 && (error.message.includes(user) || !/\bUser "/.test(error.message));
     const fix = isUser ? `; ${user} needs that permission, or change spec.serviceAccountName` : "";
-    return { kind: "failed", reason: `cannot be deleted: ${await redact(error)}${fix}` };
+    return { kind: "failed", reason: `cannot be deleted: ${await redact(error.message)}${fix}` };
   }
 }
 
