@@ -197,7 +197,8 @@ function parseIssue(flag: string, text: string, allowed: readonly string[]): { i
 
 function parseAddress(flag: string, text: string): string {
   const at = text.lastIndexOf(":");
-  const host = text.slice(0, at).replace(/^\[|\]$/g, ""), port = Number(text.slice(at + 1));
+  const host = text.slice(0, at).replace(/^\[|\]$/g, "");
+  const port = Number(text.slice(at + 1));
   if (at < 0 || !host || !Number.isInteger(port) || port < 0 || port > 65535) {
     throw new UsageError(`Cannot listen on "${text}": ${flag} takes HOST:PORT, where port 0 selects a free port`);
   }

@@ -53,7 +53,8 @@ export class ItemLister {
   #cached: { key: string; items: Item[] } | undefined;
 
   async list({ artifacts, repositories, listGrants }: ItemDeps, set: ReleaseSet): Promise<ItemListing> {
-    const { items: spec } = set.spec, { generation, namespace = "" } = set.metadata;
+    const { items: spec } = set.spec;
+    const { generation, namespace = "" } = set.metadata;
     if (!spec) return {};
     const { git, list = [] } = spec;
     const load = async (version: string, read: () => Promise<UnnamedItem[]>): Promise<ItemListing> => {
@@ -73,7 +74,8 @@ export class ItemLister {
     const ref = { resource: GIT_REPOSITORIES, namespace: git.namespace ?? namespace, name: git.repository };
     const source = findUsableSource(listGrants, set, repositories, ref);
     if (typeof source === "string") return { error: `Cannot list spec.items: ${source}` };
-    const { artifact, conditions } = source.status ?? {}, ready = findCondition(conditions, "Ready");
+    const { artifact, conditions } = source.status ?? {};
+    const ready = findCondition(conditions, "Ready");
     if (!artifact) {
       const cause = ready?.status === "False" ? `: ${ready.reason}: ${ready.message}` : "";
       return { error: `Waiting for GitRepository ${git.repository} to fetch${cause}` };
@@ -90,7 +92,8 @@ export class ItemLister {
 async function readGitItems(git: NonNullable<Items["git"]>, files: ArtifactFile[]): Promise<UnnamedItem[]> {
   const compile = (field: "directories" | "files" | "exclude", patterns = git[field] ?? []) =>
     compilePathPatterns(patterns, `spec.items.git.${field}`);
-  const isExcluded = compile("exclude"), isIncluded = compile(git.files ? "files" : "directories");
+  const isExcluded = compile("exclude");
+  const isIncluded = compile(git.files ? "files" : "directories");
   const select = (path: string) => isIncluded(path) && !isExcluded(path);
   if (!git.files) {
     const directories = new Set<string>();
@@ -132,7 +135,8 @@ function nameItems({ name: template = "${{ item.name }}" }: Items, found: Unname
   const describe = ({ value }: UnnamedItem, index: number): string =>
     typeof value["path"] === "string" ? posix.join(value["path"], String(value["file"] ?? "")) : `list[${index}]`;
   return found.map((item, index) => {
-    const from = describe(item, index), field = `spec.items.name of ${from}`;
+    const from = describe(item, index);
+    const field = `spec.items.name of ${from}`;
     try {
       const name = toItemName(
         new Expander().define("item", item.value).expand(template, field, { type: "string" }) as string,

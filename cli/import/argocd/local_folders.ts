@@ -34,7 +34,8 @@ export class LocalFolders {
     const paths = new Map<string, Set<string>>();
     const visit = (value: JsonValue): void => {
       if (isObject(value) && typeof value.repoURL === "string" && typeof value.path === "string") {
-        const url = normalizeGitUrl(value.repoURL), fixed = value.path.replace(/[^/]*(\{\{|\*).*/s, "");
+        const url = normalizeGitUrl(value.repoURL);
+        const fixed = value.path.replace(/[^/]*(\{\{|\*).*/s, "");
         if (/\w/.test(fixed)) paths.set(url, (paths.get(url) ?? new Set()).add(fixed));
       } else if (typeof value === "object" && value !== null) Object.values(value).forEach(visit);
     };
@@ -73,7 +74,8 @@ export class LocalFolders {
     if (references) return references;
     // Stored first, so that a cycle ends.
     this.#references.set(folder, references = { resources: new Set(), patches: new Set(), absent: new Set() });
-    const file = findKustomization(folder), content = (file && readYamlMap(file)) || {};
+    const file = findKustomization(folder);
+    const content = (file && readYamlMap(file)) || {};
     const { absent } = references;
     const listPaths = (...keys: string[]): string[] =>
       keys.flatMap((key) => content[key] ?? []).flatMap((item) => {

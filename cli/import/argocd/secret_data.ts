@@ -7,7 +7,8 @@ export const SECRET_TYPE_LABEL = "argocd.argoproj.io/secret-type";
 
 /** Returns the position of a key, in `stringData` if it is there. */
 export function findEntry(secret: Fields, key: string): Fields {
-  const plain = secret.at("stringData").key(key), encoded = secret.at("data").key(key);
+  const plain = secret.at("stringData").key(key);
+  const encoded = secret.at("data").key(key);
   if (plain.has()) encoded.ignore("");
   return plain.has() ? plain : encoded;
 }

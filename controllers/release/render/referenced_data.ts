@@ -82,13 +82,15 @@ export class ReferencedData {
     this.watches?.follow(keyOf(release), references.filter(isGranted).map(locate));
 
     return (reference) => {
-      const object = locate(reference), version = this.watches?.getVersion(object) ?? "";
+      const object = locate(reference);
+      const version = this.watches?.getVersion(object) ?? "";
       const title = describeReference(release, reference);
       if (!reference.clusterNamespace) {
         return this.#readCached(title, version, refresh, () => this.#readLocal(object, reference));
       }
       // Releases have different permissions on a cluster, so they never share a result.
-      const { uid, generation } = release.metadata, grant = target!.grant?.metadata;
+      const { uid, generation } = release.metadata;
+      const grant = target!.grant?.metadata;
       const id = [title, uid, generation, grant?.uid, grant?.generation].join(" ");
       return this.#readCached(
         id,
@@ -104,7 +106,8 @@ export class ReferencedData {
 
   /** Deleting a namespace can remove an optional object before its Release, which must not roll out without it. */
   async #readLocal(object: WatchedObject, { kind, optional }: ObjectReference): Promise<Data | undefined> {
-    const { namespace, name } = object, data = await read(this.client, object);
+    const { namespace, name } = object;
+    const data = await read(this.client, object);
     // Without watches the caller is the CLI, whose user may be unable to read namespaces.
     if (data || !optional || !this.watches) return data;
     const live = await ignoreNotFound(this.client.get(NAMESPACES, { name: namespace }));
@@ -118,7 +121,8 @@ export class ReferencedData {
     refresh: boolean,
     load: () => Promise<Data | undefined>,
   ): Promise<Data | undefined> {
-    const at = this.clock.monotonic(), cached = this.#cache.get(id);
+    const at = this.clock.monotonic();
+    const cached = this.#cache.get(id);
     if (!refresh && cached?.version === version && at - cached.at < CACHE_MS) return await cached.data;
     const entry = { at, version, data: load() };
     this.#cache.set(id, entry);

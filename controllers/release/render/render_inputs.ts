@@ -52,7 +52,8 @@ export class RenderInputLoader {
 
   /** Returns the target's capabilities. @throws TargetError if it is unreachable */
   async capabilities(release: Release, target: () => Promise<Target>, refresh = false): Promise<Capabilities> {
-    const key = clusterKey(release), at = this.clock.monotonic();
+    const key = clusterKey(release);
+    const at = this.clock.monotonic();
     let entry = this.#capabilities.get(key);
     if (!entry || refresh || at - entry.at >= CACHE_MS) {
       const read = target().then(async (cluster) => {

@@ -157,7 +157,8 @@ export class Renderer {
   }
 
   #evictRelease(release: Release): void {
-    const { uid = "" } = release.metadata, latest = this.#latest.get(uid);
+    const { uid = "" } = release.metadata;
+    const latest = this.#latest.get(uid);
     if (latest) this.#secrets.delete(latest.inputs);
     if (latest && !(latest.outcome instanceof Blocked)) this.#contents.delete(latest.outcome.renderRef);
     this.#latest.delete(uid);
@@ -187,7 +188,8 @@ export class Renderer {
     isReapplied = false,
   ): Promise<Rendered | Blocked> {
     const { status = {}, metadata: { namespace = "", name, uid = "" } } = release;
-    const inputs = renderInputs(release, source, values), state = installState(status, isClusterReplaced);
+    const inputs = renderInputs(release, source, values);
+    const state = installState(status, isClusterReplaced);
     const basis = canonicalJson([state, activeRender(status)?.renderRef ?? "", nextRevision(status)]);
     const cached = this.#latest.get(uid);
     if (cached?.inputs === inputs) {
@@ -214,11 +216,11 @@ export class Renderer {
     };
     try {
       using meter = this.#gate.enter();
-      const job = await this.#prepare(release, source, { ...values, keyService }, target, meter),
-        { size } = job.secrets;
+      const job = await this.#prepare(release, source, { ...values, keyService }, target, meter);
+      const { size } = job.secrets;
       if (size > 0) this.#secrets.set(inputs, job.secrets, { size: size + inputs.length });
-      const load = (renderRef: string) => this.loadContent(release, renderRef),
-        artifactDigest = source.artifact.digest;
+      const load = (renderRef: string) => this.loadContent(release, renderRef);
+      const artifactDigest = source.artifact.digest;
       const result = await resolveRender(job, {
         release,
         state,
@@ -232,8 +234,8 @@ export class Renderer {
         ...job.secrets,
         ...result.lookedUpSecrets ? reader.secrets : [],
       ]);
-      const { objects, lookedUpSecrets, ...outcome } = resolved,
-        renderRef = computeRenderRef({ namespace, name }, objects);
+      const { objects, lookedUpSecrets, ...outcome } = resolved;
+      const renderRef = computeRenderRef({ namespace, name }, objects);
       const content = { objects, lookedUpSecrets, inputs: resolved.inputs, secretInputs: rendersSecrets(release) };
       this.#contents.set(renderRef, content, { size: stringifyJson(objects).length });
       await cacheOutcome({ ...outcome, renderRef });

@@ -64,7 +64,8 @@ class Scenario {
   }
 
   async tryRender(values = "", isClusterReplaced = false): Promise<Rendered | Blocked> {
-    const chart = "{apiVersion: v2, name: web, version: 1.0.0}", target = async () => this.#target;
+    const chart = "{apiVersion: v2, name: web, version: 1.0.0}";
+    const target = async () => this.#target;
     const digest = JSON.stringify({ "Chart.yaml": chart, "templates/a.yaml": this.template, "values.yaml": values });
     const source = { artifact: { digest, revision: "main", lastUpdateTime: "" }, path: ".", content: digest };
     const inputs = await this.renderer.readInputs(this.release, true, target);
@@ -84,7 +85,8 @@ class Scenario {
   }
 
   async deploy(values = ""): Promise<Rendered> {
-    const rendered = await this.render(values), { renderRef } = rendered;
+    const rendered = await this.render(values);
+    const { renderRef } = rendered;
     const others = this.release.status?.renders?.filter((row) => row.renderRef !== renderRef) ?? [];
     this.release.status = { renderRef, renders: [...others, await this.store(rendered)] };
     return rendered;
@@ -108,7 +110,8 @@ Deno.test("Renderer", async (t) => {
     };
     scenario.renderer.follow({ addHandler }, { addHandler: () => () => {} });
     await scenario.start(configMap('password: "{{ randAlphaNum 12 }}"'));
-    const renders = [await scenario.deploy(), await scenario.deploy("a: 1")], { client, release } = scenario;
+    const renders = [await scenario.deploy(), await scenario.deploy("a: 1")];
+    const { client, release } = scenario;
     const findCached = () =>
       Promise.all(renders.map(({ renderRef }) => getRender(client, "team", renderRef).then(() => true, () => false)));
     await findCached();
@@ -122,7 +125,8 @@ Deno.test("Renderer", async (t) => {
 
   await t.step("generated values survive a restart, also in a Render that a pin replaced", async () => {
     await scenario.start(configMap('password: "{{ randAlphaNum 12 }}"'));
-    const first = await scenario.deploy(), second = await scenario.deploy("a: 1");
+    const first = await scenario.deploy();
+    const second = await scenario.deploy("a: 1");
     assert.notEqual(second.renderRef, first.renderRef);
     scenario.release.status!.renders!.reverse();
     scenario.restart();
@@ -187,7 +191,8 @@ Deno.test("Renderer", async (t) => {
   await t.step("a replaced cluster gets an install with the same generated values", async () => {
     await scenario.start(configMap('key: "{{ uuidv4 }}", release: "{{ .Release.IsInstall }} {{ .Release.Revision }}"'));
     await scenario.deploy();
-    const { key, release } = getData(await scenario.deploy("a: 1")), again = await scenario.render("a: 1", true);
+    const { key, release } = getData(await scenario.deploy("a: 1"));
+    const again = await scenario.render("a: 1", true);
     assert.deepEqual([release, again.action, getData(again)], ["false 2", "Install", { key, release: "true 1" }]);
   });
 

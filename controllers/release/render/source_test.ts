@@ -58,7 +58,8 @@ Deno.test("findSource() reports a failure of the Release's artifact and ignores 
 
 Deno.test("entryChanged() selects only the Releases whose registry artifact changed", () => {
   const old = registry([entry(), { name: "db", reference: "*", ...fetched }]);
-  const web = release(chart), db = release({ chart: { registry: "r", name: "db", version: "*" } });
+  const web = release(chart);
+  const db = release({ chart: { registry: "r", name: "db", version: "*" } });
   const findAffected = (next: HelmRegistry) => [web, db].map(entryChanged(old, next));
   assert.deepEqual(findAffected(structuredClone(old)), [false, false]);
   const newer = { name: "db", reference: "*", ...fetched, revision: "2" };

@@ -17,14 +17,16 @@ function toRepository(digest: string): GitRepository {
 }
 
 function start(artifacts: Pick<ArtifactStore, "has" | "files" | "pathDigest">, before: string, after: string) {
-  const clock = new FakeClock(), added: string[] = [];
+  const clock = new FakeClock();
+  const added: string[] = [];
   const add = (key: string, priority?: boolean) => void added.push(priority ? `${key} first` : key);
   const done = enqueueChangedFirst({ artifacts, clock }, { add }, RELEASES, toRepository(before), toRepository(after));
   return { clock, added, done };
 }
 
 Deno.test("a commit enqueues the Releases whose files or bases changed before the others", async () => {
-  const dir = await Deno.makeTempDir(), store = new DiskArtifactStore(dir);
+  const dir = await Deno.makeTempDir();
+  const store = new DiskArtifactStore(dir);
   const commit = (changes: Record<string, string>) => {
     const files = {
       ...Object.fromEntries(NAMES.map((name) => [`${name}/app.yaml`, ""])),

@@ -56,7 +56,8 @@ export class PathDigests {
 
   async #compute(tree: Tree, path: string, extraPaths: readonly string[]): Promise<string> {
     const entries = new Map<string, TreeEntry>();
-    const folders = new Set<string>(), plugins = new Set<string>();
+    const folders = new Set<string>();
+    const plugins = new Set<string>();
     const queue = [path];
     const add = (folder: string, names: readonly string[]) => {
       for (const name of names) {

@@ -35,9 +35,9 @@ export class ArtifactRecovery {
    * @throws ArtifactPendingError, or the download's error once the grace period has ended
    */
   async wait<T>(ref: ArtifactRef, download: Promise<T>): Promise<T> {
-    const now = this.clock.monotonic(),
-      known = this.#missing.get(ref.digest),
-      peer = URL.parse(ref.url ?? "")?.host ?? "";
+    const now = this.clock.monotonic();
+    const known = this.#missing.get(ref.digest);
+    const peer = URL.parse(ref.url ?? "")?.host ?? "";
     const missing: MissingArtifact = known && now - known.requestedAt < 2 * GRACE_MS
       ? known
       : { since: now, requestedAt: now };
@@ -67,7 +67,8 @@ export class ArtifactRecovery {
 
   /** Records a stored artifact. Recovering a lost one extends the grace period of those that are queued behind it. */
   recordStored(digest: string): void {
-    const missing = this.#missing.get(digest), now = this.clock.monotonic();
+    const missing = this.#missing.get(digest);
+    const now = this.clock.monotonic();
     if (missing?.error && now - Math.max(missing.since, this.#recoveredAt) < GRACE_MS) this.#recoveredAt = now;
     this.#missing.delete(digest);
   }

@@ -26,7 +26,8 @@ interface DiskArtifactStoreOptions extends FetchOptions {
 }
 
 /** Files are written concurrently up to these limits, so that they share the disk's syncs. */
-const BATCH_FILES = 16, BATCH_BYTES = 2 ** 20;
+const BATCH_FILES = 16;
+const BATCH_BYTES = 2 ** 20;
 const DIGEST = /^sha256:([0-9a-f]{64})$/;
 
 /**
@@ -79,7 +80,8 @@ export class DiskArtifactStore implements ArtifactStore {
     await this.start();
     const budget = new SizeBudget(this.#limits);
     const tree: TreeEntry[] = [];
-    let batch: { hash: string; data: Uint8Array }[] = [], batchBytes = 0;
+    let batch: { hash: string; data: Uint8Array }[] = [];
+    let batchBytes = 0;
     const writeBatch = async () => {
       const results = await Promise.allSettled(batch.map(({ hash, data }) => this.#putBlob(hash, data)));
       for (const result of results) if (result.status === "rejected") throw result.reason;

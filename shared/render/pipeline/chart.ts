@@ -33,7 +33,8 @@ export async function collectChart(
   folder: string,
   decryption: FileDecryptor,
 ): Promise<EngineFile[]> {
-  const chart = new Map<string, ManifestFile>(), root = cleanPath(folder);
+  const chart = new Map<string, ManifestFile>();
+  const root = cleanPath(folder);
   const add = (from: string, to: string) => {
     for (const file of files.listFiles(from)) chart.set(to + file.path.slice(from ? from.length + 1 : 0), file);
     if (chart.size <= defaultLimits.entries) return;
@@ -45,7 +46,8 @@ export async function collectChart(
   add(root, "");
   const { declared, has } = await readDependencies(files, root);
   for (const dependency of declared) {
-    const name = scalarToString(dependency.name), repository = scalarToString(dependency.repository);
+    const name = scalarToString(dependency.name);
+    const repository = scalarToString(dependency.repository);
     if (!repository.startsWith(LOCAL_PREFIX) || has(name)) continue;
     const at = resolvePath(root, repository.slice(LOCAL_PREFIX.length));
     if (at !== undefined) add(at, `charts/${name}/`);
@@ -74,7 +76,9 @@ export function readChart(
   problems: RenderProblem[],
   notes: RenderProblem[],
 ): ChartObjects {
-  const objects: LocatedObject[] = [], hooks: LocatedObject[] = [], budget = new ParseBudget();
+  const objects: LocatedObject[] = [];
+  const hooks: LocatedObject[] = [];
+  const budget = new ParseBudget();
   const intercept = (value: JsonObject, location: Omit<LocatedObject, "object">) => {
     const events = hookEvents(value);
     if (!events) return false;

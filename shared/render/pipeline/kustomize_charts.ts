@@ -12,7 +12,9 @@ import { rejectLfsPointers } from "./lfs_pointers.ts";
 import { type FileDecryptor, readFiles, type SourceFiles } from "./source_files.ts";
 import { decodeFile } from "./text_encoding.ts";
 
-const text = z.string().default(""), flag = z.boolean().default(false), texts = z.array(z.string()).default([]);
+const text = z.string().default("");
+const flag = z.boolean().default(false);
+const texts = z.array(z.string()).default([]);
 const chartEntry = z.strictObject({
   name: z.string().min(1),
   repo: text,
@@ -82,7 +84,8 @@ export function isChartFile(file: EngineFile): file is ChartFile {
 /** Removes the charts from a kustomization and returns them, each with the global settings. */
 export function takeCharts(kustomization: JsonObject): JsonObject[] {
   const list = (field: string) => Array.isArray(kustomization[field]) ? kustomization[field].filter(isObject) : [];
-  const legacy = list("helmChartInflationGenerator"), { helmGlobals } = kustomization;
+  const legacy = list("helmChartInflationGenerator");
+  const { helmGlobals } = kustomization;
   const convert = (old: JsonObject) =>
     Object.fromEntries(Object.entries(LEGACY_FIELDS).map(([field, oldField]) => [field, old[oldField] ?? null]));
   const charts = [...list("helmCharts"), ...legacy.map(convert)];
@@ -104,7 +107,8 @@ export function parseChartEntry(entry: JsonObject, file: string): ChartEntry {
     .map(([key, value]) => [known.get(key.toLowerCase()) ?? key, value]);
   const { data, error } = chartEntry.safeParse(Object.fromEntries(fields));
   if (data) return data;
-  const { path, message } = error.issues[0]!, name = String(entry.name ?? "").slice(0, 80);
+  const { path, message } = error.issues[0]!;
+  const name = String(entry.name ?? "").slice(0, 80);
   throw createFileError(file, `the chart "${name}" is invalid: ${[...path, message].join(": ")}`);
 }
 
@@ -144,7 +148,8 @@ export async function prepareChartFile(
     moreApiVersions: entry.apiVersions,
     ...(entry.kubeVersion ? { kubeVersion: entry.kubeVersion } : {}),
   };
-  const files = await collectChart(source, folder, decryption), { includeCRDs, skipHooks, skipTests } = entry;
+  const files = await collectChart(source, folder, decryption);
+  const { includeCRDs, skipHooks, skipTests } = entry;
   const inputs = { ...settings, values: values.map(({ text }) => text), includeCRDs, skipHooks, skipTests };
   const hash = createHash("sha256").update(canonicalJson(inputs));
   for (const { path, data } of files) hash.update(`\0${path}\0${data.length}\0`).update(data);

@@ -109,7 +109,8 @@ Deno.test("a hook and a regular object with the same identity are rejected in ei
     `apiVersion: ${kind === "Job" ? "batch/v1" : "v1"}\nkind: ${kind}\nmetadata: {name: dup${
       hook && `, annotations: {${hook}}`
     }}\n`;
-  const own = "convoy.kumodo.io/hook: PreApply", helm = "helm.sh/hook: pre-install";
+  const own = "convoy.kumodo.io/hook: PreApply";
+  const helm = "helm.sh/hook: pre-install";
   const expectedMessage = (other: string) =>
     `b.yaml:1: Job default/dup is defined as both a hook and a regular object: also at ${other}; rename one of them`;
   for (const [a, b] of [[job(own), job()], [job(), job(own)], [job(), job(helm)]] as const) {

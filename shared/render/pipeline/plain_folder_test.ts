@@ -83,7 +83,8 @@ const steps: Record<string, (render: Render) => Promise<void>> = {
   },
 
   "an overlay that plain manifests ignored before stays ignored, with a warning": async (render) => {
-    const files = { "apps/a.yaml": configMap("a") }, kustomize = { namePrefix: "x-" };
+    const files = { "apps/a.yaml": configMap("a") };
+    const kustomize = { namePrefix: "x-" };
     const ignored = await render(files, { kustomize }, true);
     assert.deepEqual(names(ignored), ["a"]);
     assert.match(notes(ignored), /render.kustomize is ignored.*set render.type: Manifests/);
@@ -122,7 +123,8 @@ const steps: Record<string, (render: Render) => Promise<void>> = {
   },
 
   "R10 Jsonnet that is not enabled is named": async (render) => {
-    const files = { "apps/app.jsonnet": "{}" }, message = /apps\/app.jsonnet: Jsonnet is not evaluated: set render/;
+    const files = { "apps/app.jsonnet": "{}" };
+    const message = /apps\/app.jsonnet: Jsonnet is not evaluated: set render/;
     await assert.rejects(render(files), message);
     assert.match(notes(await render({ ...files, "apps/a.yaml": configMap("a") })), message);
   },

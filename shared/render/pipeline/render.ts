@@ -74,7 +74,8 @@ export async function renderRelease(job: RenderJob, tools: ReleaseTools): Promis
   const findPrevious = previous && createCounterpartFinder(previous);
   const earlier: EarlierObject | undefined = findPrevious ? async (o) => findPrevious(o) : tools.earlier;
   const render = async () => {
-    const rendered = await renderObjects(job, tools), { objects, problems } = await finish(job, rendered, tools);
+    const rendered = await renderObjects(job, tools);
+    const { objects, problems } = await finish(job, rendered, tools);
     const outputs = previous ? [] : rendered.outputs;
     const checksums = Object.assign({}, ...outputs.map(({ checksums }) => checksums));
     const sample: Sample = { objects, generated: outputs.flatMap(({ generated }) => generated), checksums };
@@ -108,7 +109,9 @@ async function renderFiles(job: RenderJob, tools: RenderTools): Promise<Rendered
 }
 
 async function renderPlainFolder(job: RenderJob & { type: "Manifests" }, tools: RenderTools): Promise<RenderedObjects> {
-  const problems: RenderProblem[] = [], notes: RenderProblem[] = [], { jsonnet } = job;
+  const problems: RenderProblem[] = [];
+  const notes: RenderProblem[] = [];
+  const { jsonnet } = job;
   const files = job.files.map(({ path, data }) => ({ path, read: () => Promise.resolve(data) }));
   const objects = await readObjects(files, problems, notes);
   const evaluated = jsonnet ? await runEngine(job.folder, [], () => tools.engines.jsonnet(jsonnet, tools.limits)) : [];
@@ -124,7 +127,8 @@ async function renderPlainFolder(job: RenderJob & { type: "Manifests" }, tools: 
 }
 
 async function renderChart(job: ChartJob, tools: RenderTools): Promise<RenderedObjects> {
-  const problems: RenderProblem[] = [], notes: RenderProblem[] = [];
+  const problems: RenderProblem[] = [];
+  const notes: RenderProblem[] = [];
   const output = await runEngine("Chart.yaml", job.job.files, () => runChart(job, tools));
   const options = { includeCRDs: job.settings.helm?.includeCRDs ?? true, namespace: job.namespace };
   const { objects, hooks } = readChart(output, options, problems, notes);
@@ -145,7 +149,8 @@ async function postRender(
   tools: RenderTools,
 ): Promise<RenderedObjects> {
   // Kustomize rejects two objects with the same name.
-  const unique = new Map<string, LocatedObject>(), duplicates: LocatedObject[] = [];
+  const unique = new Map<string, LocatedObject>();
+  const duplicates: LocatedObject[] = [];
   for (const located of [...rendered.objects, ...rendered.hooks]) {
     const first = unique.get(objectId(located.object));
     if (!first) unique.set(objectId(located.object), located);
@@ -167,7 +172,8 @@ async function postRender(
 }
 
 async function build({ folder, settings }: RenderJob, job: KustomizeJob, tools: RenderTools): Promise<RenderedObjects> {
-  const objects: LocatedObject[] = [], problems: RenderProblem[] = [];
+  const objects: LocatedObject[] = [];
+  const problems: RenderProblem[] = [];
   const { files, notes, ...charts } = await inflateCharts(job.files, settings, tools);
   const run = () => tools.engines.kustomize({ files, path: job.path }, tools.limits);
   // Errors show paths as they are in the source, also when Convoy added a kustomization on top.
@@ -190,11 +196,13 @@ async function inflateCharts(
   { engines, limits }: RenderTools,
 ): Promise<{ files: EngineFile[] } & Omit<RenderedObjects, "objects" | "hooks">> {
   const files: EngineFile[] = inputs.filter((file) => !isChartFile(file));
-  const notes: RenderProblem[] = [], outputs: HelmOutput[] = [];
-  let isDeterministic = true, bytes = 0;
+  const notes: RenderProblem[] = [];
+  const outputs: HelmOutput[] = [];
+  let isDeterministic = true;
+  let bytes = 0;
   for (const { path, chart: { entry, file, job } } of inputs.filter(isChartFile)) {
-    const label = `${file}: chart ${entry.name}`,
-      output = await runEngine(label, job.files, () => engines.helm(job, limits));
+    const label = `${file}: chart ${entry.name}`;
+    const output = await runEngine(label, job.files, () => engines.helm(job, limits));
     const documents = selectDocuments(output, entry);
     const data = new TextEncoder().encode(documents.map(({ text }) => text).join("\n---\n"));
     if ((bytes += data.length) > MAX_SOURCE_BYTES) {

@@ -61,7 +61,8 @@ interface ResolveContext {
 
 /** Returns the active Render if it is up to date, and otherwise a new one. @throws RenderError */
 export async function resolveRender(job: RenderJob, context: ResolveContext): Promise<ResolvedRender> {
-  const rows = context.release.status?.renders ?? [], row = activeRender(context.release.status);
+  const rows = context.release.status?.renders ?? [];
+  const row = activeRender(context.release.status);
   const content = row && await context.load(row.renderRef);
   const active = row && content && { ...content, row, rollout: row.rollout ?? rows.length };
   return await new Resolver(job, context, active).resolve();
@@ -85,7 +86,8 @@ class Resolver {
   }
 
   async resolve(): Promise<ResolvedRender> {
-    const { state } = this.context, next = nextRevision(this.#status);
+    const { state } = this.context;
+    const next = nextRevision(this.#status);
     const installRevision = this.#isPerRollout ? 1 : next;
     if (state === "Installed") {
       return await this.#reuseActive() ?? await this.#findRolledBack() ?? await this.#resolveChanged(next);
@@ -189,8 +191,8 @@ class Resolver {
       const live = secretData(await this.#readLive(secret));
       const rotated = [...secretData(secret)].filter(([key, value]) => live.has(key) && live.get(key) !== value);
       if (rotated.length === 0) continue;
-      const upgraded = await this.#tryRender(rollout + 1),
-        data = secretData(createCounterpartFinder(upgraded?.objects ?? [])(secret));
+      const upgraded = await this.#tryRender(rollout + 1);
+      const data = secretData(createCounterpartFinder(upgraded?.objects ?? [])(secret));
       if (rotated.some(([key]) => data.get(key) === live.get(key))) return true;
     }
     return false;
@@ -206,7 +208,8 @@ class Resolver {
       return recorded.offline !== undefined && recorded.offline === hash(await this.#renderOffline(job));
     }
     // Version 0.1.0 recorded no inputs in the status and rendered without the cluster. Repeat its render.
-    const { engines, artifactDigest } = this.context, find = createCounterpartFinder(active.objects);
+    const { engines, artifactDigest } = this.context;
+    const find = createCounterpartFinder(active.objects);
     const isSameSource = artifactDigest !== undefined && artifactDigest === this.#status.source?.digest;
     const earlier: EarlierObject | undefined = isSameSource ? async (object) => find(object) : undefined;
     const previous = async () => active.objects;
@@ -215,7 +218,8 @@ class Resolver {
   }
 
   async #resolveChanged(rollout: number): Promise<ResolvedRender> {
-    const rendered = await this.#render(rollout), objects = applyOrder(rendered.objects);
+    const rendered = await this.#render(rollout);
+    const objects = applyOrder(rendered.objects);
     const stored = await this.#findStored(rendered, rollout);
     if (stored) return stored;
     const lookedUpSecrets = await this.#findLookedUpSecrets(rendered);
@@ -227,7 +231,8 @@ class Resolver {
    * A Render that depends on the cluster may be stale and is only used if it is identical.
    */
   async #findStored(rendered: RenderedRelease, rollout: number): Promise<ResolvedRender | undefined> {
-    const { next } = this.#status, newest = newestRender(this.#status);
+    const { next } = this.#status;
+    const newest = newestRender(this.#status);
     const { state, load } = this.context;
     const candidates = [
       newest && (state === "Installed" || !this.#isPerRollout) && { ...newest, rollout: newest.rollout ?? 1 },
@@ -251,7 +256,8 @@ class Resolver {
     rollout: number,
     { recorded, rendered }: { recorded?: RenderRow["inputs"]; rendered?: RenderedRelease },
   ): Promise<ResolvedRender> {
-    const job = atRevision(this.job, rollout), notes = rendered?.notes.map(describeProblem);
+    const job = atRevision(this.job, rollout);
+    const notes = rendered?.notes.map(describeProblem);
     const result = { objects, lookedUpSecrets, rollout, inputs: job.digest, notes };
     if (job.type !== "Helm") return result;
     const digests = { ...recorded, job: shorten(job.digest), source: shorten(job.sourceDigest) };
@@ -277,7 +283,8 @@ class Resolver {
   }
 
   #render(rollout: number): Promise<RenderedRelease> {
-    const key = this.#isPerRollout ? rollout : 1, { engines, reader } = this.context;
+    const key = this.#isPerRollout ? rollout : 1;
+    const { engines, reader } = this.context;
     if (!this.#renders.has(key)) {
       this.#renders.set(
         key,
@@ -300,7 +307,8 @@ class Resolver {
 
   /** Selects where generated values come from. A repeated install always preserves them, because volumes may have survived. */
   #selectEarlierSource(): EarlierObject | undefined {
-    const { state } = this.context, stored = createCounterpartFinder(this.active?.objects ?? []);
+    const { state } = this.context;
+    const stored = createCounterpartFinder(this.active?.objects ?? []);
     const live: EarlierObject = (object) => this.#readLive(object);
     // After a restore, the cluster may already have the values that a lost Render generated.
     if (state === "Retired" || state === "ClusterReplaced" || getRestoreState(this.context.release)) {

@@ -80,14 +80,17 @@ export class SopsProgram {
 
   async #run(program: Program, { provider, entry }: ServiceKey): Promise<Uint8Array> {
     const { generateIdentity, identityToRecipient } = await import("age-encryption");
-    const { clock, logger } = this.deps, timeout = new AbortController();
+    const { clock, logger } = this.deps;
+    const timeout = new AbortController();
     using cleanup = new DisposableStack();
     cleanup.defer(await this.#processes.acquire(this.#abort.signal));
     const onTimeout = () => timeout.abort(new ProgramError(`it timed out after ${TIMEOUT_MS / 1000}s`));
     cleanup.defer(clock.after(TIMEOUT_MS, onTimeout));
-    const identity = await generateIdentity(), dir = await mkdtemp(join(tmpdir(), "convoy-sops-"));
+    const identity = await generateIdentity();
+    const dir = await mkdtemp(join(tmpdir(), "convoy-sops-"));
     try {
-      const config = join(dir, "config.yaml"), file = join(dir, "key.json");
+      const config = join(dir, "config.yaml");
+      const file = join(dir, "key.json");
       const sops = {
         [provider]: [{ ...entry, created_at: TIMESTAMP }],
         lastmodified: TIMESTAMP,

@@ -10,7 +10,8 @@ import { flatten, type GitItems, type Parameters, type SetContext } from "./para
 import { hasPlaceholder, NeedsExpansion, select } from "./placeholders.ts";
 
 export function generateFromGit(git: Fields, context: SetContext): Parameters[] {
-  const { placeholders, renderer } = context, kind = git.items("directories").length > 0 ? "directories" : "files";
+  const { placeholders, renderer } = context;
+  const kind = git.items("directories").length > 0 ? "directories" : "files";
   const entries = git.items(kind).map((entry) => ({
     path: entry.requireString("path"),
     skip: entry.boolean("exclude"),
@@ -34,13 +35,15 @@ export function generateFromGit(git: Fields, context: SetContext): Parameters[] 
         ...(filename && { ".filename": filename, ".filenameNormalized": renderer.normalize(filename) }),
       }).map(([key, value]) => [prefix + key, value]),
     );
-  const root = context.findFolder(source.repoURL, "."), paths = root ? listMatches(root, patterns) : undefined;
+  const root = context.findFolder(source.repoURL, ".");
+  const paths = root ? listMatches(root, patterns) : undefined;
   const contents = kind === "files" ? paths?.map((path) => readContent(root!, path)) : undefined;
 
   if (context.expand.includes("git")) {
     if (!paths) throw new NeedsExpansion("the generator's repository is not in the input");
     return paths.flatMap((match, i) => {
-      const path = contents ? posix.dirname(match) : match, segments = path.split("/");
+      const path = contents ? posix.dirname(match) : match;
+      const segments = path.split("/");
       const values = describe(path, posix.basename(path), contents && posix.basename(match));
       flatten(segments, `${prefix}.segments`, values);
       segments.forEach((segment, n) => values.set(`${prefix}[${n}]`, segment));
@@ -62,7 +65,8 @@ export function generateFromGit(git: Fields, context: SetContext): Parameters[] 
     }
     const found = contents?.flatMap((data) => flatten(data).get(name) ?? []);
     if (contents?.length && found!.length === 0 && !context.isGo) return undefined;
-    const keys = name.split("."), cel = keys.reduce((map, key) => select(map, key).cel, "item.data");
+    const keys = name.split(".");
+    const cel = keys.reduce((map, key) => select(map, key).cel, "item.data");
     if (keys.some((key) => /^\d+$/.test(key))) {
       throw new NeedsExpansion("the template reads a list in a generator's file");
     }
@@ -80,8 +84,8 @@ export function generateFromGit(git: Fields, context: SetContext): Parameters[] 
 /** Returns the paths below `root` that the patterns select. */
 export function listMatches(root: string, { directories, files, exclude = [] }: GitItems["patterns"]): string[] {
   try {
-    const isIncluded = compilePathPatterns(files ?? directories!, "path"),
-      isExcluded = compilePathPatterns(exclude, "path");
+    const isIncluded = compilePathPatterns(files ?? directories!, "path");
+    const isExcluded = compilePathPatterns(exclude, "path");
     return listTree(root).filter(({ path, isFolder }) =>
       (files ? !isFolder : isFolder && !/(^|\/)\./.test(path)) && isIncluded(path) && !isExcluded(path)
     ).map(({ path }) => path).sort();

@@ -92,7 +92,8 @@ export class EnginePool {
   async #attempt(run: PoolJob, maxMemoryBytes: number): Promise<Uint8Array | undefined> {
     run.signal?.throwIfAborted();
     if (this.#closed) throw closedError();
-    const queuedAt = this.options.clock.monotonic(), release = await this.#slots.acquire(run.signal);
+    const queuedAt = this.options.clock.monotonic();
+    const release = await this.#slots.acquire(run.signal);
     try {
       const worker = await this.#take(queuedAt);
       let isReusable = false;
