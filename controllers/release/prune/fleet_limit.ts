@@ -1,14 +1,14 @@
 /** Implements `spec.hub.maxDelete`, which keeps one commit from uninstalling the Releases that a Release manages. @module */
-import { goesToHub, GROUP, type Release, releaseSpec } from "../../../shared/api/mod.ts";
-import { equalJson, isObject, type JsonValue } from "../../../shared/base/json/mod.ts";
-import { getOwner } from "../../../shared/cluster/target/mod.ts";
-import { keyOf, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { goesToHub, GROUP, type Release } from "../../../shared/api/mod.ts";
+import type { KubeObject } from "../../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
-import { formatCount, getRelease } from "../../common/mod.ts";
+import { formatCount } from "../../common/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { formatList, formatObjectRef } from "../common/format.ts";
+import { POLL_MS } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
+import { findUninstalls, type UninstallContext } from "./fleet_limit/find_uninstalls.ts";
 import { isConfirmed, isOverLimit } from "./limit.ts";
 
 const FLEET_KINDS: ReadonlySet<string> = new Set([
@@ -30,12 +30,13 @@ export function isFleetObject(release: Release, { group = "", kind }: EntryKey):
 export function checkFleetLimit(
   { release, status, rendered }: LimitContext,
   change: string,
-  affected: readonly EntryKey[],
+  affected: readonly (EntryKey & { effect?: string })[],
   before: readonly EntryKey[],
 ): Blocked | undefined {
-  const max = release.spec.hub?.maxDelete ?? 0, total = before.filter((key) => isFleetObject(release, key)).length;
+  const max = release.spec.hub?.maxDelete ?? 0;
+  const total = before.filter((key) => isFleetObject(release, key)).length;
   if (!isOverLimit(affected.length, total, max) || isConfirmed(release, status)) return undefined;
-  const names = formatList(affected.map(formatObjectRef));
+  const names = formatList(affected.map((key) => formatObjectRef(key) + (key.effect ? ` (${key.effect})` : "")));
   return new Blocked(
     "PruneBlocked",
     `${rendered.revision} would ${change} ${formatCount(affected.length, "object")} in the hub, more than ` +
@@ -44,69 +45,29 @@ export function checkFleetLimit(
   );
 }
 
-/** Blocks an apply whose changes to existing Releases and ReleaseSets could uninstall too many of them. */
+/** Blocks an apply that could uninstall too many Releases, whichever object and field causes that. */
 export async function checkUninstallingEdits(
-  ctx: LimitContext & Uses<"releases" | "client" | "shard" | "target" | "inventory" | "signal">,
+  ctx: LimitContext & UninstallContext,
   items: readonly ApplyItem[],
 ): Promise<Blocked | undefined> {
-  const { release } = ctx, affected: ApplyItem[] = [];
-  if (!release.spec.hub) return undefined;
-  for (const item of items) {
-    if (item.group !== GROUP || !mayUninstall(item.kind, item.object.spec, undefined)) continue;
-    const live = await readLive(ctx, item);
-    if (live && getOwner(live)?.release === keyOf(release) && mayUninstall(item.kind, item.object.spec, live.spec)) {
-      affected.push(item);
-    }
-  }
-  if (affected.length === 0) return undefined;
+  const { release, status } = ctx;
+  if (!release.spec.hub || isConfirmed(release, status)) return undefined;
+  const { uninstalls, members } = await findUninstalls(ctx, items);
+  const toKey = ({ kind = "Release", metadata: { namespace = "", name } }: KubeObject): EntryKey => ({
+    group: GROUP,
+    kind,
+    namespace,
+    name,
+  });
+  const before = managedEntries(ctx.inventory());
+  const affected = uninstalls.map(({ object, cause }) => ({ ...toKey(object), effect: cause }));
+  const total = [...before, ...members.map(toKey)];
+  const blocked = checkFleetLimit(ctx, "retire or remove the deletion guards of", affected, total);
+  if (!blocked) return undefined;
   // A confirmation also covers the prune of this rollout, so the message must name that.
-  const before = managedEntries(ctx.inventory()), ids = new Set(items.map(({ id }) => id));
+  const ids = new Set(items.map(({ id }) => id));
   const stale = release.spec.prune ? before.filter((entry) => !ids.has(entryId(entry))) : [];
-  const blocked = checkFleetLimit(ctx, "retire or remove the deletion guards of", affected, before);
-  if (!blocked || stale.length === 0) return blocked;
-  const pruned = `${formatCount(stale.length, "object")}: ${formatList(stale.map(formatObjectRef))}`;
-  return new Blocked(blocked.reason, `${blocked.message}. It also prunes ${pruned}`);
-}
-
-async function readLive(
-  { target, signal, ...deps }: Uses<"releases" | "client" | "shard" | "target" | "signal">,
-  item: ApplyItem,
-): Promise<Unstructured | undefined> {
-  if (item.kind === "Release") {
-    return await getRelease(deps, keyOf({ metadata: item }), signal) as Unstructured | undefined;
-  }
-  // The apply reports an object that may not be read.
-  return await (item.resource && target.client.get<Unstructured>(item.resource, item, { signal }).catch((error) => {
-    if (error instanceof StatusError && [403, 404].includes(error.code)) return undefined;
-    throw error;
-  }));
-}
-
-/** Whether changing the live spec to the desired one uninstalls, or removes what keeps a later mistake from doing so. */
-function mayUninstall(kind: string, desired: unknown, live: unknown): boolean {
-  if (!isObject(desired)) return false;
-  const old = isObject(live) ? live : {};
-  if (kind === "ReleaseSet") {
-    const template = ({ template }: typeof old): JsonValue | undefined =>
-      isObject(template) ? template["spec"] : undefined;
-    const isLoosened = old["onUnmatch"] !== "Delete" || ![undefined, old["maxDelete"]].includes(desired["maxDelete"]);
-    // Expressions can take the path from these fields.
-    const inputs = ({ variables, items, overrides }: typeof old): unknown[] => [
-      variables,
-      items,
-      [overrides].flat().filter(isObject).filter((override) => override["variables"]),
-    ];
-    const allowsEmpty = [template(desired)].some((spec) => isObject(spec) && spec["allowEmpty"] === true);
-    return (desired["onUnmatch"] === "Delete" && isLoosened) ||
-      (allowsEmpty && !equalJson(inputs(desired), inputs(old))) ||
-      mayUninstall("Release", template(desired), template(old));
-  }
-  if (kind !== "Release") return false;
-  if (desired["desiredState"] === "Retired") return old["desiredState"] !== "Retired";
-  // With allowEmpty, a path that does not exist deletes all objects.
-  const folder = (spec: typeof old): JsonValue => {
-    const { git, oci } = releaseSpec.shape.source.safeParse(spec["source"]).data ?? {};
-    return [git?.repository ?? null, (git ?? oci)?.path ?? null];
-  };
-  return desired["allowEmpty"] === true && (old["allowEmpty"] !== true || !equalJson(folder(desired), folder(old)));
+  const pruned = `. It also prunes ${formatCount(stale.length, "object")}: ${formatList(stale.map(formatObjectRef))}`;
+  // The result depends on other objects, whose changes do not enqueue this Release.
+  return new Blocked(blocked.reason, blocked.message + (stale.length > 0 ? pruned : ""), POLL_MS);
 }

@@ -1,0 +1,94 @@
+/** Finds the Releases that applying a Render to the hub can uninstall. @module */
+import { type Release, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../../../shared/api/mod.ts";
+import { isObject } from "../../../../shared/base/json/mod.ts";
+import { keyOf } from "../../../../shared/kube/client/mod.ts";
+import type { ApplyItem } from "../../desired/items.ts";
+import {
+  type ChangeContext,
+  HubChanges,
+  listEditedItems,
+  listRemovals,
+  predictChange,
+  readLive,
+} from "./hub_changes.ts";
+import { explainUninstall } from "./release_effect.ts";
+import { canUninstall, findSetUninstalls, mightRead, type SetContext, type Uninstall } from "./set_effect.ts";
+
+export type UninstallContext = ChangeContext & SetContext;
+
+/**
+ * Compares each Release before and after the apply. That includes the Releases of ReleaseSets, and Releases that the
+ * Render does not contain but whose sources, Clusters or values it changes. `members` are those of the compared sets.
+ */
+export async function findUninstalls(
+  ctx: UninstallContext,
+  items: readonly ApplyItem[],
+): Promise<{ uninstalls: Uninstall[]; members: Release[] }> {
+  const { changes, releases, sets } = await predictChanges(ctx, items);
+  const uninstalls: Uninstall[] = [];
+  const members: Release[] = [];
+  for (const { before, after } of sets) {
+    const found = await findSetUninstalls(ctx, changes, before, after);
+    uninstalls.push(...found.uninstalls);
+    members.push(...found.members);
+  }
+  const compared = new Set(members.map(keyOf));
+  for (const live of releases) {
+    const change = changes.get<Release>("Release", keyOf(live));
+    if (!change && compared.has(keyOf(live))) continue;
+    const cause = await explainUninstall(ctx, changes, live, live.spec, (change?.after ?? live).spec);
+    if (cause) uninstalls.push({ object: live, cause });
+  }
+  return { uninstalls, members };
+}
+
+/** Returns the changes, with the live Releases and the sets that they might affect. */
+async function predictChanges(ctx: UninstallContext, items: readonly ApplyItem[]): Promise<{
+  changes: HubChanges;
+  releases: Release[];
+  sets: { before: ReleaseSet | undefined; after: ReleaseSet }[];
+}> {
+  const changes = new HubChanges();
+  const isSubject = ({ kind }: { kind: string }): boolean => kind === "Release" || kind === "ReleaseSet";
+  // An unchanged manifest still uninstalls if a user has undone it on the live object.
+  const edited = await listEditedItems(
+    ctx,
+    items,
+    ({ kind, object }) => kind === "ReleaseSet" || isAtRisk(object.spec),
+  );
+  for (const item of edited.filter(isSubject)) {
+    const live = await readLive(ctx, item);
+    const isSafe = item.kind === "Release" && !(live && (isAtRisk(live.spec) || isAtRisk(item.object.spec)));
+    if (!isSafe) changes.add(await predictChange(ctx, item, live));
+  }
+  const releases = new Map(changes.list<Release>("Release").map(({ key, before }) => [key, before!]));
+  const sets = new Map(
+    changes.list<ReleaseSet>("ReleaseSet").map(({ key, before, after }) => [key, { before, after: after! }]),
+  );
+
+  const inputs = edited.filter((item) => !isSubject(item));
+  const removals = listRemovals(ctx, items).filter((change) => !isSubject(change));
+  if (inputs.length + removals.length > 0) {
+    const { client, signal } = ctx;
+    const all = ctx.shard ? (await client.list<Release>(RELEASES, { signal })).items : ctx.releases.list();
+    for (const release of all) {
+      if (release.spec.allowEmpty && !release.metadata.deletionTimestamp) releases.set(keyOf(release), release);
+    }
+    for (const set of (await client.list<ReleaseSet>(RELEASE_SETS, { signal })).items) {
+      if (!sets.has(keyOf(set))) sets.set(keyOf(set), { before: set, after: set });
+    }
+  }
+  const atRisk = [...sets.values()].filter(({ after }) => canUninstall(after));
+  if (releases.size + atRisk.length > 0) {
+    for (const item of inputs) changes.add(await predictChange(ctx, item, await readLive(ctx, item)));
+    for (const removal of removals) changes.add(removal);
+  }
+  return changes.list().length === 0
+    ? { changes, releases: [], sets: [] }
+    : { changes, releases: [...releases.values()], sets: atRisk.filter(({ after }) => mightRead(after, changes)) };
+}
+
+/** Whether a spec has one of the fields without which no change uninstalls a Release. */
+function isAtRisk(spec: unknown): boolean {
+  return isObject(spec) && (spec["desiredState"] === "Retired" || spec["allowEmpty"] === true || "hub" in spec);
+}

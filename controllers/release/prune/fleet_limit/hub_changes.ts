@@ -1,0 +1,126 @@
+/** Predicts what applying a Render would do to the objects in the hub. @module */
+import { goesToHub, grantSpec, GROUP, releaseSetSpec, releaseSpec } from "../../../../shared/api/mod.ts";
+import { equalJson, isObject, type JsonObject } from "../../../../shared/base/json/mod.ts";
+import { APPLY_MANAGER } from "../../../../shared/cluster/apply/mod.ts";
+import { getOwner } from "../../../../shared/cluster/target/mod.ts";
+import { keyOf, type KubeObject, StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
+import { entryId, type EntryKey, managedEntries } from "../../../../shared/status/inventory/mod.ts";
+import { getRelease } from "../../../common/mod.ts";
+import type { Uses } from "../../context.ts";
+import type { ApplyItem } from "../../desired/items.ts";
+
+export type ChangeContext = Uses<
+  "release" | "status" | "renderer" | "releases" | "client" | "shard" | "target" | "inventory" | "signal"
+>;
+
+/** An object before and after the apply. Undefined means that it does not exist. */
+export interface HubChange<T extends KubeObject = Unstructured> {
+  kind: string;
+  key: string;
+  before: T | undefined;
+  after: T | undefined;
+}
+
+/** The changes of one apply, by kind and `namespace/name`. */
+export class HubChanges {
+  readonly #changes = new Map<string, HubChange<KubeObject>>();
+
+  add(change: HubChange | undefined): void {
+    if (change) this.#changes.set(`${change.kind} ${change.key}`, change);
+  }
+
+  get<T extends KubeObject = Unstructured>(kind: string, key: string): HubChange<T> | undefined {
+    return this.#changes.get(`${kind} ${key}`) as HubChange<T> | undefined;
+  }
+
+  /** Returns the changes of one kind, or of all kinds. */
+  list<T extends KubeObject = Unstructured>(kind?: string): HubChange<T>[] {
+    return [...this.#changes.values()].filter((change) => !kind || change.kind === kind) as HubChange<T>[];
+  }
+
+  /** Returns the objects of a kind and namespace as they will be after the apply. */
+  applyTo<T extends KubeObject>(kind: string, namespace: string, live: readonly T[]): T[] {
+    const changed = this.list<T>(kind).flatMap(({ after }) => after?.metadata.namespace === namespace ? [after] : []);
+    return [...live.filter((object) => !this.get(kind, keyOf(object))), ...changed];
+  }
+}
+
+/** Whether the object is in the hub and can influence a Release. */
+function isHubInput({ release }: ChangeContext, { group = "", kind }: EntryKey): boolean {
+  return goesToHub(release, group) && (group === GROUP || (group === "" && ["ConfigMap", "Secret"].includes(kind)));
+}
+
+/** Returns the hub objects whose manifests differ from the applied Render, and those that `alwaysCheck` selects. */
+export async function listEditedItems(
+  ctx: ChangeContext,
+  items: readonly ApplyItem[],
+  alwaysCheck: (item: ApplyItem) => boolean,
+): Promise<ApplyItem[]> {
+  const { release, status, renderer } = ctx;
+  const applied = status.renderRef === undefined ? undefined : await renderer.loadContent(release, status.renderRef);
+  const identify = (object: Unstructured): string => `${object.kind} ${keyOf(object)}`;
+  const manifests = new Map(applied?.objects.map((object) => [identify(object), object]));
+  return items.filter((item) =>
+    isHubInput(ctx, item) && (alwaysCheck(item) || !equalJson(manifests.get(identify(item.object)), item.object))
+  );
+}
+
+/** Returns the deletions of the hub objects that are no longer rendered. */
+export function listRemovals(ctx: ChangeContext, items: readonly ApplyItem[]): HubChange[] {
+  const ids = new Set(items.map(({ id }) => id));
+  return managedEntries(ctx.inventory())
+    .filter((entry) => ctx.release.spec.prune && isHubInput(ctx, entry) && !ids.has(entryId(entry)))
+    .map((entry) => ({ kind: entry.kind, key: keyOf({ metadata: entry }), before: undefined, after: undefined }));
+}
+
+/** Returns the live object. The apply reports an object that may not be read. */
+export async function readLive(ctx: ChangeContext, item: ApplyItem): Promise<Unstructured | undefined> {
+  const { target, signal } = ctx;
+  if (item.kind === "Release") {
+    return await getRelease(ctx, keyOf({ metadata: item }), signal) as Unstructured | undefined;
+  }
+  return await (item.resource && target.client.get<Unstructured>(item.resource, item, { signal }).catch((error) => {
+    if (error instanceof StatusError && [403, 404].includes(error.code)) return undefined;
+    throw error;
+  }));
+}
+
+/** Returns the change of one object, or undefined if the apply would leave it as it is. */
+export async function predictChange(
+  ctx: ChangeContext,
+  item: ApplyItem,
+  live: Unstructured | undefined,
+): Promise<HubChange | undefined> {
+  // The apply rejects an object of another owner.
+  const owner = live && getOwner(live);
+  if (live && owner?.release !== keyOf(ctx.release) && owner?.uid !== ctx.release.metadata.uid) return undefined;
+  const after = await predictObject(ctx, item, live);
+  const content = ({ spec, data, metadata }: Unstructured): unknown =>
+    [spec, data, ...item.kind === "Cluster" ? [metadata.labels, metadata.annotations] : []].map((part) => part ?? null);
+  if (!after || (live && equalJson(content(live), content(after)))) return undefined;
+  return { kind: item.kind, key: keyOf({ metadata: item }), before: live, after };
+}
+
+/** A dry run accounts for defaults, for removed fields, and for the fields that users have set with kubectl. */
+async function predictObject(
+  ctx: ChangeContext,
+  item: ApplyItem,
+  live?: Unstructured,
+): Promise<Unstructured | undefined> {
+  const { object, resource, namespace } = item;
+  const manifest = { ...object, metadata: { ...object.metadata, ...(namespace && { namespace }) } };
+  const options = { fieldManager: APPLY_MANAGER, force: true, dryRun: true, signal: ctx.signal };
+  const predicted = resource &&
+    await ctx.target.client.apply<Unstructured>(resource, manifest, options).catch((error) => {
+      if (error instanceof StatusError && error.code < 500 && error.code !== 429) return undefined;
+      throw error;
+    });
+  if (predicted && (!live || getOwner(live)?.uid)) return predicted;
+  // An earlier wave may make a rejected object acceptable, and an adoption removes the fields that kubectl applied.
+  const base = predicted ?? { ...live, ...manifest };
+  const schema = { Release: releaseSpec, ReleaseSet: releaseSetSpec, Grant: grantSpec }[item.kind];
+  if (!schema) return base;
+  const spec = schema.safeParse(Object.assign({}, ...[live?.spec, object.spec].filter(isObject))).data;
+  // An invalid spec is never stored.
+  return spec ? { ...base, spec: spec as JsonObject } : live;
+}

@@ -1,0 +1,142 @@
+/** Resolves a ReleaseSet before and after an apply, to find the Releases that it would delete or uninstall. @module */
+import {
+  type Cluster,
+  CLUSTERS,
+  CONFIG_MAPS,
+  type ConfigMap,
+  type Grant,
+  type GrantLister,
+  listClusterGrants,
+  type Release,
+  RELEASE_SET,
+  RELEASES,
+  type ReleaseSet,
+  SET_ITEM,
+} from "../../../../shared/api/mod.ts";
+import { equalJson } from "../../../../shared/base/json/mod.ts";
+import { ignoreNotFound } from "../../../../shared/kube/client/mod.ts";
+import { setLabel } from "../../../common/mod.ts";
+import { type DesiredRelease, ResolvedReleaseSet } from "../../../releaseset/desired.ts";
+import { ItemLister } from "../../../releaseset/items.ts";
+import type { Uses } from "../../context.ts";
+import type { CandidateContext } from "../../desired/candidates.ts";
+import { HubChanges } from "./hub_changes.ts";
+import { changesFiles, explainUninstall } from "./release_effect.ts";
+
+export type SetContext = CandidateContext & Uses<"client" | "signal">;
+
+/** An object that a change can uninstall, and how. */
+export interface Uninstall {
+  object: Release | ReleaseSet;
+  cause: string;
+}
+
+/** Whether the set can delete Releases or give them `allowEmpty`. Expressions cannot produce that field. */
+export function canUninstall({ spec }: ReleaseSet): boolean {
+  return spec.onUnmatch === "Delete" || spec.template.spec.allowEmpty ||
+    (spec.overrides ?? []).some(({ spec, configMap }) => spec?.["allowEmpty"] || configMap?.as === "Spec");
+}
+
+/** Whether the set might read a changed object. Its overrides can name a source in any namespace. */
+export function mightRead({ metadata, spec }: ReleaseSet, changes: HubChanges): boolean {
+  return changes.list().some(({ kind, key }) =>
+    [metadata.namespace, spec.clusters.namespace].includes(key.split("/")[0]) || /(Repository|Registry)$/.test(kind)
+  );
+}
+
+/** Returns the set's existing Releases, and those of them that the changes can uninstall. */
+export async function findSetUninstalls(
+  ctx: SetContext,
+  changes: HubChanges,
+  before: ReleaseSet | undefined,
+  after: ReleaseSet,
+): Promise<{ members: Release[]; uninstalls: Uninstall[] }> {
+  const { name, namespace = "" } = after.metadata;
+  const options = { namespace, labelSelector: `${RELEASE_SET}=${setLabel(name)}`, signal: ctx.signal };
+  const members = (await ctx.client.list<Release>(RELEASES, options)).items
+    .filter(({ metadata }) => !metadata.deletionTimestamp);
+  const uninstalls: Uninstall[] = [];
+  if (before && loosensDeletion(before, after)) uninstalls.push({ object: after, cause: "may delete more Releases" });
+  if (members.length === 0) return { members, uninstalls };
+
+  const inputs = await readInputs(ctx, before ?? after, after);
+  const old = before && await resolve(ctx, before, inputs, new HubChanges());
+  const desired = await resolve(ctx, after, inputs, changes);
+  // The set is waiting for something else, and the apply changes nothing that selects its Releases.
+  const changesClusters = changes.applyTo("Cluster", after.spec.clusters.namespace ?? namespace, []).length > 0;
+  if (!old && !desired && before === after && !changesClusters) return { members, uninstalls };
+  for (const member of members) {
+    const key = identify(member.spec.cluster.name, member.metadata.labels?.[SET_ITEM]);
+    const previous = old?.get(key);
+    const next = desired?.get(key);
+    let cause: string | undefined;
+    if (!desired) {
+      cause = `belongs to ReleaseSet ${name}, whose new items are not known yet`;
+    } else if (!next) {
+      // A Release that was unmatched before is deleted already, or waits for the set's own approval.
+      const isDeleted = after.spec.onUnmatch === "Delete" && (!old || previous || before!.spec.onUnmatch !== "Delete");
+      cause = isDeleted ? `is no longer selected by ReleaseSet ${name}` : undefined;
+    } else if ("spec" in next) {
+      const current = previous && "spec" in previous ? previous.spec : member.spec;
+      cause = await explainUninstall(ctx, changes, member, current, next.spec);
+    }
+    if (cause) uninstalls.push({ object: member, cause });
+  }
+  return { members, uninstalls };
+}
+
+function loosensDeletion({ spec: old }: ReleaseSet, { spec }: ReleaseSet): boolean {
+  return spec.onUnmatch === "Delete" &&
+    (old.onUnmatch !== "Delete" || old.maxDelete !== spec.maxDelete ||
+      !equalJson(old.approvals?.deletion, spec.approvals?.deletion));
+}
+
+function identify(cluster: string, item = ""): string {
+  return `${cluster}/${item}`;
+}
+
+interface SetInputs {
+  clusters: Cluster[];
+  maps: ConfigMap[];
+}
+
+/** Reads from the API server, because a shard caches only its own Clusters. */
+async function readInputs({ client, signal }: SetContext, before: ReleaseSet, after: ReleaseSet): Promise<SetInputs> {
+  const { namespace = "" } = after.metadata;
+  const clusters = await client.list<Cluster>(CLUSTERS, {
+    namespace: after.spec.clusters.namespace ?? namespace,
+    signal,
+  });
+  const overrides = [before, after].flatMap(({ spec }) => spec.overrides ?? []);
+  const maps: ConfigMap[] = [];
+  for (const name of new Set(overrides.flatMap(({ configMap }) => configMap?.name ?? []))) {
+    const map = await ignoreNotFound(client.get<ConfigMap>(CONFIG_MAPS, { namespace, name }, { signal }));
+    if (map) maps.push(map);
+  }
+  return { clusters: clusters.items, maps };
+}
+
+/** Returns the desired Releases by {@link identify}, or undefined if they are unknown. */
+async function resolve(
+  ctx: SetContext,
+  set: ReleaseSet,
+  { clusters, maps }: SetInputs,
+  changes: HubChanges,
+): Promise<Map<string, DesiredRelease["content"]> | undefined> {
+  const { namespace = "" } = set.metadata;
+  const git = set.spec.items?.git;
+  if (git && changesFiles(changes, "GitRepository", `${git.namespace ?? namespace}/${git.repository}`)) {
+    return undefined;
+  }
+  const listGrants: GrantLister = (owner) => changes.applyTo<Grant>("Grant", owner, ctx.listGrants(owner));
+  const listing = await new ItemLister().list({ ...ctx, listGrants }, set);
+  if ("error" in listing) return undefined;
+  const owner = set.spec.clusters.namespace ?? namespace;
+  const grants = listGrants(owner);
+  const usable = changes.applyTo("Cluster", owner, clusters)
+    .filter((cluster) => owner === namespace || listClusterGrants(() => grants, namespace, cluster).length > 0);
+  const byName = new Map(changes.applyTo("ConfigMap", namespace, maps).map((map) => [map.metadata.name, map]));
+  const releases = new ResolvedReleaseSet(set, byName, listing.items).resolve(usable);
+  if (typeof releases === "string") return undefined;
+  return new Map(releases.map(({ cluster, item, content }) => [identify(cluster.metadata.name, item), content]));
+}
