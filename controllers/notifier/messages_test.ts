@@ -196,3 +196,16 @@ Deno.test("Slack and Teams receive plain text within their limits", async () => 
 Deno.test("the chart allows the same hosts as the flag's default", () => {
   assert.ok(readPage("deploy/install.yaml").includes(`--notification-hosts=${DEFAULT_NOTIFICATION_HOSTS.join()}\n`));
 });
+
+Deno.test("S7: a retry is not postponed when the wall clock is set back", async () => {
+  await using h = await NotifierHarness.start();
+  await h.addNotification("hook");
+  h.receiver.respond = () => new Response("", { status: 429, headers: { "retry-after": "600" } });
+  await h.setRelease("a", FAILED);
+  await h.until(async () => (await h.read("hook")).status?.retry);
+  const start = h.clock.monotonic();
+  h.clock.shiftWallClock(-3_600_000);
+  h.receiver.respond = () => new Response("ok");
+  await h.until(() => h.receiver.requests.length === 2);
+  assert.ok(h.clock.monotonic() - start < 3_600_000);
+});

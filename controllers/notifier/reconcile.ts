@@ -41,8 +41,10 @@ interface CacheEntry {
   uid: string;
   /** The result of the last status write, which the informer may not have yet. */
   written?: Notification;
-  /** The unreported transitions: their digest, and when they began and last changed. */
+  /** The unreported transitions: their digest, and when they began and last changed on the monotonic clock. */
   batch?: { digest: string; firstAt: number; changedAt: number } | undefined;
+  /** When `status.retry.notBefore` is due on the monotonic clock. */
+  retry?: { notBefore: string; dueAt: number } | undefined;
   isSending?: boolean;
   /** The result of a delivery, until the status records it. */
   outcome?: Delivery & { generation: number; failure?: NotificationFailure } | undefined;
@@ -118,7 +120,12 @@ export class NotificationReconciler {
     const isChecked = ready?.observedGeneration === status.observedGeneration &&
       (ready?.status === "True" || ready?.reason === "DeliveryRejected");
     if (!message && !update && isChecked) return { after };
-    const backoff = status.retry ? Date.parse(status.retry.notBefore) - now : 0;
+    const elapsed = this.ctx.clock.monotonic();
+    const notBefore = status.retry?.notBefore;
+    if (entry.retry?.notBefore !== notBefore) {
+      entry.retry = notBefore === undefined ? undefined : { notBefore, dueAt: elapsed + Date.parse(notBefore) - now };
+    }
+    const backoff = entry.retry ? entry.retry.dueAt - elapsed : 0;
     return backoff > 0 ? { after: Math.min(backoff, after ?? Infinity) } : { delivery: { message, update } };
   }
 
@@ -136,7 +143,9 @@ export class NotificationReconciler {
     }
     const baseline = { reported: status.reported ?? "", since: Date.parse(status.since!) };
     const { transitions, reported } = findTransitions(selected, spec.events, baseline, this.inputs.heartbeats);
-    const { batch } = entry, wait = durationMs(spec.groupWait);
+    const elapsed = this.ctx.clock.monotonic();
+    const { batch } = entry;
+    const wait = durationMs(spec.groupWait);
     entry.batch = undefined;
     if (reported === status.reported && transitions.length === 0) return undefined;
     // The first states are stored immediately. Later ones wait even without a message, which limits the writes.
@@ -145,8 +154,8 @@ export class NotificationReconciler {
       const digest = keys.length > 0 ? sha256(keys.sort().join()) : "";
       entry.batch = batch?.digest === digest
         ? batch
-        : { digest, firstAt: batch?.digest ? batch.firstAt : now, changedAt: now };
-      const remaining = Math.min(entry.batch.changedAt + wait, entry.batch.firstAt + MAX_GROUP_WAITS * wait) - now;
+        : { digest, firstAt: batch?.digest ? batch.firstAt : elapsed, changedAt: elapsed };
+      const remaining = Math.min(entry.batch.changedAt + wait, entry.batch.firstAt + MAX_GROUP_WAITS * wait) - elapsed;
       if (remaining > 0) return remaining;
     }
     entry.batch = undefined;
