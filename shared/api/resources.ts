@@ -4,22 +4,7 @@ import type { Resource } from "../kube/client/mod.ts";
 export const GROUP = "convoy.kumodo.io";
 export const VERSION = "v1alpha1";
 export const API_VERSION = `${GROUP}/${VERSION}`;
-/** Changing this Release annotation triggers a reconcile. /sync, /pin, /mutations and /lifecycle set it. */
-export const SYNC_REQUESTED_AT = "convoy.kumodo.io/sync-requested-at";
-/** Changing this annotation triggers a fetch of the source. Push webhooks, /sync and users set it. */
-export const FETCH_REQUESTED_AT = "convoy.kumodo.io/fetch-requested-at";
-/** Release annotation with a `RestoreState`. The controller removes it when the Release has caught up. */
-export const RESTORED = "convoy.kumodo.io/restored";
-/** Release label that names the owning ReleaseSet. Setting it manually makes the ReleaseSet adopt the Release. */
-export const RELEASE_SET = "convoy.kumodo.io/release-set";
-/** Label of a Release: the name of its item, if its ReleaseSet has `spec.items`. */
-export const SET_ITEM = "convoy.kumodo.io/release-set-item";
-/** On a GitRepository that a ReleaseSet created to pin a commit, this annotation names the original GitRepository. */
-export const ORIGINAL_REPOSITORY_ANNOTATION = "convoy.kumodo.io/of-repository";
-/** Release annotation with the digest of the content that its ReleaseSet last applied. */
-export const SET_REVISION = "convoy.kumodo.io/release-set-revision";
-/** Release annotation with the time when its ReleaseSet last updated it. */
-export const SET_UPDATED_AT = "convoy.kumodo.io/release-set-updated-at";
+export * from "./metadata_keys.ts";
 /** On a Cluster with `spec.inCluster`, the user who was permitted to set it. The API server sets the value. */
 export const IN_CLUSTER_APPROVED_BY = "convoy.kumodo.io/in-cluster-approved-by";
 /** The warning for a Cluster whose `spec.inCluster` was set before that needed a permission. */

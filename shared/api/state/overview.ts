@@ -1,5 +1,5 @@
 /** The words in which tables, `convoy status`, the web UI and the metrics show the state of a Release. @module */
-import { RELEASE_SET } from "../resources.ts";
+import { RELEASE_SET } from "../metadata_keys.ts";
 import type { Release } from "../types.ts";
 import { reasonHas } from "./applied_reasons.ts";
 import { describeUnhealthy, hasNothingToCheck } from "./questions.ts";

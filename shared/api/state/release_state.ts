@@ -1,6 +1,6 @@
 /** Reads the state of a Release from its spec and status. @module */
 import { appliedRender } from "../active_render.ts";
-import { RESTORED } from "../resources.ts";
+import { RESTORED } from "../metadata_keys.ts";
 import type { Release } from "../types.ts";
 import { isCurrent } from "./is_current.ts";
 import { type Mode, selectMode } from "./mode.ts";

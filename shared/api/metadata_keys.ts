@@ -1,0 +1,18 @@
+/** Annotations and labels of Convoy's own objects. The web UI uses them, so this file imports nothing. @module */
+
+/** Changing this Release annotation triggers a reconcile. /sync, /pin, /mutations and /lifecycle set it. */
+export const SYNC_REQUESTED_AT = "convoy.kumodo.io/sync-requested-at";
+/** Changing this annotation triggers a fetch of the source. Push webhooks, /sync and users set it. */
+export const FETCH_REQUESTED_AT = "convoy.kumodo.io/fetch-requested-at";
+/** Release annotation with a `RestoreState`. The controller removes it when the Release has caught up. */
+export const RESTORED = "convoy.kumodo.io/restored";
+/** Release label that names the owning ReleaseSet. Setting it manually makes the ReleaseSet adopt the Release. */
+export const RELEASE_SET = "convoy.kumodo.io/release-set";
+/** Label of a Release: the name of its item, if its ReleaseSet has `spec.items`. */
+export const SET_ITEM = "convoy.kumodo.io/release-set-item";
+/** On a GitRepository that a ReleaseSet created to pin a commit, this annotation names the original GitRepository. */
+export const ORIGINAL_REPOSITORY_ANNOTATION = "convoy.kumodo.io/of-repository";
+/** Release annotation with the digest of the content that its ReleaseSet last applied. */
+export const SET_REVISION = "convoy.kumodo.io/release-set-revision";
+/** Release annotation with the time when its ReleaseSet last updated it. */
+export const SET_UPDATED_AT = "convoy.kumodo.io/release-set-updated-at";
