@@ -83,7 +83,7 @@ function summarizeApply(release: Release): string {
 /** Returns the entries that do not await deletion. A retired Release has no such entries. */
 export function activeEntries(release: Release, entries: readonly ManagedEntry[]): ManagedEntry[] {
   if (release.spec.desiredState === "Retired") return [];
-  if (describeEmptyRender(release)) return entries.filter((entry) => !entry.stale);
+  if (describeEmptyRender(release) && entries.every(({ stale }) => stale)) return [];
   const current = currentRender(release);
   if (current === undefined || !entries.some((entry) => entry.renderRef === current)) return [...entries];
   // The inventory can be newer than the cached status, so also keep entries whose Render has not been observed yet.

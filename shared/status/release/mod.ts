@@ -15,4 +15,3 @@ export {
   type WriterDeps,
   type WriteResult,
 } from "./writer.ts";
-export { findMainCondition } from "./main_condition.ts";
