@@ -18,7 +18,8 @@ import { healthRole } from "../mod.ts";
 
 type Manifest = { apiVersion: string; kind: string; metadata: { name: string; namespace: string } };
 
-const web = deployment("web", "img:1", 1), statefulSet = { ...web, kind: "StatefulSet" };
+const web = deployment("web", "img:1", 1);
+const statefulSet = { ...web, kind: "StatefulSet" };
 const job = {
   ...web,
   apiVersion: "batch/v1",
@@ -43,8 +44,8 @@ async function deploy(workload: Manifest, status?: object): Promise<ObserverEnvi
 
 async function addChild(env: ObserverEnvironment, owner: Manifest, child: Manifest): Promise<Manifest> {
   const live = await env.target.get<Unstructured>(getResource(owner), owner.metadata);
-  const { apiVersion, kind, metadata: { name, uid } } = live,
-    { labels } = (live.spec as typeof web.spec).template.metadata;
+  const { apiVersion, kind, metadata: { name, uid } } = live;
+  const { labels } = (live.spec as typeof web.spec).template.metadata;
   const metadata = { ...child.metadata, labels, ownerReferences: [{ apiVersion, kind, name, uid: uid! }] };
   return await env.target.create(getResource(child), { ...child, metadata });
 }
@@ -175,14 +176,17 @@ Deno.test("a failed Job keeps its cause after its Pod and the Job itself are del
 
 Deno.test("a hook keeps its cause if its Pod is deleted and it fails while the observer is down", async () => {
   await using env = await deploy(configMap("config", {}));
-  const run = "2026-01-01T00:00:00Z", phase = "PreApply", renderRef = (await entry(env)).renderRef!;
+  const run = "2026-01-01T00:00:00Z";
+  const phase = "PreApply";
+  const renderRef = (await entry(env)).renderRef!;
   await env.apply("shop", { ...job, metadata: { ...job.metadata, annotations: hookRunAnnotations({ phase, run }) } });
   await hooksWriter.run({
     writer: createWriterDeps({ client: env.client, metrics: createMetrics({ process: false }) }),
     inventory: await env.inventory("shop"),
     hooks: [{ ...job.metadata, phase, group: "batch", kind: "Job", renderRef, run, startedAt: run }],
   });
-  const pod = await addPod(env, job, "run", crashing(5)), hook = async () => (await env.inventory("shop")).hooks![0]!;
+  const pod = await addPod(env, job, "run", crashing(5));
+  const hook = async () => (await env.inventory("shop")).hooks![0]!;
   await env.until("the cause", async () => (await hook()).cause, 500);
   await env.stop();
   await env.target.delete(getResource(pod), pod.metadata);
@@ -212,4 +216,47 @@ Deno.test("searches on a cluster are rate limited", async () => {
   const start = env.clock.now();
   await env.until("a search per workload", () => reads(env).length >= 80, 500);
   assert(reads(env).length <= 50 + 5 * (env.clock.now() - start) / 1000);
+});
+
+const pulling = {
+  phase: "Pending",
+  containerStatuses: [{ name: "c", state: { waiting: { reason: "ErrImagePull" } } }],
+};
+
+/** Deploys a StatefulSet whose only Pod cannot pull its image and has this revision. The template has the revision `good`. */
+async function deployStuckPod(
+  revision: string,
+  spec: object = {},
+): Promise<{ env: ObserverEnvironment; pod: Manifest }> {
+  const manifest = { ...statefulSet, spec: { ...statefulSet.spec, ...spec } };
+  const env = await deploy(manifest, { ...unavailable, currentRevision: "first", updateRevision: "good" });
+  const pod = await addPod(env, statefulSet, "web-0", pulling);
+  await env.edit(pod, { metadata: { labels: { "controller-revision-hash": revision } } });
+  await untilMessage(env, /cannot pull/);
+  return { env, pod };
+}
+
+Deno.test("U6: a StatefulSet's failing Pod with an outdated template is named, with the command that deletes it", async () => {
+  const stuck = await deployStuckPod("bad");
+  await using env = stuck.env;
+  assert.equal(
+    (await entry(env)).cause,
+    "pod web-0 has an outdated template and must be deleted (on the target cluster, run kubectl delete pod web-0 -n t1); " +
+      "container c cannot pull image img:1 (ImagePullBackOff)",
+  );
+  await env.edit(stuck.pod, { metadata: { labels: { "controller-revision-hash": "good" } } });
+  await untilMessage(env, /^0 of 1 ready; container c cannot pull image img:1 \(ImagePullBackOff\)$/);
+});
+
+Deno.test("U6: deleting a Pod is advised only if its replacement gets another template", async () => {
+  const partitioned = { updateStrategy: { type: "RollingUpdate", rollingUpdate: { partition: 1 } } };
+  const cases: [revision: string, spec: object, isAdvised: boolean][] = [
+    ["first", partitioned, false],
+    ["bad", partitioned, true],
+    ["first", { updateStrategy: { type: "OnDelete" } }, true],
+  ];
+  for (const [revision, spec, isAdvised] of cases) {
+    await using env = (await deployStuckPod(revision, spec)).env;
+    assert.equal((await entry(env)).cause!.includes("kubectl delete pod web-0"), isAdvised, JSON.stringify(spec));
+  }
 });

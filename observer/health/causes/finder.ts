@@ -11,6 +11,7 @@ import {
   type Unstructured,
 } from "../../../shared/kube/client/mod.ts";
 import { describePod, describeRejection } from "./describe.ts";
+import { describeOutdatedPod } from "./outdated_pod.ts";
 
 /** A live object whose fields can be read as JSON. */
 export type LiveObject = Unstructured & JsonObject;
@@ -19,7 +20,8 @@ const PODS: Resource = { group: "", version: "v1", plural: "pods", kind: "Pod", 
 const EVENTS: Resource = { ...PODS, plural: "events", kind: "Event" };
 const CLAIMS: Resource = { ...PODS, plural: "persistentvolumeclaims", kind: "PersistentVolumeClaim" };
 const REPLICA_SETS: Resource = { ...PODS, group: "apps", plural: "replicasets", kind: "ReplicaSet" };
-const PAGE_SIZE = 200, MAX_CLAIMS = 4;
+const PAGE_SIZE = 200;
+const MAX_CLAIMS = 4;
 
 const WORKLOADS: ReadonlySet<string> = new Set([
   "/Pod",
@@ -65,22 +67,27 @@ export class CauseFinder {
     if (rejection?.reason === "FailedCreate") return describeRejection(rejection.message);
     if (!owner) return undefined;
 
-    const { uid } = owner.metadata, position = this.#position?.owner === uid ? this.#position : undefined;
+    const { uid } = owner.metadata;
+    const position = this.#position?.owner === uid ? this.#position : undefined;
     this.#position = undefined;
     const page = await this.#list(PODS, {
       labelSelector: formatSelector(owner),
       ...(position?.pod && { fieldSelector: `metadata.name=${position.pod}` }),
       ...(position?.page && { continue: position.page }),
     });
-    const pods = page.items.filter((pod) => isOwnedBy(pod, owner)), next = page.metadata.continue;
-    const suspects = selectSuspects(owner, pods), causes = suspects.map((pod) => describePod(pod, [], now));
+    const pods = page.items.filter((pod) => isOwnedBy(pod, owner));
+    const next = page.metadata.continue;
+    const suspects = selectSuspects(owner, pods);
+    const causes = suspects.map((pod) => describePod(pod, [], now));
     // Without a cause in any status, inspect the Pod that has been waiting longest.
     const known = owner.kind === "Job" ? -1 : causes.findIndex((cause) => cause && previous?.startsWith(cause));
     const pod = suspects[known] ?? suspects.at(causes.findIndex(Boolean));
     const cause = pod && await this.#inspect(pod, now);
     if (cause) {
       if (next || position) this.#position = { owner: uid, pod: pod.metadata.name };
-      return cause;
+      // The advice comes first, because the poller retains the end of a cause while its start stays the same.
+      const advice = describeOutdatedPod(owner, pod);
+      return advice ? `${advice}; ${cause}` : cause;
     }
     if (next) {
       this.#position = { owner: uid, page: next };
