@@ -1,0 +1,58 @@
+/** Tests that results and heartbeats do not depend on the wall clocks of the controller manager and the observer. */
+import assert from "node:assert/strict";
+import { Simulation } from "../crash/simulation.ts";
+import { job } from "../support/release/hooks.ts";
+import { configMap } from "../support/system/manifests.ts";
+import { RESTART_MODE } from "../support/system/restarts.ts";
+import { files, getRelease, MINUTE, readCondition, SPEC } from "../support/system/simulated_release.ts";
+import { CONFIG_MAPS } from "../support/system/system.ts";
+
+const HOUR = 60 * MINUTE;
+const KEY = { namespace: "apps", name: "config" };
+/** A restart would reset the shifted clock. */
+const options = { ignore: RESTART_MODE !== undefined };
+
+for (const names of [["observer"], ["manager"], ["observer", "manager"]] as const) {
+  Deno.test(
+    `S7: rollouts and corrections continue when the clock of the ${names.join(" and ")} is set`,
+    options,
+    async () => {
+      await using simulation = await Simulation.start({ withHeartbeats: true });
+      const shift = (ms: number): void => names.forEach((name) => simulation.shiftWallClock(name, ms));
+      const push = (version: string): Promise<void> =>
+        simulation.push(files({
+          config: configMap("config", { version }),
+          hook: job("migrate", { "convoy.kumodo.io/hook": "PreApply" }),
+        }));
+      const readResults = async () => (await getRelease(simulation)).status!.history!.map(({ result }) => result);
+      const assertCorrected = async (version: string): Promise<void> => {
+        await simulation.targetClient.delete(CONFIG_MAPS, KEY);
+        await simulation.runFor(8_000);
+        assert.deepEqual(Object(await simulation.targetClient.get(CONFIG_MAPS, KEY)).data, { version });
+      };
+      await push("1");
+      await simulation.applyRelease({ ...SPEC, drift: { mode: "Correct" } });
+      await simulation.runFor(1_000);
+      shift(HOUR);
+      await simulation.runFor(10_000);
+      assert.deepEqual(await readResults(), ["Succeeded"]);
+      await assertCorrected("1");
+
+      shift(-HOUR);
+      await assertCorrected("1");
+      await simulation.runFor(30_000);
+      await push("2");
+      await simulation.runFor(10_000);
+      assert.deepEqual(await readResults(), ["Succeeded", "Succeeded"]);
+      for (const type of ["InSync", "Healthy"]) assert.match(await readCondition(simulation, type), /^True/);
+
+      simulation.kill("observer", Infinity);
+      await simulation.runFor(20_000);
+      simulation.shiftWallClock("manager", -20_000);
+      await simulation.runFor(12_000);
+      await push("3");
+      await simulation.runFor(6_000);
+      assert.match(await readCondition(simulation, "RolloutSucceeded"), /^Unknown .*no recent heartbeat/);
+    },
+  );
+}
