@@ -9,9 +9,9 @@ const [path] = Deno.args;
 if (!path) throw new Error("Usage: deno run -A scripts/score_health.ts FILE");
 const results = (await Deno.readTextFile(path)).trim().split("\n").map((line) => {
   const { id, expected, object }: { id: string; expected: string; object: object } = JSON.parse(line);
-  const { state, message } = assess(object, { now: Date.now() });
+  const { state, message, isUnverified = false } = assess(object, { now: Date.now() });
   if (state !== expected) console.error(`${id}: expected ${expected}, got ${state}: ${message}`);
-  return { expected, state };
+  return { expected, state, isUnverified };
 });
 
 function printRate(name: string, outcomes: boolean[]): void {
@@ -22,4 +22,8 @@ function printRate(name: string, outcomes: boolean[]): void {
 const expecting = (...states: string[]) => results.filter((r) => states.includes(r.expected));
 printRate("agreement", results.map((r) => r.state === r.expected));
 printRate("false Healthy", expecting("Degraded", "Progressing").map((r) => r.state === "Healthy"));
+printRate(
+  "false Healthy, not marked as unverified",
+  expecting("Degraded", "Progressing").map((r) => r.state === "Healthy" && !r.isUnverified),
+);
 printRate("never Healthy", expecting("Healthy").map((r) => r.state !== "Healthy"));

@@ -44,14 +44,19 @@ export function addHealth(program: Command, print: Print): void {
       if ([...filename, ...rules].filter((file) => file === "-").length > 1) {
         throw new UsageError("Cannot read stdin twice: pass - to only one of --filename and --rules");
       }
-      const items = await readObjectFiles(filename), objects = items.map(({ value }) => value);
+      const items = await readObjectFiles(filename);
+      const objects = items.map(({ value }) => value);
       const ctx = { ...deriveContext(objects), now: Date.now(), rules: await readHealthRules(rules) };
-      const results = items.map(({ value, location }): Assessment => {
+      const results = items.map(({ value, location }): Assessment & { unverified?: boolean } => {
         if (!isObject(value) || !getString(value, "apiVersion") || !getString(value, "kind")) {
           return { state: "Unknown", message: `${location}: not a Kubernetes object; it needs apiVersion and kind` };
         }
-        const { state, message } = assess(value, ctx);
-        return { state, message: endWithRule(message, getRuleSuffix(message)) };
+        const { state, message, isUnverified } = assess(value, ctx);
+        return {
+          state,
+          message: endWithRule(message, getRuleSuffix(message)),
+          ...isUnverified && { unverified: true },
+        };
       });
       print(format === "table" ? formatResults(objects, results) : serialize(results, format));
     });

@@ -115,6 +115,7 @@ export async function assessEntries(
       lastHealthy: object && tracksGeneration(object) && !runsToCompletion(entry) ? cached.lastHealthy : undefined,
       state: assessment.state,
       message: assessment.message,
+      isUnverified: assessment.isUnverified,
       ruleSuffix: object && observed.kind !== "unwatchable" ? getRuleSuffix(assessment.message) : undefined,
       current: isCurrent || observed.kind === "unwatchable",
       assessedRenderRef: isCurrent ? entry.renderRef : entry.assessedRenderRef,
@@ -201,6 +202,7 @@ export async function markExcluded(
     Object.assign(assessed, {
       state: "Healthy",
       message,
+      isUnverified: undefined,
       ruleSuffix: "",
       current: true,
       assessedRenderRef: entry.renderRef,

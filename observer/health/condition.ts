@@ -20,16 +20,19 @@ export interface EntryHealth {
   message: string;
   /** Whether the state applies to the entry's current Render. */
   current: boolean;
+  /** Whether the object is Healthy only because no rule recognizes its status. */
+  isUnverified?: boolean | undefined;
 }
 
-/** Counts the entries in each state. Entries that have never been assessed count as unknown. */
+/** Counts the entries in each state. Entries that have never been assessed count as unknown. Unverified ones are also healthy. */
 export function summarizeHealth(entries: readonly EntryHealth[]): HealthSummary {
   const summary = { healthy: 0, progressing: 0, degraded: 0, suspended: 0, missing: 0, unknown: 0 };
   for (const { state } of entries) summary[(state ?? "Unknown").toLowerCase() as Lowercase<HealthState>]++;
-  return summary;
+  const unverified = entries.filter((health) => health.isUnverified).length;
+  return unverified > 0 ? { ...summary, unverified } : summary;
 }
 
-/** Returns the `Healthy` condition. Suspended objects do not make a Release unhealthy. */
+/** Returns the `Healthy` condition. Suspended and unverified objects do not make a Release unhealthy. */
 export function computeHealthyCondition(release: Release, entries: readonly EntryHealth[]): ConditionResult {
   if (entries.length === 0) {
     const message = describeEmptyRender(release);
@@ -53,12 +56,18 @@ export function computeHealthyCondition(release: Release, entries: readonly Entr
     const fraction = `${unassessed.length} of ${formatObjectCount(entries.length)}`;
     return unknownCondition("NotAssessed", `${fraction} not assessed yet; see the Applied condition`);
   }
+  return { status: "True", reason: "Healthy", message: describeHealthyEntries(entries) };
+}
+
+function describeHealthyEntries(entries: readonly EntryHealth[]): string {
+  const unverified = entries.filter((health) => health.isUnverified).map(({ entry }) => formatObjectRef(entry));
   const suspended = entries.filter((health) => health.state === "Suspended").length;
-  return {
-    status: "True",
-    reason: "Healthy",
-    message: `${formatObjectCount(entries.length)} healthy${suspended > 0 ? `, including ${suspended} suspended` : ""}`,
-  };
+  const healthy = `${formatObjectCount(entries.length - unverified.length)} healthy` +
+    (suspended > 0 ? `, including ${suspended} suspended` : "");
+  if (unverified.length === 0) return healthy;
+  return `${healthy}, ${unverified.length} unverified because no health rule recognizes the status: ${
+    formatList(unverified)
+  }`;
 }
 
 function describeEntries(entries: readonly EntryHealth[], total: number): string {

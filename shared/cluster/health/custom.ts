@@ -2,7 +2,7 @@
 import { isObject, type JsonObject } from "../../base/json/mod.ts";
 import { type CustomStatus, readCustomStatus } from "./custom_status.ts";
 import { isStatusOptional } from "./expected_status.ts";
-import { assessGeneric, findFailure, findOutage, isBlank } from "./generic.ts";
+import { assessGeneric, findFailure, findOutage, findUnrecognizedHealth, isBlank } from "./generic.ts";
 import {
   degradeAfterRetries,
   describeCondition,
@@ -28,6 +28,7 @@ import {
 
 const NO_STATUS = "no controller has reported a status yet. " +
   `If none will, set the annotation ${HEALTH_ANNOTATION}: Ignore or add a health rule`;
+const NO_PROBLEM = "the status reports no known problem";
 
 /** Returns the rule for a `group/Kind`, if its project has one. */
 export function findProjectRule(groupKind: string): ProjectRule | undefined {
@@ -45,7 +46,7 @@ export function assessCustom(
   rule: ProjectRule | undefined,
   ctx: HealthContext,
 ): Assessment {
-  const status = readCustomStatus(object, findPauseMarker(object, rule));
+  const status = readCustomStatus(object, findPauseMarker(object, rule), rule);
   const checked = rule?.checks?.map((check) => evaluateCheck(check, status, ctx)).find(Boolean);
   const result = checked ?? assessGeneric(status, ctx);
   if (result?.state === "Degraded" || result?.after !== undefined) return result;
@@ -69,7 +70,16 @@ export function assessCustom(
   if (!result && !isStatusOptional(groupKind) && awaitsReadiness(object, ctx)) {
     return progressing("the controller has not reported readiness yet");
   }
-  return result ?? healthy("the status reports no known problem");
+  const health = findUnrecognizedHealth(status);
+  if (health) return unverified(`no health rule recognizes the value of ${health.path}`);
+  if (result) return result;
+  const isRecognized = required ||
+    rule?.waitsWhile?.some((match) => "field" in match && selectFields(object, match.field).length > 0);
+  return isRecognized ? healthy(NO_PROBLEM) : unverified(`${NO_PROBLEM}, but no health rule recognizes it`);
+}
+
+function unverified(reason: string): Assessment {
+  return { ...healthy(`unverified: ${reason}`), isUnverified: true };
 }
 
 /** A controller's first write often only acknowledges the object. Without the CRD, an empty phase shows that. */

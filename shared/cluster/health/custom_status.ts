@@ -1,5 +1,6 @@
-/** Finds the conditions, phases and pause markers of a custom object. @module */
+/** Finds the conditions, phases, counters and pause markers of a custom object. @module */
 import { isObject, type JsonObject } from "../../base/json/mod.ts";
+import { type Counter, readCounters } from "./counters.ts";
 import {
   type Field,
   getItems,
@@ -9,6 +10,7 @@ import {
   parseCondition,
   selectFields,
 } from "./helpers.ts";
+import type { ProjectRule } from "./types.ts";
 import { namesCompletion, namesFailure, namesPause, namesProgress } from "./vocabulary.ts";
 
 export interface CustomStatus {
@@ -19,7 +21,15 @@ export interface CustomStatus {
   outdated: LiveCondition[];
   /** The current condition that summarizes the others. */
   summary: LiveCondition | undefined;
+  /** The phases, including the fields in `health`. */
   phases: Field<string>[];
+  /** The fields that explicitly report health. */
+  health: Field<string>[];
+  /** The status and the objects nested in it, except for conditions and records of the past. */
+  sections: Field<JsonObject>[];
+  counters: Counter[];
+  /** Whether a phase or condition reports that the work is done. */
+  hasCompleted: boolean;
   /** Describes how the object is paused, if it is. */
   pause: string | undefined;
   /** Whether the workload was shut down on purpose, so that it is not expected to be ready. */
@@ -33,14 +43,25 @@ const PAUSE_FIELDS = ["spec.paused", "spec.pause", "spec.suspend", "spec.suspend
 const PHASE_FIELD = /^(phase|state|status|health)$/;
 /** Fields such as `clusterStatus`, unless they describe an earlier or a desired state. */
 const QUALIFIED_PHASE_FIELD = /^(?!last|previous|desired|target)\w+(Phase|State|Status)$|^compliant$/;
+const HEALTH_FIELD = /(^h|[a-z]H)ealth(Status|State)?$|^(isH|h)ealthy$/;
+/** Limits the search for embedded containers and counters. */
+const MAX_DEPTH = 7;
 /** Condition types that name the goal of a lifecycle. */
 const GOAL_TYPES = ["Ready", "Running", "Succeeded", "Complete", "Completed"];
 const STARTUP_TYPE = /^(Pending|Waiting|Queued|Submitted|Creating|Initializing|Starting)$/;
 
-export function readCustomStatus(object: JsonObject, projectPause: string | undefined): CustomStatus {
-  const own = readConditions(isObject(object.status) ? object.status : {}).filter((c) => !isDueToZeroScale(c, object));
+export function readCustomStatus(
+  object: JsonObject,
+  projectPause: string | undefined,
+  rule: ProjectRule | undefined,
+): CustomStatus {
+  const own = readConditions(isObject(object.status) ? object.status : {}).filter((c) =>
+    !isDueToZeroScale(c, object) && !rule?.ignores?.includes(c.type)
+  );
   const all = own.length > 0 ? own : readNestedConditions(object);
-  const phases = readPhases(object, own.some((c) => SUMMARY_TYPES.includes(c.type)));
+  const health = readHealth(object);
+  const phases = [...health, ...readPhases(object, own.some((c) => SUMMARY_TYPES.includes(c.type)))];
+  const sections = selectFields(object, "status").flatMap((status) => listSections(status, MAX_DEPTH));
   const current = all.filter((c) => isCurrent(c, object));
   const field = PAUSE_FIELDS.flatMap((path) => selectFields(object, path)).find(({ value }) => value === true) ??
     phases.find(({ value, parent }) => parent === object.status && namesPause(value));
@@ -59,6 +80,12 @@ export function readCustomStatus(object: JsonObject, projectPause: string | unde
     outdated: pause ? [] : all.filter((c) => !isCurrent(c, object)),
     summary,
     phases,
+    health,
+    sections,
+    // A project's required condition already reports when its work is done.
+    counters: readCounters(sections, object).filter(({ type }) => type === "Readiness" || !rule?.requires),
+    hasCompleted: phases.some(({ value }) => namesCompletion(value)) ||
+      conditions.some((c) => c.status === "True" && /^(Succeeded|Completed?)$/.test(c.type)),
     pause,
     isStopped: /stopped|hibernated/i.test(pause ?? ""),
   };
@@ -119,18 +146,44 @@ function readPhases(object: JsonObject, hasSummary: boolean): Field<string>[] {
   const components = (...patterns: string[]) =>
     patterns.flatMap((pattern) => select(pattern, PHASE_FIELD)).filter(({ value }) => !/^unknown$/i.test(value));
   const standard = select("status.*", PHASE_FIELD);
-  if (hasSummary) return [...standard, ...components("status.*.health")];
+  if (hasSummary) return standard;
   // The last operation is the one that applies the current spec. Its success alone does not make the object healthy.
   const operation = ["status.lastOperation.state", "status.lastOperationStatus"]
     .flatMap((path) => selectFields(object, path))
     .filter((field): field is Field<string> => typeof field.value === "string" && !namesCompletion(field.value));
-  if (standard.length > 0) return [...standard, ...operation, ...components("status.*.health")];
+  if (standard.length > 0) return [...standard, ...operation];
   return [
     ...operation,
     ...select("status", PHASE_FIELD),
     ...select("status.*", QUALIFIED_PHASE_FIELD),
     ...components("status.*.*", "status.*.*.health"),
   ];
+}
+
+/** Returns fields such as `status.health`, `status.health.status` and `status.clusterHealth`, and the health of components. */
+function readHealth(object: JsonObject): Field<string>[] {
+  const own = selectFields(object, "status.*").filter(({ path }) => HEALTH_FIELD.test(path.slice("status.".length)))
+    .flatMap((field) =>
+      isObject(field.value)
+        ? ["status", "state", "overall"].flatMap((name) => selectFields(object, `${field.path}.${name}`))
+        : [field]
+    );
+  const components = selectFields(object, "status.*.health").filter(({ value }) =>
+    typeof value !== "string" || !/^unknown$/i.test(value)
+  );
+  return [...own, ...components]
+    .filter(({ path, value }) => (typeof value === "boolean" || typeof value === "string" && value) && !isHistory(path))
+    .map((field) => ({ ...field, value: String(field.value) }));
+}
+
+function listSections({ path, value, parent }: Field, depth: number): Field<JsonObject>[] {
+  if (typeof value !== "object" || value === null || depth === 0) return [];
+  const nested = Object.entries(value)
+    .filter(([name, child]) =>
+      typeof child === "object" && !/conditions$|^retries/i.test(name) && !isHistory(`.${name}`)
+    )
+    .flatMap(([name, child]) => listSections({ path: `${path}.${name}`, value: child, parent: value }, depth - 1));
+  return isObject(value) ? [{ path, value, parent }, ...nested] : nested;
 }
 
 const isHistory = (path: string): boolean => /\.(last|previous)|history/i.test(path);

@@ -5,6 +5,7 @@ import {
   degraded,
   describeCondition,
   describeField,
+  type Field,
   getField,
   getItems,
   getNumber,
@@ -15,12 +16,14 @@ import {
   selectFields,
   wasConfirmedHealthy,
 } from "./helpers.ts";
+import type { Counter } from "./counters.ts";
 import type { CustomStatus } from "./custom_status.ts";
+import { assessContainers } from "./embedded_containers.ts";
 import type { Assessment, HealthContext } from "./types.ts";
 import * as words from "./vocabulary.ts";
 
 /** Condition types that report a failure when True, even if the object is also ready. */
-const FAILURE_TYPES = ["Stalled", "Failed", "Failure", "Degraded", "Error", "Invalid", "InvalidSpec"];
+const FAILURE_TYPES = ["Stalled", "Failed", "Failure", "Degraded", "Unhealthy", "Error", "Invalid", "InvalidSpec"];
 /** Condition types that report whether the spec took effect. An object can be ready with its previous spec. */
 const SYNC_TYPES = ["Synced", "Reconciled", "ReconcileSuccess"];
 /** Condition types for which False is a rejection, unless the reason reports progress. */
@@ -42,7 +45,12 @@ const READY_FIELDS = ["ready", "readyToUse", "healthy"];
 /** Returns the worst state that the status reports, or undefined if it follows no known convention. */
 export function assessGeneric(status: CustomStatus, ctx: HealthContext): Assessment | undefined {
   return findFailure(status, ctx) ?? findOutage(status, ctx) ?? findProgress(status) ?? findSuccess(status) ??
-    findNegativeEvidence(status);
+    findNegativeEvidence(status) ?? findIndirectSuccess(status);
+}
+
+/** Returns a health field whose value has no known meaning. Weaker fields cannot show health in its place. */
+export function findUnrecognizedHealth({ health }: CustomStatus): Field<string> | undefined {
+  return health.find(({ value }) => !namesSuccess(value) && !words.namesGoodHealth(value));
 }
 
 export function findFailure(status: CustomStatus, ctx: HealthContext): Assessment | undefined {
@@ -52,8 +60,11 @@ export function findFailure(status: CustomStatus, ctx: HealthContext): Assessmen
     c.status === "False" && c.type === "Progressing" && /DeadlineExceeded|Aborted/.test(c.reason)
   );
   if (terminal) return degraded(describeCondition(terminal));
-  const phase = phases.find(({ value }) => words.namesFailure(value));
+  const phase = phases.find(({ value }) => words.namesFailure(value)) ??
+    status.health.find(({ value }) => words.namesBadHealth(value));
   if (phase) return degraded(describeField(phase));
+  const containers = assessContainers(status);
+  if (containers?.state === "Degraded") return containers;
 
   const isReady = summary?.status === "True";
   const error = getUnmetConditions(status).find(reportsError) ??
@@ -78,14 +89,16 @@ function reportsError(c: LiveCondition): boolean {
   return !words.namesProgress(cause) && (ACCEPTANCE_TYPES.includes(c.type) || words.namesMissingReference(cause));
 }
 
-/** Returns the conditions that keep the object from being healthy. A summary condition overrides the detailed ones. */
+/** Returns the conditions that keep the object from being healthy. A summary condition overrides the detailed ones, except `Healthy`. */
 function getUnmetConditions({ conditions, summary, phases }: CustomStatus): LiveCondition[] {
   const hasCompleted = phases.some(({ value }) => words.namesCompletion(value));
   return conditions.filter((c) => {
     if (c.type === "NotReady") return c.status === "True";
     if (c.status === "True" || words.namesPause(c.reason)) return false;
     if (c === summary || SYNC_TYPES.includes(c.type) || ACCEPTANCE_TYPES.includes(c.type)) return true;
-    if (summary?.status === "True" || hasCompleted || words.namesDisabledFeature(c.reason)) return false;
+    if (words.namesDisabledFeature(c.reason)) return false;
+    if (c.type === "Healthy") return true;
+    if (summary?.status === "True" || hasCompleted) return false;
     // The polarity of an unknown type shows if it is False because of a failure.
     return words.isPositiveType(c.type) || c.severity === "Error" ||
       words.namesFailure(c.reason) && !words.namesFailure(c.type) ||
@@ -119,7 +132,8 @@ export function findOutage(status: CustomStatus, ctx: HealthContext): Assessment
     const message = describeCondition(summary);
     return hasRegressed && !words.namesProgress(summary.reason) ? degraded(message) : progressing(message);
   }
-  const ready = countReadyReplicas(object), total = getNumber(object, "status", "replicas") ?? 0;
+  const ready = countReadyReplicas(object);
+  const total = getNumber(object, "status", "replicas") ?? 0;
   if (ready !== undefined && ready < total) {
     return (ready === 0 && hasRegressed ? degraded : progressing)(`${ready} of ${total} replicas ready`);
   }
@@ -128,7 +142,18 @@ export function findOutage(status: CustomStatus, ctx: HealthContext): Assessment
   );
   if (part) return progressing(describeCondition(part));
   const flag = READY_FIELDS.find((name) => getField(object, "status", name) === false);
-  return flag ? progressing(`status.${flag} is false`) : undefined;
+  if (flag) return progressing(`status.${flag} is false`);
+  const health = status.health.find(({ value }) =>
+    /^false$/i.test(value) || words.namesUnready(value) || words.namesReducedHealth(value)
+  );
+  if (health) return progressing(describeField(health));
+  const containers = assessContainers(status);
+  return containers?.state === "Progressing" ? containers : findUnfinishedCounter(status, "Readiness");
+}
+
+function findUnfinishedCounter({ counters }: CustomStatus, type: Counter["type"]): Assessment | undefined {
+  const counter = counters.find((candidate) => candidate.type === type && candidate.state === "Unfinished");
+  return counter && progressing(counter.description);
 }
 
 function countReadyReplicas(object: JsonObject): number | undefined {
@@ -154,13 +179,13 @@ function findProgress(status: CustomStatus): Assessment | undefined {
   }
   const unmet = getUnmetConditions(status)[0] ?? conditions.find((c) => reportsProgress(c, summary));
   if (unmet) return progressing(describeCondition(unmet));
-  const isReady = summary?.status === "True" || phases.some(({ value }) => namesSuccess(value));
+  const isReady = summary?.status === "True" || findSuccessfulPhase(status) !== undefined;
   const phase = phases.find(({ value }) =>
     words.namesProgress(value) || summary?.status !== "True" && words.namesUnready(value) ||
     (!isReady || FINITE_KIND.test(getString(object, "kind"))) && /ing\b/i.test(value)
   );
   if (phase) return progressing(describeField(phase));
-  return findMissingReplicas(object);
+  return findMissingReplicas(object) ?? (status.hasCompleted ? undefined : findUnfinishedCounter(status, "Completion"));
 }
 
 function findMissingReplicas(object: JsonObject): Assessment | undefined {
@@ -176,15 +201,7 @@ function findMissingReplicas(object: JsonObject): Assessment | undefined {
   if (updated < goal && getString(strategy, "type") !== "OnDelete") {
     return progressing(`${updated} of ${goal} replicas updated`);
   }
-  // Counts that are meant for a printer column have the form "1/3".
-  const fraction = [...selectFields(object, "status.*"), ...selectFields(object, "status.*.*")].find(
-    ({ path, value }) => {
-      const match = typeof value === "string" && /(ready|replicas)\w{0,100}$/i.test(path) &&
-        /^(\d+)\/(\d+)$/.exec(value);
-      return match && Number(match[1]) < Number(match[2]);
-    },
-  );
-  return fraction && progressing(describeField(fraction));
+  return undefined;
 }
 
 function reportsProgress(c: LiveCondition, summary: LiveCondition | undefined): boolean {
@@ -197,16 +214,28 @@ function reportsProgress(c: LiveCondition, summary: LiveCondition | undefined): 
 
 const namesSuccess = (phase: string): boolean => words.namesReadiness(phase) || words.namesCompletion(phase);
 
-function findSuccess({ object, conditions, summary, phases }: CustomStatus): Assessment | undefined {
+function findSuccessfulPhase({ phases, health }: CustomStatus): Field<string> | undefined {
+  return phases.find(({ value }) => namesSuccess(value)) ?? health.find(({ value }) => words.namesGoodHealth(value));
+}
+
+function findSuccess(status: CustomStatus): Assessment | undefined {
+  const { object, conditions, summary } = status;
   const condition = summary ?? conditions.find((c) => words.isPositiveType(c.type));
   // The condition's message is omitted, because a timestamp or counter in it would cause a write on every change.
   if (condition?.status === "True") return healthy(`${condition.type}=True`);
-  const phase = phases.find(({ value }) => namesSuccess(value));
+  const phase = findSuccessfulPhase(status);
   if (phase) return healthy(`${phase.path} is ${phase.value}`);
   const flag = READY_FIELDS.find((name) => getField(object, "status", name) === true);
   if (flag) return healthy(`status.${flag} is true`);
   if (getNumber(object, "spec", "replicas") === 0 && isObject(object.status)) return healthy("scaled to zero");
   return countReadyReplicas(object) ? healthy("all replicas ready") : undefined;
+}
+
+/** Counters and running containers show health only if nothing else reports on it. They do not outweigh an error field. */
+function findIndirectSuccess(status: CustomStatus): Assessment | undefined {
+  const { counters } = status;
+  if (counters.length === 0) return assessContainers(status);
+  return counters.every(({ state }) => state === "Met") ? healthy(counters[0]!.description) : undefined;
 }
 
 /** Reports whether a status has only zero values, which defaulting and serialization produce. */

@@ -18,7 +18,7 @@ import {
 import type { Assessment, HealthContext } from "./types.ts";
 
 /** Matches the reasons of a waiting container that indicate a failure rather than a normal startup. */
-const FAILURE_REASONS =
+export const CONTAINER_FAILURE =
   /^(Err.*|.*Error|.*BackOff|InvalidImageName|RegistryUnavailable|ContainerCannotRun|DeadlineExceeded)$/;
 
 /** A Pod is Healthy once it is ready or, unless its restart policy is Always, once it has succeeded. */
@@ -39,7 +39,7 @@ export function assessPod(object: JsonObject, ctx: HealthContext): Assessment {
       const crashedAgain = getNumber(container, "restartCount") &&
         getNumber(container, "state", "terminated", "exitCode");
       const waiting = crashedAgain ? "CrashLoopBackOff" : getString(container, "state", "waiting", "reason");
-      if (!FAILURE_REASONS.test(waiting)) continue;
+      if (!CONTAINER_FAILURE.test(waiting)) continue;
       // Other messages change with every retry, or contain the output of a lifecycle hook.
       const detail = waiting === "CreateContainerConfigError"
         ? getString(container, "state", "waiting", "message")

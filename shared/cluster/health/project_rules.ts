@@ -359,10 +359,11 @@ export const PROJECT_RULES: readonly ProjectRule[] = [
   },
 
   // https://github.com/openfaas/faas-netes/commit/82827434d2dc
-  // Ready means only that the Deployment exists.
+  // Ready means only that the Deployment exists, and Healthy is False for a function that is scaled to zero.
   {
     name: "OpenFaaS",
     kinds: ["openfaas.com/Function"],
+    ignores: ["Healthy"],
     waitsWhile: [{ field: "status.replicas", differsFrom: "status.availableReplicas" }],
   },
 

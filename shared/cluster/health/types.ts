@@ -7,6 +7,8 @@ export interface Assessment {
   message: string;
   /** The delay in milliseconds after which the state can change even if the object does not. */
   after?: number;
+  /** Set if the object is Healthy only because no rule recognizes its status. */
+  isUnverified?: true;
 }
 
 export interface CompiledHealthRules {
@@ -62,6 +64,8 @@ export interface ProjectRule {
   requires?: string[];
   /** An object that the generic rule considers Healthy is Progressing while one of these matches. */
   waitsWhile?: (FieldMatch | AnnotationMatch)[];
+  /** Condition types that the generic rule must not evaluate. */
+  ignores?: string[];
   /** The project's markers for a paused object. */
   pausedBy?: (FieldMatch | AnnotationMatch)[];
   /** Whether the controller stops updating `status.observedGeneration` while such a marker is set. */

@@ -1,7 +1,7 @@
 /** The words that operators use in phases, condition types and reasons. @module */
 
 /** Splits `NotReady`, `NOT_READY` or `not-ready` into `not ready`. */
-function toWords(text: string): string {
+export function toWords(text: string): string {
   return text.slice(0, 200).replace(/([a-z\d])(?=[A-Z])|([A-Z])(?=[A-Z][a-z])/g, "$1$2 ").toLowerCase()
     .replace(/[^a-z\d]+/g, " ").trim();
 }
@@ -43,6 +43,11 @@ export const namesReadiness = matchWords(`
   ready running healthy available active bound deployed established provisioned installed created initiali[sz]ed
   accepted applied synced reconciled valid compliant connected online operational serving streaming exists ok green
   stable listening watching`);
+
+/** These words are clear only as the value of a health field. */
+export const namesBadHealth = matchWords("critical crit down bad dead faulty?");
+export const namesReducedHealth = matchWords("amber orange partial(ly)? impaired poor missing recovering");
+export const namesGoodHealth = matchWords("good up normal pass(ed|ing)? alive true");
 
 /** Matches the reason of a condition that is False because it does not apply to the object. */
 export const namesDisabledFeature = matchWords("disabled skipped not_(required|enabled|configured|applicable|needed)");
