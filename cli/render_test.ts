@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { runCommandLine } from "./program.ts";
 
 async function render(folder: string, ...args: string[]) {
-  const out: string[] = [], err: string[] = [];
+  const out: string[] = [];
+  const err: string[] = [];
   const code = await runCommandLine(["render", folder, "-o", "json", ...args], {
     print: (text) => void out.push(text),
     printError: (text) => void err.push(text),
@@ -34,15 +35,15 @@ Deno.test("convoy render DIR substitutes variables, with later files and --set-v
     "cluster.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: c}\ndata: {B: config}\n---\n" +
       `apiVersion: v1\nkind: Secret\nmetadata: {name: s}\ndata: {C: ${btoa("secret")}}\n`,
   }, async (dir) => {
-    const app = join(dir, "app"),
-      vars = ["--vars-file", join(dir, "vars.yaml"), "--vars-file", join(dir, "cluster.yaml")];
+    const app = join(dir, "app");
+    const vars = ["--vars-file", join(dir, "vars.yaml"), "--vars-file", join(dir, "cluster.yaml")];
     const data = async (...args: string[]) => (await render(app, ...args)).objects[0].data;
     assert.deepEqual(await data(), { a: "${A}", b: "${B}", c: "${C}", d: "${D}" });
-    assert.deepEqual(await data(...vars, "--set-var", "A=x=y"), { a: "x=y", b: "config", c: "secret", d: 4 });
+    assert.deepEqual(await data(...vars, "--set-var", "A=x=y"), { a: "x=y", b: "config", c: "secret", d: "4" });
     const { code, err } = await render(app, "--set-var", "A=1");
     assert.equal(code, 1);
     assert.match(err, /a\.yaml:1: ConfigMap "a": data\.b needs the variable B/);
-    assert.deepEqual(await data("--set-var", "A=1", "--allow-unset-vars"), { a: 1, b: null, c: null, d: null });
+    assert.deepEqual(await data("--set-var", "A=1", "--allow-unset-vars"), { a: "1", b: null, c: null, d: null });
     assert.match((await render(app, "--set-var", "A")).err, /takes NAME=VALUE/);
     assert.match((await render(app, "--vars-file", join(dir, "none"))).err, /Cannot read variables: .*none/);
   });
@@ -98,7 +99,8 @@ Deno.test("convoy render DIR prints hooks and describes them on standard error",
 Deno.test("R11: convoy render DIR reads variables as they are written, and names a wrong encoding", async () => {
   const manifest = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {a: 'web:${TAG}-${N}'}\n";
   await withFiles({ "app/a.yaml": manifest }, async (dir) => {
-    const app = join(dir, "app"), file = join(dir, "file");
+    const app = join(dir, "app");
+    const file = join(dir, "file");
     await Deno.writeFile(file, Buffer.from("\ufeffTAG: 1.10\r\nN: no\r\n", "utf16le"));
     assert.deepEqual((await render(app, "--vars-file", file)).objects[0].data, { a: "web:1.10-no" });
     await Deno.writeFile(file, Buffer.from("TAG: Grüße\n", "latin1"));

@@ -87,11 +87,6 @@ export function renderInputs(release: Release, source: Source, inputs: RenderInp
   return canonicalJson([release.metadata.uid, source.content, source.path, release.spec.render, digest]);
 }
 
-/** Returns the mask for a stored Render. */
-export function createStoredRenderMask(release: Release, lookedUpSecrets?: readonly string[]): Redact {
-  return createRenderRedactor(release, [{ objects: [], lookedUpSecrets }]);
-}
-
 export class Renderer {
   readonly #engines: Engines;
   readonly #gate = new RenderGate();

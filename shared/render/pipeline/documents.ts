@@ -105,16 +105,12 @@ export function separateDocuments(text: string): string {
 
 type Location = Pick<LocatedObject, "file" | "line" | "item">;
 
-/**
- * Validates a document and appends it to `out`, expanding lists.
- * @param quoteHint the fix to suggest for a metadata value that is not a string
- */
+/** Validates a document and appends it to `out`, expanding lists. */
 export function addDocument(
   value: JsonValue,
   location: Location,
   out: LocatedObject[],
   problems: RenderProblem[],
-  quoteHint = "put quotes around it",
   depth = 0,
 ): void {
   if (problems.length >= MAX_PROBLEMS) return;
@@ -129,7 +125,7 @@ export function addDocument(
   if (isList && Array.isArray(items) && depth < 8) {
     items.forEach((item, i) => {
       const typedItem = isObject(item) && kind !== "List" ? withListKind(item, value, kind) : item;
-      addDocument(typedItem, { ...location, item: i + 1 }, out, problems, quoteHint, depth + 1);
+      addDocument(typedItem, { ...location, item: i + 1 }, out, problems, depth + 1);
     });
     return;
   }
@@ -141,8 +137,8 @@ export function addDocument(
       "is a kustomization, not an object: name the file kustomization.yaml and use render.type Auto, or exclude it",
     );
   }
-  const object = withHookName(withoutNullMetadata(value), location.file, out),
-    error = validateObject(object, quoteHint);
+  const object = withHookName(withoutNullMetadata(value), location.file, out);
+  const error = validateObject(object);
   if (error) report(error);
   else out.push({ object: object as unknown as Unstructured, ...location });
 }
@@ -163,7 +159,7 @@ export function withListKind(item: JsonObject, list: JsonObject, kind: string): 
   return { apiVersion: list.apiVersion ?? null, kind: kind.slice(0, -"List".length), ...item };
 }
 
-function validateObject(object: JsonObject, quoteHint: string): string | undefined {
+function validateObject(object: JsonObject): string | undefined {
   const { apiVersion, kind, metadata } = object;
   if (typeof apiVersion !== "string" || apiVersion === "") return describeInvalidField("apiVersion", apiVersion);
   if (typeof kind !== "string" || kind === "") return describeInvalidField("kind", kind);
@@ -176,18 +172,20 @@ function validateObject(object: JsonObject, quoteHint: string): string | undefin
       ? `(${kind}) has metadata.generateName, so each apply would create a new object; give it a metadata.name`
       : `(${kind}) has no metadata.name; add one`;
   }
-  if (typeof metadata.name !== "string") return `(${kind}) has a metadata.name that is not a string; ${quoteHint}`;
+  if (typeof metadata.name !== "string") {
+    return `(${kind}) has a metadata.name that is not a string; put quotes around it`;
+  }
   const { namespace, labels, annotations } = metadata;
   const label = `(${kind} "${metadata.name}")`;
   if (namespace !== undefined && namespace !== null && typeof namespace !== "string") {
-    return `${label} has a metadata.namespace that is not a string; ${quoteHint}`;
+    return `${label} has a metadata.namespace that is not a string; put quotes around it`;
   }
   for (const [field, map] of Object.entries({ labels, annotations })) {
     if (map === undefined || map === null) continue;
     if (!isObject(map)) return `${label} has metadata.${field} that is not a map`;
     const invalidKey = Object.keys(map).find((key) => typeof map[key] !== "string");
     if (invalidKey !== undefined) {
-      return `${label} has a value for metadata.${field} key "${invalidKey}" that is not a string; ${quoteHint}`;
+      return `${label} has a value for metadata.${field} key "${invalidKey}" that is not a string; put quotes around it`;
     }
   }
   return undefined;

@@ -140,7 +140,7 @@ const steps: Record<string, (fixture: Fixture) => Promise<void>> = {
     const variables = [{ name: "N", value: "1" }, { name: "T", value: "given" }, { name: "N", value: "2" }];
     for (const folder of ["h", "k", "m"]) {
       const { objects } = await render(files, folder, settings, { variables });
-      assert.deepEqual(objects[0]!.data, { num: 2, text: "own", spared: "${N} $N" }, folder);
+      assert.deepEqual(objects[0]!.data, { num: "2", text: "own", spared: "${N} $N" }, folder);
       if (folder === "k") assert.deepEqual(objects[1]!.data, { v: "own" });
       if (folder === "h") assert.equal(objects[1]!.metadata.name, "own");
       assert.equal(
@@ -163,7 +163,7 @@ const steps: Record<string, (fixture: Fixture) => Promise<void>> = {
   ) => {
     const files = source({
       "m/a.yaml": `${configMap("a", "{a: '${NO}', b: '${NO}', c: '${arr[0]}'}")}---\n${
-        configMap("b").replace("}", ", labels: '${ONE}'}")
+        configMap("b").replace("v1", "'${ONE}'")
       }`,
     });
     const variables = [{ name: "ONE", value: "1" }];
@@ -181,7 +181,7 @@ const steps: Record<string, (fixture: Fixture) => Promise<void>> = {
       unreadable!,
       /^m\/a\.yaml:1: ConfigMap "a": data\.c has an invalid or unterminated expression after \$\{arr/,
     );
-    assert.match(label!, /^m\/a\.yaml:6: .*has metadata.labels that is not a map/);
+    assert.match(label!, /^m\/a\.yaml:6: .*has a value of apiVersion that is not a string/);
     assert.deepEqual([more, await message(false)], [[], [unreadable, label]]);
   },
 

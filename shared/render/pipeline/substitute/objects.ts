@@ -38,8 +38,7 @@ export function substituteObjects(
       const { object: original, ...location } = located;
       const object = substitution.apply(original);
       if (object === original as never) out.push(located);
-      // Quotes in the manifest do not survive parsing, so they must be part of the value.
-      else addDocument(object, location, out, problems, `include quotes in the variable's value, such as '"1"'`);
+      else addDocument(object, location, out, problems);
     }
   } catch (error) {
     if (!(error instanceof SubstitutionLimitError)) throw error;
