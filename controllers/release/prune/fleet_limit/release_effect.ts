@@ -88,8 +88,9 @@ function hasRelevantChange(before: unknown, after: unknown, harmless: ReadonlySe
 
 /** Renders the Release with its new spec. A render that fails is no evidence that objects remain. */
 async function explainEmptyRender(ctx: CandidateContext, changed: Release): Promise<string | undefined> {
-  // The renderer caches by UID, and must keep the Release's own result.
-  const release = { ...changed, metadata: { ...changed.metadata, uid: `${changed.metadata.uid}-preview` } };
+  const { name, namespace = "", uid, generation = 0 } = changed.metadata;
+  // The renderer caches by UID, and must keep the Release's own result. With its owner, it would wait for this apply.
+  const release = { ...changed, metadata: { name, namespace, uid: `${uid}-preview`, generation: generation + 1 } };
   const rendered = await catchTargetErrors(release, async () => {
     const preview = { ...ctx, release, status: release.status ?? {}, waitingForCharts: new Set<string>() };
     const candidate = await sourceCandidate(preview, false);
