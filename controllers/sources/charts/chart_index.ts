@@ -50,7 +50,7 @@ export class ChartIndexes {
   ): Promise<ReadonlyMap<string, ChartVersion[]>> {
     const cached = this.#cache.get(id);
     const hasAllCharts = cached !== undefined && chartNames.every((name) => cached.charts.has(name));
-    const now = this.clock.now();
+    const now = this.clock.monotonic();
     if (hasAllCharts && !request.refresh && now - cached.validatedAt < this.freshMs) return cached.charts;
     const { http, url, authorization, signal } = request;
     const headers = { ...(hasAllCharts ? cached.validators : {}) };
@@ -68,7 +68,8 @@ export class ChartIndexes {
     await requireOk(response, "index.yaml");
     const charts = await readIndex(response, chartNames, request.warn);
     const validators: Record<string, string> = {};
-    const etag = response.headers.get("etag"), modified = response.headers.get("last-modified");
+    const etag = response.headers.get("etag");
+    const modified = response.headers.get("last-modified");
     if (etag) validators["if-none-match"] = etag;
     else if (modified) validators["if-modified-since"] = modified;
     this.#cache.set(id, { validatedAt: now, validators, charts });

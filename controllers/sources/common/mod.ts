@@ -1,5 +1,5 @@
 /** Code shared by the source roles: scheduling, Secrets, status writes, pruning and the registry reconciler. @module */
-export { runSourceController } from "./source_controller.ts";
+export { runSourceController, type SourceRole } from "./source_controller.ts";
 export { asFailure, diskFullFailure, type FailureReason, printable, SourceFailure } from "./failure.ts";
 export { requestedAt, watchFetchRequests } from "./fetch_requests.ts";
 export type { Registry } from "./registry_cache.ts";
@@ -18,6 +18,7 @@ export { type SyncRequest, SyncRequests, withHandledRequests } from "./sync_requ
 export { nextFetchDelay, withTimeLimit } from "./timing.ts";
 export type { ArtifactRequest } from "./artifact_requests.ts";
 export { cleanWorkDir, newWorkPath } from "./work_dir.ts";
-export { writeSourceStatus } from "./write_status.ts";
+export { DependencyReports } from "./dependency_reports.ts";
+export { SourceStatusWriter } from "./status_writer.ts";
 export { restoreArtifact } from "./restore.ts";
 export { followSourceGrants, type MayUseSource } from "./source_grants.ts";

@@ -10,7 +10,7 @@ export type ArtifactEntry = NonNullable<RegistryStatus["artifacts"]>[number];
 export interface ArtifactState {
   readonly request: ArtifactRequest;
   entry: ArtifactEntry;
-  /** Time of the next fetch, in ms. 0 for an item that is new or whose fetch was requested. */
+  /** Monotonic time of the next fetch, in ms. 0 for an item that is new or whose fetch was requested. */
   dueAt: number;
   /** Number of consecutive failures. */
   failures: number;
@@ -32,9 +32,9 @@ export class RegistryCache {
   /** The last failure to open a session, as opposed to the failure of a single artifact. */
   failure: SourceFailure | undefined;
   failures = 0;
-  /** Time of the next connectivity check if no artifacts are requested, in epoch milliseconds. */
+  /** Monotonic time of the next connectivity check if no artifacts are requested, in ms. */
   checkAt = 0;
-  /** The last failure with Retry-After, and the time until which it stops requests for all artifacts. */
+  /** The last failure with Retry-After, and the monotonic time until which it stops requests for all artifacts. */
   pause: { failure: SourceFailure; until: number } | undefined;
   /** The item of each sync request, by request ID. */
   #requests = new Map<string, ArtifactState | undefined>();

@@ -2,7 +2,7 @@
 import { durationMs, type RegistryStatus } from "../../../shared/api/mod.ts";
 import { artifactPath, type ArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import type { Action, EventRecorder } from "../../../shared/kube/controller/mod.ts";
-import type { KubeClient, Resource } from "../../../shared/kube/client/mod.ts";
+import { keyOf, type KubeClient, type Resource } from "../../../shared/kube/client/mod.ts";
 import { type Clock, rfc3339, trimTrailing } from "../../../shared/base/runtime/mod.ts";
 import { asFailure, SourceFailure } from "./failure.ts";
 import { requestedAt } from "./fetch_requests.ts";
@@ -11,7 +11,8 @@ import { restoreArtifact } from "./restore.ts";
 import { type SyncRequest, withHandledRequests } from "./sync_requests.ts";
 import { nextFetchDelay, withTimeLimit } from "./timing.ts";
 import type { ArtifactRequest } from "./artifact_requests.ts";
-import { type Ready, writeSourceStatus } from "./write_status.ts";
+import type { DependencyReports } from "./dependency_reports.ts";
+import { type Ready, SourceStatusWriter } from "./status_writer.ts";
 import { inParallel } from "../../common/mod.ts";
 
 /** The result of the last successful fetch of an artifact. */
@@ -71,6 +72,7 @@ export interface RegistryDeps<T extends Registry> extends SourceDeps {
     signal: AbortSignal,
     refresh: boolean,
   ): Promise<RegistrySession>;
+  dependencies?: DependencyReports;
   /** Called when stored artifacts may have become unreferenced. */
   onChange?: () => void;
 }
@@ -85,12 +87,16 @@ const MAX_MESSAGE = 1024;
 /** The reconciler of both registry roles. The role is the only writer of its kind's status and uses UpdateStatus. */
 export class RegistryReconciler<T extends Registry> {
   readonly #caches = new Map<string, RegistryCache>();
+  readonly #status: SourceStatusWriter<T>;
 
-  constructor(private readonly deps: RegistryDeps<T>) {}
+  constructor(private readonly deps: RegistryDeps<T>) {
+    this.#status = new SourceStatusWriter(deps);
+  }
 
   /** Fetches the artifacts that are due and requeues the registry for the next due time. */
   async reconcile(key: string, signal: AbortSignal): Promise<Action> {
-    const registry = this.deps.get(key);
+    await this.#status.writeDependencies(key, signal);
+    const registry = this.#status.get(key);
     if (!registry || registry.metadata.deletionTimestamp || registry.spec.suspend) {
       this.#caches.delete(key);
       if (registry && !registry.metadata.deletionTimestamp) await this.#restore(registry, signal);
@@ -103,24 +109,25 @@ export class RegistryReconciler<T extends Registry> {
     const requests = this.deps.artifactRequests(key);
     const items = cache.update(requests.slice(0, MAX_ENTRIES), registry);
     cache.trackRequests(this.deps.syncRequests?.(key) ?? []);
-    const due = dueItems(items, this.deps.clock.now(), durationMs(registry.spec.interval));
-    if (due.length > 0 || (items.length === 0 && cache.checkAt <= this.deps.clock.now())) {
-      await this.#fetchBatch(registry, cache, due.slice(0, BATCH_SIZE), signal);
+    const due = dueItems(items, this.deps.clock.monotonic(), durationMs(registry.spec.interval));
+    if (due.length > 0 || (items.length === 0 && cache.checkAt <= this.deps.clock.monotonic())) {
+      await this.#status.awaitFetch(key, this.#fetchBatch(registry, cache, due.slice(0, BATCH_SIZE), signal), signal);
     }
     const more = due.length > BATCH_SIZE;
     const ready = more ? undefined : computeReady(cache, items, requests.length);
     await this.#writeStatus(registry, cache, items, ready, signal);
     if (more) return { after: 0 };
     const next = items.length === 0 ? cache.checkAt : Math.min(...items.map((item) => item.dueAt));
-    return { after: Math.max(0, next - this.deps.clock.now()) };
+    return { after: Math.max(0, next - this.deps.clock.monotonic()) };
   }
 
   /** Serves the reported revisions of a suspended registry from this process. Only the URLs in the status change. */
   async #restore(registry: T, signal: AbortSignal): Promise<void> {
-    const { clock, resource, artifactUrl } = this.deps, errors: unknown[] = [];
+    const { clock, resource, artifactUrl } = this.deps;
+    const errors: unknown[] = [];
     const artifacts = registry.status?.artifacts?.map((entry) => ({ ...entry }));
     if (!artifacts) return;
-    await inParallel(artifacts, async (entry) => {
+    const restore = inParallel(artifacts, async (entry) => {
       const { name, digest, revision, version = entry.reference } = entry;
       if (digest === undefined || revision === undefined) return;
       const request = { name, reference: resource.kind === "OCIRegistry" ? `digest:${revision}` : version };
@@ -139,8 +146,9 @@ export class RegistryReconciler<T extends Registry> {
         errors.push(error);
       }
     }, MAX_CONCURRENT_FETCHES);
+    await this.#status.awaitFetch(keyOf(registry), restore, signal);
     const status: RegistryStatus = { ...registry.status, artifacts };
-    await writeSourceStatus(this.deps, registry, status, undefined, signal);
+    await this.#status.write(registry, status, undefined, signal);
     if (errors.length > 0) throw errors[0];
   }
 
@@ -151,7 +159,8 @@ export class RegistryReconciler<T extends Registry> {
     signal: AbortSignal,
   ): Promise<void> {
     const { clock, random } = this.deps;
-    const interval = durationMs(registry.spec.interval), timeout = durationMs(registry.spec.timeout);
+    const interval = durationMs(registry.spec.interval);
+    const timeout = durationMs(registry.spec.timeout);
     if (items.length > 0 && items.every((item) => this.#postpone(registry, cache, item))) return;
     let session: RegistrySession | undefined;
     try {
@@ -168,7 +177,7 @@ export class RegistryReconciler<T extends Registry> {
       cache.failures++;
       for (const item of items) this.#recordFailure(registry, cache, item, cache.failure);
     }
-    cache.checkAt = clock.now() + nextFetchDelay(interval, cache.failures, random, cache.failure);
+    cache.checkAt = clock.monotonic() + nextFetchDelay(interval, cache.failures, random, cache.failure);
     if (!session || items.length === 0) return;
     try {
       await inParallel(items, (item) => this.#fetch(registry, cache, item, session, signal), MAX_CONCURRENT_FETCHES);
@@ -203,7 +212,7 @@ export class RegistryReconciler<T extends Registry> {
   /** Postpones an item and returns true while Retry-After is active. Only a requested fetch reports the failure. */
   #postpone(registry: T, cache: RegistryCache, item: ArtifactState): boolean {
     const { pause } = cache;
-    if (!pause || pause.until <= this.deps.clock.now()) return false;
+    if (!pause || pause.until <= this.deps.clock.monotonic()) return false;
     if (item.dueAt === 0) this.#recordFailure(registry, cache, item, pause.failure);
     item.dueAt = pause.until;
     return true;
@@ -235,9 +244,9 @@ export class RegistryReconciler<T extends Registry> {
   #recordFailure(registry: T, cache: RegistryCache, item: ArtifactState, failure: SourceFailure): void {
     const { clock, random } = this.deps;
     item.failures++;
-    item.dueAt = clock.now() + nextFetchDelay(durationMs(registry.spec.interval), item.failures, random, failure);
+    item.dueAt = clock.monotonic() + nextFetchDelay(durationMs(registry.spec.interval), item.failures, random, failure);
     if (failure.retryAfterMs && failure !== cache.pause?.failure) {
-      cache.pause = { failure, until: clock.now() + failure.retryAfterMs };
+      cache.pause = { failure, until: clock.monotonic() + failure.retryAfterMs };
     }
     const message = failure.message.slice(0, MAX_MESSAGE);
     if (item.entry.reason !== failure.reason || item.entry.message !== message) {
@@ -258,13 +267,14 @@ export class RegistryReconciler<T extends Registry> {
     signal: AbortSignal,
   ): Promise<void> {
     const artifacts = items.map((item) => item.entry);
-    const before = joinDigests(registry.status?.artifacts), after = joinDigests(artifacts);
+    const before = joinDigests(registry.status?.artifacts);
+    const after = joinDigests(artifacts);
     const changed = before !== after;
     const status = withHandledRequests<RegistryStatus>({ ...registry.status, artifacts }, cache.handledRequests());
     if (changed) status.lastFetchTime = rfc3339(this.deps.clock.now());
     if (artifacts.length === 0) delete status.artifacts;
     const previousReady = registry.status?.conditions?.find((c) => c.type === "Ready");
-    await writeSourceStatus(this.deps, registry, status, ready, signal);
+    await this.#status.write(registry, status, ready, signal);
     const events = cache.pendingEvents.splice(0);
     if (cache.failure && items.length === 0 && previousReady?.message !== cache.failure.message) {
       events.push({ type: "Warning", reason: "FetchFailed", message: cache.failure.message });

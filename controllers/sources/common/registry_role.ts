@@ -7,14 +7,14 @@ import {
   type RequestedArtifact,
 } from "../../../shared/api/mod.ts";
 import type { Resource } from "../../../shared/kube/client/mod.ts";
-import type { Role, RoleContext } from "../../../shared/role/mod.ts";
+import type { RoleContext } from "../../../shared/role/mod.ts";
 import { watchFetchRequests } from "./fetch_requests.ts";
 import type { Registry } from "./registry_cache.ts";
 import { type RegistryDeps, RegistryReconciler } from "./registry_reconciler.ts";
 import { SyncRequests } from "./sync_requests.ts";
 import { ArtifactRequests } from "./artifact_requests.ts";
 import { followSourceGrants } from "./source_grants.ts";
-import { runSourceController } from "./source_controller.ts";
+import { runSourceController, type SourceRole } from "./source_controller.ts";
 
 interface RegistryRoleOptions<T extends Registry> {
   name: string;
@@ -24,11 +24,11 @@ interface RegistryRoleOptions<T extends Registry> {
 }
 
 /** Creates a role that reconciles the registries of one kind and watches Releases for new artifact requests. */
-export function registryRole<T extends Registry>(role: RegistryRoleOptions<T>): Role {
+export function registryRole<T extends Registry>(role: RegistryRoleOptions<T>): SourceRole {
   return {
     name: role.name,
     group: "controller-manager",
-    async run(context) {
+    async run(context, dependencies) {
       const ctx = { ...context, logger: context.logger.with({ role: role.name }) };
       const registries = ctx.informers.for<T>(role.resource);
       const releases = ctx.informers.for<Release>(RELEASES);
@@ -45,6 +45,7 @@ export function registryRole<T extends Registry>(role: RegistryRoleOptions<T>): 
           enqueue,
         ) => [
           grants.watch(enqueue),
+          dependencies.watch(enqueue),
           requests.watch(enqueue),
           syncRequests.watch(enqueue),
           watchFetchRequests(registries, enqueue),
@@ -57,6 +58,7 @@ export function registryRole<T extends Registry>(role: RegistryRoleOptions<T>): 
           artifactRequests: (key) => requests.list(key),
           syncRequests: (key) => syncRequests.list(key),
           open,
+          dependencies,
           artifactUrl: ctx.options.artifactUrl,
           onChange,
         }));

@@ -1,10 +1,16 @@
 /** Controller setup shared by all source roles. @module */
 import { ensureAccessKey } from "../../../shared/render/artifact/mod.ts";
 import { backoffDelay, sleep } from "../../../shared/base/runtime/mod.ts";
-import type { RoleContext } from "../../../shared/role/mod.ts";
+import type { Role, RoleContext } from "../../../shared/role/mod.ts";
 import type { Action } from "../../../shared/kube/controller/mod.ts";
 import type { KubeObject } from "../../../shared/kube/client/mod.ts";
 import { createPruner, exportConditions, type RoleControllerOptions, runRoleController } from "../../common/mod.ts";
+import type { DependencyReports } from "./dependency_reports.ts";
+
+/** The main loop of a source role. It is the only writer of its kind's status, including the reported dependencies. */
+export interface SourceRole extends Omit<Role, "run"> {
+  run(ctx: RoleContext, dependencies: DependencyReports): Promise<void>;
+}
 
 /** Runs a source controller together with the artifact pruner. */
 export async function runSourceController<T extends KubeObject>(
@@ -14,7 +20,8 @@ export async function runSourceController<T extends KubeObject>(
 ): Promise<void> {
   const pruner = createPruner(ctx);
   pruner.request();
-  const reconciler = createReconciler(() => pruner.request()), accessKey = initAccessKey(ctx);
+  const reconciler = createReconciler(() => pruner.request());
+  const accessKey = initAccessKey(ctx);
   try {
     await runRoleController(ctx, {
       ...options,

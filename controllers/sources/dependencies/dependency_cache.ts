@@ -5,7 +5,7 @@ import { getDependencyKey, type MissingDependency } from "../../../shared/render
 export interface DependencyItem {
   dependency: MissingDependency;
   entry: Dependency;
-  /** Time of the next check, in epoch milliseconds. */
+  /** Monotonic time of the next check, in ms. */
   dueAt: number;
   /** Number of consecutive failures. */
   failures: number;

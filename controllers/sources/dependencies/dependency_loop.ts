@@ -14,7 +14,13 @@ import { equalJson } from "../../../shared/base/json/mod.ts";
 import { type Informer, keyOf, type Resource } from "../../../shared/kube/client/mod.ts";
 import { MissingDependencyCache } from "../../../shared/render/pipeline/mod.ts";
 import type { Role, RoleContext } from "../../../shared/role/mod.ts";
-import { cleanWorkDir, followSourceGrants, watchFetchRequests } from "../common/mod.ts";
+import {
+  cleanWorkDir,
+  DependencyReports,
+  followSourceGrants,
+  type SourceRole,
+  watchFetchRequests,
+} from "../common/mod.ts";
 import { ChartIndexes } from "../charts/mod.ts";
 import { GitHubApps } from "../git/mod.ts";
 import { listDependencies } from "./list_dependencies.ts";
@@ -31,17 +37,27 @@ const RESOURCES: Record<SourceKind, Resource> = {
 };
 
 /** Extends a source role so that it also fetches what the charts and kustomizations in its sources reference. */
-export function withDependencies(role: Role, kind: SourceKind): Role {
+export function withDependencies(role: SourceRole, kind: SourceKind): Role {
   return {
     ...role,
-    run: async (ctx) => void await Promise.all([role.run(ctx), fetchDependencies(role.name, kind, ctx)]),
+    async run(ctx) {
+      const reports = new DependencyReports();
+      await Promise.all([role.run(ctx, reports), fetchDependencies(role.name, kind, ctx, reports)]);
+    },
   };
 }
 
-async function fetchDependencies(role: string, kind: SourceKind, ctx: RoleContext): Promise<void> {
+async function fetchDependencies(
+  role: string,
+  kind: SourceKind,
+  ctx: RoleContext,
+  reports: DependencyReports,
+): Promise<void> {
   const { client, artifacts, events, clock, options, signal } = ctx;
-  const name = `${role}-dependencies`, logger = ctx.logger.with({ role });
-  const resource = RESOURCES[kind], sources = ctx.informers.for<Source>(resource);
+  const name = `${role}-dependencies`;
+  const logger = ctx.logger.with({ role });
+  const resource = RESOURCES[kind];
+  const sources = ctx.informers.for<Source>(resource);
   const releases = ctx.informers.for<Release>(RELEASES);
   const registries = ctx.informers.for<HelmRegistry>(HELM_REGISTRIES);
   const repositories = ctx.informers.for<GitRepository>(GIT_REPOSITORIES);
@@ -49,12 +65,14 @@ async function fetchDependencies(role: string, kind: SourceKind, ctx: RoleContex
     informer.addIndex(BY_NAMESPACE, ({ metadata }) => [metadata.namespace ?? ""]);
   }
   const grants = followSourceGrants(ctx, resource);
-  const locations = new ChartLocations(releases, kind, grants.mayUse), needs = new MissingDependencyCache(artifacts);
+  const locations = new ChartLocations(releases, kind, grants.mayUse);
+  const needs = new MissingDependencyCache(artifacts);
   const workDir = join(options.dataDir, name);
   await cleanWorkDir(workDir);
   // A version range is resolved only once, so always revalidate the index to see the latest versions.
   const indexes = new ChartIndexes(clock, 0);
-  const { credentialPlugins, allowFileProtocol: allowFile = false } = options, githubApps = new GitHubApps(clock);
+  const { credentialPlugins, allowFileProtocol: allowFile = false } = options;
+  const githubApps = new GitHubApps(clock);
   const deps = {
     client,
     artifacts,
@@ -68,12 +86,11 @@ async function fetchDependencies(role: string, kind: SourceKind, ctx: RoleContex
   };
   let enqueue: Enqueue | undefined;
   const reconciler = new DependencyReconciler({
-    client,
     artifacts,
     events,
     clock,
     logger,
-    resource,
+    reports,
     signal,
     artifactUrl: options.artifactUrl,
     get: (key) => sources.get(key),
@@ -96,7 +113,7 @@ async function fetchDependencies(role: string, kind: SourceKind, ctx: RoleContex
       name,
       informer: sources,
       waitForInformers: [releases, registries, repositories, grants.informer],
-      reconcile: (key, { signal }) => reconciler.reconcile(key, signal),
+      reconcile: (key) => reconciler.reconcile(key),
       addHandlers(queue) {
         enqueue = queue;
         return [

@@ -6,17 +6,16 @@
 import { type Dependency, MAX_DEPENDENCIES } from "../../../shared/api/mod.ts";
 import type { ArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import type { Action } from "../../../shared/kube/controller/mod.ts";
-import type { Resource } from "../../../shared/kube/client/mod.ts";
 import { type Logger, rfc3339, Semaphore } from "../../../shared/base/runtime/mod.ts";
 import {
   asFailure,
+  type DependencyReports,
   nextFetchDelay,
   requestedAt,
   type SourceDeps,
   SourceFailure,
   toStatusFields,
   withTimeLimit,
-  writeSourceStatus,
 } from "../common/mod.ts";
 import { DependencyCache, type DependencyItem, toDependency } from "./dependency_cache.ts";
 import { describeDependency, isMovingRemote, type MissingDependency } from "../../../shared/render/pipeline/mod.ts";
@@ -24,10 +23,10 @@ import type { Source } from "./chart_locations.ts";
 import type { DependencySession, Origin } from "./origin.ts";
 import { sortByKey } from "../../common/mod.ts";
 
-interface DependencyDeps extends SourceDeps {
+interface DependencyDeps extends Omit<SourceDeps, "client"> {
   artifacts: Pick<ArtifactStore, "has">;
   logger: Logger;
-  resource: Resource;
+  reports: Pick<DependencyReports, "report" | "forget">;
   get(key: string): Source | undefined;
   listDependencies(source: Source): Promise<readonly MissingDependency[]>;
   findOrigin(source: Source, dependency: MissingDependency): Origin;
@@ -37,12 +36,13 @@ interface DependencyDeps extends SourceDeps {
 }
 
 /** Concurrency limits: repositories in total, and chart downloads per repository. */
-const MAX_CONCURRENT_REPOSITORIES = 8, MAX_CONCURRENT_FETCHES = 4;
+const MAX_CONCURRENT_REPOSITORIES = 8;
+const MAX_CONCURRENT_FETCHES = 4;
 /** Interval for checking that a fetched dependency is still in the local artifact store. */
 const CHECK_MS = 600_000;
 const MAX_MESSAGE = 1024;
 
-/** Maintains `status.dependencies` for the sources of one kind. */
+/** Computes `status.dependencies` for the sources of one kind. The main loop of their role writes it. */
 export class DependencyReconciler {
   readonly #caches = new Map<string, DependencyCache>();
   readonly #tasks = new Set<Promise<void>>();
@@ -50,11 +50,12 @@ export class DependencyReconciler {
 
   constructor(private readonly deps: DependencyDeps) {}
 
-  /** Starts due fetches in the background and writes the results of finished fetches to the status. */
-  async reconcile(key: string, signal: AbortSignal): Promise<Action> {
+  /** Starts due fetches in the background and reports the results of finished fetches. */
+  async reconcile(key: string): Promise<Action> {
     const source = this.deps.get(key);
     if (!source || source.metadata.deletionTimestamp) {
       this.#caches.delete(key);
+      this.deps.reports.forget(key);
       return { await: "change" };
     }
     const uid = source.metadata.uid ?? "";
@@ -64,10 +65,10 @@ export class DependencyReconciler {
     const needs = source.spec.suspend ? stored.map(toDependency) : await this.deps.listDependencies(source);
     cache.update(needs.slice(0, MAX_DEPENDENCIES), stored);
     this.#startDueFetches(key, source, cache);
-    await this.#writeStatus(key, cache, signal);
+    this.deps.reports.report(source, sortByKey(cache.items).map(([, item]) => item.entry).filter(hasResult));
     const idle = fetchableItems(source, cache).filter((item) => !cache.busy.has(getOriginKey(item)));
     const next = Math.min(...idle.map((item) => item.dueAt));
-    return next === Infinity ? { await: "change" } : { after: Math.max(0, next - this.deps.clock.now()) };
+    return next === Infinity ? { await: "change" } : { after: Math.max(0, next - this.deps.clock.monotonic()) };
   }
 
   /** Resolves when no fetch is in progress. */
@@ -76,7 +77,8 @@ export class DependencyReconciler {
   }
 
   #startDueFetches(key: string, source: Source, cache: DependencyCache): void {
-    const requestTime = requestedAt(source), now = this.deps.clock.now();
+    const requestTime = requestedAt(source);
+    const now = this.deps.clock.monotonic();
     const isRequested = cache.requestedAt !== undefined && cache.requestedAt !== requestTime;
     cache.requestedAt = requestTime;
     for (const item of isRequested && !source.spec.suspend ? cache.items.values() : []) {
@@ -105,7 +107,8 @@ export class DependencyReconciler {
   /** Fetches dependencies from one repository. Errors are recorded on the items and never thrown. */
   async #fetchFromRepository(source: Source, origin: Origin, items: readonly DependencyItem[]): Promise<void> {
     const { clock, signal, logger } = this.deps;
-    let release = () => {}, session: DependencySession | undefined;
+    let release = () => {};
+    let session: DependencySession | undefined;
     const pending: DependencyItem[] = [];
     try {
       release = await this.#semaphore.acquire(signal);
@@ -149,7 +152,7 @@ export class DependencyReconciler {
   #recordSuccess(item: DependencyItem, id: string): void {
     item.failures = 0;
     item.originId = id;
-    item.dueAt = this.deps.clock.now() + nextFetchDelay(CHECK_MS, 0, this.deps.random);
+    item.dueAt = this.deps.clock.monotonic() + nextFetchDelay(CHECK_MS, 0, this.deps.random);
   }
 
   async #fetch(source: Source, origin: Origin, item: DependencyItem, session: DependencySession): Promise<void> {
@@ -191,9 +194,10 @@ export class DependencyReconciler {
     const { clock, random, events } = this.deps;
     item.failures++;
     item.originId = origin.id;
-    item.dueAt = clock.now() + nextFetchDelay(CHECK_MS, item.failures, random, failure);
+    item.dueAt = clock.monotonic() + nextFetchDelay(CHECK_MS, item.failures, random, failure);
     if (!(failure instanceof SourceFailure) || source.spec.suspend) return;
-    const { reason } = failure, { type, name, reference } = item.dependency;
+    const { reason } = failure;
+    const { type, name, reference } = item.dependency;
     const message = (failure === origin.failure ? failure.message : origin.explain(failure)).slice(0, MAX_MESSAGE);
     if (item.entry.reason !== reason || item.entry.message !== message) {
       events.event(
@@ -204,18 +208,6 @@ export class DependencyReconciler {
       );
     }
     item.entry = { ...item.entry, reason, message };
-  }
-
-  async #writeStatus(key: string, cache: DependencyCache, signal: AbortSignal): Promise<void> {
-    // Read the source again, because its main controller may have updated the status.
-    const source = this.deps.get(key);
-    if (source?.metadata.uid !== cache.uid) return;
-    const dependencies = sortByKey(cache.items).map(([, item]) => item.entry)
-      .filter(hasResult);
-    if (dependencies.length === 0 && !source.status?.dependencies) return;
-    const { dependencies: _, ...rest } = source.status ?? {};
-    const status: NonNullable<Source["status"]> = { ...rest, ...(dependencies.length > 0 ? { dependencies } : {}) };
-    await writeSourceStatus(this.deps, source, status, undefined, signal);
   }
 }
 

@@ -18,6 +18,7 @@ import { createTinyServer, eventually } from "../../../tests/support/base/mod.ts
 import { ChartRepository } from "../../../tests/support/sources/chart_repository.ts";
 import { RemoteServers } from "../../../tests/support/sources/remotes.ts";
 import { ChartIndexes } from "../charts/mod.ts";
+import { DependencyReports, SourceStatusWriter } from "../common/mod.ts";
 import { GitHubApps } from "../git/mod.ts";
 import { findOrigin } from "./origin.ts";
 import { DependencyReconciler } from "./dependency_reconciler.ts";
@@ -36,6 +37,7 @@ class Harness {
   registries: HelmRegistry[] = [];
   repositories: GitRepository[] = [];
   #loop: DependencyReconciler;
+  #status!: SourceStatusWriter<GitRepository>;
 
   constructor(readonly folder: string, readonly store: DiskArtifactStore) {
     const metadata = { name: "apps", namespace: "t", uid: "u", generation: 1 };
@@ -54,13 +56,21 @@ class Harness {
         this.events.push(`${type} ${reason} ${message}`);
       },
     };
-    return new DependencyReconciler({
+    const reports = new DependencyReports();
+    const get = () => this.source;
+    this.#status = new SourceStatusWriter({
       client,
+      clock: this.clock,
+      resource: GIT_REPOSITORIES,
+      get,
+      dependencies: reports,
+    });
+    return new DependencyReconciler({
       artifacts: this.store,
       events,
       clock: this.clock,
       logger: silentLogger,
-      resource: GIT_REPOSITORIES,
+      reports,
       get: () => this.source,
       listDependencies: () => Promise.resolve(this.needs),
       findOrigin: (_, dependency) =>
@@ -86,8 +96,11 @@ class Harness {
   restart(): void {
     this.#loop = this.#start();
   }
-  reconcileOnce() {
-    return this.#loop.reconcile("t/apps", new AbortController().signal);
+  /** Also writes the report, as the source's main loop does. */
+  async reconcileOnce() {
+    const action = await this.#loop.reconcile("t/apps");
+    await this.#status.writeDependencies("t/apps", new AbortController().signal);
+    return action;
   }
   /** Reconciles until all fetches have finished. Returns the requeue delay, or "change" if there is none. */
   async reconcile(): Promise<number | string> {

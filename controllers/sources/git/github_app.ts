@@ -38,9 +38,11 @@ export class GitHubApps {
     signal: AbortSignal,
     fetch: (login: Secret | undefined) => Promise<T>,
   ): Promise<T> {
-    const values = new SecretValues(secret), app = readApp(values, url);
+    const values = new SecretValues(secret);
+    const app = readApp(values, url);
     if (!secret || !app) return await fetch(secret);
-    const key = sha256(JSON.stringify(app)), encode = (text: string) => Buffer.from(text).toString("base64");
+    const key = sha256(JSON.stringify(app));
+    const encode = (text: string) => Buffer.from(text).toString("base64");
     const token = await orAbort(this.#getToken(key, app), signal);
     try {
       return await fetch({
@@ -55,12 +57,14 @@ export class GitHubApps {
   }
 
   #getToken(key: string, app: App): Promise<string> {
-    const cached = this.#tokens.get(key), now = this.clock.now();
+    const cached = this.#tokens.get(key);
+    const now = this.clock.monotonic();
     if (cached && now < cached.renewAt) return cached.token;
     const entry = {
       renewAt: now + LIFETIME_MS - RENEW_BEFORE_MS,
       token: requestToken(app, this.clock).then(({ token, expiresAt }) => {
-        if (expiresAt - RENEW_BEFORE_MS < entry.renewAt) entry.renewAt = expiresAt - RENEW_BEFORE_MS;
+        const renewAt = this.clock.monotonic() + expiresAt - this.clock.now() - RENEW_BEFORE_MS;
+        if (renewAt < entry.renewAt) entry.renewAt = renewAt;
         return token;
       }),
     };
@@ -115,7 +119,8 @@ function isRsaKey(pem: string): boolean {
 
 /** Requests a token that can only read repository contents. `expiresAt` is NaN if the response omits it. */
 async function requestToken(app: App, clock: Clock): Promise<{ token: string; expiresAt: number }> {
-  const now = Math.floor(clock.now() / 1000), { installation } = app;
+  const now = Math.floor(clock.now() / 1000);
+  const { installation } = app;
   // GitHub recommends backdating for clock drift, and rejects an expiry that is more than 10 minutes ahead.
   const jwt = await new SignJWT({ iss: app.id, iat: now - 60, exp: now + 300 })
     .setProtectedHeader({ alg: "RS256", typ: "JWT" }).sign(createPrivateKey(app.privateKey));

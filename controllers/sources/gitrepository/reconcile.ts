@@ -13,16 +13,18 @@ import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import {
   asFailure,
+  type DependencyReports,
   nextFetchDelay,
   readSecret,
+  requestedAt,
   restoreArtifact,
   type SourceDeps,
   SourceFailure,
+  SourceStatusWriter,
   type SyncRequest,
   toStatusFields,
   withHandledRequests,
   withTimeLimit,
-  writeSourceStatus,
 } from "../common/mod.ts";
 import {
   type FetchContext,
@@ -44,26 +46,35 @@ interface GitSourceDeps extends SourceDeps {
   fetch: Omit<FetchContext, "artifacts">;
   /** Reads a repository. @default the function that runs git */
   fetchSource?: typeof fetchSource | undefined;
+  dependencies?: DependencyReports;
   /** Called after the artifact of a source has changed. */
   onNewArtifact?: () => void;
 }
 
-/** The reconciler of the `gitrepository` role, which is the only role that writes GitRepository status. */
+/** The reconciler of the `gitrepository` role, which is the only writer of GitRepository status. */
 export class GitSourceReconciler {
   /** Number of consecutive failures of each failing source. */
   readonly #failures = new Map<string, number>();
   /** The last successful fetch of each source, so that recovery from an outage does not download everything again. */
   readonly #fetched = new Map<string, { generation: string; keys: string; message: string }>();
+  /** The monotonic time of each source's next poll, and the requests that its last fetch has handled. */
+  readonly #polls = new Map<string, { dueAt: number; handled: string }>();
   readonly #githubApps: GitHubApps;
+  readonly #status: SourceStatusWriter<GitRepository>;
 
   constructor(private readonly deps: GitSourceDeps) {
     this.#githubApps = new GitHubApps(deps.clock);
+    this.#status = new SourceStatusWriter({ ...deps, resource: GIT_REPOSITORIES });
   }
 
   /** Fetches the repository and requeues it after `spec.interval`, or sooner after a failure. */
   async reconcile(key: string, signal: AbortSignal): Promise<Action> {
     const { clock, random } = this.deps;
-    const repository = this.deps.get(key);
+    await this.#status.writeDependencies(key, signal);
+    const hasReport = this.deps.dependencies?.takeEnqueued(key);
+    const repository = this.#status.get(key);
+    const poll = this.#polls.get(key);
+    this.#polls.delete(key);
     if (!repository || repository.metadata.deletionTimestamp || repository.spec.suspend) {
       this.#failures.delete(key);
       if (!repository) this.#fetched.delete(key);
@@ -73,20 +84,29 @@ export class GitSourceReconciler {
     const { interval, timeout } = repository.spec;
     // Read before the fetch: a request that arrives during it may be for a later push.
     const requests = (this.deps.syncRequests?.(key) ?? []).map(({ id }) => id);
+    const handled = stringifyJson([generationKey(repository), requestedAt(repository), requests]);
+    // New dependencies are no reason to contact the server.
+    if (hasReport && poll?.handled === handled && poll.dueAt > clock.monotonic()) {
+      this.#polls.set(key, poll);
+      return { after: poll.dueAt - clock.monotonic() };
+    }
     let failure: unknown;
     try {
       const fetchRepository = (limited: AbortSignal) => this.#fetch(key, repository, limited);
-      const fetched = await withTimeLimit(durationMs(timeout), clock, signal, fetchRepository);
+      const fetching = withTimeLimit(durationMs(timeout), clock, signal, fetchRepository);
+      const fetched = await this.#status.awaitFetch(key, fetching, signal);
       this.#failures.delete(key);
-      await this.#reportSuccess(this.#latest(repository), fetched, requests, signal);
+      await this.#reportSuccess(repository, fetched, requests, signal);
     } catch (error) {
       signal.throwIfAborted();
       failure = asFailure(error);
       if (!(failure instanceof SourceFailure)) throw failure;
       this.#failures.set(key, (this.#failures.get(key) ?? 0) + 1);
-      await this.#reportFailure(this.#latest(repository), failure, requests, signal);
+      await this.#reportFailure(repository, failure, requests, signal);
     }
-    return { after: nextFetchDelay(durationMs(interval), this.#failures.get(key) ?? 0, random, failure) };
+    const after = nextFetchDelay(durationMs(interval), this.#failures.get(key) ?? 0, random, failure);
+    this.#polls.set(key, { dueAt: clock.monotonic() + after, handled });
+    return { after };
   }
 
   /** Serves the reported commit of a suspended repository from this process. Only the URL in the status changes. */
@@ -94,7 +114,7 @@ export class GitSourceReconciler {
     const { client, clock, artifacts, artifactUrl } = this.deps;
     const { spec, status: { artifact } = {}, metadata: { namespace = "" } } = repository;
     if (!artifact) return;
-    await restoreArtifact(
+    const restore = restoreArtifact(
       artifacts,
       artifact,
       () =>
@@ -106,21 +126,12 @@ export class GitSourceReconciler {
           return await this.#fetchSource({ ...spec, ref }, { login }, undefined, limited);
         }),
     );
+    await this.#status.awaitFetch(keyOf(repository), restore, signal);
     const status: SourceStatus = {
       ...repository.status,
       artifact: { ...artifact, ...toStatusFields(artifact, artifactUrl) },
     };
-    await writeSourceStatus({ ...this.deps, resource: GIT_REPOSITORIES }, repository, status, undefined, signal);
-  }
-
-  /**
-   * Returns the latest cached object, to preserve status written by the dependency controller. If the spec has changed,
-   * returns the original, because the fetch result does not apply to the new generation.
-   */
-  #latest(repository: GitRepository): GitRepository {
-    const latest = this.deps.get(keyOf(repository));
-    const isSame = latest && generationKey(latest) === generationKey(repository);
-    return isSame ? latest : repository;
+    await this.#status.write(repository, status, undefined, signal);
   }
 
   async #fetch(key: string, repository: GitRepository, signal: AbortSignal): Promise<FetchResult> {
@@ -132,7 +143,8 @@ export class GitSourceReconciler {
       login: await secret(spec.secretRef, "spec.secretRef"),
       keys: await secret(spec.verify?.secretRef, "spec.verify.secretRef"),
     };
-    const generation = generationKey(repository), keys = hashSecret(secrets.keys);
+    const generation = generationKey(repository);
+    const keys = hashSecret(secrets.keys);
     const last = this.#fetched.get(key);
     const known = last?.generation === generation ? last : lastFetchFromStatus(repository);
     const previous = status?.artifact && {
@@ -185,7 +197,7 @@ export class GitSourceReconciler {
     };
     if (fetched.ref) status.observedRef = fetched.ref;
     else delete status.observedRef;
-    const written = await this.#writeStatus(
+    const written = await this.#status.write(
       repository,
       status,
       { status: "True", reason: "Succeeded", message },
@@ -209,19 +221,10 @@ export class GitSourceReconciler {
   ): Promise<void> {
     const before = findCondition(repository.status?.conditions, "Ready");
     const status = withHandledRequests<SourceStatus>(repository.status ?? {}, requests);
-    await this.#writeStatus(repository, status, { status: "False", reason, message }, signal);
+    await this.#status.write(repository, status, { status: "False", reason, message }, signal);
     if (before?.reason !== reason || before.message !== message) {
       this.deps.events.event(repository, "Warning", "FetchFailed", message);
     }
-  }
-
-  #writeStatus(
-    repository: GitRepository,
-    status: SourceStatus,
-    ready: { status: "True" | "False"; reason: string; message: string },
-    signal: AbortSignal,
-  ): Promise<boolean> {
-    return writeSourceStatus({ ...this.deps, resource: GIT_REPOSITORIES }, repository, status, ready, signal);
   }
 }
 

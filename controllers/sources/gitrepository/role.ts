@@ -20,8 +20,9 @@ export function createGitRepositoryRole(fetch?: typeof fetchSource): Role {
   return withDependencies({
     name: "gitrepository",
     group: "controller-manager",
-    async run(ctx) {
-      const { options } = ctx, logger = ctx.logger.with({ role: "gitrepository" });
+    async run(ctx, dependencies) {
+      const { options } = ctx;
+      const logger = ctx.logger.with({ role: "gitrepository" });
       const repositories = ctx.informers.for<GitRepository>(GIT_REPOSITORIES);
       const grants = followSourceGrants(ctx, GIT_REPOSITORIES);
       const syncRequests = new SyncRequests(ctx.informers.for<Release>(RELEASES), GIT_REPOSITORIES.kind, grants.mayUse);
@@ -33,7 +34,12 @@ export function createGitRepositoryRole(fetch?: typeof fetchSource): Role {
         waitForInformers: [grants.informer],
         addHandlers: (
           enqueue,
-        ) => [watchFetchRequests(repositories, enqueue), syncRequests.watch(enqueue), grants.watch(enqueue)],
+        ) => [
+          watchFetchRequests(repositories, enqueue),
+          syncRequests.watch(enqueue),
+          grants.watch(enqueue),
+          dependencies.watch(enqueue),
+        ],
       }, (onNewArtifact) =>
         new GitSourceReconciler({
           ...ctx,
@@ -42,6 +48,7 @@ export function createGitRepositoryRole(fetch?: typeof fetchSource): Role {
           fetch: { workDir, allowFile: options.allowFileProtocol ?? false },
           artifactUrl: options.artifactUrl,
           fetchSource: fetch,
+          dependencies,
           onNewArtifact,
         }));
     },

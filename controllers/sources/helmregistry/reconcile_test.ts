@@ -239,3 +239,21 @@ test(
     assert.equal(env.ready.reason, "Unsupported");
   },
 );
+
+test("S7: polling continues after the wall clock is set back, also after a restart", async (env, charts) => {
+  await charts.add("web", "1.0.0");
+  env.put({ url: charts.url });
+  env.request(chart("web"));
+  await env.reconcile();
+  env.clock.shiftWallClock(-3_600_000);
+  await charts.add("web", "1.1.0");
+  await env.clock.advance(60_000);
+  assert.equal(await env.reconcile(), 60_000);
+  assert.equal(env.status.artifacts![0]!.version, "1.1.0");
+  // The stored timestamps are now in the future.
+  env.clock.shiftWallClock(-3_600_000);
+  env.restart();
+  await charts.add("web", "1.2.0");
+  assert.equal(await env.reconcile(), 60_000);
+  assert.equal(env.status.artifacts![0]!.version, "1.2.0");
+});

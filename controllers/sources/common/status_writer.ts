@@ -1,0 +1,129 @@
+/** Writes the status of a source with UpdateStatus. Only the main loop of the source's role does so. @module */
+import type { Dependency } from "../../../shared/api/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import type { Clock } from "../../../shared/base/runtime/mod.ts";
+import {
+  type Condition,
+  hasReason,
+  keyOf,
+  type KubeClient,
+  type KubeObject,
+  type Resource,
+} from "../../../shared/kube/client/mod.ts";
+import { setCondition } from "../../../shared/kube/controller/mod.ts";
+import type { DependencyReports } from "./dependency_reports.ts";
+
+interface CommonStatus {
+  observedGeneration?: number | undefined;
+  conditions?: Condition[] | undefined;
+  dependencies?: Dependency[] | undefined;
+}
+
+export interface Ready {
+  status: "True" | "False" | "Unknown";
+  reason: string;
+  message: string;
+}
+
+interface WriterDeps<T> {
+  client: KubeClient;
+  clock: Clock;
+  resource: Resource;
+  /** Returns the cached source. */
+  get(key: string): T | undefined;
+  dependencies?: DependencyReports | undefined;
+}
+
+const MAX_MESSAGE = 4096;
+const RETRY_MS = 1_000;
+
+/** The writer of one kind's status. All calls for a source come from its reconcile, so they never overlap. */
+export class SourceStatusWriter<T extends KubeObject & { status?: CommonStatus | undefined }> {
+  /** The last write of each source, and the resource versions that it has replaced, until the cache has it. */
+  readonly #written = new Map<string, { source: T; replaced: Set<string> }>();
+
+  constructor(private readonly deps: WriterDeps<T>) {}
+
+  /** Returns the cached source, or the result of the last write if the cache is behind. */
+  get(key: string): T | undefined {
+    const cached = this.deps.get(key);
+    const written = this.#written.get(key);
+    if (cached && written?.replaced.has(cached.metadata.resourceVersion ?? "")) return written.source;
+    this.#written.delete(key);
+    return cached;
+  }
+
+  /**
+   * Writes the status, with the reported dependencies, if it changed. Returns whether it was written. Passing `ready` also
+   * updates `observedGeneration`. A conflict is thrown and left to the next reconcile.
+   * @param reconciled the source whose spec the status describes
+   */
+  async write(reconciled: T, status: CommonStatus, ready: Ready | undefined, signal: AbortSignal): Promise<boolean> {
+    const { client, clock, resource } = this.deps;
+    const key = keyOf(reconciled);
+    const latest = this.get(key);
+    const { generation = 0 } = reconciled.metadata;
+    // A result that is based on an earlier spec or status must conflict.
+    const source = latest && equalJson(describeBasis(latest), describeBasis(reconciled)) ? latest : reconciled;
+    const next: CommonStatus = {
+      ...status,
+      dependencies: this.deps.dependencies?.get(source) ?? source.status?.dependencies,
+    };
+    if (!next.dependencies?.length) delete next.dependencies;
+    if (ready) {
+      const message = ready.message.slice(0, MAX_MESSAGE);
+      const condition = { type: "Ready", ...ready, message, observedGeneration: generation };
+      next.observedGeneration = generation;
+      next.conditions = setCondition(source.status?.conditions, condition, clock.now());
+    }
+    if (equalJson(next, source.status ?? {})) return false;
+    try {
+      const stored = await client.update<T>(resource, { ...source, status: next }, { subresource: "status", signal });
+      const replaced = this.#written.get(key)?.replaced ?? new Set();
+      const { resourceVersion } = source.metadata;
+      if (resourceVersion && resourceVersion !== stored.metadata.resourceVersion) {
+        this.#written.set(key, { source: stored, replaced: replaced.add(resourceVersion) });
+      }
+      return true;
+    } catch (error) {
+      if (hasReason(error, "NotFound")) return false;
+      throw error;
+    }
+  }
+
+  /** Writes only the reported dependencies, if they changed. */
+  async writeDependencies(key: string, signal: AbortSignal): Promise<void> {
+    const source = this.get(key);
+    if (source && !source.metadata.deletionTimestamp) await this.write(source, source.status ?? {}, undefined, signal);
+  }
+
+  /** Waits for a fetch, which must not write the status. Writes dependencies meanwhile, so that a slow fetch delays none. */
+  async awaitFetch<R>(key: string, fetch: Promise<R>, signal: AbortSignal): Promise<R> {
+    let writes = Promise.resolve();
+    let cancelRetry = (): void => {};
+    let isFetching = true;
+    const write = (): void => {
+      cancelRetry();
+      writes = writes.then(() => this.writeDependencies(key, signal)).catch(() => {
+        // After the fetch, the reconcile's own write contains the dependencies and reports any error.
+        cancelRetry();
+        if (isFetching) cancelRetry = this.deps.clock.after(RETRY_MS, write);
+      });
+    };
+    const stop = this.deps.dependencies?.listen(key, write);
+    try {
+      return await fetch;
+    } finally {
+      isFetching = false;
+      stop?.();
+      cancelRetry();
+      await writes;
+    }
+  }
+}
+
+/** Returns what a reconcile's result depends on. Dependencies and annotations may change during its fetch. */
+function describeBasis({ metadata, status }: KubeObject & { status?: CommonStatus | undefined }): unknown {
+  const { dependencies: _, ...own } = status ?? {};
+  return [metadata.uid ?? "", metadata.generation ?? 0, own];
+}

@@ -1,0 +1,68 @@
+import assert from "node:assert/strict";
+import type { ArtifactStore } from "../../../shared/render/artifact/mod.ts";
+import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
+import { eventually } from "../../../tests/support/base/mod.ts";
+import { startSystem } from "../../../tests/support/system/system.ts";
+import { FETCH_REQUESTED_AT, GIT_REPOSITORIES, type GitRepository } from "../../../shared/api/mod.ts";
+import { GitSourceReconciler } from "../gitrepository/reconcile.ts";
+import { DependencyReports } from "./dependency_reports.ts";
+
+const KEY = { namespace: "default", name: "apps" };
+const chart = (version: string) => [{ name: "db", reference: "*", repository: "https://charts.example", version }];
+
+Deno.test("the main loop writes dependencies during a fetch, with a lagging cache, and without fetching", async () => {
+  await using system = await startSystem({ clusters: [], flags: { role: ["apiserver"] } });
+  const { client } = system;
+  const clock = new FakeClock();
+  const dependencies = new DependencyReports();
+  const enqueued: string[] = [];
+  dependencies.watch({ add: (key) => void enqueued.push(key), addAfter() {} });
+  // The cache never receives the status writes.
+  let cached = await system.addRepository({ interval: "1m" });
+  const server = Promise.withResolvers<void>();
+  let fetches = 0;
+  const reconciler = new GitSourceReconciler({
+    client,
+    clock,
+    dependencies,
+    artifacts: {} as ArtifactStore,
+    events: { event() {} },
+    get: () => cached,
+    random: () => 0.5,
+    fetch: { workDir: system.dir, allowFile: true },
+    async fetchSource() {
+      fetches++;
+      await server.promise;
+      return { revision: "main@sha1:1", digest: `sha256:${"a".repeat(64)}`, ref: "", message: "Fetched", pointers: [] };
+    },
+  });
+  const reconcile = () => reconciler.reconcile("default/apps", new AbortController().signal);
+  const read = () => client.get<GitRepository>(GIT_REPOSITORIES, KEY);
+  const summarize = async () => {
+    const { status } = await read();
+    return [status?.artifact?.revision, status?.dependencies?.[0]?.version];
+  };
+
+  const running = reconcile();
+  await eventually(() => fetches === 1);
+  dependencies.report(cached, chart("1.0.0"));
+  await eventually(async () => (await read()).status?.dependencies);
+  assert.deepEqual(await summarize(), [undefined, "1.0.0"]);
+  server.resolve();
+  assert.deepEqual(await running, { after: 60_000 });
+  assert.deepEqual([await summarize(), enqueued], [["main@sha1:1", "1.0.0"], []]);
+
+  await clock.advance(10_000);
+  clock.shiftWallClock(-3_600_000);
+  dependencies.report(cached, chart("2.0.0"));
+  assert.deepEqual(enqueued, ["default/apps"]);
+  assert.deepEqual(await reconcile(), { after: 50_000 });
+  assert.deepEqual([await summarize(), fetches], [["main@sha1:1", "2.0.0"], 1]);
+
+  // A fetch request that coincides with a report is not lost.
+  const body = { metadata: { annotations: { [FETCH_REQUESTED_AT]: "1" } } };
+  cached = await client.patch<GitRepository>(GIT_REPOSITORIES, KEY, { type: "merge", body });
+  dependencies.report(cached, []);
+  await reconcile();
+  assert.deepEqual([await summarize(), fetches], [["main@sha1:1", undefined], 2]);
+});
