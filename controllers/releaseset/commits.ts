@@ -24,7 +24,7 @@ import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { canonicalJson, equalJson } from "../../shared/base/json/mod.ts";
 import { type Condition, hasReason, type Informer, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import type { ReleaseContent } from "../../shared/api/releaseset/mod.ts";
-import { findUsableSource } from "./granted.ts";
+import { findUsableSource } from "../common/release_set/mod.ts";
 import { listSnapshots } from "./indexes.ts";
 import { SNAPSHOT_OWNER, truncateName } from "./names.ts";
 import {

@@ -20,11 +20,6 @@ export function memberKey(cluster: string, item: string | undefined): string {
   return item === undefined ? cluster : `${cluster}/${item}`;
 }
 
-/** Converts text to a DNS label. The result is empty if the text has no letter or digit. */
-export function toItemName(text: string): string {
-  return setLabel(text.toLowerCase().split(/[^a-z0-9-]/).join("-").replace(/^-+|(?<!-)-+$/g, ""));
-}
-
 /** Returns the label value of a set's snapshots in a namespace. A set in another namespace is qualified by its own. */
 export function snapshotLabel({ metadata }: KubeObject, namespace: string): string {
   return setLabel(namespace === metadata.namespace ? metadata.name : `${metadata.namespace}_${metadata.name}`);

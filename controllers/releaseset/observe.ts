@@ -7,7 +7,7 @@ import { type MemberState, readMemberState, readReachability } from "./member_st
 import { memberKey, releaseName, setLabel } from "./names.ts";
 import type { ClusterState } from "./plan.ts";
 import { findPin, isAtPin, pinContent, type SourcePins } from "./source_pins.ts";
-import type { DesiredRelease } from "./desired.ts";
+import type { DesiredRelease } from "../common/release_set/mod.ts";
 import { formatNames } from "../common/mod.ts";
 
 /** The desired and the live state of one Release of the set. */

@@ -33,10 +33,9 @@ import { isFullyClaimed } from "./successors.ts";
 import { nextStatus, waitingStatus } from "./status.ts";
 import { groupByCluster } from "./cluster_state.ts";
 import { InputRevision } from "./input_revision.ts";
-import { type Item, ItemLister } from "./items.ts";
+import { type Item, ItemLister, ResolvedReleaseSet } from "../common/release_set/mod.ts";
 import { type ObservedMember, observeMembers, type RecentWrite, type RejectedWrite } from "./observe.ts";
 import { awaitsHeartbeat, getObservedSince, recordOutage } from "./observed_health.ts";
-import { ResolvedReleaseSet } from "./desired.ts";
 import { awaitsRestore } from "./restore.ts";
 import { setLabel } from "./names.ts";
 import {

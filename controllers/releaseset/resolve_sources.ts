@@ -8,10 +8,9 @@ import {
 } from "../../shared/api/mod.ts";
 import type { Informer } from "../../shared/kube/client/mod.ts";
 import { type CommitDeps, type CommitResolver, listValuesContents, verifiesTag } from "./commits.ts";
-import { findUsableSource } from "./granted.ts";
+import { type DesiredRelease, findUsableSource, type ResolvedReleaseSet } from "../common/release_set/mod.ts";
 import { findPin, pinKey, type ResolvedSources, setRevision } from "./source_pins.ts";
 import { resolveVersions } from "./versions.ts";
-import type { DesiredRelease, ResolvedReleaseSet } from "./desired.ts";
 import { sortByKey } from "../common/mod.ts";
 
 export type Registries = Readonly<Record<RequestedArtifact["kind"], Informer<HelmRegistry | OCIRegistry>>>;

@@ -5,7 +5,7 @@ import { planRollout } from "./plan.ts";
 import { nextStatus } from "./status.ts";
 import { observeMembers } from "./observe.ts";
 import { groupByCluster } from "./cluster_state.ts";
-import { type DesiredRelease, ResolvedReleaseSet } from "./desired.ts";
+import { type DesiredRelease, ResolvedReleaseSet } from "../common/release_set/mod.ts";
 
 const NOW = Date.UTC(2026, 0, 1), TIME = "2025-12-31T00:00:00Z";
 const condition = (type: string, status: string, message = "") => ({

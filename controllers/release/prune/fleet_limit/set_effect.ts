@@ -16,8 +16,7 @@ import {
 import { equalJson } from "../../../../shared/base/json/mod.ts";
 import { ignoreNotFound } from "../../../../shared/kube/client/mod.ts";
 import { setLabel } from "../../../common/mod.ts";
-import { type DesiredRelease, ResolvedReleaseSet } from "../../../releaseset/desired.ts";
-import { ItemLister } from "../../../releaseset/items.ts";
+import { type DesiredRelease, ItemLister, ResolvedReleaseSet } from "../../../common/release_set/mod.ts";
 import type { Uses } from "../../context.ts";
 import type { CandidateContext } from "../../desired/candidates.ts";
 import { HubChanges } from "./hub_changes.ts";

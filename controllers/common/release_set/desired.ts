@@ -1,6 +1,6 @@
 /** Resolves a ReleaseSet's selectors, items, template and overrides to the desired Releases. @module */
-import type { Cluster, ConfigMap, ReleaseSet } from "../../shared/api/mod.ts";
-import { canonicalJson, isObject, type JsonObject, type JsonValue } from "../../shared/base/json/mod.ts";
+import type { Cluster, ConfigMap, ReleaseSet } from "../../../shared/api/mod.ts";
+import { canonicalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import {
   buildReleaseContent,
   Expander,
@@ -10,9 +10,11 @@ import {
   selectsCluster,
   type SpecOverride,
   usesExpressions,
-} from "../../shared/api/releaseset/mod.ts";
-import { parseYaml } from "../../shared/base/yaml/mod.ts";
-import { formatNames, sha256, truncateName } from "../common/mod.ts";
+} from "../../../shared/api/releaseset/mod.ts";
+import { parseYaml } from "../../../shared/base/yaml/mod.ts";
+import { formatNames } from "../format.ts";
+import { sha256 } from "../keys.ts";
+import { truncateName } from "../names.ts";
 import type { Item } from "./items.ts";
 
 type ConfigMapSource = NonNullable<NonNullable<ReleaseSet["spec"]["overrides"]>[number]["configMap"]>;

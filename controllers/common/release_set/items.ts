@@ -1,17 +1,17 @@
 /** Lists the items of a ReleaseSet: the entries of a list, or the directories or files of a Git repository. @module */
 import { posix } from "node:path";
-import { decodeText, describeReadError } from "../../shared/base/text/mod.ts";
-import { GIT_REPOSITORIES, type GitRepository, type GrantLister, type ReleaseSet } from "../../shared/api/mod.ts";
-import { isCurrent } from "../../shared/api/state/mod.ts";
-import { Expander, ExpressionError } from "../../shared/api/releaseset/mod.ts";
-import { compilePathPatterns, GlobError } from "../../shared/base/globs/mod.ts";
-import type { JsonObject } from "../../shared/base/json/mod.ts";
-import { parseYaml } from "../../shared/base/yaml/mod.ts";
-import type { Informer } from "../../shared/kube/client/mod.ts";
-import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { ArtifactError, type ArtifactFile, type ArtifactStore } from "../../shared/render/artifact/mod.ts";
-import { findUsableSource } from "./granted.ts";
-import { toItemName } from "./names.ts";
+import { decodeText, describeReadError } from "../../../shared/base/text/mod.ts";
+import { GIT_REPOSITORIES, type GitRepository, type GrantLister, type ReleaseSet } from "../../../shared/api/mod.ts";
+import { isCurrent } from "../../../shared/api/state/mod.ts";
+import { Expander, ExpressionError } from "../../../shared/api/releaseset/mod.ts";
+import { compilePathPatterns, GlobError } from "../../../shared/base/globs/mod.ts";
+import type { JsonObject } from "../../../shared/base/json/mod.ts";
+import { parseYaml } from "../../../shared/base/yaml/mod.ts";
+import type { Informer } from "../../../shared/kube/client/mod.ts";
+import { findCondition } from "../../../shared/kube/controller/mod.ts";
+import { ArtifactError, type ArtifactFile, type ArtifactStore } from "../../../shared/render/artifact/mod.ts";
+import { findUsableSource } from "./usable_source.ts";
+import { setLabel } from "../names.ts";
 
 const MAX_ITEMS = 1000;
 const MAX_FILE_BYTES = 64 * 1024;
@@ -148,4 +148,9 @@ function nameItems({ name: template = "${{ item.name }}" }: Items, found: Unname
       throw item.error && error instanceof ExpressionError ? new ListingError(item.error) : error;
     }
   }).sort((a, b) => a.name < b.name ? -1 : Number(a.name > b.name));
+}
+
+/** Converts text to a DNS label. The result is empty if the text has no letter or digit. */
+function toItemName(text: string): string {
+  return setLabel(text.toLowerCase().split(/[^a-z0-9-]/).join("-").replace(/^-+|(?<!-)-+$/g, ""));
 }

@@ -1,0 +1,4 @@
+/** Resolves a ReleaseSet to its Releases, for its own controller and for the deletion limit of a parent. @module */
+export { type DesiredRelease, ResolvedReleaseSet } from "./desired.ts";
+export { type Item, ItemLister } from "./items.ts";
+export { findUsableSource } from "./usable_source.ts";
