@@ -15,8 +15,6 @@ import type { RenderHook } from "../../../shared/rollout/mod.ts";
 import { computeHookStates, type HookOperation, type HookStatus } from "./state.ts";
 import { ignoreNotFound } from "../../common/mod.ts";
 
-export { areHooksDisabled } from "../../../shared/rollout/mod.ts";
-
 /** The annotation of a hook's Job or Pod that names the Render for which it runs. */
 export const HOOK_RENDER_ANNOTATION = "convoy.kumodo.io/hook-render";
 

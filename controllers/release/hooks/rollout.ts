@@ -1,15 +1,15 @@
 /** Selects, tracks and cleans up the hooks of a rollout. @module */
 import { activeRender, durationMs, type HookRecord, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import { type HookPhase, runsToCompletion } from "../../../shared/render/pipeline/mod.ts";
+import { rolloutPhases, selectHooks } from "../../../shared/rollout/mod.ts";
 import { hookId, recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import { hasSucceeded, rolloutStatus } from "../common/queries.ts";
 import { earliestRequeue } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import { findLegacySyncHooks } from "../desired/legacy_hooks.ts";
 import { applyDeletePolicies, pruneRemovedHooks } from "./cleanup.ts";
-import { areHooksDisabled, type HookContext, type HookDeps, hookStates } from "./context.ts";
+import { type HookContext, type HookDeps, hookStates } from "./context.ts";
 import { formatHooks, type HookState, nextHookStep } from "./plan.ts";
-import { selectHooks } from "./select.ts";
 import { finishTime } from "./state.ts";
 
 export interface RolloutHooks {
@@ -42,10 +42,7 @@ export function rolloutHookContext(
 }
 
 function activePhases({ release, status }: Uses<"release" | "status">): HookPhase[] {
-  if (areHooksDisabled(release) || hasSucceeded(status) || activeRender(status)?.hooksCompleted) return [];
-  // PostApply hooks expect running pods, so they wait until the Release is resumed.
-  const post: HookPhase[] = release.spec.desiredState === "Suspended" ? [] : ["PostApply"];
-  return ["PreApply", "Sync", ...post, "OnFailure"];
+  return hasSucceeded(status) || activeRender(status)?.hooksCompleted ? [] : rolloutPhases(release);
 }
 
 /**

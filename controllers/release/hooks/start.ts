@@ -26,7 +26,7 @@ import {
 } from "./context.ts";
 import { isTransient } from "./live.ts";
 import { removePredecessor } from "./predecessor.ts";
-import type { RenderHook } from "./select.ts";
+import type { RenderHook } from "../../../shared/rollout/mod.ts";
 import { getWaitStartTime, type HookStatus } from "./state.ts";
 
 const QUEUED: StartProblem = { cause: "Queued", message: "has not started yet" };

@@ -18,7 +18,7 @@ import { createWriterDeps } from "../../../shared/status/release/mod.ts";
 import { NS, Server } from "../../../tests/rules/environment.ts";
 import { HookCache } from "../caches/hook_cache.ts";
 import { type HookContext, hookStates } from "./context.ts";
-import { selectHooks } from "./select.ts";
+import { selectHooks } from "../../../shared/rollout/mod.ts";
 import { startHooks } from "./start.ts";
 
 const JOBS = { group: "batch", version: "v1", plural: "jobs", kind: "Job", namespaced: true };

@@ -1,7 +1,8 @@
 /** Records the start of an apply, so that a restarted controller continues it. @module */
-import { activeRender, type ReleaseInventory, type ReleaseStatus, sourceObjectKey } from "../../../shared/api/mod.ts";
+import { activeRender, type ReleaseStatus, sourceObjectKey } from "../../../shared/api/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { entryId, managedEntries, recordedHooks } from "../../../shared/status/inventory/mod.ts";
+import { isPostInstallPending } from "../../../shared/rollout/mod.ts";
+import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
 import { overridesDigest } from "../desired/overrides.ts";
 import { settingsDigest } from "../desired/plan_apply.ts";
@@ -106,19 +107,4 @@ function openRollout(
   delete status.observedSince;
   status.degradedBeforeRollout = managedEntries(inventory()).filter((entry) => entry.state === "Degraded")
     .slice(0, MAX_DEGRADED).map(entryId);
-}
-
-/** Whether the install was superseded before its PostApply hooks started, for example because it never became healthy. */
-function isPostInstallPending(
-  { history, renders }: ReleaseStatus,
-  renderRef: string,
-  inventory: ReleaseInventory | undefined,
-): boolean {
-  const last = history?.at(-1);
-  if (last?.action !== "Install" && !last?.completesInstall) return false;
-  if (last.renderRef === renderRef) return true;
-  if (last.result === "Succeeded" || renders?.find((row) => row.renderRef === last.renderRef)?.hooksCompleted) {
-    return false;
-  }
-  return !recordedHooks(inventory).some((hook) => hook.phase === "PostApply" && hook.renderRef === last.renderRef);
 }

@@ -1,1 +1,0 @@
-export { type RenderHook, selectHooks } from "../../../shared/rollout/mod.ts";
