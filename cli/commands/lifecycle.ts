@@ -14,6 +14,7 @@ import { addTargetArguments, parseSelection, type SelectOptions, type Target } f
 import { parseTimeout, poll, type Progress, rereadRelease } from "../wait/poll.ts";
 import { createWaveReporter } from "../wait/waves.ts";
 import { printRollbackPreview } from "./preview/preview_request.ts";
+import { warnIfInactive } from "./requests.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 
 const ACTIONS = {
@@ -129,7 +130,7 @@ async function runAction(action: Action, args: string[], options: Options, io: C
         }
         if (requested.spec.suspend) {
           io.printError(`warning: the Release is paused, so nothing changes until "convoy unpause ${name}"`);
-        }
+        } else if (action === "Rollback") warnIfInactive(requested, io);
         if (options.dryRun && format === "name") await printRollbackPreview(api, requested, io);
         return requested;
       },

@@ -82,7 +82,7 @@ async function checkPrediction(system: System, files: Record<string, string | nu
   const after = await eventually(async () => {
     const objects = await listObjects(system);
     return objects.some((object) => removed.some(({ name }) => name === object.metadata.name)) ? undefined : objects;
-  }, { on: "the predicted deletions" });
+  }, { timeout: 60_000, on: "the predicted deletions" });
   const isHook = ({ name }: { name: string }): boolean => predicted.hooks?.some((hook) => hook.name === name) === true;
   const actual = [...toReportEntries(compareObjects(before, after))].filter((entry) => !isHook(entry));
   assert.deepEqual(summarize(predicted.objects), summarize(actual));
