@@ -82,7 +82,8 @@ export function withStaleWarnings(api: ApiHandler, heartbeats: HeartbeatMonitor)
   const client = createKubeClient(inProcessTransport(api, LOOPBACK_USER));
   return {
     async handle(request) {
-      const response = await api.handle(request), { method, path } = request;
+      const response = await api.handle(request);
+      const { method, path } = request;
       if (method !== "GET" || response.status !== 200 || !path.startsWith(`/apis/${GROUP}/`)) return response;
       const { resource, namespace, name } = parseRequest(method, path)!;
       if (!WARNED_RESOURCES.includes(resource)) return response;

@@ -57,7 +57,8 @@ export async function showUntilReady(
       return;
     }
     for (const release of shown) {
-      const { name } = release.metadata, isReady = allConditionsTrue(release);
+      const { name } = release.metadata;
+      const isReady = allConditionsTrue(release);
       const hasFailed = ["Applied", "RolloutSucceeded"].some((type) => getConditionStatus(release, type) === "False");
       if (!isReady && !hasFailed) continue;
       const line = wrapText(`${name}: ${isReady ? "rolled out" : describeProblem(release)}`, "", "  ");

@@ -69,7 +69,7 @@ const releaseMessage: PrinterColumn = {
   },
 };
 
-/** It is the last column, so that the others keep their positions. No path can compute it, so a CustomResourceDefinition lacks it. */
+/** It follows Age, so that scripts find the default columns in place. No path can compute it, so a CustomResourceDefinition lacks it. */
 const releaseState: PrinterColumn = {
   ...column("State", ""),
   description: "The overall state, followed by flags such as Stopped, Pinned or Behind. It is computed on read.",
@@ -95,8 +95,8 @@ const entries: KindEntry[] = [
       conditionStatus("RolloutSucceeded", "Rollout"),
       column("Revision", ".status.source.revision"),
       age,
-      releaseMessage,
       releaseState,
+      releaseMessage,
     ],
   },
   {

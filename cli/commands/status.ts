@@ -43,11 +43,12 @@ export function addStatus(program: Command, print: Print, printError: Print): vo
     )
     .option(
       "--state <states>",
-      `comma-separated states of the Releases to list: ${STATE_WORDS.join("|").toLowerCase()}`,
+      `comma-separated states or flags that limit the report: ${STATE_WORDS.join("|").toLowerCase()}`,
     )
     .option("-o, --output <format>", "output format: table|wide|json|yaml; wide omits nothing", "table")
     .action(async (args: string[], options: StatusOptions) => {
-      const format = parseFormat(options.output, ["table", "wide", "json", "yaml"]), wide = format === "wide";
+      const format = parseFormat(options.output, ["table", "wide", "json", "yaml"]);
+      const wide = format === "wide";
       const { resource, named, selector, allNamespaces } = parseSelection(args, options, KINDS, { allowAll: true });
       if (resource === CLUSTERS && named.length === 0) {
         throw new UsageError("Cannot select Clusters by label: pass cluster/NAME");

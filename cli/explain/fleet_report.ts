@@ -21,7 +21,8 @@ export interface FleetReport extends Omit<Fleet, "problems" | "holds"> {
 
 /** Causes come before their effects. */
 const KINDS = ["Cluster", "GitRepository", "HelmRegistry", "OCIRegistry", "Release", "ReleaseSet", "Notification"];
-const MAX_NAMES = 5, MAX_GROUPS_PER_REASON = 10;
+const MAX_NAMES = 5;
+const MAX_GROUPS_PER_REASON = 10;
 /** Addresses, times and counts, which differ between clusters that have the same problem. */
 const VARIABLE_TEXT = /\w+:\/\/\S+|\b\d+(\.\d+){3}(:\d+)?|\d{4}-\d\d-\d\dT\S+|\b\d+( of |\/)\d+|\b\d+(?= [a-z])/gi;
 
@@ -60,7 +61,8 @@ export function formatFleetReport(
     states?: readonly string[] | undefined;
   },
 ): string {
-  const { releases, unchecked } = report, { wide, namespace, selector, cluster, states } = options;
+  const { releases, unchecked } = report;
+  const { wide, namespace, selector, cluster, states } = options;
   const total = Object.values(releases).reduce((sum, count) => sum + count, 0);
   const counts = OVERALL_STATES.flatMap((state) => releases[state] ? `${releases[state]} ${state.toLowerCase()}` : []);
   const filter = selector ? `matching "${selector}" ` : cluster ? `on Cluster "${cluster}" ` : "";

@@ -17,13 +17,16 @@ const HAS_LOG = /exit code|is crashing|probe/;
 const MISSING_PATH = /^Cannot read .*: the path does not exist/;
 
 export function suggestNextSteps(release: Release, condition: ShownCondition, flag: NamespaceFlag): NextStep[] {
-  const { name, namespace = "" } = release.metadata, cluster = getClusterRef(release), source = getSourceRef(release);
+  const { name, namespace = "" } = release.metadata;
+  const cluster = getClusterRef(release);
+  const source = getSourceRef(release);
   const step = (verb: string, purpose: string, flags = ""): NextStep => ({
     command: `convoy ${verb} ${name}${flags}${flag(namespace)}`,
     purpose,
   });
   // Under manual sync, a sync that names no Render would also approve whatever is newest.
-  const isManual = release.spec.syncPolicy === "Manual", next = release.status?.next;
+  const isManual = release.spec.syncPolicy === "Manual";
+  const next = release.status?.next;
   const sync = (
     purpose: string,
     flags = "",
@@ -51,8 +54,8 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       return [step("diff", "show the pending changes"), ...(next ? [sync("deploy them", "", next)] : [])];
     case "SourceFailed":
       if (MISSING_PATH.test(condition.message)) {
-        const set = release.metadata.labels?.[RELEASE_SET],
-          field = `source.${release.spec.source.git ? "git" : "oci"}.path`;
+        const set = release.metadata.labels?.[RELEASE_SET];
+        const field = `source.${release.spec.source.git ? "git" : "oci"}.path`;
         return [
           {
             command: `kubectl edit ${set ? `releaseset ${set}` : `release ${name}`}${flag(namespace)}`,

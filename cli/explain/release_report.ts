@@ -47,7 +47,8 @@ export function buildReleaseReport(
 ): ReleaseReport {
   const { release, conditions, objects, hooks } = details;
   const { overall, cause, flags } = summarizeRelease(details.state);
-  const { metadata: { namespace = "", name }, spec, status = {} } = release, source = getSourceRef(release);
+  const { metadata: { namespace = "", name }, spec, status = {} } = release;
+  const source = getSourceRef(release);
   const qualify = (key: { namespace: string; name: string }): string =>
     key.namespace === namespace ? key.name : `${key.namespace}/${key.name}`;
   const { git, oci, chart } = spec.source;
@@ -91,7 +92,8 @@ export function buildReleaseReport(
 
 /** @param wide lists all objects instead of the first ones */
 export function formatReleaseReport(report: ReleaseReport, wide: boolean): string {
-  const { conditions, hooks, next } = report, objects = wide ? report.objects : report.objects.slice(0, MAX_OBJECTS);
+  const { conditions, hooks, next } = report;
+  const objects = wide ? report.objects : report.objects.slice(0, MAX_OBJECTS);
   const omitted = report.objects.length - objects.length;
   const table = (head: string[], rows: string[][]): string => rows.length > 0 ? formatRows([head, ...rows]) : "";
   return [

@@ -19,7 +19,8 @@ export async function listChildren(client: KubeClient, parent: Release, signal: 
     client.get<ReleaseInventory>(RELEASE_INVENTORIES, parent.metadata, { signal }),
   );
   const entries = managedEntries(inventory).filter(({ group, kind }) => group === GROUP && kind === RELEASES.kind);
-  const keys = new Set(entries.map((metadata) => keyOf({ metadata }))), children: Release[] = [];
+  const keys = new Set(entries.map((metadata) => keyOf({ metadata })));
+  const children: Release[] = [];
   for (const namespace of new Set(entries.map((entry) => entry.namespace))) {
     const { items } = await client.list<Release>(RELEASES, { namespace, signal });
     children.push(

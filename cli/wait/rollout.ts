@@ -43,7 +43,8 @@ export function waitForRollout(
   let wasAttempted = false;
   return poll(async (signal) => {
     // The source is read first, so the Release's status is never older than what it is compared with.
-    const { generation } = release.metadata, source = await readSourceState(client, release, signal);
+    const { generation } = release.metadata;
+    const source = await readSourceState(client, release, signal);
     release = await rereadRelease(client, release, signal);
     reportWaves?.(release);
     if (release.metadata.generation !== generation) return { pending: "the Release's spec has changed" };
@@ -69,7 +70,8 @@ async function checkChildren(
 ): Promise<Progress<never> | undefined> {
   const revision = expected && matchesRevision(root.status?.attemptedRevision, expected) ? expected : undefined;
   const family = new Map([[keyOf(root), root]]);
-  let pending: Progress<never> | undefined, shared: SourceState | undefined;
+  let pending: Progress<never> | undefined;
+  let shared: SourceState | undefined;
   for (const parent of family.values()) {
     if (parent.spec.hub) shared ??= await readSourceState(client, root, signal);
     for (const child of await listChildren(client, parent, signal)) {
@@ -142,7 +144,8 @@ function evaluateUnapproved(
   applied: Condition,
   { revision, isSynced }: Expectation,
 ): Progress<never> | undefined {
-  const { history, next, renderRef, observedSince } = release.status ?? {}, last = history?.at(-1);
+  const { history, next, renderRef, observedSince } = release.status ?? {};
+  const last = history?.at(-1);
   const matches = (row: { renderRef: string; revision: string } | undefined) =>
     revision !== undefined && (row?.renderRef === revision || matchesRevision(row?.revision, revision));
   if (!last || observedSince || !matches(last) || matches(next)) {
@@ -195,7 +198,8 @@ function checkValues(
 
 /** Returns undefined if the rollout of the Render has started, or if `Applied` reports a failure. */
 function checkRender(release: Release, applied: Condition, renderRef: string): Progress<never> | undefined {
-  const { status } = release, active = activeRender(status)?.renderRef;
+  const { status } = release;
+  const active = activeRender(status)?.renderRef;
   if (active === renderRef || applied.status === "False") return undefined;
   if (status?.pin) return { failed: `${describePin(release)} to deploy ${renderRef}` };
   return applied.status === "True"
@@ -211,14 +215,16 @@ function checkExpected(
   expected: string,
   wasAttempted: boolean,
 ): Progress<never> | undefined {
-  const { metadata, spec, status } = release, applied = getApplied(release)!;
+  const { metadata, spec, status } = release;
+  const applied = getApplied(release)!;
   const matches = (candidate: string | undefined) => matchesRevision(candidate, expected);
   const isFetched = matches(source?.revision) || matches(source?.equivalentRevision);
   if (matches(revision) || (isFetched && source?.revision === revision)) return undefined;
   if (status?.pin) return { failed: `${describePin(release)} to deploy ${expected}` };
 
   // Any other fetch error may be about an earlier revision, which the expected one fixes.
-  const { chart, oci } = spec.source, isInSpec = [chart?.version, oci?.tag, oci?.digest].includes(expected);
+  const { chart, oci } = spec.source;
+  const isInSpec = [chart?.version, oci?.tag, oci?.digest].includes(expected);
   if (isInSpec && applied.reason === "SourceFailed") {
     return notApplied(release, describe(applied));
   }

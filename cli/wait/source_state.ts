@@ -35,7 +35,8 @@ export async function readSourceState(
   release: Release,
   signal: AbortSignal = new AbortController().signal,
 ): Promise<SourceState | undefined> {
-  const state = await readState(client, release, "source", signal), use = getValuesUse(release);
+  const state = await readState(client, release, "source", signal);
+  const use = getValuesUse(release);
   if (!state || !use) return state;
   const values = await readState(client, use, "values", signal);
   return { ...state, values, pauseWarning: state.pauseWarning ?? values?.pauseWarning };
@@ -54,7 +55,8 @@ async function readState(
   const source = await ifReadable(client.get<Source>(resource, { namespace, name }, { signal })) ??
     await ifReadable(client.raw<Source>({ method: "GET", path, signal }));
   if (!source) return undefined;
-  const { metadata, spec, status } = source, requested = requestedArtifact(release.spec);
+  const { metadata, spec, status } = source;
+  const requested = requestedArtifact(release.spec);
   const artifact = requested
     ? status?.artifacts?.find((a) => a.name === requested.name && a.reference === requested.reference)
     : status?.artifact;

@@ -49,9 +49,11 @@ export function planCommitStatus(
   selected: readonly Release[],
   all: readonly Release[],
 ): CommitUpdate | undefined {
-  const { source, repository, apiURL, context } = spec.commitStatus!, own = metadata.namespace!;
+  const { source, repository, apiURL, context } = spec.commitStatus!;
+  const own = metadata.namespace!;
   const ref = { resource: GIT_REPOSITORIES, namespace: source.namespace ?? own, name: source.name };
-  const key = keyOf({ metadata: ref }), followed = inputs.repositories.get(key);
+  const key = keyOf({ metadata: ref });
+  const followed = inputs.repositories.get(key);
   const problem = checkSourceGrant(inputs.listGrants, own, ref) ??
     (followed ? undefined : `GitRepository ${key} not found: create it or correct spec.commitStatus.source`);
   if (problem) throw new NotificationFailure("SourceNotReady", problem);
@@ -74,12 +76,14 @@ export function planCommitStatus(
 
   const members = Map.groupBy(all, inputs.findSet);
   const byProgress = Map.groupBy(releases, (release): Progress => {
-    const set = inputs.findSet(release), progress = readProgress(inputs, release, set, sha);
+    const set = inputs.findSet(release);
+    const progress = readProgress(inputs, release, set, sha);
     // A set creates the Releases of a later step only when that step begins.
     const isIncomplete = (set?.status?.clusters?.total ?? 0) > (members.get(set)?.length ?? 0);
     return isIncomplete && progress === "Succeeded" ? "Waiting" : progress;
   });
-  const before = last?.sha === sha ? last.state : undefined, total = formatCount(releases.length, "Release");
+  const before = last?.sha === sha ? last.state : undefined;
+  const total = formatCount(releases.length, "Release");
   const update = (state: Commit["state"], description: string): CommitUpdate | undefined =>
     state === before ? undefined : { commit: { sha, state, target }, description };
   // An outage after a successful rollout is not the commit's result.
@@ -94,7 +98,8 @@ export function planCommitStatus(
 }
 
 function readProgress(inputs: CommitInputs, release: Release, set: ReleaseSet | undefined, sha: string): Progress {
-  const { Failed, Degraded } = readSignals(release, inputs.heartbeats), { status } = release;
+  const { Failed, Degraded } = readSignals(release, inputs.heartbeats);
+  const { status } = release;
   const applied = findCondition(status?.conditions, "Applied");
   const isDeployed = parseCommit(status?.source?.revision) === sha || hasSameFiles(release, set, sha);
   const isAttempted = isDeployed || parseCommit(status?.attemptedRevision) === sha;
@@ -127,7 +132,8 @@ function closeCommit(commit: Commit, releases: readonly Release[]): CommitUpdate
   const results = releases.map(({ status }) =>
     status?.history?.findLast(({ revision }) => parseCommit(revision) === commit.sha)?.result ?? ""
   );
-  const failed = results.filter(isFailedResult).length, total = formatCount(releases.length, "Release");
+  const failed = results.filter(isFailedResult).length;
+  const total = formatCount(releases.length, "Release");
   if (failed > 0) return { commit: { ...commit, state: "Failure" }, description: `${failed} of ${total} failed` };
   const isStandalone = releases.every(({ metadata }) => metadata.labels?.[RELEASE_SET] === undefined);
   return isStandalone && results.every((result) => result === "Succeeded")

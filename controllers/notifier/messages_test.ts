@@ -25,7 +25,8 @@ const history = (...results: string[]) => ({
 Deno.test("a failure on many clusters is one signed message, and so is the recovery", async () => {
   await using h = await NotifierHarness.start();
   await h.addNotification("hook");
-  const count = runs(500), names = Array.from({ length: count }, (_, i) => `web-${i}`);
+  const count = runs(500);
+  const names = Array.from({ length: count }, (_, i) => `web-${i}`);
   // The failures arrive over more than one groupWait.
   for (let i = 0; i < count; i += count / 5) {
     await inParallel(names.slice(i, i + count / 5), async (name) => void await h.setRelease(name, FAILED));
@@ -45,7 +46,8 @@ Deno.test("a failure on many clusters is one signed message, and so is the recov
 Deno.test("only the selected Releases of the own namespace are reported, and only the selected events", async () => {
   await using h = await NotifierHarness.start();
   await h.system.apply(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: "other" } });
-  const labels = { env: "prod" }, releases = { names: ["named"], selector: { matchLabels: labels } };
+  const labels = { env: "prod" };
+  const releases = { names: ["named"], selector: { matchLabels: labels } };
   await h.addNotification("hook", { releases, events: ["Drifted", "Unreachable"] });
   await h.setRelease("named", { ...FAILED, InSync: "False" });
   await h.setRelease("labeled", { Healthy: "Unknown:ClusterUnreachable" }, { metadata: { labels } });
@@ -56,8 +58,8 @@ Deno.test("only the selected Releases of the own namespace are reported, and onl
 
 Deno.test("creating, widening, resuming or restoring a Notification sends no old news", async () => {
   await using h = await NotifierHarness.start();
-  const at = Date.now() - 60_000,
-    old = { revision: "v", renderRef: "r", startedAt: rfc3339(at), finishedAt: rfc3339(at) };
+  const at = Date.now() - 60_000;
+  const old = { revision: "v", renderRef: "r", startedAt: rfc3339(at), finishedAt: rfc3339(at) };
   await h.setRelease("a", FAILED, { at, status: { history: [{ ...old, result: "Failed" }] } });
   await h.setRelease("b", {}, { at, status: { history: [{ ...old, result: "Succeeded" }] } });
   const { metadata } = await h.setRelease("c", FAILED, { at });
@@ -103,7 +105,8 @@ Deno.test("a queued message and transitions during an outage of the notifier are
   await h.addNotification("hook");
   h.receiver.respond = () => new Response("", { status: 429, headers: { "retry-after": "600" } });
   await h.setRelease("a", FAILED);
-  const start = h.clock.now(), retry = await h.until(async () => (await h.read("hook")).status?.retry);
+  const start = h.clock.now();
+  const retry = await h.until(async () => (await h.read("hook")).status?.retry);
   assert.ok(Date.parse(retry.notBefore) >= start + 600_000);
 
   await h.stopNotifier();
@@ -139,7 +142,8 @@ Deno.test("endpoints that hang delay no other, and a rejected message does not b
 
 Deno.test("other hosts and redirects are not called, and the Secret reaches no status, event or log", async () => {
   await using h = await NotifierHarness.start();
-  const { url } = h.receiver, other = url.replace("127.0.0.1", "localhost");
+  const { url } = h.receiver;
+  const other = url.replace("127.0.0.1", "localhost");
   h.receiver.respond = ({ path }) => new Response(path, { status: 307, headers: { location: `${other}/moved` } });
   const secrets = {
     HostNotAllowed: { url: `${other}/hidden` },
@@ -181,7 +185,8 @@ Deno.test("Slack and Teams receive plain text within their limits", async () => 
   await Promise.all([setAll("x", {}), setAll("y", bad), setAll("z", {}, history("Succeeded"))]);
   await h.until(() => h.receiver.requests.length === 4);
 
-  const slack = h.receiver.at("slack")[1]!, teams = h.receiver.at("teams")[1]!;
+  const slack = h.receiver.at("slack")[1]!;
+  const teams = h.receiver.at("teams")[1]!;
   for (const { text } of [slack, teams]) assert.doesNotMatch(text, /[<>\u202e]|&lt;|\{\{|"mrkdwn"[^:]|"TextBlock"/);
   assert.equal(slack.body.blocks.length, 19);
   assert.doesNotMatch(slack.body.text, /channel/);

@@ -25,7 +25,9 @@ import { findTransitions, groupTransitions, MAX_RELEASES } from "./transitions.t
 
 /** Continuous transitions postpone a message for at most this multiple of `spec.groupWait`. */
 const MAX_GROUP_WAITS = 10;
-const MAX_RETRY_MS = 300_000, MAX_SETUP_RETRY_MS = 20_000, CACHE_POLL_MS = 1_000;
+const MAX_RETRY_MS = 300_000;
+const MAX_SETUP_RETRY_MS = 20_000;
+const CACHE_POLL_MS = 1_000;
 
 export interface NotifierInputs extends CommitInputs {
   notifications: Informer<Notification>;
@@ -63,16 +65,19 @@ export class NotificationReconciler {
   constructor(private readonly ctx: RoleContext, private readonly inputs: NotifierInputs) {}
 
   async reconcile(key: string, signal: AbortSignal): Promise<Action> {
-    const cached = this.inputs.notifications.get(key), now = this.ctx.clock.now();
+    const cached = this.inputs.notifications.get(key);
+    const now = this.ctx.clock.now();
     if (!cached) {
       this.#cache.delete(key);
       return { await: "change" };
     }
     const uid = cached.metadata.uid!;
     if (this.#cache.get(key)?.uid !== uid) this.#cache.set(key, { uid });
-    const entry = this.#cache.get(key)!, { written, outcome } = entry;
+    const entry = this.#cache.get(key)!;
+    const { written, outcome } = entry;
     const isBehind = written && isOlder(cached.metadata.resourceVersion!, written.metadata.resourceVersion!);
-    const notification = isBehind ? written : cached, status = startStatus(notification, now);
+    const notification = isBehind ? written : cached;
+    const status = startStatus(notification, now);
     if (entry.isSending) return { await: "change" };
 
     if (outcome) recordOutcome(status, outcome, now);
@@ -101,7 +106,8 @@ export class NotificationReconciler {
     entry: CacheEntry,
     now: number,
   ): { delivery?: Delivery; after?: number | undefined } {
-    let after: number | undefined, update: CommitUpdate | undefined;
+    let after: number | undefined;
+    let update: CommitUpdate | undefined;
     try {
       if (this.inputs.isCacheLost()) after = CACHE_POLL_MS;
       else {
@@ -115,7 +121,8 @@ export class NotificationReconciler {
       setReady(status, error, now);
       return {};
     }
-    const ready = findCondition(status.conditions, "Ready"), message = status.pending;
+    const ready = findCondition(status.conditions, "Ready");
+    const message = status.pending;
     // A rejection stays visible until the next delivery.
     const isChecked = ready?.observedGeneration === status.observedGeneration &&
       (ready?.status === "True" || ready?.reason === "DeliveryRejected");
@@ -167,7 +174,8 @@ export class NotificationReconciler {
   }
 
   #send(notification: Notification, entry: CacheEntry, delivery: Delivery): void {
-    const { logger, metrics, signal } = this.ctx, key = keyOf(notification);
+    const { logger, metrics, signal } = this.ctx;
+    const key = keyOf(notification);
     const deliveries = metrics.counter(
       "convoy_notification_deliveries_total",
       "Number of attempts to send a message or a commit status, by type and by result: Delivered or the reason of the failure",

@@ -10,11 +10,12 @@ export interface ObservedCluster extends ClusterState {
 /** Groups members by cluster. Held and blocked Releases are ignored, unless the cluster has no others. */
 export function groupByCluster(all: readonly ObservedMember[]): ObservedCluster[] {
   return [...Map.groupBy(all, ({ cluster }) => cluster).values()].map((members) => {
-    const active = members.filter((m) => !m.excluded), blocked = members.find((m) => m.excluded === "Blocked");
+    const active = members.filter((m) => !m.excluded);
+    const blocked = members.find((m) => m.excluded === "Blocked");
     if (members.length === 1 || active.length === 0) return { ...blocked ?? members[0]!, members };
     const { cluster, steps, unreachableSince } = active[0]!;
-    const existing = active.filter((m) => m.health !== "None"),
-      unfinished = existing.filter((m) => m.health !== "Succeeded");
+    const existing = active.filter((m) => m.health !== "None");
+    const unfinished = existing.filter((m) => m.health !== "Succeeded");
     const isRolledOut = existing.length > 0 && existing.every((m) => m.rolledOutAt !== undefined);
     return {
       cluster,

@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { type Cluster, type Release, SET_UPDATED_AT } from "../../shared/api/mod.ts";
 import { readMemberState, readReachability } from "./member_state.ts";
 
-const AT = "2026-01-01T10:00:00Z", UPDATED_AT = "2026-01-01T11:00:00Z", LATER = "2026-01-01T12:00:00Z";
+const AT = "2026-01-01T10:00:00Z";
+const UPDATED_AT = "2026-01-01T11:00:00Z";
+const LATER = "2026-01-01T12:00:00Z";
 const TYPES = { A: "Applied", R: "RolloutSucceeded", H: "Healthy" } as const;
 const STATUSES = { T: "True", F: "False", U: "Unknown" } as const;
 

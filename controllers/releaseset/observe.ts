@@ -70,7 +70,8 @@ export function observeMembers(input: ObserveInput): { members: ObservedMember[]
   const byKey = Map.groupBy(input.releases, (release) => memberKey(release.spec.cluster.name, getItem(release)));
   const members: ObservedMember[] = [];
   for (const desired of input.desired) {
-    const { name: cluster } = desired.cluster.metadata, key = memberKey(cluster, desired.item);
+    const { name: cluster } = desired.cluster.metadata;
+    const key = memberKey(cluster, desired.item);
     const own = byKey.get(key) ?? [];
     byKey.delete(key);
     const live = own.find((r) => r.metadata.name === releaseName(set, cluster, desired.item)) ?? own[0];
@@ -106,7 +107,9 @@ export function observeMembers(input: ObserveInput): { members: ObservedMember[]
 }
 
 function observeMember(input: ObserveInput, desired: DesiredRelease, live: Release | undefined): ObservedMember {
-  const { cluster: object, item, steps } = desired, cluster = object.metadata.name, key = memberKey(cluster, item);
+  const { cluster: object, item, steps } = desired;
+  const cluster = object.metadata.name;
+  const key = memberKey(cluster, item);
   const reachability = readReachability(object);
   const lost = reachability.unreachableSince === undefined ? {} : { unreachableSince: reachability.unreachableSince };
   const member: ObservedMember = { key, cluster, item, steps, current: false, health: "None", live, ...lost };
@@ -146,7 +149,8 @@ function observeMember(input: ObserveInput, desired: DesiredRelease, live: Relea
       report(state.cause!.reason, state.cause!.message);
     }
   } else if (input.release(name) && !isCacheStale) {
-    const owner = setLabel(input.set.metadata.name), other = input.release(name)!;
+    const owner = setLabel(input.set.metadata.name);
+    const other = input.release(name)!;
     const isMember = other.metadata.labels?.[RELEASE_SET] === owner && other.spec.cluster.name !== cluster;
     return block(
       "NameTaken",
@@ -164,7 +168,8 @@ function observeMember(input: ObserveInput, desired: DesiredRelease, live: Relea
       awaitsSync: false,
     });
   }
-  const rejection = input.rejected.get(key), needsWrite = !member.current || member.needsPin;
+  const rejection = input.rejected.get(key);
+  const needsWrite = !member.current || member.needsPin;
   if (rejection && needsWrite && rejection.digest === content.digest && input.now - rejection.at < REJECTED_RETRY_MS) {
     member.needsPin = false;
     return block("Refused", rejection.message);

@@ -52,7 +52,8 @@ import {
  * Requeue delays with and without running updates. Release status changes trigger no reconcile, so the controller
  * polls its cache. Together with the delay of a Release's own status, each must stay below 10 s.
  */
-const BUSY_MS = 1_000, IDLE_MS = 7_000;
+const BUSY_MS = 1_000;
+const IDLE_MS = 7_000;
 /** How long the ConfigMaps that overrides reference are cached. */
 const CONFIG_MAP_TTL_MS = 10_000;
 
@@ -102,7 +103,8 @@ export class ReleaseSetReconciler {
     const now = clock.now();
     const cache = this.#getCache(key, set);
     const namespace = set.metadata.namespace ?? "";
-    const usable = listUsableClusters(this.deps, set), snapshots = listSnapshots(this.deps.repositories, set);
+    const usable = listUsableClusters(this.deps, set);
+    const snapshots = listSnapshots(this.deps.repositories, set);
     const informers = [
       releases,
       clusters,
@@ -121,7 +123,8 @@ export class ReleaseSetReconciler {
     };
     const listing = await cache.items.list(this.deps, set);
     if ("error" in listing) return await stop(listing.error);
-    const resolved = await this.#resolveSet(set, listing.items, cache, signal), desired = resolved.resolve(usable);
+    const resolved = await this.#resolveSet(set, listing.items, cache, signal);
+    const desired = resolved.resolve(usable);
     if (typeof desired === "string") return await stop(desired, "LimitExceeded");
     const deps = { ...this.deps, commits: cache.commits };
     const { pins, sources, waiting, ...revisions } = await resolveSources(deps, resolved, desired, signal);
@@ -280,7 +283,8 @@ export class ReleaseSetReconciler {
   }
 
   async #deleteReleases(set: ReleaseSet, groups: ItemRemovalPlan["delete"], signal: AbortSignal): Promise<void> {
-    const { client, clock, events } = this.deps, deleted: Release[] = [];
+    const { client, clock, events } = this.deps;
+    const deleted: Release[] = [];
     const soaks = set.spec.strategy.steps?.some(({ soak }) => soak);
     await inParallel(groups, async ({ releases: candidates, remaining, claimants }) => {
       const releases: Release[] = [];

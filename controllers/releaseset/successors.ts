@@ -28,7 +28,8 @@ export function checkSuccessor(
   if (excluded === "Observing") return "only observes";
   if (excluded) return `cannot be updated (${problem?.reason})`;
   if (!live) return "does not exist yet";
-  const { metadata, spec, status } = live, applied = findCondition(status?.conditions, "Applied");
+  const { metadata, spec, status } = live;
+  const applied = findCondition(status?.conditions, "Applied");
   // `current` is also true for a write that the cache does not show yet.
   if (!current || metadata.annotations?.[SET_REVISION] !== content?.digest) return "has not been updated yet";
   if (!applied || !isCurrent(applied, live)) return "has not been reconciled yet";
@@ -51,13 +52,15 @@ export async function isFullyClaimed(
   successors: readonly Release[],
   signal: AbortSignal,
 ): Promise<boolean> {
-  const versions = successors.map(({ metadata }) => metadata.resourceVersion).join(), cached = claims.get(release);
+  const versions = successors.map(({ metadata }) => metadata.resourceVersion).join();
+  const cached = claims.get(release);
   if (cached?.versions === versions) return cached.isClaimed;
   const read = async ({ metadata: { name, namespace = "" } }: Release) =>
     managedEntries(
       await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, { name, namespace }, { signal })),
     );
-  const unclaimed = new Set((await read(release)).map(entryId)), hasObjects = unclaimed.size > 0;
+  const unclaimed = new Set((await read(release)).map(entryId));
+  const hasObjects = unclaimed.size > 0;
   for (const successor of successors) {
     const active = activeRender(successor.status)?.renderRef;
     for (const entry of await read(successor)) if (entry.renderRef === active) unclaimed.delete(entryId(entry));

@@ -1,6 +1,7 @@
 /** Checks that the troubleshooting page explains the condition and event reasons that the loops report. */
 import assert from "node:assert/strict";
 import { findFiles } from "../../scripts/repository.ts";
+import { APPLIED_REASONS } from "../../shared/api/state/mod.ts";
 import { readPage } from "../support/docs/markdown.ts";
 
 /** The reason lists are union types, which do not exist at runtime, so the test reads the source text. */
@@ -11,7 +12,7 @@ const SOURCE = findFiles(/\.ts$/)
 /** Each pattern matches code whose capitalized string literals are reasons. The example proves that it still matches. */
 const PATTERNS: [example: string, pattern: RegExp][] = [
   // PeerDelayReason is internal and never appears in a status.
-  ["RenderFailed", /\btype (?!PeerDelayReason)\w+Reason =[^;]+/g],
+  ["Pruned", /\btype (?!PeerDelayReason)\w+Reason =[^;]+/g],
   ["SecretNotFound", /\btype TargetProblem =[^;]+/g],
   ["CRDNotUpgraded", /(?<="Warning",\s+)"\w+"/g],
   ["Drifted", /\breason: [^,;)\n]+/g],
@@ -32,7 +33,8 @@ function findUndocumented(source: string, page: string): string[] {
 }
 
 Deno.test("troubleshooting: every reason in the code has a table row", () => {
-  assert.deepEqual(findUndocumented(SOURCE, readPage("docs/troubleshooting.md")), []);
+  const applied = `type AppliedReason = ${JSON.stringify(Object.keys(APPLIED_REASONS))};`;
+  assert.deepEqual(findUndocumented(SOURCE + applied, readPage("docs/troubleshooting.md")), []);
 });
 
 Deno.test("troubleshooting: every pattern finds reasons in the code", () => {

@@ -93,7 +93,7 @@ async function readOverviews(release: Release, heartbeats: HeartbeatMonitor): Pr
   const series = (await metrics.text()).matchAll(/^convoy_release_state\{.*state="(\w+)"\} 1$/gm);
   return [
     [...new Set([report.state, ...report.flags])].join(),
-    String(cells.at(-1)),
+    String(cells[columns.findIndex(({ name }) => name === "State")]),
     row!.words.join(),
     [...series].map((match) => match[1]).join(),
   ];

@@ -12,7 +12,8 @@ const cell = (page: Page, label: string) => page.getByRole("link", { name: label
 Deno.test("the Fleet page", (t) =>
   withServer({}, async (server, as) => {
     await using browser = await startBrowser();
-    const admin = await as("admin", "system:masters"), page = await browser.open(await server.adminKubeconfig());
+    const admin = await as("admin", "system:masters");
+    const page = await browser.open(await server.adminKubeconfig());
 
     await t.step("starts empty, without the token in the address", async () => {
       await page.getByText("No Releases yet").waitFor();
@@ -91,7 +92,8 @@ Deno.test("watches recover from an outage and from 410, and work in more than si
     const admin = await as("admin", "system:masters");
     await putRelease(admin, "web", "east");
     const real = kubeconfigTransport(await server.adminKubeconfig(), { label: "test" });
-    let outage = new AbortController(), expired = 0;
+    let outage = new AbortController();
+    let expired = 0;
     const transport: Transport = {
       close: () => real.close(),
       async request(request) {

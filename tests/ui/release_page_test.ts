@@ -94,7 +94,8 @@ Deno.test("the Release page explains a failure, and each action previews its cha
   });
 
   await step("each action that reapplies lists the drift that it reverts", async () => {
-    const target = await system.cluster().client(), key = { namespace: "apps", name: "settings" };
+    const target = await system.cluster().client();
+    const key = { namespace: "apps", name: "settings" };
     await target.patch(CONFIG_MAPS, key, { type: "merge", body: { data: { currency: "USD" } } });
     target.close();
     await page.getByRole("region", { name: "Needs attention" }).getByText("/data/currency").waitFor();

@@ -49,7 +49,9 @@ export class NotifierHarness {
   }
 
   startNotifier(): void {
-    const abort = new AbortController(), { signal } = abort, { client } = this.system;
+    const abort = new AbortController();
+    const { signal } = abort;
+    const { client } = this.system;
     const informers = createInformerFactory({ client, clock: systemClock, logger: silentLogger, signal });
     const done = notifierRole.run({
       client,
@@ -91,7 +93,8 @@ export class NotifierHarness {
     const object = { apiVersion: API_VERSION, kind: resource.kind, metadata: { namespace: NS, ...metadata }, spec };
     let stored = await this.system.apply<T>(resource, object);
     if (status) stored = await this.system.client.update<T>(resource, { ...stored, status }, { subresource: "status" });
-    const informer = this.#running?.informers.for(resource), version = Number(stored.metadata.resourceVersion);
+    const informer = this.#running?.informers.for(resource);
+    const version = Number(stored.metadata.resourceVersion);
     if (informer) await eventually(() => Number(informer.get(keyOf(stored))?.metadata.resourceVersion) >= version);
     return stored;
   }
@@ -107,7 +110,8 @@ export class NotifierHarness {
     });
     await this.put(NOTIFICATIONS, { name }, { type: "Webhook", secretRef: { name }, ...spec });
     return await eventually(async () => {
-      const notification = await this.read(name), { metadata, status } = notification;
+      const notification = await this.read(name);
+      const { metadata, status } = notification;
       return status?.conditions?.[0]?.observedGeneration === metadata.generation ? notification : undefined;
     });
   }

@@ -33,10 +33,10 @@ const COLUMNS: Column<FleetRelease>[] = [
   },
   { title: "Namespace", cell: ({ metadata }) => metadata.namespace },
   { title: "Cluster", cell: ({ cluster }) => cluster },
-  { title: "State", width: "190px", cell: ({ state, words }) => <Badge tone={TONES[state]}>{words.join(", ")}</Badge> },
+  { title: "State", width: "230px", cell: ({ state, words }) => <Badge tone={TONES[state]}>{words.join(", ")}</Badge> },
   ...SIGNAL_TITLES.map((title, i) => ({
     title,
-    width: "112px",
+    width: "116px",
     cell: ({ tones, statuses }: FleetRelease) => <Badge tone={tones[i]!}>{statuses[i]}</Badge>,
   })),
   { title: "Revision", cell: ({ revision }) => <code title={revision}>{revision}</code> },
