@@ -1,7 +1,7 @@
 /** Describes drift and emits one event when it is first found. @module */
 import type { Release } from "../../shared/api/mod.ts";
 import type { EventRecorder } from "../../shared/kube/controller/mod.ts";
-import { entryId, type ManagedEntry } from "../../shared/status/inventory/mod.ts";
+import { entryId, isObserved, type ManagedEntry } from "../../shared/status/inventory/mod.ts";
 import { formatList, formatObjectCount, formatObjectRef } from "../live/mod.ts";
 import type { DriftCache, DriftResult, StoredDrift } from "./cache.ts";
 
@@ -11,7 +11,9 @@ const MAX_EVENTS = 5;
 /** Names a drifted or missing object, and the field managers that changed it. */
 export function describeDrift(entry: ManagedEntry, { state, changedBy = [] }: StoredDrift): string {
   const authors = changedBy.map(({ manager, time }) => time ? `${manager} at ${time}` : manager).join(", ");
-  return formatObjectRef(entry) + (state === "Missing" ? " (missing)" : authors && ` (changed by ${authors})`);
+  // An observed object may differ only because the source is ahead of the cluster.
+  const verb = isObserved(entry) ? "managed" : "changed";
+  return formatObjectRef(entry) + (state === "Missing" ? " (missing)" : authors && ` (${verb} by ${authors})`);
 }
 
 /** Emits events for drift that the entries do not record yet. Call it after the findings were stored. */
@@ -24,7 +26,8 @@ export function emitDriftEvents(
   const messages: string[] = [];
   for (const { entry, finding } of checked) {
     if (!finding || finding.state === "Unknown") continue;
-    const id = entryId(entry), drift: StoredDrift = finding;
+    const id = entryId(entry);
+    const drift: StoredDrift = finding;
     if (drift.state === "InSync") {
       reported.delete(id);
       continue;

@@ -1,4 +1,7 @@
 import assert from "node:assert/strict";
+import type { ReleaseInventory } from "../../shared/api/mod.ts";
+import { monitoredEntries } from "../../shared/status/inventory/mod.ts";
+import { describeDrift } from "./events.ts";
 import { configMap, createEnvironment } from "../../tests/support/observer/environment.ts";
 import { driftRole } from "./mod.ts";
 
@@ -25,4 +28,11 @@ Deno.test("O9: each drift causes one event, which a restart does not repeat", as
   await env.edit(cfg, { data: { a: "2" } }, "kubectl-edit");
   await env.untilCondition("shop", "InSync", "False/Drifted");
   assert.equal(env.events.length, 2);
+});
+
+Deno.test("G10: the manager of an observed object is not said to have changed it", () => {
+  const key = { group: "", kind: "ConfigMap", namespace: "t1", name: "cfg" };
+  const [entry] = monitoredEntries({ inventory: [{ ...key, observedRenderRef: "r1" }] } as ReleaseInventory);
+  const drift = { state: "Drifted" as const, changedBy: [{ manager: "argocd-controller" }] };
+  assert.equal(describeDrift(entry!, drift), "ConfigMap t1/cfg (managed by argocd-controller)");
 });
