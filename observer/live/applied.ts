@@ -1,6 +1,6 @@
 /** Determines from a Release's status which inventory entries have been applied. @module */
 import { activeRender, appliedRender, type Release, type ReleaseInventory } from "../../shared/api/mod.ts";
-import { isCurrent } from "../../shared/api/state/mod.ts";
+import { isCurrent, selectMode } from "../../shared/api/state/mod.ts";
 import { isObserved, type ManagedEntry, monitoredEntries } from "../../shared/status/inventory/mod.ts";
 import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
@@ -117,9 +117,12 @@ export function isRollingOut(release: Release): boolean {
  * Returns the message of `InSync` and `Healthy` if the active Render is applied and has no objects to monitor, and undefined
  * otherwise.
  */
-export function describeEmptyRender({ spec, status }: Release): string | undefined {
+export function describeEmptyRender(release: Release): string | undefined {
+  const { status } = release;
   const applied = appliedRender(status);
-  if (!applied || applied !== activeRender(status) || status?.waves?.length || !isManaging(spec)) return undefined;
+  if (!applied || applied !== activeRender(status) || status?.waves?.length || selectMode(release) !== "Manage") {
+    return undefined;
+  }
   return applied.objects > 0
     ? "The Render has only hooks or a chart's crds/, which are not monitored"
     : "The Render has no objects";
@@ -127,11 +130,7 @@ export function describeEmptyRender({ spec, status }: Release): string | undefin
 
 /** Reports whether a Render without objects to monitor is rolling out. Only the Release's status shows when it is applied. */
 export function awaitsEmptyRender(release: Release, inventory: ReleaseInventory | undefined): boolean {
-  return isManaging(release.spec) && inventory !== undefined &&
+  return selectMode(release) === "Manage" && inventory !== undefined &&
     monitoredEntries(inventory).every(({ stale }) => stale) &&
     describeEmptyRender(release) === undefined;
-}
-
-function isManaging({ observeOnly, desiredState }: Release["spec"]): boolean {
-  return !observeOnly && desiredState !== "Retired";
 }

@@ -57,3 +57,16 @@ Deno.test("an empty render without allowEmpty is neither Healthy nor InSync", as
   assert.match(await readCondition(simulation, "Healthy"), /^Unknown NotAssessed/);
   assert.match(await readCondition(simulation, "InSync"), /^Unknown NotChecked/);
 });
+
+Deno.test("a retired Release that is activated again does not count as empty", async () => {
+  await using simulation = await startWithRelease({ web: deployment("web") });
+  await simulation.applyRelease({ ...SPEC, desiredState: "Retired" });
+  await simulation.runUntilIdle(MINUTE);
+  simulation.kill("manager", Infinity);
+  await simulation.applyRelease({ ...SPEC, suspend: true });
+  for (let i = 0; i < 2; i++) {
+    await simulation.runUntilIdle(MINUTE);
+    for (const type of ["Healthy", "InSync"]) assert.match(await readCondition(simulation, type), /^Unknown/);
+    simulation.restartProcess();
+  }
+});
