@@ -126,4 +126,29 @@ Deno.test("health on a real control plane", async (t) => {
     await setStatus(PODS, { conditions: [{ type: "Ready", status: "False" }] }, pod!.metadata.name);
     await untilHealthy("web", "False", /Deployment/);
   });
+
+  await t.step("U6: after a bad template is reverted, the cause names the StatefulSet's Pod to delete", async () => {
+    const commit = (podFields: string) =>
+      system.repository.commit({
+        "store/set.yaml": `apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: store, namespace: ${TARGET_NS}}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: store}}
+  template:
+    metadata: {labels: {app: store}}
+    spec: {${podFields}containers: [{name: c, image: img}]}
+`,
+      });
+    await commit("");
+    await system.addRelease("store");
+    await system.untilRolledOut("store");
+    await commit("nodeSelector: {disk: none}, ");
+    await untilHealthy("store", "Unknown", /ready; pod cannot be scheduled/);
+    await commit("");
+    await untilHealthy("store", "Unknown", /outdated template.*kubectl delete pod store-1 -n kube-health\)/);
+    await cluster.client.delete(PODS, key("store-1"));
+    await system.untilRolledOut("store");
+  });
 });

@@ -71,11 +71,11 @@ export function assessCustom(
     return progressing("the controller has not reported readiness yet");
   }
   const health = findUnrecognizedHealth(status);
-  if (health) return unverified(`no health rule recognizes the value of ${health.path}`);
+  if (health) return unverified(`no health rule matches the value of ${health.path}`);
   if (result) return result;
   const isRecognized = required ||
     rule?.waitsWhile?.some((match) => "field" in match && selectFields(object, match.field).length > 0);
-  return isRecognized ? healthy(NO_PROBLEM) : unverified(`${NO_PROBLEM}, but no health rule recognizes it`);
+  return isRecognized ? healthy(NO_PROBLEM) : unverified(`${NO_PROBLEM}, but no health rule matches it`);
 }
 
 function unverified(reason: string): Assessment {
