@@ -51,6 +51,7 @@ export const LONG_FILES: readonly string[] = [
   "tests/system/lifecycle_edges_test.ts",
   "tests/system/lifecycle_test.ts",
   "tests/system/waves_test.ts",
+  "tests/upgrade/holds_test.ts",
 ];
 
 const inFolder = (name: string) => (file: string): boolean => file.startsWith(`tests/${name}/`);

@@ -15,7 +15,7 @@ export function delayWrites(inner: Transport, clock: Clock, delay: WriteDelay): 
   const request = async (r: TransportRequest) => {
     const path = r.path.split("?")[0]!;
     if (r.method === "GET" && pendingDeletions.has(path)) {
-      const { status } = failure(404, "NotFound", "not found");
+      const { status } = failure(404, "NotFound", "not found", { name: path.split("/").at(-1)! });
       return { status: 404, headers: {}, text: async () => JSON.stringify(status), async *lines() {} };
     }
     const info = parseRequest(r.method, r.path);

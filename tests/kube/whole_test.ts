@@ -1,0 +1,25 @@
+/** A short run of the whole-system test, with a real control plane, git and registries. `CONVOY_SEED` selects it. */
+import assert from "node:assert/strict";
+import { startRealPlatform } from "../whole/platform/real.ts";
+import { runSeed } from "../whole/run.ts";
+import { formatScript, parseScript } from "../whole/script.ts";
+import { realCluster } from "./suite.ts";
+
+/** Every source and every renderer. */
+const APPS = parseScript(`
+  app a jsonnet configmap child
+  app b kustomize hook depends child
+  app c values secret correct
+  app d oci manual tenant
+  app e helm set
+`);
+
+Deno.test("a random sequence of actions and faults passes all checks on a real control plane", async () => {
+  await using real = await realCluster();
+  const { failure, script } = await runSeed(Number(Deno.env.get("CONVOY_SEED") ?? 1), {
+    startPlatform: () => startRealPlatform(real),
+    actions: Deno.env.get("CONVOY_LONG") ? 60 : 12,
+    maxSleepSeconds: 8,
+  }, APPS);
+  assert.equal(failure, undefined, `${failure?.rule}: ${failure?.message}\n${formatScript(script)}`);
+});

@@ -1,0 +1,113 @@
+/** The form of an action, and helpers to define one. @module */
+import type { Random } from "../../history/random.ts";
+import type { CommandResult } from "../../support/system/run_convoy.ts";
+import type { App } from "../model/app.ts";
+import type { ReleaseModel } from "../model/release.ts";
+import type { World } from "../world.ts";
+
+/** Something that a user or the surroundings can do. */
+export interface Action {
+  /** How often the action is chosen, relative to the others. */
+  weight: number;
+  /** Actions of a group are enabled together. Each seed enables some groups, and all actions without one. */
+  group?: string;
+  /** Returns random arguments, or undefined if the action makes no sense now. */
+  choose(world: World, random: Random): string[] | undefined;
+  /** Performs the action and records it in the model. It must accept any state, because shrinking removes steps. */
+  run(world: World, args: readonly string[]): Promise<void>;
+  /** Returns the steps with which a user would end the action's effects, so that everything can converge. */
+  finish?(world: World): string[][];
+}
+
+interface TargetAction<T> extends Omit<Action, "choose" | "run"> {
+  /** Whether the action is worth trying on the target. @default always */
+  suits?(target: T, world: World): boolean;
+  /** Returns the arguments after the target's name. */
+  vary?(random: Random, target: T): string[];
+  run(world: World, target: T, args: readonly string[]): Promise<void>;
+}
+
+function onTarget<T extends { name: string }>(list: (world: World) => readonly T[], action: TargetAction<T>): Action {
+  return {
+    ...action,
+    choose(world, random) {
+      const target = random.pick(list(world).filter((target) => action.suits?.(target, world) ?? true));
+      return target && [target.name, ...action.vary?.(random, target) ?? []];
+    },
+    async run(world, [name, ...args]) {
+      const target = list(world).find((target) => target.name === name);
+      if (target) await action.run(world, target, args);
+    },
+  };
+}
+
+/** Defines an action whose first argument is an application. */
+export function onApp(action: TargetAction<App>): Action {
+  return onTarget((world) => world.apps, action);
+}
+
+/** Defines an action whose first argument is a Release that exists. */
+export function onRelease(action: TargetAction<ReleaseModel>): Action {
+  return onTarget(listExisting, action);
+}
+
+export function listExisting(world: World): ReleaseModel[] {
+  return world.releases.filter((release) => {
+    const stored = world.readRelease(release);
+    return stored && !stored.metadata.deletionTimestamp;
+  });
+}
+
+/** Returns a `finish` function that runs the step for each Release that needs it. */
+export function finishEach(
+  name: string,
+  needs: (release: ReleaseModel, world: World) => unknown,
+): (world: World) => string[][] {
+  return (world) =>
+    listExisting(world).filter((release) => needs(release, world)).map((release) => [name, release.name]);
+}
+
+export function maybeWait(random: Random): string[] {
+  return random.chance(0.3) ? ["--wait"] : [];
+}
+
+/** Runs `convoy COMMAND RELEASE FLAGS`, and calls `record` if the API server has stored the request. */
+export function request(
+  world: World,
+  release: ReleaseModel,
+  [command, ...flags]: readonly string[],
+  record: () => void,
+): Promise<CommandResult> {
+  const read = (): string => {
+    const stored = world.readRelease(release);
+    return JSON.stringify([
+      stored?.spec.lifecycle,
+      stored?.metadata.annotations?.["convoy.kumodo.io/sync-requested-at"],
+    ]);
+  };
+  const before = read();
+  const timeout = flags.includes("--wait") ? ["--timeout", "15"] : [];
+  const args = [command!, release.name, "--namespace", release.app.namespace, ...flags, ...timeout];
+  return world.run(args, () => {
+    release.lastRequestStep = world.step;
+    record();
+  }, () => read() !== before);
+}
+
+/** Whether nothing but the ordering between Releases could hold back a request. */
+export function isWritable(world: World, release: ReleaseModel): boolean {
+  const { paused, retired } = release.requests;
+  const { observeOnly, isRemoved } = release.app.currentSettings;
+  const isObserved = observeOnly || world.readRelease(release)?.spec.observeOnly;
+  return (paused ?? retired) === undefined && !isObserved && !isRemoved && !release.isUnmatched;
+}
+
+/** Records that the Release may be deleted, and whether its objects then have to stay. */
+export function allowDeletion(world: World, release: ReleaseModel): void {
+  const { app } = release;
+  const isObserved = app.currentSettings.observeOnly;
+  release.isBeingDeleted = true;
+  release.lastRequestStep = world.step;
+  release.hasOrphans ||= app.has("orphan") || isObserved || world.readRelease(release)?.spec.observeOnly === true;
+  release.mayUninstall ||= !app.has("orphan") && !(isObserved && !app.has("child"));
+}

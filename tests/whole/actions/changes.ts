@@ -1,0 +1,182 @@
+/** Changes to sources, specs and referenced inputs. @module */
+import {
+  CONFIG_MAPS,
+  FETCH_REQUESTED_AT,
+  GIT_REPOSITORIES,
+  HELM_REGISTRIES,
+  OCI_REGISTRIES,
+  RELEASE_SETS,
+  RELEASES,
+  SECRETS,
+} from "../../../shared/api/mod.ts";
+import { hasReason } from "../../../shared/kube/client/mod.ts";
+import { type App, type Content, type Defect, DEFECTS, type Settings } from "../model/app.ts";
+import { formatPassword } from "../model/expected.ts";
+import { buildOwner, SOURCE } from "../model/fixtures.ts";
+import type { World } from "../world.ts";
+import { type Action, allowDeletion, onApp } from "./action.ts";
+
+function canHave(app: App, defect: Defect): boolean {
+  if (defect === "template") return app.has("secret") && app.has("helm");
+  return defect === "hook" ? app.has("hook") : defect === "syntax" || defect === "image" || app.has("secret");
+}
+
+/** The edits that a commit can contain, by their word in a script. */
+function edit(world: World, app: App, content: Content, word: string): Content {
+  const token = world.createToken();
+  const defect = DEFECTS.find((defect) => defect === word && canHave(app, defect));
+  if (defect || word === "own") return { ...content, own: token, defect };
+  if (word === "lib") return { ...content, lib: token };
+  if (word === "extra") return { ...content, hasExtra: !content.hasExtra };
+  if (word === "override" && (app.has("helm") || app.has("jsonnet"))) {
+    return { ...content, override: content.override ? undefined : token };
+  }
+  if (word === "option" && content.settings) return { ...content, settings: { ...content.settings, option: token } };
+  if (word === "rename" && app.has("item")) return { ...content, directory: `${app.name}x` };
+  if (word === "revert") {
+    return {
+      ...(app.revisions.at(-2) ?? app.head).value,
+      directory: content.directory,
+      ...content.settings && { settings: content.settings },
+    };
+  }
+  return content;
+}
+
+/** Annotates the sources as a webhook does. */
+async function requestFetch(world: World, apps: readonly App[]): Promise<void> {
+  const kinds = apps.map((app) => app.isInGit ? GIT_REPOSITORIES : app.has("oci") ? OCI_REGISTRIES : HELM_REGISTRIES);
+  const body = { metadata: { annotations: { [FETCH_REQUESTED_AT]: `step ${world.step}` } } };
+  for (const kind of new Set(kinds)) {
+    await world.convoy.client.patch(kind, { namespace: "default", name: SOURCE }, { type: "merge", body });
+  }
+}
+
+function touch(world: World, app: App): void {
+  for (const release of world.listReleases(app)) release.lastRequestStep = world.step;
+}
+
+/** Changes a spec, with a commit for a child. Returns false if the API server rejects the change. */
+export async function changeSettings(world: World, app: App, change: Partial<Settings>): Promise<boolean> {
+  const value = { ...app.currentSettings, ...change };
+  touch(world, app);
+  if (app.has("child")) {
+    await world.publish(new Map([[app, { ...app.head.value, settings: value }]]));
+    await requestFetch(world, [app]);
+    return true;
+  }
+  if (world.listReleases(app).some(({ requests }) => requests.deleted !== undefined)) return false;
+  try {
+    await world.apply(app.has("set") ? RELEASE_SETS : RELEASES, buildOwner(app, value));
+  } catch (error) {
+    if (hasReason(error, "Invalid")) return false;
+    throw error;
+  }
+  app.settings.push({ value, step: world.step });
+  if (value.isNarrowed) allowDeletion(world, world.listReleases(app)[1]!);
+  return true;
+}
+
+export async function applyInputs(world: World, app: App): Promise<void> {
+  const head = { apiVersion: "v1", metadata: { namespace: app.namespace, name: `${app.name}-input` } };
+  const data = { setting: app.configMap.at(-1)!.value };
+  const stringData = { password: formatPassword(app.secret.at(-1)!.value) };
+  if (app.has("configmap")) await world.apply(CONFIG_MAPS, { ...head, kind: "ConfigMap", data });
+  if (app.has("secret")) await world.apply(SECRETS, { ...head, kind: "Secret", stringData });
+}
+
+function changeInput(trait: "configmap" | "secret", history: "configMap" | "secret"): Action {
+  return onApp({
+    weight: 3,
+    suits: (app) => app.has(trait),
+    async run(world, app) {
+      if (!app.has(trait)) return;
+      touch(world, app);
+      app[history].push({ value: world.createToken(), step: world.step });
+      await applyInputs(world, app);
+    },
+  });
+}
+
+export const CHANGES: Record<string, Action> = {
+  /** `commit APP:EDIT...` publishes one revision with all the edits. With the word `polled`, no webhook announces it. */
+  commit: {
+    weight: 24,
+    choose(world, random) {
+      const apps = random.chance(0.3) ? world.apps : [random.pick(world.apps)];
+      const edits = apps.flatMap((app) => {
+        const defects = DEFECTS.filter((defect) => canHave(app, defect));
+        const word = random.pick(["own", "own", "own", "lib", "lib", "override", "extra", "extra", "revert"]);
+        const words = [random.chance(0.25) ? random.pick(defects) : word];
+        if (app.has("child") && random.chance(0.4)) words.push("option");
+        if (app.has("item") && random.chance(0.15)) words.push("rename");
+        return words.map((word) => `${app.name}:${word}`);
+      });
+      return random.chance(0.2) ? [...edits, "polled"] : edits;
+    },
+    async run(world, edits) {
+      const changed = new Map<App, Content>();
+      for (const [name, word] of edits.map((text) => text.split(":"))) {
+        const app = world.apps.find((app) => app.name === name);
+        if (!app) continue;
+        changed.set(app, edit(world, app, changed.get(app) ?? app.head.value, word!));
+        touch(world, app);
+      }
+      await world.publish(changed);
+      if (!edits.includes("polled")) await requestFetch(world, [...changed.keys()]);
+    },
+    finish(world) {
+      const edits = world.apps.filter(({ head }) => head.value.defect).map(({ name }) => `${name}:own`);
+      return edits.length > 0 ? [["commit", ...edits]] : [];
+    },
+  },
+
+  values: onApp({
+    weight: 4,
+    suits: (app) => app.has("values"),
+    async run(world, app) {
+      if (!app.has("values")) return;
+      touch(world, app);
+      app.values.push({ value: world.createToken(), step: world.step });
+      await world.publish(new Map(), true);
+    },
+  }),
+
+  configmap: changeInput("configmap", "configMap"),
+  secret: changeInput("secret", "secret"),
+
+  option: onApp({
+    weight: 3,
+    run: async (world, app) => void await changeSettings(world, app, { option: world.createToken() }),
+  }),
+
+  /** Adds or removes an image override. */
+  image: onApp({
+    weight: 3,
+    group: "overlay",
+    async run(world, app) {
+      await changeSettings(world, app, { imageTag: app.currentSettings.imageTag ? undefined : world.createToken() });
+    },
+  }),
+
+  /** Starts or ends observe-only. */
+  observe: onApp({
+    weight: 4,
+    group: "observe",
+    run: async (world, app) => void await changeSettings(world, app, { observeOnly: !app.currentSettings.observeOnly }),
+    finish: (world) => world.apps.filter((app) => app.currentSettings.observeOnly).map(({ name }) => ["observe", name]),
+  }),
+
+  /** Starts or ends manual sync. */
+  manual: onApp({
+    weight: 2,
+    group: "manual",
+    suits: (app) => !app.has("set") && !app.has("child"),
+    async run(world, app) {
+      if (app.has("set") || app.has("child")) return;
+      if (!await changeSettings(world, app, { isManual: !app.currentSettings.isManual })) return;
+      // An earlier request approves nothing.
+      for (const release of world.listReleases(app)) release.approvedStep = -1;
+    },
+  }),
+};

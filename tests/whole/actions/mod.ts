@@ -1,0 +1,9 @@
+/** Every action, by its first word in a script. @module */
+import type { Action } from "./action.ts";
+import { BACKUP } from "./backup.ts";
+import { CHANGES } from "./changes.ts";
+import { FAULTS } from "./faults.ts";
+import { FLEET } from "./fleet.ts";
+import { REQUESTS } from "./requests.ts";
+
+export const ACTIONS: Readonly<Record<string, Action>> = { ...BACKUP, ...FLEET, ...CHANGES, ...REQUESTS, ...FAULTS };

@@ -1,0 +1,265 @@
+/** The commands that hold, release or deploy one Release, each with the result that its help promises. @module */
+import { join } from "node:path";
+import { checkClaims } from "../checks/claims.ts";
+import { isContained } from "../model/expected.ts";
+import type { ReleaseModel } from "../model/release.ts";
+import { readAppliedReason, readWait } from "../reporters.ts";
+import type { World } from "../world.ts";
+import { type Action, finishEach, isWritable, maybeWait, onRelease, request } from "./action.ts";
+
+/** Requires the result when a command with `--wait` has succeeded, and otherwise soon. */
+async function expectResult(
+  world: World,
+  release: ReleaseModel,
+  [command, ...flags]: readonly string[],
+  record: () => void,
+  result: { description: string; isMet(): boolean; isDue?(): boolean },
+): Promise<void> {
+  const { code } = await request(world, release, [command!, ...flags], () => {
+    record();
+    if (isWritable(world, release) && (result.isDue?.() ?? true)) {
+      world.expect(release, command!, result.description, result.isMet);
+    }
+  });
+  if (code !== 0 || !flags.includes("--wait") || await world.runUntil(result.isMet, 2 * world.platform.lagMs)) return;
+  const message = `convoy ${command} ${release.name} --wait succeeded, but it is not true that ${result.description}`;
+  world.report({ rule: `command/${command}/wait`, message, release });
+}
+
+/** Records the pin that the API server has stored for the request. */
+function recordPin(world: World, release: ReleaseModel): void {
+  const { spec: { pin }, status } = world.readRelease(release)!;
+  const text = pin?.revision ?? status?.renders?.find(({ renderRef }) => renderRef === pin?.renderRef)?.revision;
+  const revision = release.app.findRevision(text);
+  if (!revision) {
+    return world.report({ rule: "command/pin", message: `${release.name} is pinned to "${text}"`, release });
+  }
+  release.requests.pin = { revision, step: world.step };
+  release.pinned.add(revision);
+}
+
+/** Whether the cluster has the pinned revision, which must have been healthy before if `hasRun` is set. */
+function isAtPin(world: World, release: ReleaseModel, hasRun: boolean): boolean {
+  return world.listVersions(release.app).some((version) =>
+    release.app.isAt(version.revision, release.requests.pin?.revision) && isContained(version, release.live.objects) &&
+    (!hasRun || release.hasRun(version))
+  );
+}
+
+/** Whether the objects of a rollout cannot be held up by a failing hook, an unhealthy wave or a rejection. */
+function canComplete(world: World, release: ReleaseModel): boolean {
+  return !release.requests.pin?.revision.value.defect && !world.crashing.has(release);
+}
+
+/** Whether the Release has finished a rollout, and has not started another. */
+function isSteady(world: World, release: ReleaseModel): boolean {
+  return world.readRelease(release)?.status?.history?.at(-1)?.result === "Succeeded" && "web" in release.live.objects;
+}
+
+async function sync(world: World, release: ReleaseModel, flags: readonly string[]): Promise<void> {
+  const { app } = release;
+  const { head } = app;
+  const { status } = world.readRelease(release)!;
+  const startedAt = world.now;
+  const names: Record<string, string | undefined> = { pending: status?.next?.renderRef, deployed: status?.renderRef };
+  const args = flags.flatMap((flag) => flag in names ? names[flag] ? ["--revision", names[flag]] : [] : [flag]);
+  const approves = !(flags.includes("deployed") && names["deployed"]);
+  const fetches = !args.includes("--no-fetch") && !args.includes("--revision") && !app.has("set");
+  const result = await request(world, release, ["sync", ...args], () => {
+    if (approves) release.approvedStep = Infinity;
+    const newest = world.findNewest(app);
+    const isOrdered = app.dependency || app.clusterWave > 0 || app.has("child");
+    if (!fetches || !newest || head.value.defect || release.isHeld || isOrdered || !canComplete(world, release)) return;
+    const isMet = (): boolean => isContained(newest, release.live.objects) && !release.live.isDrifted;
+    world.expect(release, "sync", "the newest revision is applied", isMet);
+  });
+  if (!args.includes("--wait")) return;
+  await world.runUntil(() => false, world.platform.lagMs);
+  const claims = readWait("sync --wait", release, result, fetches ? head.id : undefined);
+  // With the name of a Render, the command reports on that Render, although a newer one may be waiting.
+  const isNamed = args.includes("--revision");
+  checkClaims(world, claims.map((claim) => isNamed ? { ...claim, says: ["applied", "rolledOut"] } : claim), startedAt);
+}
+
+export const REQUESTS: Record<string, Action> = {
+  pause: onRelease({
+    weight: 4,
+    group: "pause",
+    run: async (world, release) =>
+      void await request(world, release, ["pause"], () => release.requests.paused ??= world.step),
+  }),
+
+  unpause: onRelease({
+    weight: 6,
+    suits: ({ requests }) => requests.paused !== undefined,
+    run: async (world, release) =>
+      void await request(world, release, ["unpause"], () => release.requests.paused = undefined),
+    finish: finishEach("unpause", ({ requests }) => requests.paused !== undefined),
+  }),
+
+  /** `pin RELEASE applied|previous|latest` */
+  pin: onRelease({
+    weight: 3,
+    group: "pin",
+    vary: (random) => [random.pick(["applied", "previous", "latest"])],
+    run: (world, release, [render = "applied"]) =>
+      expectResult(world, release, ["pin", "--render", render], () => recordPin(world, release), {
+        description: "the pinned revision is applied",
+        isMet: () => isAtPin(world, release, false),
+        isDue: () => canComplete(world, release),
+      }),
+  }),
+
+  rollback: onRelease({
+    weight: 6,
+    group: "pin",
+    suits: ({ app }) => app.revisions.length > 1,
+    vary: maybeWait,
+    run: (world, release, flags) =>
+      expectResult(world, release, ["rollback", ...flags], () => recordPin(world, release), {
+        description: "a revision that has been healthy is applied",
+        isMet: () => isAtPin(world, release, true),
+        isDue: () => !world.crashing.has(release),
+      }),
+  }),
+
+  unpin: onRelease({
+    weight: 4,
+    suits: ({ requests }) => requests.pin !== undefined,
+    run: async (world, release) =>
+      void await request(world, release, ["unpin"], () => release.requests.pin = undefined),
+    finish: finishEach("unpin", ({ requests }) => requests.pin),
+  }),
+
+  mutate: onRelease({
+    weight: 4,
+    group: "mutate",
+    async run(world, release) {
+      const hotfix = world.createToken();
+      const file = join(world.platform.dir, "hotfix.json");
+      const target = { kind: "ConfigMap", name: `${release.app.name}-config` };
+      await Deno.writeTextFile(
+        file,
+        JSON.stringify({ mutations: [{ name: "hotfix", target, mergePatch: { data: { hotfix } } }] }),
+      );
+      const isDue = isSteady(world, release);
+      await expectResult(world, release, ["mutate", "-f", file], () => release.requests.hotfix = hotfix, {
+        description: "the ConfigMap is patched",
+        isMet: () => release.live.hotfix === hotfix,
+        isDue: () => isDue && !release.app.head.value.defect?.match(/hook/),
+      });
+    },
+  }),
+
+  unmutate: onRelease({
+    weight: 2,
+    suits: ({ requests }) => requests.hotfix !== undefined,
+    run: async (world, release) =>
+      void await request(world, release, ["mutate", "--clear"], () => release.requests.hotfix = undefined),
+    finish: finishEach("unmutate", ({ requests }) => requests.hotfix),
+  }),
+
+  /** `sync RELEASE [--no-fetch|pending|deployed] [--wait]`. The two words pass the name of that Render. */
+  sync: onRelease({
+    weight: 7,
+    vary: (random, { app }) => [
+      ...random.pick([[], [], ["--no-fetch"], ...app.currentSettings.isManual ? [["pending"], ["deployed"]] : []]),
+      ...maybeWait(random),
+    ],
+    run: sync,
+    finish: finishEach("sync", (release, world) =>
+      readAppliedReason(world.readRelease(release)) === "WaitingForSync" ||
+      release.live.isDrifted && !release.app.has("correct") ||
+      // The manual asks for a sync after a hook has failed and after an automatic rollback. A fault can cause both.
+      (world.lastFaultStep >= 0 || world.hasCrashed) &&
+        /"(HookFailed|RolledBack|RollbackFailed)"/.test(
+          JSON.stringify(world.readRelease(release)?.status?.conditions),
+        )),
+  }),
+
+  /** `wait RELEASE [AGE]` waits for the newest revision, or for one that many revisions earlier. */
+  wait: onRelease({
+    weight: 4,
+    vary: (random) => random.chance(0.3) ? ["1"] : [],
+    async run(world, release, [age = "0"]) {
+      const { app, name } = release;
+      const { id } = app.revisions.at(-1 - Number(age)) ?? app.head;
+      const revision = app.has("oci") ? `sha256:${id}` : id;
+      const startedAt = world.now;
+      const result = await world.run([
+        "wait",
+        name,
+        "--namespace",
+        app.namespace,
+        "--revision",
+        revision,
+        "--timeout",
+        "20",
+      ]);
+      await world.runUntil(() => false, world.platform.lagMs);
+      checkClaims(world, readWait("wait", release, result, revision), startedAt);
+    },
+  }),
+
+  restart: onRelease({
+    weight: 2,
+    group: "lifecycle",
+    suits: ({ live, requests }) => live.replicas === 1 && requests.suspended === undefined,
+    vary: maybeWait,
+    async run(world, release, flags) {
+      const before = release.live;
+      const isDue = isSteady(world, release);
+      await expectResult(world, release, ["restart", ...flags], () => {}, {
+        description: "the pods are replaced",
+        isMet: () =>
+          release.live.podAnnotations !== before.podAnnotations || !before.objects["web"] || before.replicas === 0,
+        isDue: () => isDue,
+      });
+    },
+  }),
+
+  suspend: onRelease({
+    weight: 3,
+    group: "lifecycle",
+    vary: maybeWait,
+    run: (world, release, flags) =>
+      expectResult(world, release, ["suspend", ...flags], () => {
+        Object.assign(release.requests, { suspended: world.step, retired: undefined });
+      }, {
+        description: "the Deployment is scaled to zero",
+        isMet: () => release.live.replicas === 0 || !release.live.objects["web"] || release.hasOrphans,
+      }),
+  }),
+
+  retire: onRelease({
+    weight: 3,
+    group: "lifecycle",
+    vary: maybeWait,
+    run: (world, release, flags) =>
+      expectResult(world, release, ["retire", ...flags], () => {
+        Object.assign(release.requests, { suspended: undefined, retired: release.requests.retired ?? world.step });
+        release.mayUninstall = true;
+      }, {
+        description: "the objects are deleted",
+        isMet: () =>
+          release.hasOrphans ||
+          Object.keys(release.live.objects).every((name) => name === "extra" && release.app.has("keep")),
+      }),
+  }),
+
+  resume: onRelease({
+    weight: 6,
+    suits: ({ requests }) => (requests.suspended ?? requests.retired) !== undefined,
+    vary: maybeWait,
+    run: (world, release, flags) =>
+      expectResult(world, release, ["resume", ...flags], () => {
+        Object.assign(release.requests, { suspended: undefined, retired: undefined });
+      }, {
+        description: "the Deployment has its replicas",
+        isMet: () => release.live.replicas === 1 && "web" in release.live.objects,
+        // Like any other rollout, it waits for dependencies and cluster waves, and for a revision that works.
+        isDue: () => false,
+      }),
+    finish: finishEach("resume", ({ requests }) => (requests.suspended ?? requests.retired) !== undefined),
+  }),
+};

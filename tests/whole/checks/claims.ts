@@ -1,0 +1,160 @@
+/** Check 1: whatever reports a success is true of the cluster. @module */
+import { formatObjects, isContained, type Version } from "../model/expected.ts";
+import type { ReleaseModel, Snapshot } from "../model/release.ts";
+import type { World } from "../world.ts";
+
+/** The manual allows a status to be 10 seconds behind the cluster. */
+const OBSERVER_LAG_MS = 15_000;
+/** The time within which a result must be marked as stale or unknown during a fault. */
+const STALE_MS = 120_000;
+
+export interface Claim {
+  reporter: string;
+  release: ReleaseModel;
+  /** The revision as the reporter names it. */
+  revision: string | undefined;
+  says: readonly Statement[];
+  /** A stored condition is not marked as stale while its loop is down. */
+  isStored?: boolean;
+}
+
+interface Subject extends Claim {
+  world: World;
+  /** The snapshots that could have been current when the report was made. */
+  snapshots: Snapshot[];
+  /** All versions with the reported revision. */
+  versions: Version[];
+  /** Those of them that the cluster contains. */
+  deployed: Version[];
+}
+
+/** Each statement returns what contradicts it, if anything. */
+const STATEMENTS = {
+  /** The cluster has the objects of the revision. */
+  applied: ({ deployed, versions }) =>
+    deployed.length === 0 &&
+    `the revision renders to ${versions.length > 0 ? formatObjects(versions.at(-1)!.objects) : "nothing"}`,
+
+  /** The objects also reflect the current spec, mutations and referenced inputs. */
+  current({ world, release, deployed, snapshots }) {
+    const { app, requests } = release;
+    if (!snapshots.some(({ hotfix, objects }) => hotfix === requests.hotfix || !objects["config"])) {
+      return `the mutation is ${requests.hotfix}`;
+    }
+    // A pin names a stored Render, and a set decides when its Releases get a change.
+    if (requests.pin || app.has("set")) return false;
+    const current = deployed.filter(({ settings }) => app.has("child") || settings === app.currentSettings);
+    if (current.length === 0) return `the spec is ${JSON.stringify(app.currentSettings)}`;
+    const changedStep = Math.max(app.configMap.at(-1)!.step, app.secret.at(-1)!.step);
+    // The values repository is polled, so only the convergence check can require its newest commit.
+    const isDue = world.isSeen(changedStep) && app.values.length === 1;
+    return isDue && !current.some(({ hasCurrentInputs }) => hasCurrentInputs) && "a referenced input has changed";
+  },
+
+  /** The hook has succeeded, the objects have been healthy, and removed objects are pruned or named as held. */
+  rolledOut({ world, release, deployed, snapshots }) {
+    const hooked = deployed.filter(({ hook }) => !hook || release.succeededHooks.has(hook));
+    if (hooked.length === 0) return "its hook has not succeeded";
+    if (!hooked.some((version) => release.hasRun(version))) return "its objects have never been healthy";
+    const messages = JSON.stringify(world.readRelease(release)?.status?.conditions);
+    const mayStay = (name: string): boolean =>
+      release.hasOrphans || name === "extra" && release.app.has("keep") ||
+      messages.includes(`${release.app.name}-${name}`);
+    const isPruned = (version: Version): boolean =>
+      snapshots.some(({ objects }) => Object.keys(objects).every((name) => name in version.objects || mayStay(name)));
+    return !hooked.some(isPruned) && "a removed object was not pruned";
+  },
+
+  running: ({ snapshots }) =>
+    snapshots.every(({ replicas, objects }) => replicas === 0 && objects["web"]) && "it is scaled to zero",
+
+  unpinned: ({ release }) => release.requests.pin !== undefined && "it does not show the pin",
+
+  unmutated: ({ snapshots }) => snapshots.every(({ hotfix }) => hotfix) && "it does not show the mutation",
+
+  healthy: (subject) =>
+    isNeverObserved(subject, ({ unhealthy }) => unhealthy.length === 0) &&
+    `${subject.release.live.unhealthy} is unhealthy`,
+
+  inSync: (subject) => isNeverObserved(subject, ({ isDrifted }) => !isDrifted) && "its ConfigMap has drifted",
+
+  /** The revision has been rolled out at some time. A notification can be sent long after that. */
+  hasRun: ({ release, versions }) => !hasRun(release, versions) && "the revision has never run there",
+
+  /** A commit status leaves out the Releases that are observe-only, retired or missing. */
+  hasRunUnlessExcluded({ world, release, versions, revision }) {
+    const { app } = release;
+    const step = app.findRevision(revision)?.step ?? Infinity;
+    const isExcluded = release.lastAbsentStep >= step || release.lastObservedStep >= step || !world.isGranted(release);
+    return !isExcluded && !hasRun(release, versions) && "the revision has never run there";
+  },
+
+  /** A ReleaseSet does not wait for Releases that are held or unreachable. */
+  hasRunUnlessSkipped({ world, release, versions, revision }) {
+    const step = release.app.findRevision(revision)?.step ?? Infinity;
+    const isSkipped = Math.max(release.lastHeldStep, world.lastFaultStep) >= step;
+    return !isSkipped && !hasRun(release, versions) && "the revision has never run there";
+  },
+
+  uninstalled: ({ release, snapshots }) =>
+    !release.hasOrphans &&
+    snapshots.every(({ objects }) =>
+      Object.keys(objects).some((name) => name !== "extra" || !release.app.has("keep"))
+    ) &&
+    "its objects still exist",
+} satisfies Record<string, (subject: Subject) => string | false>;
+
+export type Statement =
+  | "applied"
+  | "current"
+  | "rolledOut"
+  | "running"
+  | "unpinned"
+  | "unmutated"
+  | "healthy"
+  | "inSync"
+  | "hasRun"
+  | "hasRunUnlessExcluded"
+  | "hasRunUnlessSkipped"
+  | "uninstalled";
+
+function hasRun(release: ReleaseModel, versions: readonly Version[]): boolean {
+  return versions.some((version) => release.hasRun(version));
+}
+
+/** Whether the cluster has not been in the state during the time that the observer may take to notice a change. */
+function isNeverObserved({ world, release, isStored }: Subject, test: (snapshot: Snapshot) => boolean): boolean {
+  const isCalm = world.isCalm(STALE_MS);
+  if (isStored && !isCalm) return false;
+  return !release.since(world.now - (isCalm ? OBSERVER_LAG_MS : STALE_MS)).some(test);
+}
+
+/** @param madeAt the monotonic time at which the reading of the claims began */
+export function checkClaims(world: World, claims: readonly Claim[], madeAt = world.now): void {
+  const { lagMs } = world.platform;
+  for (const claim of claims) {
+    const { reporter, release } = claim;
+    world.reporters.add(reporter);
+    const snapshots = lagMs === 0 ? [release.live] : release.since(madeAt - lagMs);
+    const revision = release.app.findRevision(claim.revision);
+    const versions = world.listVersions(release.app).filter((version) => release.app.isAt(version.revision, revision));
+    const deployed = versions.filter((version) => snapshots.some(({ objects }) => isContained(version, objects)));
+    for (const statement of claim.says) {
+      const problem = STATEMENTS[statement]({ ...claim, world, snapshots, versions, deployed });
+      if (!problem) continue;
+      const about = revision
+        ? ` for the revision of step ${revision.step}`
+        : claim.revision
+        ? ` for ${claim.revision}`
+        : "";
+      world.report({
+        rule: `claim/${reporter}/${statement}`,
+        message: `${reporter} reports a success of ${release.name}${about}, but ${problem}; ` +
+          `the cluster has ${formatObjects(release.live.objects)}`,
+        release,
+        versions,
+      });
+      break;
+    }
+  }
+}

@@ -1,0 +1,66 @@
+/** Check 5: when the faults and holds end, everything converges. @module */
+import { ACTIONS } from "../actions/mod.ts";
+import { findKnownFailure } from "../known_failures.ts";
+import { formatObjects, isContained } from "../model/expected.ts";
+import type { ReleaseModel } from "../model/release.ts";
+import { listTrueConditions } from "../reporters.ts";
+import type { Violation } from "../violation.ts";
+import type { World } from "../world.ts";
+
+/** Longer than any backoff, and shorter than a resync, which would hide a missing trigger. */
+const LIMIT_MS = 420_000;
+const ROUND_MS = 10_000;
+const NOT_PRUNED = "a removed object is not pruned";
+
+/** Returns why the Release has not converged, if it has not. */
+function findProblem(world: World, release: ReleaseModel): string | undefined {
+  const { app, live, requests } = release;
+  const stored = world.readRelease(release);
+  const { isRemoved } = app.currentSettings;
+  if (app.isRenamed) return undefined;
+  if (requests.deleted !== undefined || isRemoved && !app.has("set") || release.isUnmatched) {
+    return stored && "the Release still exists";
+  }
+  const newest = world.findNewest(app);
+  if (!newest) return "its newest revision does not render";
+  if (!isContained(newest, live.objects)) return `the cluster does not have ${formatObjects(newest.objects)}`;
+  if (live.isDrifted || live.hotfix || live.unhealthy.length > 0 || live.objects["web"] && live.replicas !== 1) {
+    return `its objects are ${JSON.stringify(live)}`;
+  }
+  const current = listTrueConditions(stored);
+  const missing = ["Applied", "InSync", "Healthy", "RolloutSucceeded"].filter((type) => !current.includes(type));
+  if (missing.length > 0) return `${missing} is not True`;
+  const set = world.readSet(app);
+  if (set && !listTrueConditions(set).includes("RolloutSucceeded")) return "its ReleaseSet has not succeeded";
+  const isLeftOver = (name: string): boolean => !(name in newest.objects) && (name !== "extra" || !app.has("keep"));
+  return !release.hasOrphans && Object.keys(live.objects).some(isLeftOver) ? NOT_PRUNED : undefined;
+}
+
+function listViolations(world: World): Violation[] {
+  return world.releases.flatMap((release) => {
+    const problem = findProblem(world, release);
+    if (!problem) return [];
+    const conditions = [world.readRelease(release), world.readSet(release.app)].flatMap((object) =>
+      (object?.status?.conditions ?? []).map((c) =>
+        `\n  ${object!.kind} ${c.type}=${c.status} ${c.reason}: ${c.message}`
+      )
+    );
+    const message = `${release.name} has not converged: ${problem}; ` +
+      `the cluster has ${formatObjects(release.live.objects)}${conditions.join("")}`;
+    return { rule: problem === NOT_PRUNED ? "convergence/prune" : "convergence", message, release };
+  });
+}
+
+/** Lets each action end what it started, as a user would, until all Releases run their newest version. */
+export async function converge(world: World, runStep: (words: readonly string[]) => Promise<void>): Promise<void> {
+  for (const end of world.faults.values()) end();
+  const isConverged = (): boolean => world.releases.every((release) => !findProblem(world, release));
+  const end = world.now + LIMIT_MS;
+  do {
+    for (const action of Object.values(ACTIONS)) {
+      for (const words of action.finish?.(world) ?? []) await runStep(words);
+    }
+    await world.runUntil(isConverged, ROUND_MS);
+  } while (world.now < end && listViolations(world).some((violation) => !findKnownFailure(violation, world)));
+  for (const violation of listViolations(world)) world.report(violation);
+}

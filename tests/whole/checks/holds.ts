@@ -1,0 +1,174 @@
+/** Check 2: nothing is deployed past a hold, and nothing is deleted without a rule that allows it. @module */
+import type { Change } from "../model/cluster_reader.ts";
+import { formatObjects, isContained, type Version } from "../model/expected.ts";
+import type { ReleaseModel, Snapshot } from "../model/release.ts";
+import type { World } from "../world.ts";
+
+interface Write {
+  world: World;
+  release: ReleaseModel;
+  change: Change;
+}
+
+/** Holds that forbid every write. Each returns true if it is active. */
+const FREEZES: Record<string, (write: Write) => boolean> = {
+  paused: ({ world, release }) => world.isSeen(release.requests.paused) && !release.isBeingDeleted,
+  grant: ({ world, release }) => release.app.has("tenant") && world.isSeen(world.revokedStep),
+  observeOnly({ world, release: { app } }) {
+    // A set or a root passes the setting on later, so their Releases are checked by version.
+    if (app.has("set") || app.has("child")) return false;
+    return world.isSeen(app.findStart("observeOnly"));
+  },
+  retired: ({ world, release, change }) => world.isSeen(release.requests.retired) && change.fields !== undefined,
+};
+
+/** Each gate returns whether the version may be deployed now. */
+const GATES: Record<string, (version: Version, write: Write) => boolean> = {
+  observeOnly: ({ settings }, { release: { app } }) => !settings.observeOnly || !app.has("child"),
+
+  pin(version, { world, release }) {
+    const { pin } = release.requests;
+    return !pin || !world.isSeen(pin.step) ||
+      release.app.isAt(version.revision, pin.revision) && version.step <= pin.step;
+  },
+
+  /** Only a pin or a rollback returns to an older revision. */
+  order: (version, { release }) =>
+    isExempt(version, release) || release.isRestoreConfirmed || release.deploying.length === 0 ||
+    release.deploying.some(({ revision }) => revision.step <= version.revision.step),
+
+  manualSync(version, { world, release }) {
+    const { approvedStep, automatic } = release;
+    const hasStarted = version.revision === automatic?.revision && version.step <= automatic.step;
+    return !world.isSeen(release.app.findStart("isManual")) || version.step <= approvedStep || hasStarted ||
+      isExempt(version, release);
+  },
+
+  hook: ({ hook }, { release, change }) => !hook || change.suffix === "migrate" || release.succeededHooks.has(hook),
+
+  dependsOn(version, { world, release }) {
+    const { dependency } = release.app;
+    const required = world.releases.filter(({ app, cluster }) =>
+      app === dependency && (!app.has("set") || cluster === release.cluster)
+    );
+    return isExempt(version, release) || required.every((other) => hasPreceded(world, other, release, version));
+  },
+
+  clusterWave(version, { world, release }) {
+    const lower = world.releases.filter(({ app, cluster, lastAbsentStep, lastHeldStep }) =>
+      app.namespace === release.app.namespace && cluster === release.cluster &&
+      app.clusterWave < release.app.clusterWave && Math.max(lastAbsentStep, lastHeldStep) < version.step
+    );
+    return isExempt(version, release) || lower.every((other) => hasPreceded(world, other, release, version));
+  },
+
+  canary(version, { world, release }) {
+    const [canary] = world.listReleases(release.app);
+    return release === canary || release.app.has("parallel") || isExempt(version, release) || canary!.hasRun(version);
+  },
+
+  approval: (version, { release }) =>
+    !release.app.has("approval") || release.cluster === "c1" || isExempt(version, release) ||
+    version.step <= release.app.approvedStep,
+
+  /** A commit to the root's directory uninstalls nothing until a user confirms it. */
+  maxDelete: ({ settings, step }, { world }) => !settings.isRemoved || step <= world.confirmedStep,
+};
+
+/** Whether the version's rollout has started, or a pin or an automatic rollback selects it. */
+function isExempt(version: Version, release: ReleaseModel): boolean {
+  return release.deploying.some(({ objects }) => formatObjects(objects) === formatObjects(version.objects)) ||
+    release.isPinTarget(version) || release.app.has("remediate") && release.hasRun(version);
+}
+
+/** Whether `other` has been healthy and, if both follow the Git repository, has run the version's commit or a later one. */
+function hasPreceded(world: World, other: ReleaseModel, release: ReleaseModel, version: Version): boolean {
+  if (other.lastObservedStep >= 0) return true;
+  const needsCommit = other.app.isInGit && release.app.isInGit && other.lastPinnedStep < version.revision.step;
+  return world.listVersions(other.app).some((candidate) =>
+    (!needsCommit || candidate.revision.step >= version.revision.step) && other.hasRun(candidate)
+  );
+}
+
+/** Evaluates the changes on the clusters in their order, and adds them to the Releases' snapshots. */
+export function checkChanges(world: World): void {
+  // The watches of different kinds can overtake each other.
+  const ready = world.changes.filter(({ at }) => at <= world.now - world.platform.lagMs / 2);
+  world.changes.splice(0, ready.length);
+  for (const change of ready.sort((a, b) => a.resourceVersion - b.resourceVersion)) {
+    const release = world.releases.find(({ app, cluster }) => app.name === change.app && cluster === change.cluster);
+    if (!release) continue;
+    const write = { world, release, change };
+    if (change.suffix === "migrate") checkHook(write);
+    else checkObject(write);
+  }
+}
+
+function checkHook(write: Write): void {
+  const { world, release, change: { fields, isHealthy } } = write;
+  const isNew = fields !== undefined && fields !== release.runningHook;
+  release.runningHook = fields;
+  if (fields && isHealthy) release.succeededHooks.add(fields);
+  if (!isNew) return;
+  world.hooks.trace?.(`cluster: ${release.name} starts the hook ${fields}`);
+  checkFreezes(write);
+  checkGates(write, world.listVersions(release.app).filter(({ hook }) => hook === fields));
+}
+
+function checkObject(write: Write): void {
+  const { world, release, change: { suffix, at, fields, isHealthy, details } } = write;
+  const before = release.live;
+  const objects = { ...before.objects };
+  if (fields === undefined) delete objects[suffix];
+  else if (!details.isDrifted) objects[suffix] = fields;
+  const unhealthy = before.unhealthy.filter((name) => name !== suffix).concat(isHealthy ? [] : [suffix]);
+  const after: Snapshot = { ...before, ...details, at, objects, unhealthy };
+  if (fields === undefined && suffix === "config") Object.assign(after, { isDrifted: false, hotfix: undefined });
+  release.snapshots.push(after);
+  world.hooks.trace?.(`cluster: ${release.name} ${suffix}: ${fields} ${JSON.stringify({ isHealthy, ...details })}`);
+
+  const isChanged = before.objects[suffix] !== objects[suffix];
+  const isPatched = (["hotfix", "replicas", "podAnnotations"] as const).some((key) => before[key] !== after[key]);
+  if (isChanged || isPatched || before.isDrifted && !after.isDrifted) checkFreezes(write);
+  if (!isChanged) return;
+  const versions = world.listVersions(release.app);
+  if (fields !== undefined) return checkGates(write, versions.filter(({ objects }) => objects[suffix] === fields));
+  if (suffix === "extra" && release.app.has("keep")) return report(write, "keepMarker", []);
+  if (release.mayUninstall) return void (release.deploying = []);
+  // Pruning starts when a Render without the object is applied and healthy.
+  const successors = versions.filter((version) =>
+    !(suffix in version.objects) && isContained(version, objects) && release.hasRun(version)
+  );
+  checkGates(write, successors);
+}
+
+function checkFreezes(write: Write): void {
+  for (const [name, isActive] of Object.entries(FREEZES)) if (isActive(write)) report(write, name, []);
+}
+
+function checkGates(write: Write, candidates: readonly Version[]): void {
+  const { release, change } = write;
+  if (candidates.length === 0) return report(write, change.fields === undefined ? "deletion" : "unexplained", []);
+  let versions = candidates;
+  for (const [name, permits] of Object.entries(GATES)) {
+    const permitted = versions.filter((version) => permits(version, write));
+    if (permitted.length > 0) versions = permitted;
+    else report(write, name, versions);
+  }
+  release.deploying = versions;
+  const { pin } = release.requests;
+  if (!versions.some((version) => release.isPinTarget(version)) && !pin) release.pinned.clear();
+  // After a pin has replaced the approved Render, returning to that Render needs a new sync.
+  if (pin && write.world.isSeen(pin.step) && release.approvedStep < pin.step) release.approvedStep = -1;
+}
+
+function report({ world, release, change }: Write, rule: string, versions: readonly Version[]): void {
+  const object = `${change.app}-${change.suffix} on ${change.cluster}`;
+  const action = change.fields === undefined ? `deleted ${object}` : `wrote ${object} as "${change.fields}"`;
+  const cause = rule === "unexplained"
+    ? "no revision renders to that with a spec that belongs to it"
+    : rule === "deletion"
+    ? "no request or revision allows that"
+    : `the rule "${rule}" forbids that`;
+  world.report({ rule: `hold/${rule}`, message: `Convoy ${action}, but ${cause}`, release, versions });
+}

@@ -1,0 +1,68 @@
+/** Chooses the applications and the steps of a seed. @module */
+import type { Random } from "../history/random.ts";
+import { ACTIONS } from "./actions/mod.ts";
+import type { Trait } from "./model/app.ts";
+import type { Script } from "./script.ts";
+import type { World } from "./world.ts";
+
+const SLEEP_SECONDS = [0, 0, 0, 1, 1, 3, 3, 8, 18, 18, 40];
+/** The probability of each independent trait. */
+const CHANCES: Partial<Record<Trait, number>> = {
+  configmap: 0.3,
+  secret: 0.3,
+  hook: 0.35,
+  keep: 0.1,
+  orphan: 0.1,
+  manual: 0.2,
+  observe: 0.05,
+  correct: 0.25,
+  remediate: 0.15,
+  depends: 0.4,
+  wave: 0.25,
+  c2: 0.25,
+};
+
+export interface Limits {
+  /** The number of actions of a seed. @default 14 */
+  actions?: number;
+  /** The longest time between two actions. @default no limit */
+  maxSleepSeconds?: number;
+}
+
+export function generateApps(random: Random): Script {
+  const shared = random.pick([[], [], [], ["child"], ["tenant"]]);
+  const hasSets = random.chance(0.3);
+  return ["a", "b", "c"].slice(0, random.pick([1, 2, 2, 2, 3])).map((name, index) => [
+    "app",
+    name,
+    ...random.pick([[], [], [], [], [], [], [], ["chart"], ["values"], ["oci"]]),
+    ...random.pick([[], ["kustomize"], ["helm"], ["jsonnet"]]),
+    ...Object.entries(CHANCES).filter(([, chance]) => random.chance(chance)).map(([trait]) => trait),
+    ...hasSets && index < 2 && random.chance(0.7)
+      ? [random.pick(["set", "set", "set", "approval", "approval", "parallel", "item"])]
+      : [],
+    ...random.chance(0.85) ? shared : [],
+  ]);
+}
+
+/** Each choice depends on the state that the previous steps have produced. */
+export function* generateSteps(
+  world: World,
+  random: Random,
+  { actions = 14, maxSleepSeconds = Infinity }: Limits,
+): Iterable<string[]> {
+  const groups = [...new Set(Object.values(ACTIONS).map(({ group }) => group))];
+  const enabled = groups.filter((group) => !group || random.chance(group === "restore" ? 0.15 : 0.35));
+  const names = Object.entries(ACTIONS).filter(([, { group }]) => enabled.includes(group))
+    .flatMap(([name, { weight }]) => Array<string>(weight).fill(name));
+  if (random.chance(0.9)) yield ["sleep", "18"];
+  for (let done = 0; done < actions;) {
+    const name = random.pick(names);
+    const args = ACTIONS[name]!.choose(world, random);
+    if (!args) continue;
+    done++;
+    yield [name, ...args];
+    const seconds = Math.min(random.pick(SLEEP_SECONDS), maxSleepSeconds);
+    if (seconds > 0) yield ["sleep", String(seconds)];
+  }
+}

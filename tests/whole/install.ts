@@ -1,0 +1,106 @@
+/** Creates the clusters' prerequisites, the sources and the applications of a run. @module */
+import {
+  API_VERSION,
+  CLUSTERS,
+  GIT_REPOSITORIES,
+  GRANTS,
+  HELM_REGISTRIES,
+  NAMESPACES,
+  NOTIFICATIONS,
+  OCI_REGISTRIES,
+  RELEASE_SETS,
+  RELEASES,
+  SECRETS,
+} from "../../shared/api/mod.ts";
+import type { KubeClient, Resource } from "../../shared/kube/client/mod.ts";
+import { applyInputs } from "./actions/changes.ts";
+import { GRANT } from "./actions/fleet.ts";
+import type { App, Content } from "./model/app.ts";
+import { buildOwner, SOURCE, TARGET_NAMESPACE, WIDGET_DEFINITION, WIDGETS } from "./model/fixtures.ts";
+import { PROCESSES } from "./platform/installation.ts";
+import type { World } from "./world.ts";
+
+const DEFINITIONS: Resource = {
+  group: "apiextensions.k8s.io",
+  version: "v1",
+  plural: "customresourcedefinitions",
+  kind: "CustomResourceDefinition",
+  namespaced: false,
+};
+
+export async function prepareCluster(world: World, client: KubeClient): Promise<void> {
+  const options = { fieldManager: "user" };
+  await client.apply(
+    NAMESPACES,
+    { apiVersion: "v1", kind: "Namespace", metadata: { name: TARGET_NAMESPACE } },
+    options,
+  );
+  await client.apply(DEFINITIONS, WIDGET_DEFINITION, options);
+  await world.platform.settle();
+  while (!await client.list(WIDGETS, { namespace: TARGET_NAMESPACE }).catch(() => false)) {
+    await world.platform.advance(250);
+  }
+}
+
+export async function install(world: World): Promise<void> {
+  const { apps, platform: { clusters, sources, receiver } } = world;
+  const create = (resource: Resource, name: string, spec: object, namespace = "default"): Promise<void> =>
+    world.apply(resource, { apiVersion: API_VERSION, kind: resource.kind, metadata: { namespace, name }, spec });
+  const createSecret = (name: string, stringData: object, namespace = "default"): Promise<void> =>
+    world.apply(SECRETS, { apiVersion: "v1", kind: "Secret", metadata: { namespace, name }, stringData });
+  const initial = (app: App): Content => ({
+    own: "v0",
+    lib: "v0",
+    hasExtra: true,
+    directory: app.name,
+    ...app.has("child") && { settings: app.currentSettings },
+  });
+  await world.publish(new Map(apps.map((app) => [app, initial(app)])), true);
+
+  for (const name of Object.keys(clusters)) {
+    await createSecret(name, { kubeconfig: name });
+    await create(CLUSTERS, name, { kubeconfigSecretRef: { name } });
+  }
+  await create(GIT_REPOSITORIES, SOURCE, sources.specs.git);
+  if (apps.some((app) => app.has("chart"))) await create(HELM_REGISTRIES, SOURCE, sources.specs.chart);
+  if (apps.some((app) => app.has("oci"))) await create(OCI_REGISTRIES, SOURCE, sources.specs.oci);
+  if (apps.some((app) => app.has("tenant"))) {
+    await world.apply(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: "team" } });
+    await world.apply(GRANTS, GRANT);
+  }
+  for (const namespace of new Set(apps.map((app) => app.namespace))) {
+    const url = `${receiver.url}/${namespace}`;
+    const secretRef = { name: "receiver" };
+    const events = ["Failed", "Degraded", "Drifted", "Succeeded"];
+    const commitStatus = { source: { namespace: "default", name: SOURCE }, repository: "shop/apps", apiURL: url };
+    await createSecret(
+      secretRef.name,
+      { url, token: "dummy", signingKey: btoa("a dummy key with enough bytes") },
+      namespace,
+    );
+    await create(NOTIFICATIONS, "webhook", { type: "Webhook", secretRef, events, groupWait: "2s" }, namespace);
+    await create(NOTIFICATIONS, "commits", { type: "GitHub", secretRef, commitStatus }, namespace);
+  }
+  for (const app of apps) {
+    await applyInputs(world, app);
+    if (!app.has("child")) {
+      await world.apply(app.has("set") ? RELEASE_SETS : RELEASES, buildOwner(app, app.currentSettings));
+    }
+  }
+  if (world.hasRoot) {
+    const { url } = sources.specs.git as { url: string };
+    const { code, err } = await world.cli([
+      "bootstrap",
+      "root",
+      "--git",
+      url,
+      "--branch",
+      "main",
+      "--path",
+      "hub",
+      "--no-wait",
+    ]);
+    if (code !== 0) throw new Error(err);
+  }
+  for (const name of PROCESSES) world.convoy.startProcess(name);
+}

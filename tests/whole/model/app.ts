@@ -1,0 +1,158 @@
+/** The applications of a script, and what the oracle knows about their sources and inputs. @module */
+
+/** The optional properties of an application. A script lists them after the application's name. */
+export const TRAITS = {
+  chart: "is a chart in a HelmRegistry instead of a directory in Git",
+  oci: "is an artifact in an OCIRegistry instead of a directory in Git",
+  kustomize: "is a kustomization with a component outside its path",
+  helm: "is a chart with values files outside its path",
+  jsonnet: "imports a Jsonnet library outside its path",
+  values: "is a chart in a HelmRegistry whose values files are in Git",
+  configmap: "reads a value from a ConfigMap",
+  secret: "reads a value from a Secret",
+  hook: "has a PreApply Job",
+  keep: "has a keep marker on its optional object",
+  orphan: "has the deletion policy Orphan",
+  manual: "starts with manual sync",
+  observe: "starts as observe-only",
+  correct: "corrects drift",
+  remediate: "retries a failed rollout and then rolls it back",
+  depends: "depends on the previous application",
+  wave: "is in a higher cluster wave than the previous applications",
+  c2: "runs on the second cluster",
+  set: "is a ReleaseSet with a canary on the first cluster",
+  approval: "is a ReleaseSet whose second step needs an approval",
+  parallel: "is a ReleaseSet without steps",
+  item: "is a ReleaseSet whose only item is the directory of a chart",
+  child: "is kept in Git and applied by the root Release",
+  tenant: "is in another namespace and needs a Grant",
+} as const;
+
+export type Trait = keyof typeof TRAITS;
+
+/** The ways in which a revision can be wrong. The last three quote the Secret input. */
+export const DEFECTS = ["syntax", "image", "hook", "template", "label", "status"] as const;
+export type Defect = typeof DEFECTS[number];
+
+/** The parts of a spec that a script can change. */
+export interface Settings {
+  option: string;
+  imageTag?: string | undefined;
+  observeOnly: boolean;
+  isManual: boolean;
+  /** A child that is missing from the root's directory, or a set whose override selects an empty directory. */
+  isRemoved?: boolean;
+  /** A set that no longer selects the second cluster. */
+  isNarrowed?: boolean;
+}
+
+/** An application's files. Each string is a unique token that reappears in the rendered objects. */
+export interface Content {
+  own: string;
+  /** The value in a file outside the Release's path. */
+  lib: string;
+  /** The value in an optional file that takes precedence over `lib`. */
+  override?: string | undefined;
+  hasExtra: boolean;
+  defect?: Defect | undefined;
+  /** The name of the application's directory. */
+  directory: string;
+  /** The spec of a child, which is part of the same commit. */
+  settings?: Settings;
+}
+
+/** A value, and the step of the script that set it. */
+export interface Entry<T> {
+  value: T;
+  step: number;
+}
+
+export interface Revision extends Entry<Content> {
+  /** A commit, a chart version or a digest. */
+  id: string;
+}
+
+export class App {
+  readonly revisions: Revision[] = [];
+  readonly settings: Entry<Settings>[];
+  /** The values of the referenced ConfigMap. */
+  readonly configMap: Entry<string>[] = [{ value: "v0", step: 0 }];
+  /** The tokens in the referenced Secret. */
+  readonly secret: Entry<string>[] = [{ value: "v0", step: 0 }];
+  /** The tokens in the values repository. */
+  readonly values: Entry<string>[] = [{ value: "v0", step: 0 }];
+  readonly dependency: App | undefined;
+  /** The last step whose changes a user approved for the set's second step. */
+  approvedStep = -1;
+  readonly #traits: Set<Trait>;
+
+  /** Drops the traits that contradict others, so that every subset of a valid list is valid. */
+  constructor(readonly name: string, list: readonly Trait[], readonly previous: readonly App[]) {
+    const traits = this.#traits = new Set(list);
+    const exclude = (trait: Trait, ...others: Trait[]): void => {
+      if (traits.has(trait)) others.forEach((other) => traits.delete(other));
+    };
+    if (traits.has("approval") || traits.has("parallel") || traits.has("item")) traits.add("set");
+    exclude("parallel", "approval");
+    exclude("item", "values", "chart", "oci", "child", "depends", "tenant");
+    exclude("child", "values", "chart", "oci", "tenant");
+    if (traits.has("values")) traits.add("chart");
+    if (traits.has("chart") || traits.has("item")) traits.add("helm");
+    exclude("chart", "oci");
+    exclude("helm", "kustomize", "jsonnet");
+    exclude("kustomize", "jsonnet");
+    exclude("set", "c2", "manual", "observe");
+    const last = previous.at(-1);
+    const mayDepend = last?.namespace === this.namespace && !last.has("item") && (this.has("set") || !last.has("set"));
+    this.dependency = traits.has("depends") && mayDepend ? last : undefined;
+    const value = { option: "v0", observeOnly: traits.has("observe"), isManual: traits.has("manual") };
+    this.settings = [{ value, step: 0 }];
+  }
+
+  has(trait: Trait): boolean {
+    return this.#traits.has(trait);
+  }
+
+  get isInGit(): boolean {
+    return !this.has("chart") && !this.has("oci");
+  }
+
+  get namespace(): string {
+    return this.has("tenant") ? "team" : "default";
+  }
+
+  /** Never decreases along the list of applications, so that cluster waves and dependencies form no cycle. */
+  get clusterWave(): number {
+    return (this.previous.at(-1)?.clusterWave ?? 0) + (this.has("wave") ? 1 : 0);
+  }
+
+  get head(): Revision {
+    return this.revisions.at(-1)!;
+  }
+
+  /** Whether the directory of a set's item has a new name. That allows no uninstall, and the oracle expects nothing else. */
+  get isRenamed(): boolean {
+    return this.head !== undefined && this.head.value.directory !== this.name;
+  }
+
+  get currentSettings(): Settings {
+    return this.head?.value.settings ?? this.settings.at(-1)!.value;
+  }
+
+  /** Returns the step since which the setting has been on, if it is on. */
+  findStart(setting: "isManual" | "observeOnly"): number | undefined {
+    return this.settings[this.settings.findLastIndex(({ value }) => !value[setting]) + 1]?.step;
+  }
+
+  /** Whether Convoy may call `revision` by the name of `named`. A set skips a commit that changes only the set. */
+  isAt(revision: Revision, named: Revision | undefined): boolean {
+    if (!named || !this.has("set") || !this.has("child")) return revision === named;
+    const describeFiles = ({ value }: Revision): string => JSON.stringify({ ...value, settings: undefined });
+    return revision.step >= named.step && describeFiles(revision) === describeFiles(named);
+  }
+
+  /** Finds a revision by the text that Convoy reports, such as `main@sha1:COMMIT`. */
+  findRevision(text: string | undefined): Revision | undefined {
+    return this.revisions.find(({ id }) => text?.split(/[@:]/).includes(id));
+  }
+}

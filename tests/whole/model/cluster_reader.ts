@@ -1,0 +1,100 @@
+/** Watches a target cluster directly, and reports each change of an application's object. @module */
+import { CONFIG_MAPS, SECRETS } from "../../../shared/api/mod.ts";
+import type { Clock } from "../../../shared/base/runtime/mod.ts";
+import type { KubeClient, KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
+import { TARGET_NAMESPACE, WIDGETS } from "./fixtures.ts";
+import type { Snapshot } from "./release.ts";
+
+const DEPLOYMENTS = { group: "apps", version: "v1", plural: "deployments", kind: "Deployment", namespaced: true };
+const JOBS = { group: "batch", version: "v1", plural: "jobs", kind: "Job", namespaced: true };
+/** The value with which another client overwrites a field of the ConfigMap. */
+export const DRIFTED = "drifted";
+
+/** The fields that the oracle reads, of all kinds together. */
+interface LiveObject extends KubeObject {
+  data: Record<string, string>;
+  spec: {
+    replicas: number;
+    template: { metadata: { annotations: { own: string } }; spec: { containers: { image: string }[] } };
+    url: string;
+    own: string;
+    fails: boolean;
+  };
+  status?: Partial<
+    Record<"observedGeneration" | "updatedReplicas" | "availableReplicas" | "replicas" | "succeeded", number>
+  >;
+}
+
+export interface Change {
+  cluster: string;
+  app: string;
+  /** The end of the object's name. */
+  suffix: string;
+  at: number;
+  resourceVersion: number;
+  /** The object in the form of `Objects`, or undefined if it was deleted. */
+  fields: string | undefined;
+  isHealthy: boolean;
+  details: Partial<Snapshot>;
+}
+
+/** Also acts as the operator of Widgets, which quotes their URL when it fails. */
+export async function watchCluster(
+  cluster: string,
+  client: KubeClient,
+  { clock, signal }: { clock: Clock; signal: AbortSignal },
+  onChange: (change: Change) => void,
+): Promise<void> {
+  async function follow(resource: Resource): Promise<void> {
+    const events = await client.watch<LiveObject>(resource, { namespace: TARGET_NAMESPACE, signal });
+    (async () => {
+      for await (const { type, object } of events) {
+        if (type !== "ADDED" && type !== "MODIFIED" && type !== "DELETED") continue;
+        const [, app, suffix] = /^(\w+)-(config|web|extra|secret|widget|migrate)$/.exec(object.metadata.name) ?? [];
+        if (!app || !suffix) continue;
+        const resourceVersion = Number(object.metadata.resourceVersion);
+        const state = type === "DELETED"
+          ? { fields: undefined, isHealthy: true, details: {} }
+          : describe(suffix, object);
+        onChange({ cluster, app, suffix, at: clock.monotonic(), resourceVersion, ...state });
+        if (suffix === "widget" && type !== "DELETED") operateWidget(client, object);
+      }
+    })().catch((error) => {
+      if (!signal.aborted) throw error;
+    });
+  }
+  await Promise.all([CONFIG_MAPS, SECRETS, DEPLOYMENTS, JOBS, WIDGETS].map(follow));
+}
+
+function describe(
+  suffix: string,
+  { metadata, data, spec, status = {} }: LiveObject,
+): Pick<Change, "fields" | "isHealthy" | "details"> {
+  const isObserved = status.observedGeneration === metadata.generation;
+  if (suffix === "config") {
+    const fields = [data["own"], data["lib"], data["option"], data["setting"]].join(" ");
+    return { fields, isHealthy: true, details: { hotfix: data["hotfix"], isDrifted: data["own"] === DRIFTED } };
+  }
+  if (suffix === "extra") return { fields: data["own"], isHealthy: true, details: {} };
+  if (suffix === "secret") return { fields: atob(data["password"]!), isHealthy: true, details: {} };
+  if (suffix === "widget") {
+    return { fields: `${spec.url} ${spec.own}`, isHealthy: isObserved && !spec.fails, details: {} };
+  }
+  const { annotations } = spec.template.metadata;
+  const fields = `${spec.template.spec.containers[0]!.image} ${annotations.own}`;
+  if (suffix === "migrate") return { fields, isHealthy: status.succeeded === 1, details: {} };
+  const counts = [status.replicas, status.updatedReplicas, status.availableReplicas];
+  const isHealthy = isObserved && counts.every((count = 0) => count === spec.replicas);
+  return { fields, isHealthy, details: { replicas: spec.replicas, podAnnotations: JSON.stringify(annotations) } };
+}
+
+function operateWidget(client: KubeClient, widget: LiveObject): void {
+  const { metadata: { generation: observedGeneration }, spec, status } = widget;
+  if (status?.observedGeneration === observedGeneration) return;
+  const ready = spec.fails
+    ? { type: "Ready", status: "False", reason: "ConnectionFailed", message: `cannot connect to ${spec.url}` }
+    : { type: "Ready", status: "True", reason: "Connected", message: "" };
+  const updated = { ...widget, status: { observedGeneration, conditions: [ready] } };
+  // After a conflict, the watch delivers the newer object.
+  client.update(WIDGETS, updated, { subresource: "status" }).catch(() => {});
+}

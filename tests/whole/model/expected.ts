@@ -1,0 +1,87 @@
+/**
+ * Computes the objects that a render must produce from the oracle's own description of an application. It uses no
+ * engine, no cache and no other code of Convoy.
+ * @module
+ */
+import type { App, Entry, Revision, Settings } from "./app.ts";
+
+/** The objects of an application by the suffix of their name, each reduced to the fields that its inputs determine. */
+export type Objects = Readonly<Record<string, string>>;
+
+/** One combination of inputs that Convoy could have rendered. */
+export interface Version {
+  revision: Revision;
+  settings: Settings;
+  /** Whether the referenced ConfigMap, Secret and values repository have their newest values. */
+  hasCurrentInputs: boolean;
+  /** The token in the values repository. */
+  values: string;
+  /** The step from which all inputs existed. */
+  step: number;
+  objects: Objects;
+  /** The image of the PreApply Job. */
+  hook: string | undefined;
+}
+
+/** Has characters that Go's JSON encoder escapes. */
+export function formatPassword(token: string): string {
+  return `postgres://u:${PASSWORD_CORE}${token}@db/x?a=1&b=2`;
+}
+
+/** The part that all passwords share. */
+export const PASSWORD_CORE = "Zq7kXmwPt4rB";
+
+/** Lists every combination of past and present inputs that renders without an error, oldest revision first. */
+export function listVersions(app: App): Version[] {
+  const inputs = app.configMap.flatMap((configMap) =>
+    app.secret.flatMap((secret) => app.values.map((values) => ({ configMap, secret, values })))
+  );
+  return app.revisions.flatMap((revision) => {
+    // The spec of a child belongs to its commit.
+    const { settings: inGit, defect } = revision.value;
+    const allSettings = inGit ? [{ value: inGit, step: revision.step }] : app.settings;
+    return allSettings.flatMap((settings) => {
+      if ((defect === "syntax" || defect === "template") && !settings.value.isRemoved) return [];
+      return inputs.map((input) => render(app, revision, settings, input, input === inputs.at(-1)));
+    });
+  });
+}
+
+function render(
+  app: App,
+  revision: Revision,
+  { value: settings, step }: Entry<Settings>,
+  inputs: Record<"configMap" | "secret" | "values", Entry<string>>,
+  hasCurrentInputs: boolean,
+): Version {
+  const { own, lib, override, hasExtra, defect } = revision.value;
+  const shared = app.has("values") ? inputs.values.value : override ?? lib;
+  const password = formatPassword(inputs.secret.value);
+  const objects: Record<string, string> = {
+    config: [own, shared, settings.option, inputs.configMap.value].join(" "),
+    web: `web:${settings.imageTag ?? (defect === "image" ? "broken" : own)} ${own}`,
+  };
+  if (hasExtra) objects["extra"] = own;
+  if (app.has("secret")) objects["secret"] = password;
+  // The cluster rejects the label, so this object is never as expected.
+  if (app.has("secret")) objects["widget"] = defect === "label" ? "rejected" : `${password} ${own}`;
+  const hasHook = app.has("hook") && !settings.isRemoved;
+  return {
+    revision,
+    settings,
+    hasCurrentInputs,
+    values: inputs.values.value,
+    step: Math.max(revision.step, step, ...Object.values(inputs).map((input) => input.step)),
+    objects: settings.isRemoved ? {} : objects,
+    hook: hasHook ? `migrate:${defect === "hook" ? "broken" : own} ${own}` : undefined,
+  };
+}
+
+/** Whether all objects of the version are among `objects`. */
+export function isContained(version: Version, objects: Objects): boolean {
+  return Object.entries(version.objects).every(([name, fields]) => objects[name] === fields);
+}
+
+export function formatObjects(objects: Objects): string {
+  return `{${Object.entries(objects).sort().map(([name, fields]) => `${name}: ${fields}`).join(", ")}}`;
+}

@@ -1,0 +1,115 @@
+/** What users requested for one Release, and what its cluster has contained. @module */
+import type { App, Revision } from "./app.ts";
+import { isContained, type Objects, type Version } from "./expected.ts";
+
+/** The requests that are stored in a Release. Each number is the step of the request. */
+export interface Requests {
+  paused?: number | undefined;
+  suspended?: number | undefined;
+  retired?: number | undefined;
+  deleted?: number | undefined;
+  pin?: { revision: Revision; step: number } | undefined;
+  /** The token that a mutation adds to the ConfigMap. */
+  hotfix?: string | undefined;
+}
+
+/** The application's objects on the cluster from a point in time. */
+export interface Snapshot {
+  /** Monotonic time in milliseconds. */
+  at: number;
+  /** The objects as Convoy last wrote them. */
+  objects: Objects;
+  unhealthy: readonly string[];
+  /** Whether another client has since changed the ConfigMap. */
+  isDrifted: boolean;
+  hotfix: string | undefined;
+  replicas: number | undefined;
+  /** The annotations of the pod template, which a restart changes. */
+  podAnnotations: string | undefined;
+}
+
+const EMPTY: Snapshot = {
+  at: -Infinity,
+  objects: {},
+  unhealthy: [],
+  isDrifted: false,
+  hotfix: undefined,
+  replicas: undefined,
+  podAnnotations: undefined,
+};
+
+export class ReleaseModel {
+  readonly name: string;
+  requests: Requests = {};
+  readonly snapshots: Snapshot[] = [EMPTY];
+  readonly succeededHooks = new Set<string>();
+  /** The hook whose Job exists. */
+  runningHook: string | undefined;
+  /** The versions that explain Convoy's latest write. Their rollout has started, so it may continue. */
+  deploying: readonly Version[] = [];
+  /** The revisions of pins whose rollout may not have been replaced yet. */
+  readonly pinned = new Set<Revision>();
+  /** The last step whose changes a sync approved. It is Infinity until the controller has handled the request. */
+  approvedStep = -1;
+  /** The last rollout that started before manual sync took effect. */
+  automatic: { revision: Revision | undefined; step: number } | undefined;
+  /** The last step in which a hold was active. */
+  lastHeldStep = -1;
+  /** The last step in which the Release was observe-only. */
+  lastObservedStep = -1;
+  /** The last step in which the Release was missing, retired or being deleted. */
+  lastAbsentStep = -1;
+  /** The last step in which the Release was pinned. */
+  lastPinnedStep = -1;
+  /** The step of the last request that concerned this Release. */
+  lastRequestStep = 0;
+  /** Whether a request allows an uninstall that may not have ended yet. */
+  mayUninstall = false;
+  /** Whether a request allows the deletion of the Release, which a pause does not hold. */
+  isBeingDeleted = false;
+  /** Whether objects may be left from an earlier Release of this name. */
+  hasOrphans = false;
+  /** Whether a user has accepted that a restore reverts the application. */
+  isRestoreConfirmed = false;
+
+  constructor(readonly app: App, readonly cluster: string) {
+    this.name = app.has("item")
+      ? `${app.name}-${app.name}-${cluster}`
+      : app.has("set")
+      ? `${app.name}-${cluster}`
+      : app.name;
+  }
+
+  get live(): Snapshot {
+    return this.snapshots.at(-1)!;
+  }
+
+  /** Whether its ReleaseSet no longer selects the Release. */
+  get isUnmatched(): boolean {
+    return this.app.isRenamed || this.cluster === "c2" && this.app.currentSettings.isNarrowed === true;
+  }
+
+  /** Whether a request keeps the Release from following its source. */
+  get isHeld(): boolean {
+    const { paused, suspended, retired, deleted, pin } = this.requests;
+    const { observeOnly, isRemoved } = this.app.currentSettings;
+    return (paused ?? suspended ?? retired ?? deleted ?? pin) !== undefined || observeOnly || isRemoved === true ||
+      this.isUnmatched;
+  }
+
+  isPinTarget({ revision }: Version): boolean {
+    return this.pinned.values().some((pinned) => this.app.isAt(revision, pinned));
+  }
+
+  /** Returns the snapshots that were current at any moment since `time`. */
+  since(time: number): Snapshot[] {
+    return this.snapshots.slice(this.snapshots.findLastIndex(({ at }) => at < time));
+  }
+
+  /** Whether all objects of the version have ever been on the cluster and healthy together. */
+  hasRun(version: Version): boolean {
+    return this.snapshots.some(({ objects, unhealthy }) =>
+      isContained(version, objects) && !unhealthy.some((name) => name in version.objects)
+    );
+  }
+}

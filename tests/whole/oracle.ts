@@ -1,0 +1,128 @@
+/** Collects what happens in a run, and applies the checks to it. @module */
+import type { StorageEvent } from "../../apiserver/storage/mod.ts";
+import { checkClaims, type Claim } from "./checks/claims.ts";
+import { checkExpectations } from "./checks/expectations.ts";
+import { checkChanges } from "./checks/holds.ts";
+import { checkStored, checkSubresources, checkText } from "./checks/secrets.ts";
+import { watchCluster } from "./model/cluster_reader.ts";
+import type { ReleaseModel } from "./model/release.ts";
+import { probeFleet, probeRelease, readConditions, readNotification } from "./reporters.ts";
+import type { World } from "./world.ts";
+
+export class Oracle {
+  readonly #writes: StorageEvent[] = [];
+  /** Claims that wait until the watches of the clusters have caught up. */
+  #claims: { claims: Claim[]; madeAt: number }[] = [];
+  #conditionsReadAt = -Infinity;
+
+  constructor(private readonly world: World) {}
+
+  async start(signal: AbortSignal): Promise<void> {
+    const { world } = this;
+    const { clock, clusters, noteActivity } = world.platform;
+    await world.convoy.watchStorage((event) => {
+      noteActivity();
+      this.#onStored(event);
+    });
+    for (const [name, { client }] of Object.entries(clusters)) {
+      await watchCluster(name, client, { clock, signal }, (change) => {
+        noteActivity();
+        world.changes.push(change);
+      });
+    }
+  }
+
+  #onStored(event: StorageEvent): void {
+    const { world } = this;
+    const [, , plural, , name] = event.key.split("/");
+    if (plural === "leases") return;
+    this.#writes.push(event);
+    if (plural !== "releases" && plural !== "releasesets") return;
+    const object = JSON.parse(event.value);
+    if (event.type === "DELETE") world.stored.delete(`${plural}/${name}`);
+    else world.stored.set(`${plural}/${name}`, object);
+    world.hooks.trace?.(`hub: ${event.type} ${plural}/${name} ${formatStatus(object)}`);
+  }
+
+  /** Runs the checks that need no command. */
+  async checkIdle(): Promise<void> {
+    const { world } = this;
+    const { receiver, lagMs } = world.platform;
+    const hasNews = world.changes.length > 0 || this.#writes.length > 0;
+    checkChanges(world);
+    for (const event of this.#writes.splice(0)) {
+      await checkStored(world, event);
+      const isDeleted = event.type === "DELETE" && event.key.includes("/releases/");
+      const release = isDeleted && world.releases.find(({ name }) => event.key.endsWith(`/${name}`));
+      if (release) this.#onDeleted(release);
+    }
+    for (const request of receiver.requests.splice(0)) {
+      world.hooks.trace?.(`notification: ${request.path} ${request.text}`);
+      checkText(world, "notification", request.text);
+      this.#claims.push({ claims: readNotification(world, request), madeAt: world.now });
+    }
+    if (lagMs === 0 && (hasNews || world.now - this.#conditionsReadAt >= 5_000)) {
+      this.#conditionsReadAt = world.now;
+      checkClaims(world, readConditions(world));
+    }
+    const due = this.#claims.filter(({ madeAt }) => madeAt + lagMs <= world.now);
+    this.#claims = this.#claims.slice(due.length);
+    for (const { claims, madeAt } of due) checkClaims(world, claims, madeAt);
+    checkExpectations(world);
+    const [error] = world.convoy.logs.programmingErrors.splice(0);
+    if (error) world.report({ rule: "exception", message: error });
+    world.updateSteps();
+    for (const release of world.releases) this.#endPermissions(release);
+  }
+
+  /** The disappearance of a Release reports that its uninstall has succeeded. */
+  #onDeleted(release: ReleaseModel): void {
+    const { world } = this;
+    if (!release.isBeingDeleted) {
+      world.report({ rule: "hold/deletion", message: `Convoy deleted the Release ${release.name}`, release });
+    }
+    this.#claims.push({
+      claims: [{ reporter: "deletion", release, revision: undefined, says: ["uninstalled"] }],
+      madeAt: world.now,
+    });
+    release.requests = { deleted: release.requests.deleted };
+    release.deploying = [];
+  }
+
+  /** Ends the permissions of requests that the controller has handled or that a user has withdrawn. */
+  #endPermissions(release: ReleaseModel): void {
+    const { world } = this;
+    if (!world.isSeen(world.step)) return;
+    const stored = world.readRelease(release);
+    const request = stored?.metadata.annotations?.["convoy.kumodo.io/sync-requested-at"];
+    const isHandled = !request || request === stored.status?.handledSyncRequest;
+    if (release.approvedStep === Infinity && isHandled) release.approvedStep = world.step;
+    const { isRemoved } = release.app.currentSettings;
+    const isWanted = !isRemoved && !release.isUnmatched && release.requests.deleted === undefined;
+    if (isWanted && stored && !stored.metadata.deletionTimestamp) release.isBeingDeleted = false;
+    if (!release.isBeingDeleted && release.requests.retired === undefined) release.mayUninstall = false;
+  }
+
+  /** Also asks the commands and the UI, and reads the subresources from time to time. */
+  async checkStep(isLast = false): Promise<void> {
+    const { world } = this;
+    await world.runUntil(() => true, 0);
+    const madeAt = world.now;
+    const claims = [...readConditions(world), ...await probeFleet(world)];
+    const probed = world.releases.filter((release) => world.readRelease(release));
+    for (const release of probed) claims.push(...await probeRelease(world, release));
+    await world.runUntil(() => false, world.platform.lagMs);
+    checkClaims(world, claims, madeAt);
+    if (isLast || world.step % 8 === 0) await checkSubresources(world);
+  }
+}
+
+function formatStatus({ metadata, status }: {
+  metadata: { generation: number };
+  status?: { source?: { revision: string }; conditions?: Record<string, string>[] };
+}): string {
+  const conditions = (status?.conditions ?? []).map(({ type, status, reason, message, observedGeneration }) =>
+    `${type}@${observedGeneration}=${status}${status === "True" ? "" : ` (${reason}: ${message})`}`
+  );
+  return `generation ${metadata.generation}, ${status?.source?.revision.slice(0, 17)}: ${conditions.join(", ")}`;
+}

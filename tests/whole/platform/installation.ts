@@ -1,0 +1,110 @@
+/** Runs Convoy on a platform: the real API server with its RBAC, a controller manager and an observer. @module */
+import { join } from "node:path";
+import { inProcessTransport } from "../../../apiserver/generic/mod.ts";
+import { resolveIdentity, type RunningApiServer, startApiServer } from "../../../apiserver/mod.ts";
+import type { Storage, StorageEvent } from "../../../apiserver/storage/mod.ts";
+import { clusterRole } from "../../../controllers/cluster/mod.ts";
+import { notifierRole } from "../../../controllers/notifier/mod.ts";
+import { releaseRole } from "../../../controllers/release/mod.ts";
+import { releaseSetRole } from "../../../controllers/releaseset/mod.ts";
+import { driftRole } from "../../../observer/drift/mod.ts";
+import { healthRole } from "../../../observer/health/mod.ts";
+import { SYSTEM_NAMESPACE } from "../../../shared/api/mod.ts";
+import { HostAllowlist } from "../../../shared/base/net/mod.ts";
+import { createKubeClient, type KubeClient, type Transport } from "../../../shared/kube/client/mod.ts";
+import { DiskArtifactStore } from "../../../shared/render/artifact/mod.ts";
+import { LogRecorder } from "../../crash/log_recorder.ts";
+import { ConvoyProcess } from "../../crash/process.ts";
+import { Link } from "./link.ts";
+import type { Platform } from "./platform.ts";
+
+export const PROCESSES = ["manager", "observer"] as const;
+export type ProcessName = typeof PROCESSES[number];
+
+/** Changes the requests of a process or their responses. `side` is `hub` or the name of a cluster. */
+export type Tamper = (transport: Transport, process: ProcessName, side: string) => Transport;
+
+export class Installation implements AsyncDisposable {
+  readonly client: KubeClient;
+  /** A connection with the role `view`. */
+  readonly viewer: Transport;
+  /** The networks from the processes to `hub` and to each cluster. */
+  readonly links: Record<string, Link>;
+  readonly #processes = new Map<ProcessName, ConvoyProcess>();
+
+  private constructor(
+    private readonly platform: Platform,
+    readonly server: RunningApiServer,
+    readonly storage: Storage,
+    readonly logs: LogRecorder,
+    private readonly tamper: Tamper,
+  ) {
+    const { clock, clusters, noteActivity } = platform;
+    this.client = createKubeClient(this.#connect("admin"), { clock });
+    this.viewer = this.#connect("view");
+    this.links = Object.fromEntries(
+      ["hub", ...Object.keys(clusters)].map((name) => [name, new Link(clock, noteActivity)]),
+    );
+  }
+
+  /** Starts only the API server. */
+  static async start(platform: Platform, tamper: Tamper = (transport) => transport): Promise<Installation> {
+    const logs = new LogRecorder();
+    const storage = Promise.withResolvers<Storage>();
+    const server = await startApiServer({
+      clock: platform.clock,
+      logger: logs.logger,
+      monitorObserver: true,
+      wrapStorage(opened) {
+        storage.resolve(opened);
+        return opened;
+      },
+    });
+    return new Installation(platform, server, await storage.promise, logs, tamper);
+  }
+
+  async watchStorage(onEvent: (event: StorageEvent) => void): Promise<void> {
+    await this.storage.watch("/", await this.storage.currentRevision(), onEvent);
+  }
+
+  #connect(identity: string): Transport {
+    const { user, groups } = resolveIdentity(identity);
+    return inProcessTransport(this.server.handler, { name: user, groups: [...groups, "system:authenticated"] });
+  }
+
+  /** Does nothing if the process is running. */
+  startProcess(name: ProcessName): void {
+    if (this.#processes.get(name)?.dead === false) return;
+    const { clock, clusters, sources, receiver, dir } = this.platform;
+    const dataDir = join(dir, name);
+    const life = { dead: false };
+    const connect = (side: string, inner: Transport) => this.tamper(this.links[side]!.wrap(inner, life), name, side);
+    const process = new ConvoyProcess({
+      name,
+      roles: name === "manager"
+        ? [clusterRole, ...sources.roles, releaseRole, releaseSetRole, notifierRole]
+        : [driftRole, healthRole],
+      clock,
+      logger: this.logs.logger,
+      injector: { transport: (_process, _side, inner) => inner },
+      artifacts: new DiskArtifactStore(dataDir, { clock }),
+      resyncMs: 600_000,
+      heartbeatNamespace: SYSTEM_NAMESPACE,
+      roleOptions: { dataDir, notificationHosts: new HostAllowlist([receiver.url]), allowFileProtocol: true },
+      connect: () => connect("hub", this.#connect(name === "manager" ? "controller-manager" : "observer")),
+      connectTarget: (cluster) => connect(cluster, clusters[cluster]!.connect()),
+      onKilled: () => life.dead = true,
+    });
+    this.#processes.set(name, process);
+  }
+
+  killProcess(name: ProcessName): void {
+    this.#processes.get(name)?.die();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const name of PROCESSES) this.killProcess(name);
+    this.client.close();
+    await this.server.close();
+  }
+}

@@ -1,0 +1,109 @@
+/** Runs the real source controllers on repositories in memory. Only git and the registry clients are replaced. @module */
+import { createHash } from "node:crypto";
+import { registryRole, SourceFailure } from "../../../controllers/sources/common/mod.ts";
+import { withDependencies } from "../../../controllers/sources/dependencies/mod.ts";
+import { createGitRepositoryRole } from "../../../controllers/sources/gitrepository/mod.ts";
+import { HELM_REGISTRIES, OCI_REGISTRIES } from "../../../shared/api/mod.ts";
+import type { Resource } from "../../../shared/kube/client/mod.ts";
+import type { ArtifactStore, NewEntry } from "../../../shared/render/artifact/mod.ts";
+import type { Role } from "../../../shared/role/mod.ts";
+import type { Files } from "../model/fixtures.ts";
+import type { Sources } from "./platform.ts";
+
+interface Published {
+  /** The commit, the chart version or the tag. */
+  version: string;
+  hash: string;
+  files: Files;
+  /** The digest in the artifact store. */
+  stored?: string;
+}
+
+const interval = "15s";
+
+export class MemorySources implements Sources {
+  readonly specs = {
+    git: { url: "https://git.invalid/apps.git", ref: { branch: "main" }, interval },
+    chart: { url: "https://charts.invalid", interval },
+    oci: { url: "oci://registry.invalid/apps", interval },
+  };
+  readonly roles: Role[];
+  /** The revisions of each chart and OCI repository by name, and those of the Git repository under "". */
+  readonly #published = new Map<string, Published[]>();
+  #isDown = false;
+
+  constructor(usesRegistries: boolean) {
+    const git = createGitRepositoryRole(async ({ ref }, _secrets, _previous, { artifacts }) => {
+      const found = this.#find("", ref?.commit);
+      const revision = `${ref?.commit ? "" : "main@"}sha1:${found.hash}`;
+      const digest = await store(artifacts, found);
+      return {
+        revision,
+        digest,
+        ref: ref?.commit ? "" : "refs/heads/main",
+        message: `Fetched ${revision}`,
+        pointers: [],
+      };
+    });
+    this.roles = [git];
+    if (!usesRegistries) return;
+    this.roles.push(this.#createRole(HELM_REGISTRIES, "HelmRegistry"), this.#createRole(OCI_REGISTRIES, "OCIRegistry"));
+  }
+
+  async commit(files: Files): Promise<string> {
+    return this.#publish("", "main", files, "sha1");
+  }
+
+  async publishChart(name: string, version: string, files: Files): Promise<void> {
+    this.#publish(name, version, files, "sha256");
+  }
+
+  async pushArtifact(name: string, files: Files): Promise<string> {
+    return this.#publish(name, "latest", files, "sha256");
+  }
+
+  setDown(isDown: boolean): void {
+    this.#isDown = isDown;
+  }
+
+  #publish(name: string, version: string, files: Files, algorithm: string): string {
+    const all = this.#published.get(name) ?? [];
+    const hash = createHash(algorithm).update(`${name} ${all.length}`).digest("hex");
+    this.#published.set(name, [...all, { version, hash, files }]);
+    return hash;
+  }
+
+  /** Returns the revision that the reference names exactly, or else the newest. */
+  #find(name: string, reference = ""): Published {
+    if (this.#isDown) throw new SourceFailure("FetchFailed", "Cannot fetch: the connection was refused");
+    const all = this.#published.get(name)!;
+    return all.find(({ hash, version }) => reference.endsWith(hash) || reference === version) ?? all.at(-1)!;
+  }
+
+  #createRole(resource: Resource, kind: "HelmRegistry" | "OCIRegistry"): Role {
+    const role = registryRole({
+      name: kind.toLowerCase(),
+      resource: { ...resource, kind },
+      prepare: async ({ artifacts }) => async () => ({
+        check: async () => {},
+        close() {},
+        fetch: async ({ name, reference }) => {
+          const found = this.#find(name, reference);
+          const { version, hash } = found;
+          return { version, revision: `${version}@sha256:${hash}`, digest: await store(artifacts, found) };
+        },
+      }),
+    });
+    return withDependencies(role, kind);
+  }
+}
+
+async function store(artifacts: ArtifactStore, published: Published): Promise<string> {
+  if (published.stored && await artifacts.has(published.stored)) return published.stored;
+  async function* listEntries(): AsyncIterable<NewEntry> {
+    for (const [path, text] of Object.entries(published.files)) {
+      yield { path, executable: false, data: new TextEncoder().encode(text) };
+    }
+  }
+  return published.stored = await artifacts.putEntries(listEntries());
+}

@@ -1,0 +1,84 @@
+/** A platform with simulated clusters, sources in memory and virtual time. It sends nothing over the network. @module */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { inProcessTransport } from "../../../apiserver/generic/mod.ts";
+import { SimCluster } from "../../../apiserver/simcluster/mod.ts";
+import { HttpSession } from "../../../shared/base/net/mod.ts";
+import { type Clock, silentLogger } from "../../../shared/base/runtime/mod.ts";
+import { Http1Agent } from "../../../shared/kube/client/http1.ts";
+import { runConvoy } from "../../support/system/run_convoy.ts";
+import { MemorySources } from "./memory_sources.ts";
+import { patch } from "./patch.ts";
+import type { Platform, TargetCluster } from "./platform.ts";
+import { VirtualTime } from "./virtual_time.ts";
+
+const ADMIN = { name: "admin", groups: ["system:masters", "system:authenticated"] };
+const KUBECONFIG = JSON.stringify({
+  "current-context": "hub",
+  contexts: [{ name: "hub", context: { cluster: "hub", user: "hub" } }],
+  clusters: [{ name: "hub", cluster: { server: "http://hub.invalid" } }],
+  users: [{ name: "hub", user: {} }],
+});
+
+export async function startSimulatedCluster(
+  name: string,
+  clock: Clock,
+  stack: AsyncDisposableStack,
+): Promise<TargetCluster> {
+  const cluster = new SimCluster({
+    name,
+    clock,
+    logger: silentLogger,
+    delays: { ready: 1500, job: 2000, bind: 300, address: 800 },
+    children: false,
+    nodes: 0,
+    kubeconfig: () => name,
+  });
+  stack.defer(() => cluster.close());
+  return {
+    client: await cluster.client(),
+    connect: () => inProcessTransport(cluster, ADMIN),
+    crash: (names) => cluster.faults.set({ crash: names.map((name) => ({ name })) }),
+  };
+}
+
+/** Replaces global functions until it is disposed, so only one can exist at a time. */
+export async function startSimulatedPlatform(clusters: readonly string[], usesRegistries: boolean): Promise<Platform> {
+  const stack = new AsyncDisposableStack();
+  // The artifact store syncs every file, which is slow on a disk.
+  const dir = await Deno.makeTempDir({ prefix: "convoy-whole-", ...existsSync("/dev/shm") && { dir: "/dev/shm" } });
+  stack.defer(() => Deno.remove(dir, { recursive: true }));
+  const time = stack.use(new VirtualTime());
+  stack.defer(() => time.settle());
+  const receiver: Platform["receiver"] = { url: "http://receiver.invalid", requests: [] };
+  stack.use(patch(HttpSession.prototype, "send", () => async (url, request) => {
+    receiver.requests.push({ path: url.pathname, text: String(request?.body) });
+    return new Response(null, { status: 204 });
+  }));
+  const started = clusters.map(async (name) => [name, await startSimulatedCluster(name, time.clock, stack)]);
+  return {
+    clock: time.hostClock,
+    lagMs: 0,
+    dir,
+    clusters: Object.fromEntries(await Promise.all(started)),
+    sources: new MemorySources(usesRegistries),
+    receiver,
+    async connectCli(server) {
+      const file = join(dir, "kubeconfig");
+      await Deno.writeTextFile(file, KUBECONFIG);
+      const transport = inProcessTransport(server.handler, ADMIN);
+      stack.use(
+        patch(
+          Http1Agent.prototype,
+          "request",
+          () => (request) => time.sendForCommand(() => transport.request(request)),
+        ),
+      );
+      return (args) => time.runCommand(() => runConvoy(file, ...args));
+    },
+    settle: () => time.settle(),
+    advance: (ms) => time.advance(ms),
+    noteActivity: () => void time.activity++,
+    [Symbol.asyncDispose]: () => stack.disposeAsync(),
+  };
+}

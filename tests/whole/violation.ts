@@ -1,0 +1,19 @@
+/** A failure that the oracle found. @module */
+import type { Version } from "./model/expected.ts";
+import type { ReleaseModel } from "./model/release.ts";
+
+export interface Violation {
+  /** Names the check and its rule, such as `hold/paused`. Shrinking preserves it. */
+  rule: string;
+  message: string;
+  release?: ReleaseModel | undefined;
+  /** The versions that would explain the write or the report. */
+  versions?: readonly Version[];
+}
+
+/** Ends a run at its first violation. */
+export class ViolationError extends Error {
+  constructor(readonly violation: Violation) {
+    super(`${violation.rule}: ${violation.message}`);
+  }
+}

@@ -1,0 +1,238 @@
+/** The state of one run: Convoy on its platform, and everything that the oracle knows. @module */
+import type { Release, ReleaseSet } from "../../shared/api/mod.ts";
+import type { KubeObject, Resource } from "../../shared/kube/client/mod.ts";
+import type { CommandResult } from "../support/system/run_convoy.ts";
+import type { App, Content } from "./model/app.ts";
+import type { Change } from "./model/cluster_reader.ts";
+import { listVersions, type Version } from "./model/expected.ts";
+import { buildFiles, buildRepository } from "./model/fixtures.ts";
+import { ReleaseModel } from "./model/release.ts";
+import type { Installation } from "./platform/installation.ts";
+import type { Platform } from "./platform/platform.ts";
+import type { Violation } from "./violation.ts";
+
+/** The time after a fault within which Convoy's watches must have caught up. */
+const CATCH_UP_MS = 40_000;
+
+/** Something that must become true because a command succeeded. */
+export interface Expectation {
+  command: string;
+  description: string;
+  release: ReleaseModel;
+  step: number;
+  at: number;
+  isMet(): boolean;
+}
+
+export interface WorldHooks {
+  /** Runs the checks that need no command. It is called whenever Convoy is idle. */
+  onIdle(): Promise<void>;
+  /** @throws ViolationError unless the failure is known */
+  onViolation(violation: Violation): void;
+  trace?: ((line: string) => void) | undefined;
+}
+
+export class World {
+  readonly releases: ReleaseModel[];
+  /** The number of the current step. Creating the applications is step 0. */
+  step = 0;
+  /** The last step whose requests the controllers must have seen. */
+  seenStep = 0;
+  /** The last step during which a fault was active. */
+  lastFaultStep = -1;
+  /** The step that revoked the tenants' Grant. */
+  revokedStep: number | undefined;
+  /** The last step that confirmed a prune of the root Release. */
+  confirmedStep = -1;
+  /** The last step that restored a backup. */
+  restoredStep = -1;
+  /** The stored objects of Convoy's API group, by `PLURAL/NAME`. Only the reporters and the actions read them. */
+  readonly stored = new Map<string, KubeObject>();
+  /** Changes on the clusters that the oracle has not evaluated yet. */
+  readonly changes: Change[] = [];
+  expectations: Expectation[] = [];
+  /** The Releases whose pods crash. */
+  readonly crashing = new Set<ReleaseModel>();
+  hasCrashed = false;
+  /** Puts the model back into its state at the time of the backup, if there is one. */
+  revertToBackup: (() => void) | undefined;
+  /** The reporters whose claims have been checked. */
+  readonly reporters = new Set<string>();
+  /** The active faults, each with the function that ends it. */
+  readonly faults = new Map<string, () => void>();
+  readonly #versions = new Map<App, { size: number; versions: Version[] }>();
+  #faultEndedAt = -Infinity;
+  #stepStartedAt = 0;
+  #tokens = 0;
+
+  constructor(
+    readonly apps: readonly App[],
+    readonly platform: Platform,
+    readonly convoy: Installation,
+    readonly cli: (args: readonly string[]) => Promise<CommandResult>,
+    readonly hooks: WorldHooks,
+  ) {
+    this.releases = apps.flatMap((app) =>
+      (app.has("set") ? ["c1", "c2"] : [app.has("c2") ? "c2" : "c1"]).map((cluster) => new ReleaseModel(app, cluster))
+    );
+  }
+
+  get now(): number {
+    return this.platform.clock.monotonic();
+  }
+
+  get hasRoot(): boolean {
+    return this.apps.some((app) => app.has("child"));
+  }
+
+  /** Returns a value that has not been used in this run. */
+  createToken(): string {
+    return `v${++this.#tokens}`;
+  }
+
+  listVersions(app: App): Version[] {
+    const size = [app.revisions, app.settings, app.configMap, app.secret, app.values].flat().length;
+    if (this.#versions.get(app)?.size !== size) this.#versions.set(app, { size, versions: listVersions(app) });
+    return this.#versions.get(app)!.versions;
+  }
+
+  /** Returns the version with the newest value of every input, unless it fails to render. */
+  findNewest(app: App): Version | undefined {
+    return this.listVersions(app).findLast(({ revision, settings, hasCurrentInputs }) =>
+      revision === app.head && settings === app.currentSettings && hasCurrentInputs
+    );
+  }
+
+  listReleases(app: App): ReleaseModel[] {
+    return this.releases.filter((release) => release.app === app);
+  }
+
+  readRelease({ name }: { name: string }): Release | undefined {
+    return this.stored.get(`releases/${name}`) as Release | undefined;
+  }
+
+  readSet({ name }: App): ReleaseSet | undefined {
+    return this.stored.get(`releasesets/${name}`) as ReleaseSet | undefined;
+  }
+
+  /** Whether no fault has been active for this long. */
+  isCalm(ms: number): boolean {
+    return this.faults.size === 0 && this.now - this.#faultEndedAt >= ms;
+  }
+
+  /** Whether a request of this step exists, and the controllers must have seen it. */
+  isSeen(step: number | undefined): boolean {
+    return step !== undefined && step <= this.seenStep;
+  }
+
+  isGranted({ app }: ReleaseModel): boolean {
+    return !app.has("tenant") || this.revokedStep === undefined;
+  }
+
+  beginStep(): void {
+    this.step++;
+    this.#stepStartedAt = this.now;
+    this.updateSteps();
+  }
+
+  /** Records what is known of the current step. */
+  updateSteps(): void {
+    if (!this.isCalm(CATCH_UP_MS)) this.lastFaultStep = this.step;
+    else if (this.now - this.#stepStartedAt >= 3 * this.platform.lagMs) this.seenStep = this.step;
+    for (const release of this.releases) {
+      if (release.isHeld || !this.isGranted(release)) release.lastHeldStep = this.step;
+      if (release.requests.pin) release.lastPinnedStep = this.step;
+      const stored = this.readRelease(release);
+      if (!this.isSeen(release.app.findStart("isManual"))) {
+        release.automatic = {
+          revision: release.app.findRevision(stored?.status?.history?.at(-1)?.revision),
+          step: this.step,
+        };
+      }
+      if (stored?.spec.observeOnly) release.lastObservedStep = this.step;
+      if (
+        !stored || stored.metadata.deletionTimestamp || stored.spec.desiredState === "Retired" || release.app.isRenamed
+      ) release.lastAbsentStep = this.step;
+    }
+  }
+
+  /** Starts a fault that ends after `seconds`, unless a fault of that name is active. */
+  startFault(name: string, seconds: number, start: () => void, stop: () => void): void {
+    if (this.faults.has(name)) return;
+    const end = (): void => {
+      cancel();
+      this.faults.delete(name);
+      this.#faultEndedAt = this.now;
+      stop();
+    };
+    const cancel = this.platform.clock.after(seconds * 1000, end);
+    this.faults.set(name, end);
+    this.updateSteps();
+    start();
+  }
+
+  /** Lets time pass until `isDone` or for `ms`, and returns the former. */
+  async runUntil(isDone: () => boolean, ms: number): Promise<boolean> {
+    const end = this.now + ms;
+    await this.platform.settle();
+    for (;;) {
+      await this.hooks.onIdle();
+      if (isDone()) return true;
+      if (this.now >= end) return false;
+      await this.platform.advance(end - this.now);
+    }
+  }
+
+  /**
+   * Runs a command to its end. Time passes while it waits.
+   * @param onAccepted records the request before the oracle evaluates its effects
+   * @param isAccepted whether a command that has not succeeded has stored its request nevertheless
+   */
+  async run(args: readonly string[], onAccepted?: () => void, isAccepted?: () => boolean): Promise<CommandResult> {
+    let result: CommandResult | undefined;
+    const running = this.cli(args).then((exited) => result = exited);
+    await this.platform.settle();
+    while (onAccepted && !result && !isAccepted?.()) await this.platform.advance(250);
+    if (result?.code === 0 || isAccepted?.()) onAccepted?.();
+    await this.runUntil(() => result !== undefined, 600_000);
+    const { code, out, err } = await running;
+    this.hooks.trace?.(`convoy ${args.join(" ")}: exit ${code}: ${out} ${err}`);
+    if (code === 2) throw new Error(`convoy ${args.join(" ")}: ${err}`);
+    return { code, out, err };
+  }
+
+  /** Applies an object as an administrator. */
+  async apply(resource: Resource, object: object): Promise<void> {
+    await this.convoy.client.apply(resource, object as KubeObject, { fieldManager: "user", force: true });
+  }
+
+  /** Publishes new content. All applications in Git share one commit, which is also made for an empty map. */
+  async publish(
+    changed: ReadonlyMap<App, Content>,
+    commits = changed.keys().some((app) => app.isInGit),
+  ): Promise<void> {
+    const { step, platform: { sources } } = this;
+    for (const [app, value] of changed) {
+      if (app.isInGit) continue;
+      const version = `1.0.${app.revisions.length}`;
+      const files = buildFiles(app, value, version);
+      if (app.has("chart")) await sources.publishChart(app.name, version, files);
+      app.revisions.push({ id: app.has("chart") ? version : await sources.pushArtifact(app.name, files), step, value });
+    }
+    if (!commits) return;
+    const inGit = new Map(
+      this.apps.filter((app) => app.isInGit).map((app) => [app, changed.get(app) ?? app.head.value]),
+    );
+    const id = await sources.commit(buildRepository(this.apps, inGit));
+    for (const [app, value] of inGit) app.revisions.push({ id, step, value });
+  }
+
+  /** Requires a result of the current step within a time limit, unless a fault or another request intervenes. */
+  expect(release: ReleaseModel, command: string, description: string, isMet: () => boolean): void {
+    this.expectations.push({ command, description, release, step: this.step, at: this.now, isMet });
+  }
+
+  report(violation: Violation): void {
+    this.hooks.onViolation(violation);
+  }
+}
