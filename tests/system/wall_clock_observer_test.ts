@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { Simulation } from "../crash/simulation.ts";
 import { job } from "../support/release/hooks.ts";
-import { configMap } from "../support/system/manifests.ts";
+import { configMap, deployment } from "../support/system/manifests.ts";
 import { RESTART_MODE } from "../support/system/restarts.ts";
 import { files, getRelease, MINUTE, readCondition, SPEC } from "../support/system/simulated_release.ts";
 import { CONFIG_MAPS } from "../support/system/system.ts";
@@ -56,3 +56,21 @@ for (const names of [["observer"], ["manager"], ["observer", "manager"]] as cons
     },
   );
 }
+
+Deno.test("S7: a progress deadline runs on the target's clock, even if the observer's is ahead", options, async () => {
+  await using simulation = await Simulation.start();
+  const { cluster, clock } = simulation;
+  const handle = cluster.handle.bind(cluster);
+  // Every HTTP server sends this header, but the in-process transport does not.
+  cluster.handle = async (request) => {
+    const response = await handle(request);
+    return { ...response, headers: { ...response.headers, date: new Date(clock.now()).toUTCString() } };
+  };
+  simulation.shiftWallClock("observer", HOUR);
+  await simulation.push(files({ web: deployment("web", { image: "img:broken" }) }));
+  await simulation.applyRelease({ ...SPEC, timeout: "2h" });
+  await simulation.runFor(9 * MINUTE);
+  assert.match(await readCondition(simulation, "Healthy"), /^Unknown Progressing/);
+  await simulation.runFor(2 * MINUTE);
+  assert.match(await readCondition(simulation, "Healthy"), /^False Degraded/);
+});

@@ -151,6 +151,7 @@ export class Causes {
       client: target.client,
       isConfined: target.grant !== undefined,
       clock,
+      getTargetTime: () => unconfined(target).serverTime?.() ?? clock.now(),
       logger,
       onChange: () => enqueue(key),
     };

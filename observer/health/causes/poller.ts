@@ -5,7 +5,9 @@ import { hasFinished } from "../hooks.ts";
 import { CauseFinder, isFailingJob, type LiveObject } from "./finder.ts";
 
 /** The interval grows while the cause stays the same. A workload that recovers within the minimum costs no request. */
-const MIN_INTERVAL_MS = 2_000, MAX_INTERVAL_MS = 10_000, INTERVAL_STEP_MS = 500;
+const MIN_INTERVAL_MS = 2_000;
+const MAX_INTERVAL_MS = 10_000;
+const INTERVAL_STEP_MS = 500;
 const MAX_CAUSE_LENGTH = 400;
 const UNKNOWN_CAUSE = "cause unknown: ";
 
@@ -14,6 +16,8 @@ export interface PollerDeps {
   /** Whether the client acts under a Grant. */
   isConfined: boolean;
   clock: Clock;
+  /** Returns the time on the target's clock, in milliseconds since the epoch. */
+  getTargetTime(): number;
   logger: Logger;
   /** Each periodic search takes a token from all of them. */
   limiters: readonly RateLimiter[];
@@ -61,7 +65,8 @@ export class CausePoller {
   }
 
   async #poll(): Promise<never> {
-    const { clock, limiters } = this.#deps, { signal } = this.#abort;
+    const { clock, limiters } = this.#deps;
+    const { signal } = this.#abort;
     for (;;) {
       await sleep(clock, this.#finder.hasMorePages ? MIN_INTERVAL_MS : this.#intervalMs, signal);
       for (const limiter of limiters) await limiter.acquire(signal);
@@ -74,12 +79,14 @@ export class CausePoller {
   }
 
   async #search(): Promise<void> {
-    const { clock, logger, slots } = this.#deps, { signal } = this.#abort;
+    const { getTargetTime, logger, slots } = this.#deps;
+    const { signal } = this.#abort;
     this.#intervalMs = Math.min(MAX_INTERVAL_MS, this.#intervalMs + INTERVAL_STEP_MS);
     try {
-      const release = await slots.acquire(signal), workload = this.#workload;
+      const release = await slots.acquire(signal);
+      const workload = this.#workload;
       const previous = this.cause?.startsWith(UNKNOWN_CAUSE) ? undefined : this.cause;
-      this.#setCause(await this.#finder.find(workload, previous, clock.now()).finally(release));
+      this.#setCause(await this.#finder.find(workload, previous, getTargetTime()).finally(release));
       if (hasFinished(workload) && !this.#finder.hasMorePages) this.stop();
     } catch (error) {
       if (error instanceof StatusError && error.code === 403) {

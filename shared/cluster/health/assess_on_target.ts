@@ -29,8 +29,11 @@ export async function assessOnTarget(
   wasJustApplied = false,
 ): Promise<Assessment> {
   let isPartial: boolean | undefined;
+  // Grace periods and deadlines count from timestamps that the target has written.
+  const now = unconfined(target).serverTime?.() ?? ctx.now;
   const waiting = assess(live, {
     ...ctx,
+    now,
     expectsStatus(_object, partial) {
       isPartial = partial;
       return true;
@@ -38,7 +41,7 @@ export async function assessOnTarget(
   });
   if (!live || isPartial === undefined) return waiting;
   const result = await lookUpKind(unconfined(target), live, isPartial, ctx.now, wasJustApplied);
-  if (result === false) return assess(live, { ...ctx, expectsStatus: () => false });
+  if (result === false) return assess(live, { ...ctx, now, expectsStatus: () => false });
   const message = result === true
     ? waiting.message
     : `cannot determine whether the kind ${live.kind} gets a status: ${result} (rule: generic)`;

@@ -67,6 +67,8 @@ export interface Target {
   readonly epoch: number;
   /** Returns the UID of the kube-system namespace, or undefined if it cannot be read. Cached while connected. */
   identify(): Promise<string | undefined>;
+  /** Returns the time on the cluster's clock in milliseconds since the epoch, or undefined if no response has shown it. */
+  serverTime?(): number | undefined;
   /** Clears the discovery cache, for example after a CRD was applied. */
   invalidateDiscovery(): void;
   /**

@@ -53,7 +53,8 @@ const combined = new WeakMap<Target, WeakMap<Target, Target>>();
  * @param cluster the Release's view of its cluster, or the hub again if it has no cluster
  */
 export function withHub(cluster: Target, hub: Target, release: Release): Target {
-  const shared = cluster.unconfined ?? cluster, byHub = combined.get(shared) ?? new WeakMap<Target, Target>();
+  const shared = cluster.unconfined ?? cluster;
+  const byHub = combined.get(shared) ?? new WeakMap<Target, Target>();
   combined.set(shared, byHub);
   if (!byHub.has(hub)) byHub.set(hub, routeTarget(shared, hub, routeClient(shared.client, hub.client)));
   const owned = protectForeignObjects(hub.client, release);
@@ -76,6 +77,7 @@ function routeTarget(cluster: Target, hub: Target, client: KubeClient): Target {
     resourceFor: (kind) => select(kind).resourceFor(kind),
     capabilities: () => cluster.capabilities(),
     identify: () => cluster.identify(),
+    serverTime: () => cluster.serverTime?.(),
     invalidateDiscovery() {
       cluster.invalidateDiscovery();
       hub.invalidateDiscovery();

@@ -28,6 +28,7 @@ import type { ManagedFieldsPool } from "./managed_fields_pool.ts";
 import { classifyError, credentialsError, guardedClient, unreachableError } from "./guarded_client.ts";
 import { ClusterIdentity, type Replacement } from "./identity.ts";
 import type { SecretWatch } from "./secret_watch.ts";
+import { ServerClock } from "./server_clock.ts";
 import { SharedWatch } from "./shared_watch.ts";
 import { retryThrottled } from "./throttling.ts";
 
@@ -71,6 +72,7 @@ export class ClusterTarget implements Target {
   readonly #breaker: CircuitBreaker;
   readonly #mapper: RestMapper;
   readonly #identity: ClusterIdentity;
+  readonly #serverClock: ServerClock;
   readonly #watches = new Map<string, { watch: SharedWatch; cancelIdle: () => void }>();
   /** Limits concurrent polls, so that many polled objects cannot fill the request queue ahead of applies. */
   readonly #polls = new Semaphore(2);
@@ -88,6 +90,7 @@ export class ClusterTarget implements Target {
   constructor(key: string, options: TargetOptions) {
     this.key = key;
     this.#options = options;
+    this.#serverClock = new ServerClock(options.clock);
     this.#breaker = new CircuitBreaker({
       clock: options.clock,
       probe: () => this.#ping(),
@@ -120,6 +123,10 @@ export class ClusterTarget implements Target {
       this.#mapper.invalidate();
       options.onReplaced(replacement);
     });
+  }
+
+  serverTime(): number | undefined {
+    return this.#serverClock.now();
   }
 
   get name(): string {
@@ -281,7 +288,10 @@ export class ClusterTarget implements Target {
     try {
       connection = await connectToCluster(cluster, this.#connection, this.#options, {
         callerRetriesThrottled: true,
-        onResponse: (headers) => this.#hasFairness ||= FAIRNESS_HEADER in headers,
+        onResponse: (headers) => {
+          this.#hasFairness ||= FAIRNESS_HEADER in headers;
+          this.#serverClock.observe(headers.date);
+        },
       });
     } catch (error) {
       if (error instanceof TargetError) {
