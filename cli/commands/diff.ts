@@ -197,7 +197,10 @@ async function diffSides(
     const other = options.folder === undefined
       ? await readStoredSide(client, release, from === "live" ? to : from)
       : await renderLocalSide(options.folder);
-    if (isLive) return await compareWithCluster(client, cluster!, release, other, { format, isDrift: from !== "live" });
+    const isDrift = from !== "live";
+    // The default diff of an observing Release explains its InSync condition.
+    const isInventoryOnly = isDrift || (isDefault === true && release.status?.observedSince !== undefined);
+    if (isLive) return await compareWithCluster(client, cluster!, release, other, { format, isDrift, isInventoryOnly });
     const stored = await readStoredSide(client, release, from);
     if (!isDeployedRender(release, stored.renderRef!) || equalJson(stored.objects, other.objects)) {
       return compareSides(release, stored, other, format);

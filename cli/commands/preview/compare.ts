@@ -66,6 +66,8 @@ interface LiveOptions {
   format: DiffFormat;
   /** Shows how the live objects differ from the side, instead of what its rollout would change. */
   isDrift?: boolean;
+  /** Covers only the objects that `InSync` describes: no hooks, no `spec.createNamespace` and no CRDs from `crds/`. */
+  isInventoryOnly?: boolean;
   signal?: AbortSignal;
 }
 
@@ -75,7 +77,7 @@ export async function compareWithCluster(
   target: Target,
   release: Release,
   side: Side,
-  { format, isDrift = false, signal = new AbortController().signal }: LiveOptions,
+  { format, isDrift = false, isInventoryOnly = isDrift, signal = new AbortController().signal }: LiveOptions,
 ): Promise<DiffResult> {
   const now = Date.now();
   const inventory = await readInventory(client, release);
@@ -91,12 +93,12 @@ export async function compareWithCluster(
   // The diff itself shows what a Secret input becomes in another kind, so only the known values are removed.
   const mask = createRedactor({ hasSecretInputs: false, secrets: lookedUpSecrets, objects: side.objects });
   const rendered = { renderRef, revision: side.label, objects: side.objects, inputs: "", rollout: 0, notes: [], mask };
-  const input = { release, inventory, client, target, rendered, deployed: current ?? [], isDrift, now, signal };
-  const { live, desired, addedFields, ...preview } = await previewRollout(input);
+  const input = { release, inventory, client, target, rendered, deployed: current ?? [], now, signal };
+  const { live, desired, addedFields, ...preview } = await previewRollout({ ...input, isDrift, isInventoryOnly });
   const unknown = preview.unknown.map((entry) => ({ ...entry, message: mask(entry.message ?? "") }));
   const notes = preview.notes.map((note) => ({ ...note, message: mask(note.message) }));
   const rollout = { renderRef, action: side.action };
-  const hooks = isDrift ? [] : previewHooks(release, inventory, side.objects, rollout, now);
+  const hooks = isInventoryOnly ? [] : previewHooks(release, inventory, side.objects, rollout, now);
   const { name: cluster } = release.spec.cluster;
   const liveSide = { objects: live, lookedUpSecrets, origin: { live: true, cluster }, label: `live on ${cluster}` };
   const other = { ...side, objects: desired };

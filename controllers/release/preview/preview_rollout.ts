@@ -65,8 +65,10 @@ export interface PreviewInput {
   rendered: Rendered;
   /** The manifests that were applied last. A skipped object gets a note only if its manifest differs. */
   deployed: readonly Unstructured[];
-  /** Compares the Render as it is stored: without overrides, CRDs from `crds/` and the rules for pruning. */
+  /** Compares the Render as it is stored: without overrides and the rules for pruning. */
   isDrift: boolean;
+  /** Omits `spec.createNamespace` and the CRDs from `crds/`. */
+  isInventoryOnly: boolean;
   now: number;
   signal: AbortSignal;
 }
@@ -115,7 +117,7 @@ export async function previewRollout(input: PreviewInput): Promise<RolloutPrevie
   // The replica count stays while its autoscaler moves to another Release.
   const manifests = removals.isAutoscalerMoving || isDrift ? undefined : rendered.objects;
   const results = [
-    ...isDrift ? [] : await previewPrerequisites(input, items, prerequisites),
+    ...input.isInventoryOnly ? [] : await previewPrerequisites(input, items, prerequisites),
     ...await previewItems(input, items, objects, manifests),
     ...removals.previews,
   ];
