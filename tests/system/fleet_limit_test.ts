@@ -142,6 +142,7 @@ Deno.test("with allowEmpty, changed inputs are held, and other edits only if the
     ...hubMap("values", { "values.yaml": "other: 1" }),
     ...web({ mode: "on" }),
     ...child("plain", { allowEmpty: true }),
+    ...child("empty", { allowEmpty: true }),
   }), ["web", "plain"]);
   const { url } = fleet.system.repository;
   for (const spec of [{ ref: { branch: "other" } }, { url: `${url}-other` }, { exclude: ["web/**"] }]) {
@@ -153,6 +154,7 @@ Deno.test("with allowEmpty, changed inputs are held, and other edits only if the
   const images = [{ name: "web", newTag: "2" }];
   await fleet.assertApplied({
     ...repository(url, { interval: "2s" }),
+    ...child("empty", { allowEmpty: true, ...source("planned") }),
     ...web({ mode: "fast", tag: "2" }, { interval: "1h" }),
     ...child("plain", { allowEmpty: true, render: { kustomize: { images } } }),
   });
@@ -172,4 +174,14 @@ Deno.test("a nested parent counts a field that a user set on the live Release", 
   await system.until("team", (release) => hasCondition(release, "Applied", "False", "PruneBlocked"), "held");
   assert.equal((await system.client.get<Release>(RELEASES, key)).spec.source.git!.path, "web");
   assert.ok(await (await system.cluster().client()).get(CONFIG_MAPS, { namespace: "default", name: "web" }));
+});
+
+Deno.test("a commit does not retire again, unconfirmed, a Release that a user has resumed", async () => {
+  await using fleet = await Fleet.start(() => ({ ...app("web"), ...child("web") }), ["web"]);
+  const retired = child("web", { desiredState: "Retired" });
+  await fleet.assertHeld(retired, /default\/web \(is retired\)/);
+  await fleet.convoy("sync", "fleet", "--confirm-prune");
+  await eventually(async () => (await fleet.listInstalled()).length === 0, { timeout: 60_000, on: "the retirement" });
+  await fleet.convoy("resume", "web", "--wait");
+  await fleet.assertHeld({ ...retired, ...hubMap("other", {}) }, /is retired/);
 });

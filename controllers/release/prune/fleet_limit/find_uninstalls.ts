@@ -1,16 +1,10 @@
 /** Finds the Releases that applying a Render to the hub can uninstall. @module */
 import { type Release, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../../../shared/api/mod.ts";
+import { specContains } from "../../../../shared/api/releaseset/mod.ts";
 import { isObject } from "../../../../shared/base/json/mod.ts";
 import { keyOf } from "../../../../shared/kube/client/mod.ts";
 import type { ApplyItem } from "../../desired/items.ts";
-import {
-  type ChangeContext,
-  HubChanges,
-  listEditedItems,
-  listRemovals,
-  predictChange,
-  readLive,
-} from "./hub_changes.ts";
+import { type ChangeContext, HubChanges, listHubItems, listRemovals, predictChange, readLive } from "./hub_changes.ts";
 import { explainUninstall } from "./release_effect.ts";
 import { canUninstall, findSetUninstalls, mightRead, type SetContext, type Uninstall } from "./set_effect.ts";
 
@@ -50,23 +44,23 @@ async function predictChanges(ctx: UninstallContext, items: readonly ApplyItem[]
 }> {
   const changes = new HubChanges();
   const isSubject = ({ kind }: { kind: string }): boolean => kind === "Release" || kind === "ReleaseSet";
-  // An unchanged manifest still uninstalls if a user has undone it on the live object.
-  const edited = await listEditedItems(
-    ctx,
-    items,
-    ({ kind, object }) => kind === "ReleaseSet" || isAtRisk(object.spec),
-  );
-  for (const item of edited.filter(isSubject)) {
+  const hubItems = await listHubItems(ctx, items);
+  for (const { item, isEdited } of hubItems.filter(({ item }) => isSubject(item))) {
+    const isSet = item.kind === "ReleaseSet";
+    if (!isEdited && !isSet && !isAtRisk(item.object.spec)) continue;
     const live = await readLive(ctx, item);
-    const isSafe = item.kind === "Release" && !(live && (isAtRisk(live.spec) || isAtRisk(item.object.spec)));
-    if (!isSafe) changes.add(await predictChange(ctx, item, live));
+    // An unchanged manifest has an effect only if a user has changed one of its fields on the live object.
+    if (!isEdited && specContains(live?.spec, item.object.spec)) continue;
+    if (isSet || (live && (isAtRisk(live.spec) || isAtRisk(item.object.spec)))) {
+      changes.add(await predictChange(ctx, item, live));
+    }
   }
   const releases = new Map(changes.list<Release>("Release").map(({ key, before }) => [key, before!]));
   const sets = new Map(
     changes.list<ReleaseSet>("ReleaseSet").map(({ key, before, after }) => [key, { before, after: after! }]),
   );
 
-  const inputs = edited.filter((item) => !isSubject(item));
+  const inputs = hubItems.flatMap(({ item, isEdited }) => isEdited && !isSubject(item) ? [item] : []);
   const removals = listRemovals(ctx, items).filter((change) => !isSubject(change));
   if (inputs.length + removals.length > 0) {
     const { client, signal } = ctx;

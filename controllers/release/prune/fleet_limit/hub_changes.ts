@@ -50,19 +50,17 @@ function isHubInput({ release }: ChangeContext, { group = "", kind }: EntryKey):
   return goesToHub(release, group) && (group === GROUP || (group === "" && ["ConfigMap", "Secret"].includes(kind)));
 }
 
-/** Returns the hub objects whose manifests differ from the applied Render, and those that `alwaysCheck` selects. */
-export async function listEditedItems(
+/** Returns the hub objects, and whether their manifests differ from the applied Render. */
+export async function listHubItems(
   ctx: ChangeContext,
   items: readonly ApplyItem[],
-  alwaysCheck: (item: ApplyItem) => boolean,
-): Promise<ApplyItem[]> {
+): Promise<{ item: ApplyItem; isEdited: boolean }[]> {
   const { release, status, renderer } = ctx;
   const applied = status.renderRef === undefined ? undefined : await renderer.loadContent(release, status.renderRef);
   const identify = (object: Unstructured): string => `${object.kind} ${keyOf(object)}`;
   const manifests = new Map(applied?.objects.map((object) => [identify(object), object]));
-  return items.filter((item) =>
-    isHubInput(ctx, item) && (alwaysCheck(item) || !equalJson(manifests.get(identify(item.object)), item.object))
-  );
+  return items.filter((item) => isHubInput(ctx, item))
+    .map((item) => ({ item, isEdited: !equalJson(manifests.get(identify(item.object)), item.object) }));
 }
 
 /** Returns the deletions of the hub objects that are no longer rendered. */

@@ -1,10 +1,15 @@
 /** Decides whether a change of a Release, or of the objects that it reads, can uninstall it. @module */
 import { getSourceRef, listSourceUses, type Release, type ReleaseSpec } from "../../../../shared/api/mod.ts";
 import { equalJson, isObject } from "../../../../shared/base/json/mod.ts";
+import { keyOf } from "../../../../shared/kube/client/mod.ts";
 import { selectManagedObjects } from "../../../../shared/render/pipeline/mod.ts";
+import { managedEntries } from "../../../../shared/status/inventory/mod.ts";
 import { Blocked, catchTargetErrors } from "../../common/blocked.ts";
+import type { Uses } from "../../context.ts";
 import { type CandidateContext, sourceCandidate } from "../../desired/candidates.ts";
 import type { HubChanges } from "./hub_changes.ts";
+
+export type EffectContext = CandidateContext & Uses<"inventories">;
 
 /** The spec of a Release, or the part of it that a ReleaseSet manages. */
 export type Spec = Pick<ReleaseSpec, "source" | "render"> & Partial<ReleaseSpec>;
@@ -27,7 +32,7 @@ const HARMLESS_SOURCE_FIELDS: ReadonlySet<string> = new Set(
  * render with `allowEmpty`.
  */
 export async function explainUninstall(
-  ctx: CandidateContext,
+  ctx: EffectContext,
   changes: HubChanges,
   live: Release,
   before: Spec,
@@ -37,6 +42,7 @@ export async function explainUninstall(
   if (before.hub && !after.hub) return "loses spec.hub";
   if (!after.allowEmpty) return undefined;
   if (!before.allowEmpty) return "gets allowEmpty";
+  if (isEmpty(ctx, live)) return undefined;
   const release = { ...live, spec: { ...live.spec, ...omitted(before), ...after } };
   // New files and referenced values are not available before the apply, so they cannot be rendered here.
   const input = equalJson(listInputs(before), listInputs(after)) ? findChangedInput(changes, release) : "its source";
@@ -51,6 +57,13 @@ export function changesFiles(changes: HubChanges, kind: string, key: string): bo
   // Without its source, a Release stays as it is.
   return change?.after !== undefined &&
     hasRelevantChange(change.before?.spec, change.after.spec, HARMLESS_SOURCE_FIELDS);
+}
+
+/** Whether the Release has applied a Render without objects and pruned the rest, so that it has nothing to lose. */
+function isEmpty({ inventories }: EffectContext, { metadata, status }: Release): boolean {
+  const inventory = inventories.get(keyOf({ metadata }));
+  return inventory !== undefined && managedEntries(inventory).length === 0 && status?.renderRef !== undefined &&
+    !status.waves?.length;
 }
 
 /** Unsets the fields of a spec, so that those which the new spec lacks are not taken from the live one. */

@@ -18,11 +18,10 @@ import { ignoreNotFound } from "../../../../shared/kube/client/mod.ts";
 import { setLabel } from "../../../common/mod.ts";
 import { type DesiredRelease, ItemLister, ResolvedReleaseSet } from "../../../common/release_set/mod.ts";
 import type { Uses } from "../../context.ts";
-import type { CandidateContext } from "../../desired/candidates.ts";
 import { HubChanges } from "./hub_changes.ts";
-import { changesFiles, explainUninstall } from "./release_effect.ts";
+import { changesFiles, type EffectContext, explainUninstall } from "./release_effect.ts";
 
-export type SetContext = CandidateContext & Uses<"client" | "signal">;
+export type SetContext = EffectContext & Uses<"client" | "signal">;
 
 /** An object that a change can uninstall, and how. */
 export interface Uninstall {
