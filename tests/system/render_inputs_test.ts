@@ -1,6 +1,8 @@
 /** A commit is deployed whichever of a render's files it changes. */
 import assert from "node:assert/strict";
-import { CONFIG_MAPS, DEPLOYMENTS, startSystem } from "../support/system/system.ts";
+import { API_VERSION, RELEASE_SETS } from "../../shared/api/mod.ts";
+import { eventually } from "../support/base/mod.ts";
+import { CONFIG_MAPS, DEPLOYMENTS, NS, startSystem } from "../support/system/system.ts";
 
 function program(name: string, value: string): string {
   return `{apiVersion: 'v1', kind: 'ConfigMap', metadata: {name: '${name}'}, data: {v: ${value}}}`;
@@ -53,4 +55,38 @@ Deno.test("U3: an image override applies to plain manifests, and a field without
   // The Render stays the same.
   assert.match((await deploy(overlay("ngnix"))).warnings, /^spec\.render\.kustomize\.images\[0\] has no effect/);
   assert.deepEqual(await deploy(overlay("nginx")), { image: "nginx:1.28", warnings: "" });
+});
+
+Deno.test("a ReleaseSet rolls out a commit to the Jsonnet library of any of its Releases", async () => {
+  const clusters = ["c1", "c2"];
+  await using system = await startSystem({ clusters });
+  await system.repository.commit({
+    "app/main.jsonnet": program("app", "import 'v.libsonnet'"),
+    "c1/v.libsonnet": "'1'",
+    "c2/v.libsonnet": "'1'",
+  });
+  await system.addRepository();
+  const render = { jsonnet: { libraries: ["${{ cluster.name }}"] } };
+  await system.apply(RELEASE_SETS, {
+    apiVersion: API_VERSION,
+    kind: "ReleaseSet",
+    metadata: { name: "app", namespace: NS },
+    spec: {
+      clusters: { selector: {} },
+      variables: {},
+      template: { spec: { source: { git: { repository: "apps", path: "app" } }, render } },
+    },
+  });
+  const untilValue = async (cluster: string, v: string): Promise<void> => {
+    const client = await system.cluster(cluster).client();
+    await eventually(async () => {
+      const { items } = await client.list(CONFIG_MAPS, { namespace: "default" });
+      return items.find((item) => (item as { data?: { v?: string } }).data?.v === v);
+    }, { timeout: 60_000, every: 50, on: `the value ${v} on ${cluster}` });
+  };
+  for (const cluster of clusters) await untilValue(cluster, "1");
+  for (const cluster of clusters) {
+    await system.repository.commit({ [`${cluster}/v.libsonnet`]: "'2'" });
+    await untilValue(cluster, "2");
+  }
 });

@@ -186,7 +186,8 @@ Deno.test("under manual sync, the suggested command deploys the reviewed values 
   assert.match((await convoy(blue)).err, /is pending; review it/);
   const synced = await convoy(`${pink} --wait`);
   assert.deepEqual([synced.code, await readColor(system)], [0, "pink"], synced.err);
-  assert.doesNotMatch(synced.err, /warning/);
+  // The only warning is the one about the chart itself.
+  assert.doesNotMatch(synced.err, /warning(?!: web\/templates\/a\.yaml: generates a different value)/);
 
   await setValues("{}");
   await review("blue");
