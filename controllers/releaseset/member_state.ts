@@ -31,7 +31,8 @@ export function readMemberState(release: Release): MemberState {
   const rollout = findRolloutResult(state);
   const healthy = state.conditions.Healthy.current;
   const updatedAt = Date.parse(release.metadata.annotations?.[SET_UPDATED_AT] ?? "") || 0;
-  const rolledOutAt = rollout?.status === "True"
+  const hasFailedRevision = applied?.status === "False" && state.holds.includes("Behind");
+  const rolledOutAt = rollout?.status === "True" && !hasFailedRevision
     ? Math.max(updatedAt, Date.parse(rollout.lastTransitionTime))
     : undefined;
   const failed = [applied, rollout, rolledOutAt === undefined ? undefined : healthy].find((c) => c?.status === "False");

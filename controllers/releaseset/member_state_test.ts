@@ -87,3 +87,11 @@ Deno.test("readReachability() reports since when a failed, unprobed or suspended
     Date.parse(AT),
   ]);
 });
+
+Deno.test("readMemberState() has no rollout time for a revision that failed to render, even if the set had finished", () => {
+  const failed = release("AF RT HT");
+  Object.assign(failed.status!, { source: { revision: "1" }, attemptedRevision: "1" });
+  assert.equal(readMemberState(failed).rolledOutAt, Date.parse(UPDATED_AT));
+  failed.status!.attemptedRevision = "2";
+  assert.equal(readMemberState(failed).rolledOutAt, undefined);
+});

@@ -78,7 +78,7 @@ export function hadRolledOut(state: ReleaseState): boolean {
 }
 
 /** Whether the controller has read a revision that is not the one of the last completed apply. */
-export function hasUndeployedRevision({ release }: ReleaseState): boolean {
+function hasUndeployedRevision({ release }: ReleaseState): boolean {
   const { attemptedRevision, source, pin } = release.status ?? {};
   return findPendingRevision(release) !== undefined ||
     (!pin && attemptedRevision !== undefined && attemptedRevision !== source?.revision);
