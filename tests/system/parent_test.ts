@@ -1,6 +1,6 @@
 /** A Release that another one manages never combines one commit's files with another commit's spec. */
 import assert from "node:assert/strict";
-import { API_VERSION, RELEASES, RENDERS } from "../../shared/api/mod.ts";
+import { API_VERSION, RELEASE_SETS, RELEASES, type ReleaseSet, RENDERS } from "../../shared/api/mod.ts";
 import { ignoreNotFound, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { getRender } from "../../shared/render/pipeline/mod.ts";
 import { eventually } from "../support/base/mod.ts";
@@ -116,4 +116,52 @@ Deno.test("C64 a child whose removal is not confirmed keeps its objects, althoug
 
   await system.client.delete(RELEASES, { namespace: NS, name: "shop" });
   await untilShop(system, "");
+});
+
+Deno.test("C64 an object moves to a child that waits for its parent, without being deleted or stalling the parent", async () => {
+  const moving = configMap("moving", { a: "1" }, NS);
+  await using system = await start({ ...shop("1"), "first/moving.yaml": moving });
+  const client = await system.cluster().client();
+  const read = () => client.get(CONFIG_MAPS, { namespace: NS, name: "moving" });
+  const before = await read();
+  await system.repository.commit({
+    "first/moving.yaml": null,
+    "store/moving.yaml": moving,
+    "hub/shop.yaml": child("shop", 1, { source: { git: { repository: "apps", path: "store" } } }),
+    "hub/first.yaml": child("first", 0, { interval: "7m" }),
+  });
+  await untilShop(system, "");
+  const { metadata } = await read();
+  client.close();
+  assert.equal(metadata.uid, before.metadata.uid);
+  assert.equal(metadata.annotations?.["convoy.kumodo.io/release"], "default/shop");
+});
+
+function set(version: string): Record<string, string> {
+  const source = { git: { repository: "apps", path: "shop" } };
+  const template = { spec: { source, render: { substitute: { variables: { SPEC: `v${version}` } } } } };
+  const metadata = { name: "shop", annotations: { "convoy.kumodo.io/wave": "1" } };
+  const spec = { clusters: { selector: {} }, template };
+  return {
+    ...shop(version),
+    "hub/shop.yaml": JSON.stringify({ apiVersion: API_VERSION, kind: "ReleaseSet", metadata, spec }),
+  };
+}
+
+Deno.test("C64 a ReleaseSet starts no rollout until its parent has applied the commit's template", async () => {
+  await using system = await start(set("1"));
+  await untilShop(system, "v1 v1");
+  await system.repository.commit({
+    ...set("2"),
+    "hub/first.yaml": child("first", 0, { interval: "7m" }),
+    ...first("img:broken"),
+  });
+  await eventually(async () => {
+    const { status } = await system.client.get<ReleaseSet>(RELEASE_SETS, { namespace: NS, name: "shop" });
+    return status?.conditions?.some(({ message }) => /Waiting for Release default\/fleet/.test(message));
+  }, { on: "the set to wait", timeout: 60_000 });
+  assert.equal(await readShop(system), "v1 v1");
+  await system.repository.commit(first("img:2"));
+  await untilShop(system, "v2 v2");
+  await assertNoMixedRender(system);
 });
