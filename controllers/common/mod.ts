@@ -10,3 +10,11 @@ export { haveRelisted, RELIST_POLL_MS } from "./relisted.ts";
 export { ignoreNotFound } from "../../shared/kube/client/mod.ts";
 export { inParallel, updateStatus } from "./requests.ts";
 export { type RoleControllerOptions, runRoleController } from "./role_controller.ts";
+export {
+  createManifestFinder,
+  findWaveAnnotation,
+  isKnownApplied,
+  type LastManifests,
+  loadLastManifests,
+  loadStoredObjects,
+} from "./manifests.ts";

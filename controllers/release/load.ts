@@ -11,7 +11,7 @@ import { keyOf } from "../../shared/kube/client/mod.ts";
 import { membershipWriter } from "../../shared/status/inventory/mod.ts";
 import type { CacheStore } from "./caches/cache_store.ts";
 import { Blocked } from "./common/blocked.ts";
-import { getSourceObject } from "./common/source_object.ts";
+import { getSourceObject } from "../common/source_use/mod.ts";
 import type { ReconcileContext, ReconcilerDeps } from "./context.ts";
 import { currentArtifact } from "./desired/candidates.ts";
 import { awaitsInformers, isUnchecked } from "./gates/restore.ts";

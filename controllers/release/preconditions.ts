@@ -14,7 +14,7 @@ import { getReleaseTarget, type Target } from "../../shared/cluster/target/mod.t
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { Blocked } from "./common/blocked.ts";
 import type { TargetDeps, Uses } from "./context.ts";
-import { getSourceObject, type SourceDeps } from "./common/source_object.ts";
+import { getSourceObject, type SourceDeps } from "../common/source_use/mod.ts";
 
 /** How the cluster differs from the one last applied to: another cluster, or an older state of the same one. */
 export type ClusterChange = "Replaced" | "Restored" | undefined;

@@ -25,6 +25,9 @@ import { CommitResolver, unusedSnapshots } from "./commits.ts";
 import { checkClusterGrant, listUsableClusters } from "./granted.ts";
 import { listRepositoryReleases, listSetReleases, listSharedSnapshots, listSnapshots } from "./indexes.ts";
 import { deleteIfUnchanged, recordUpdate, writeRelease } from "./members.ts";
+import { findParentWait } from "../common/parent/mod.ts";
+import { getSourceArtifact } from "../common/source_use/mod.ts";
+import { describeChild } from "./parent.ts";
 import { planRollout } from "./plan.ts";
 import { planRemoval } from "./removal.ts";
 import { type ItemRemovalPlan, REMOVED, RemovedItems } from "./removed_items.ts";
@@ -126,6 +129,7 @@ export class ReleaseSetReconciler {
     const resolved = await this.#resolveSet(set, listing.items, cache, signal);
     const desired = resolved.resolve(usable);
     if (typeof desired === "string") return await stop(desired, "LimitExceeded");
+    const child = describeChild(this.deps, set, desired);
     const deps = { ...this.deps, commits: cache.commits };
     const { pins, sources, waiting, ...revisions } = await resolveSources(deps, resolved, desired, signal);
     if (waiting !== undefined) {
@@ -155,6 +159,15 @@ export class ReleaseSetReconciler {
       ? { ...set.status, revision }
       : set.status;
     const isSame = status?.revision === revision;
+    if (child && !isSame) {
+      const wait = await findParentWait({ ...this.deps, signal }, child);
+      if (wait && !wait.isBrief) await stop(wait.message);
+      // The pins must not come from a commit that arrived after the one that was checked.
+      const hasMoved = child.reads.some(({ use, revision }) =>
+        getSourceArtifact(use, this.deps)?.revision !== revision
+      );
+      if (wait || hasMoved) return { after: BUSY_MS };
+    }
     const startedAt = isSame ? Date.parse(status.startedAt ?? "") || now : now;
     const matched = members.map((m) => m.key);
     const isOutdated = listing.isOutdated || desired.some(({ content }) => "isCollision" in content);

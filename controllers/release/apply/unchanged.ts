@@ -7,7 +7,7 @@ import { type EntryKey, managedEntries } from "../../../shared/status/inventory/
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
 import type { DesiredState } from "../desired/select_render.ts";
-import { createManifestFinder } from "../render/manifests.ts";
+import { createManifestFinder } from "../../common/mod.ts";
 import { findWatched } from "./watched.ts";
 
 /** At the start of a rollout, records the items that have the same manifest in the Render that was applied before. */

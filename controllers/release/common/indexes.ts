@@ -1,13 +1,7 @@
 /** Indexes the Release informer by cluster and by source. @module */
-import {
-  clusterKey,
-  getSourceRef,
-  listSourceUses,
-  type Release,
-  sourceObjectKey,
-  tenantKey,
-} from "../../../shared/api/mod.ts";
+import { clusterKey, listSourceUses, type Release, tenantKey } from "../../../shared/api/mod.ts";
 import type { Informer } from "../../../shared/kube/client/mod.ts";
+import { sourceKey } from "../../common/source_use/mod.ts";
 
 const BY_CLUSTER = "release-by-cluster";
 const BY_TENANT = "release-by-tenant";
@@ -15,10 +9,7 @@ const LATER_WAVES = "release-in-later-wave-by-tenant";
 const BY_DEPENDENCY = "release-by-dependency";
 const BY_SOURCE = "release-by-source";
 
-/** Returns the `Kind namespace/name` key of a Release's source. */
-export function sourceKey(release: Release): string {
-  return `${getSourceRef(release).resource.kind} ${sourceObjectKey(release)}`;
-}
+export { sourceKey };
 
 /** Adds the indexes. Must be called before the informer starts. */
 export function addIndexes(releases: Informer<Release>): void {

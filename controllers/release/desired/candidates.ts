@@ -1,5 +1,5 @@
 /** The three origins of a Render: the source, a pin, and the active Render as a fallback. @module */
-import { getSourceObject } from "../common/source_object.ts";
+import { getSourceObject } from "../../common/source_use/mod.ts";
 import { requireGrant } from "../../../shared/cluster/target/mod.ts";
 import {
   activeRender,

@@ -5,11 +5,9 @@ import { resolveObjectNamespace } from "../../../shared/cluster/apply/mod.ts";
 import type { GroupKind, Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, parseApiVersion, type Resource, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
+import { findWaveAnnotation } from "../../common/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { formatObjectRef } from "../common/format.ts";
-
-/** The annotations that set an object's wave, in order of precedence. */
-const WAVE_ANNOTATIONS = ["convoy.kumodo.io/wave", "argocd.argoproj.io/sync-wave"];
 
 /** A rendered object with its API resource, namespace and wave resolved. */
 export interface ApplyItem extends EntryKey {
@@ -117,10 +115,8 @@ export async function resolveItems(
   return items;
 }
 
-export function parseWave(object: Unstructured, key: EntryKey): number | Blocked {
-  const annotation = WAVE_ANNOTATIONS.find((name) => object.metadata.annotations?.[name] !== undefined);
-  if (annotation === undefined) return 0;
-  const text = object.metadata.annotations![annotation]!;
+function parseWave(object: Unstructured, key: EntryKey): number | Blocked {
+  const { name: annotation, value: text = "0" } = findWaveAnnotation(object) ?? {};
   if (/^-?\d{1,6}$/.test(text)) return Number(text);
   const shown = JSON.stringify(text.slice(0, 100));
   return new Blocked(

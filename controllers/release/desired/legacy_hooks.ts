@@ -3,7 +3,7 @@ import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { isSyncHook } from "../../../shared/render/pipeline/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
-import { createManifestFinder } from "../render/manifests.ts";
+import { createManifestFinder } from "../../common/mod.ts";
 
 /**
  * Returns the Sync hooks that the inventory lists for this Render. They remain regular objects until the next Render, so

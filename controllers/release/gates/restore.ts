@@ -9,7 +9,7 @@ import {
 } from "../../../shared/api/mod.ts";
 import { dataLossWarning } from "../../../shared/cluster/deletion/mod.ts";
 import { entryKey, managedEntries, membershipWriter, toMembershipEntry } from "../../../shared/status/inventory/mod.ts";
-import { formatCount, haveRelisted } from "../../common/mod.ts";
+import { createManifestFinder, formatCount, haveRelisted } from "../../common/mod.ts";
 import { Blocked, catchTargetErrors } from "../common/blocked.ts";
 import { formatList, formatObjectRef } from "../common/format.ts";
 import { toObjectKey } from "../common/object_key.ts";
@@ -19,7 +19,6 @@ import { currentArtifact } from "../desired/candidates.ts";
 import type { DesiredState } from "../desired/select_render.ts";
 import { type ConnectedCluster, getTarget } from "../preconditions.ts";
 import { findUntracked, type Recovery } from "../prune/recover.ts";
-import { createManifestFinder } from "../render/manifests.ts";
 import type { Outcome } from "../status/outcome.ts";
 import { describeReverts, type Risk } from "./reverts.ts";
 

@@ -18,7 +18,7 @@ import type { Uses } from "../context.ts";
 import { applyOverrides } from "../desired/overrides.ts";
 import type { DesiredState } from "../desired/select_render.ts";
 import { findLive, isTransient } from "../hooks/live.ts";
-import { createManifestFinder, loadStoredObjects } from "../render/manifests.ts";
+import { createManifestFinder, loadStoredObjects } from "../../common/mod.ts";
 
 /** What continuing would do, and how to avoid it if applying the current spec does not. */
 export interface Risk {

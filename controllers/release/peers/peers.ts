@@ -4,7 +4,14 @@
  *
  * @module
  */
-import type { SourceDeps } from "../common/source_object.ts";
+import {
+  getSourceArtifact,
+  isPartial,
+  isSameRevision,
+  type SourceDeps,
+  type SourceOverlap,
+  sourceOverlap,
+} from "../../common/source_use/mod.ts";
 import { activeRender, getRestoreState, type Release, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
@@ -15,7 +22,6 @@ import { releasesOfTenant } from "../common/indexes.ts";
 import { activePin, isDeletedOrRetired } from "../common/queries.ts";
 import { type AppliedReason, isCurrent } from "../../../shared/api/state/mod.ts";
 import { hasOtherValuesCommit } from "./shared_values.ts";
-import { getSourceArtifact, isPartial, type SourceOverlap, sourceOverlap } from "./source_overlap.ts";
 
 /** The reason why a peer has not rolled out a revision. Only `NotReadYet` is expected to resolve within moments. */
 export type PeerDelayReason = "NotReadYet" | "OtherRevision" | "Pinned" | AppliedReason;
@@ -187,19 +193,4 @@ export class PeerReleases {
       this.enqueue(waiter);
     }
   }
-}
-
-interface ArtifactId {
-  digest?: string | undefined;
-  revision?: string | undefined;
-}
-
-/** Whether two artifacts have the same digest or come from the same commit. */
-export function isSameRevision(lastRendered: ArtifactId | undefined, { digest, revision }: ArtifactId): boolean {
-  const commit = parseCommit(revision);
-  return lastRendered?.digest === digest || (commit !== undefined && parseCommit(lastRendered?.revision) === commit);
-}
-
-function parseCommit(revision = ""): string | undefined {
-  return /@(sha(?:1|256):[0-9a-f]+)$/.exec(revision)?.[1];
 }

@@ -4,8 +4,7 @@ import type { Release, ReleaseInventory } from "../../../shared/api/mod.ts";
 import type { Informer } from "../../../shared/kube/client/mod.ts";
 import { WriteThroughCache } from "../../../shared/status/release/mod.ts";
 import { PeerReleases, type RenderedRevision } from "./peers.ts";
-import type { SourceDeps } from "../common/source_object.ts";
-import { sourceOverlap } from "./source_overlap.ts";
+import { type SourceDeps, sourceOverlap } from "../../common/source_use/mod.ts";
 
 const release = (name: string, spec: object = {}) =>
   ({

@@ -9,6 +9,7 @@ import {
   type Unstructured,
 } from "../../../shared/kube/client/mod.ts";
 import { loadRedactor } from "../../../shared/render/pipeline/mod.ts";
+import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import {
   entryId,
@@ -22,15 +23,14 @@ import { forEachLimit } from "../common/concurrency.ts";
 import { formatList, formatObjectRef } from "../common/format.ts";
 import { isDeletedOrRetired } from "../common/queries.ts";
 import type { TargetDeps, Uses } from "../context.ts";
-import { isSameRevision, type Peer, type PeerDelayReason } from "../peers/peers.ts";
-import type { SourceOverlap } from "../peers/source_overlap.ts";
+import { type Peer, type PeerDelayReason } from "../peers/peers.ts";
+import { isSameRevision, type SourceOverlap } from "../../common/source_use/mod.ts";
 import { getTarget } from "../preconditions.ts";
-import { createManifestFinder, loadStoredObjects } from "../render/manifests.ts";
+import { createManifestFinder, formatCount, loadStoredObjects } from "../../common/mod.ts";
 import type { Rendered } from "../render/renderer.ts";
 import { mightRender, readSourceText } from "./might_render.ts";
 import { type HandoverDecision, type PeerClaims, planHandover } from "./plan_handover.ts";
 import { locateEntry } from "./remove.ts";
-import { formatCount } from "../../common/mod.ts";
 
 type Revision = Pick<Rendered, "digest" | "revision">;
 
@@ -133,9 +133,12 @@ export async function decideHandovers(
     const overlap = waits ? peers.sourceOverlap(release, other) : undefined;
     const isRead = isSameRevision(lastRendered, rendered);
     // A peer that is about to read the revision delays all objects. A slower one delays only those it might render.
-    const behind = overlap === "object" && !isRead && !isStuck(other);
+    const awaitsParent = (overlap === "object" || overlap === "ref") && !isRead && mayAwaitParent(other);
+    const behind = overlap === "object" && !isRead && !isStuck(other) && !awaitsParent;
     let next: PeerClaims["next"];
-    if (overlap && isRead && lastRendered?.next) {
+    // Its next spec is unknown, so it may claim anything. The rollout goes on, because the parent may be waiting for it.
+    if (awaitsParent) next = { ids: new Set(stale.map(entryId)), reason: "WaitingForDependency" };
+    else if (overlap && isRead && lastRendered?.next) {
       const ids = await findInRender(other, lastRendered.next.renderRef, stale, client);
       if (ids.size > 0) next = { ids, reason: lastRendered.next.reason };
     } else if (overlap && !isRead && !behind) {
@@ -169,6 +172,11 @@ async function findInRender(
 ): Promise<Set<string>> {
   const find = createManifestFinder(await loadStoredObjects(renderRef, other, client) ?? [], other);
   return new Set(stale.filter((entry) => find(entryKey(entry))).map(entryId));
+}
+
+function mayAwaitParent(release: Release): boolean {
+  return getOwner(release) !== undefined &&
+    findCondition(release.status?.conditions, "Applied")?.reason === "WaitingForDependency";
 }
 
 /** Whether a pin, a suspension or a failure may keep the Release from reading a new revision. */

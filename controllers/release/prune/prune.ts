@@ -8,7 +8,7 @@ import { objectCounter } from "../common/metrics.ts";
 import { deletionPollDelay, earliestRequeue, requeueDelay } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
-import { loadLastManifests } from "../render/manifests.ts";
+import { formatCount, loadLastManifests } from "../../common/mod.ts";
 import { checkFleetLimit, isFleetObject } from "./fleet_limit.ts";
 import { decideHandovers, describeWaits, handOver } from "./handover.ts";
 import { isConfirmed, isOverLimit } from "./limit.ts";
@@ -20,7 +20,6 @@ import {
   removeEntries,
   type RemoveOptions,
 } from "./remove.ts";
-import { formatCount } from "../../common/mod.ts";
 
 /** Objects that are in the inventory but no longer in the Render. */
 export interface StaleObjects {

@@ -9,10 +9,9 @@ import { forEachLimit, groupByRank } from "../common/concurrency.ts";
 import { formatObjectRef } from "../common/format.ts";
 import { toObjectKey } from "../common/object_key.ts";
 import type { Uses } from "../context.ts";
-import { isKnownApplied, type LastManifests } from "../render/manifests.ts";
+import { formatCount, isKnownApplied, type LastManifests } from "../../common/mod.ts";
 import { checkRollbackHold } from "./rollback_hold.ts";
 import { deletionScope } from "./scope.ts";
-import { formatCount } from "../../common/mod.ts";
 
 /** A reconcile deletes at most this many objects, so that it can report progress and yield to a newer commit. */
 export const MAX_DELETIONS = 250;

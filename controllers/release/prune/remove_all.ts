@@ -4,11 +4,10 @@ import { entryId, type ManagedEntry } from "../../../shared/status/inventory/mod
 import { formatList, formatObjectRef } from "../common/format.ts";
 import { deletionPollDelay, requeueDelay } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
-import { loadLastManifests } from "../render/manifests.ts";
+import { formatCount, loadLastManifests } from "../../common/mod.ts";
 import { handOver } from "./handover.ts";
 import { type RemoveContext, removeEntries } from "./remove.ts";
 import { findPendingPeers } from "./successor.ts";
-import { formatCount } from "../../common/mod.ts";
 
 export type RemoveAllContext = RemoveContext & Uses<"now" | "wallTime" | "events" | "pruneCache">;
 

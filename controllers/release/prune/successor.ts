@@ -9,7 +9,7 @@ import { formatList } from "../common/format.ts";
 import { conditionStatus } from "../common/queries.ts";
 import type { Uses } from "../context.ts";
 import type { Peer } from "../peers/peers.ts";
-import { createManifestFinder, loadStoredObjects } from "../render/manifests.ts";
+import { createManifestFinder, loadStoredObjects } from "../../common/mod.ts";
 
 /** How long an uninstall waits for a peer that might take over its objects but has not rendered its source. */
 const HANDOVER_TIMEOUT_MS = 120_000;

@@ -6,7 +6,7 @@ import type { ApplyItem } from "../desired/items.ts";
 import { dropEntries, handOver, type HandoverContext } from "../prune/handover.ts";
 import type { StaleObjects } from "../prune/prune.ts";
 import { loadOrRecoverEntries } from "../prune/recover.ts";
-import { createManifestFinder } from "../render/manifests.ts";
+import { createManifestFinder } from "../../common/mod.ts";
 import { planInventory } from "./plan.ts";
 import { findUnchangedManifests } from "./unchanged_manifests.ts";
 

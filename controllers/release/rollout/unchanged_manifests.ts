@@ -4,7 +4,7 @@ import { entryId, entryKey, isManifestAssessed, type ManagedEntry } from "../../
 import { hasTtl } from "../apply/finished_jobs.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
-import { createManifestFinder, loadLastManifests } from "../render/manifests.ts";
+import { createManifestFinder, loadLastManifests } from "../../common/mod.ts";
 
 /**
  * Returns the IDs of the objects whose manifest has not changed since their health was last assessed. This matters for Jobs

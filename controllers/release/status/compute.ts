@@ -85,9 +85,11 @@ function recordSource({ status }: StatusBuilder, outcome: Outcome, inventory: Re
   if (attemptedRevision !== undefined && !checkpoint) status.attemptedRevision = attemptedRevision;
 }
 
-/** Whether the Release manages other Releases. */
+/** Whether the Release manages Releases or ReleaseSets. */
 export function hasChildren(inventory: ReleaseInventory | undefined): boolean {
-  return inventory?.inventory?.some(({ group, kind }) => group === GROUP && kind === "Release") ?? false;
+  return inventory?.inventory?.some(({ group, kind }) =>
+    group === GROUP && (kind === "Release" || kind === "ReleaseSet")
+  ) ?? false;
 }
 
 function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {

@@ -8,7 +8,7 @@ import { formatList, formatObjectRef } from "../../common/format.ts";
 import { POLL_MS, requeueDelay } from "../../common/requeue.ts";
 import type { Uses } from "../../context.ts";
 import type { ApplyItem } from "../../desired/items.ts";
-import { loadLastManifests } from "../../render/manifests.ts";
+import { loadLastManifests } from "../../../common/mod.ts";
 import { decideHandovers } from "../handover.ts";
 import { canCheckPeers, checkPruneLimit, type PruneContext, type StaleObjects } from "../prune.ts";
 import { locateEntry, previewRemoval, removeEntries, type RemoveOptions } from "../remove.ts";

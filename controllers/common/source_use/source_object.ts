@@ -1,5 +1,6 @@
 /** Looks up the source object of a Release in the informer caches. @module */
 import {
+  getSourceRef,
   type GitRepository,
   type HelmRegistry,
   type OCIRegistry,
@@ -21,4 +22,9 @@ export function getSourceObject(
 ): GitRepository | HelmRegistry | OCIRegistry | undefined {
   const requested = requestedArtifact(release.spec);
   return (requested ? registries[requested.kind] : repositories).get(sourceObjectKey(release));
+}
+
+/** Returns the `Kind namespace/name` key of a Release's source. */
+export function sourceKey(release: Release): string {
+  return `${getSourceRef(release).resource.kind} ${sourceObjectKey(release)}`;
 }

@@ -1,5 +1,4 @@
 /** Compares the sources of Releases by address, regardless of the names of their source objects. @module */
-import { getSourceObject, type SourceDeps } from "../common/source_object.ts";
 import {
   followedArtifact,
   getSourceRef,
@@ -10,7 +9,7 @@ import {
   sourceObjectKey,
 } from "../../../shared/api/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
-import { sourceKey } from "../common/indexes.ts";
+import { getSourceObject, type SourceDeps, sourceKey } from "./source_object.ts";
 
 /**
  * How the sources of two Releases overlap.
@@ -76,4 +75,19 @@ function normalizeRemote(url: string): string {
   const short = /^[^@:/ ]+@([^:/ ]+):(?!\/\/)(.*)$/.exec(url);
   const [, host, path] = short ?? /^[a-z+]+:\/\/(?:[^@/]*@)?([^/:]*)(?::\d+)?(.*)$/i.exec(url) ?? [, "", url];
   return `${host}/${path!.replace(/^\/+|\/+$/g, "").replace(/\.git$/, "")}`.toLowerCase();
+}
+
+interface ArtifactId {
+  digest?: string | undefined;
+  revision?: string | undefined;
+}
+
+/** Whether two artifacts have the same digest or come from the same commit. */
+export function isSameRevision(lastRendered: ArtifactId | undefined, { digest, revision }: ArtifactId): boolean {
+  const commit = parseCommit(revision);
+  return lastRendered?.digest === digest || (commit !== undefined && parseCommit(lastRendered?.revision) === commit);
+}
+
+function parseCommit(revision = ""): string | undefined {
+  return /@(sha(?:1|256):[0-9a-f]+)$/.exec(revision)?.[1];
 }

@@ -1,0 +1,63 @@
+/** Decides whether a child has to wait for the Release that manages it. @module */
+import { listSourceUses, type Release } from "../../../shared/api/mod.ts";
+import { selectMode } from "../../../shared/api/state/mod.ts";
+import { getOwner } from "../../../shared/cluster/target/mod.ts";
+import { keyOf, type KubeObject } from "../../../shared/kube/client/mod.ts";
+import { findCondition } from "../../../shared/kube/controller/mod.ts";
+import { getRelease } from "../get_release.ts";
+import { isSameRevision, sourceOverlap } from "../source_use/mod.ts";
+import type { Child, ParentDeps } from "./types.ts";
+import { describeUnapplied } from "./unapplied.ts";
+
+/** Limits the search for Releases that manage each other. */
+const MAX_DEPTH = 10;
+
+export interface ParentWait {
+  parent: Release;
+  message: string;
+  /** Whether the parent is only about to read the commit, so that the wait need not be reported. */
+  isBrief: boolean;
+}
+
+/** Returns the wait, unless the child's spec is known to be the one that belongs to the revisions that it reads. */
+export async function findParentWait(deps: ParentDeps, child: Child): Promise<ParentWait | undefined> {
+  const parent = await findParent(deps, child.object);
+  if (!parent) return undefined;
+  const { sourceRender, conditions, attemptedRevision, pin } = parent.status ?? {};
+  const rendered = [sourceRender?.revision, sourceRender?.valuesRevision];
+  const shared = child.reads.flatMap(({ use, revision }) =>
+    listSourceUses(parent).map((other, index) => ({
+      overlap: sourceOverlap(use, other, deps),
+      revision,
+      isRendered: revision === rendered[index] ||
+        isSameRevision({ digest: "", revision: rendered[index] }, { revision }),
+    }))
+  ).filter(({ overlap, revision }) => revision !== undefined && (overlap === "object" || overlap === "ref"));
+  if (shared.length === 0) return undefined;
+
+  const unrendered = shared.find(({ isRendered }) => !isRendered);
+  const cause = unrendered ? `has not rendered ${unrendered.revision}` : await describeUnapplied(deps, child, parent);
+  if (!cause) return undefined;
+  const applied = findCondition(conditions, "Applied");
+  const state = applied && applied.status !== "True" ? ` (Applied is ${applied.status}, ${applied.reason})` : "";
+  return {
+    parent,
+    message: `Waiting for Release ${keyOf(parent)}, which manages this ${child.kind} and ${cause}${state}`,
+    isBrief: unrendered?.overlap === "object" && applied?.status === "True" && !pin &&
+      attemptedRevision !== unrendered.revision,
+  };
+}
+
+/** Returns the Release that applies the object. A Release that manages itself, even through others, has none. */
+async function findParent(deps: ParentDeps, object: KubeObject): Promise<Release | undefined> {
+  const ancestors: Release[] = [];
+  for (let child = object; ancestors.length < MAX_DEPTH;) {
+    const owner = getOwner(child);
+    if (owner && owner.uid === object.metadata.uid) return undefined;
+    const parent = owner?.uid && owner.uid !== child.metadata.uid && await getRelease(deps, owner.release, deps.signal);
+    if (!parent || parent.metadata.uid !== owner.uid || selectMode(parent) !== "Manage") break;
+    ancestors.push(parent);
+    child = parent;
+  }
+  return ancestors[0];
+}

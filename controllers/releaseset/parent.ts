@@ -1,0 +1,21 @@
+/** Keeps a set from starting the rollout of a commit before the Release that manages it has applied that commit's spec. @module */
+import { listSourceUses, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
+import { getOwner } from "../../shared/cluster/target/mod.ts";
+import type { Child } from "../common/parent/mod.ts";
+import type { DesiredRelease } from "../common/release_set/mod.ts";
+import { getSourceArtifact, type SourceDeps, sourceKey } from "../common/source_use/mod.ts";
+
+/** Returns the set with the current revisions of its sources, or undefined if no Release manages it. */
+export function describeChild(
+  sources: SourceDeps,
+  set: ReleaseSet,
+  desired: readonly DesiredRelease[],
+): Child | undefined {
+  if (!getOwner(set)) return undefined;
+  const uses = desired.flatMap(({ content }) =>
+    "digest" in content ? listSourceUses({ ...set, spec: content.spec, status: {} } as Release) : []
+  );
+  const distinct = new Map(uses.map((use) => [`${sourceKey(use)} ${JSON.stringify(use.spec.source.oci)}`, use]));
+  const reads = [...distinct.values()].map((use) => ({ use, revision: getSourceArtifact(use, sources)?.revision }));
+  return { kind: "ReleaseSet", object: set, reads, references: [] };
+}
