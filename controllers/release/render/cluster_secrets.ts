@@ -17,7 +17,8 @@ export function withClusterSecrets<T extends RenderContent>(content: T, secrets:
 
 /** Records the map keys and names that were made from Secret inputs, so that messages and drift reports omit them. */
 export function withSecretNames<T extends RenderContent>(content: T, secrets: readonly string[]): T {
-  const found = findSecretNames(content.objects, secrets);
+  const isMasked = (name: string): boolean => content.lookedUpSecrets?.some((secret) => name.includes(secret)) ?? false;
+  const found = findSecretNames(content.objects, secrets).filter((name) => !isMasked(name));
   if (found.length === 0) return content;
   return { ...content, lookedUpSecrets: [...new Set([...content.lookedUpSecrets ?? [], ...found])] };
 }
