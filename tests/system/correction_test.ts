@@ -1,5 +1,7 @@
 /** Drift correction backs off per object and keeps the order of waves. Mode Report corrects nothing. */
 import assert from "node:assert/strict";
+import { statusResponse } from "../../apiserver/generic/codec/responses.ts";
+import { failure } from "../../shared/kube/client/mod.ts";
 import {
   API_VERSION,
   GIT_REPOSITORIES,
@@ -193,7 +195,7 @@ Deno.test("the periodic namespace check reports a server error only if it persis
   cluster.handle = async (request) => {
     if (!/namespaces\/extra(\?|$)/.test(request.path)) return handle(request);
     failures++;
-    return { ...await handle(request), status: 500 };
+    return statusResponse(failure(500, "InternalError", "etcdserver: request timed out"));
   };
   await advance(simulation, 40_000);
   assert.ok(failures > 0);
