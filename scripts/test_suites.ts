@@ -36,6 +36,7 @@ export const LONG_FILES: readonly string[] = [
   "tests/system/cli_test.ts",
   "tests/system/credential_plugins_test.ts",
   "tests/system/diff_test.ts",
+  "tests/system/fleet_limit_test.ts",
   "tests/system/gitops_test.ts",
   "tests/system/handover_test.ts",
   "tests/system/hooks_edges_test.ts",

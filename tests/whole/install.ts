@@ -102,5 +102,6 @@ export async function install(world: World): Promise<void> {
     ]);
     if (code !== 0) throw new Error(err);
   }
+  world.updateSteps();
   for (const name of PROCESSES) world.convoy.startProcess(name);
 }
