@@ -1,6 +1,6 @@
 /** `spec.hub.maxDelete` judges what a commit would do to the resulting Releases, whichever field causes it. */
 import assert from "node:assert/strict";
-import { API_VERSION, type Release, RELEASES } from "../../shared/api/mod.ts";
+import { API_VERSION, NAMESPACES, type Release, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
 import { ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import { configMap } from "../support/system/manifests.ts";
@@ -184,4 +184,34 @@ Deno.test("a commit does not retire again, unconfirmed, a Release that a user ha
   await eventually(async () => (await fleet.listInstalled()).length === 0, { timeout: 60_000, on: "the retirement" });
   await fleet.convoy("resume", "web", "--wait");
   await fleet.assertHeld({ ...retired, ...hubMap("other", {}) }, /is retired/);
+});
+
+Deno.test("a Grant that would deselect the Releases of a set outside the directory is held", async () => {
+  const grant = (names: string[]): Files => ({
+    "hub/grant.yaml": manifest("Grant", "team", {
+      namespaces: ["team"],
+      clusters: { names },
+      sources: [{ kind: "GitRepository", name: "apps" }],
+      serviceAccounts: [{ namespace: "default", name: "team" }],
+      targetNamespaces: ["default"],
+    }),
+  });
+  await using fleet = await Fleet.start(() => ({ ...app("web"), ...grant(["c1"]), ...hubMap("other", {}) }), []);
+  const { client } = fleet.system;
+  await client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: "team" } });
+  const template = {
+    spec: {
+      source: { namespace: NS, git: { repository: "apps", path: "web" } },
+      render: { targetNamespace: "default" },
+      serviceAccountName: "team",
+    },
+  };
+  const spec = { clusters: { namespace: NS, selector: {} }, onUnmatch: "Delete", template };
+  await fleet.system.apply(RELEASE_SETS, JSON.parse(manifest("ReleaseSet", "web", spec, { namespace: "team" })));
+  await eventually(() => ignoreNotFound(client.get(RELEASES, { namespace: "team", name: "web-c1" })), {
+    timeout: 60_000,
+  });
+  await fleet.assertHeld(grant(["c2"]), /team\/web-c1 \(is no longer selected/);
+  await fleet.assertHeld({ "hub/grant.yaml": null }, /team\/web-c1 \(is no longer selected/);
+  await fleet.assertApplied(grant(["c1", "c2"]));
 });

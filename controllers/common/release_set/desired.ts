@@ -91,7 +91,8 @@ export class ResolvedReleaseSet {
   }
 
   #resolveCluster(cluster: Cluster): ClusterResult {
-    const { metadata, spec } = this.set, { name, namespace, labels = {}, annotations = {} } = cluster.metadata;
+    const { metadata, spec } = this.set;
+    const { name, namespace, labels = {}, annotations = {} } = cluster.metadata;
     const steps = (spec.strategy.steps ?? []).map((step) => selectsCluster(step.clusters, cluster));
     // A Grant allows deploying to a Cluster and selecting it by label, but not reading it.
     const variable = { name, labels, annotations: namespace === metadata.namespace ? annotations : {} };
@@ -123,7 +124,8 @@ export class ResolvedReleaseSet {
 
   /** Returns undefined if `spec.where` does not select the item. @throws ExpressionError */
   #build(cluster: Cluster, item: Item | undefined, expander?: Expander): DesiredRelease["content"] | undefined {
-    const { metadata, spec } = this.set, parts: SpecOverride[] = [];
+    const { metadata, spec } = this.set;
+    const parts: SpecOverride[] = [];
     if (item?.error) return { reason: "InvalidItem", message: item.error };
     if (item) expander!.define("item", item.value);
     if (spec.where !== undefined) {

@@ -50,7 +50,9 @@ class Harness {
   }
 
   #start(): DependencyReconciler {
-    const { client } = this.server, workDir = join(this.folder, "work"), indexes = new ChartIndexes(this.clock, 0);
+    const { client } = this.server;
+    const workDir = join(this.folder, "work");
+    const indexes = new ChartIndexes(this.clock, 0);
     const events = {
       event: (_: unknown, type: string, reason: string, message: string) => {
         this.events.push(`${type} ${reason} ${message}`);

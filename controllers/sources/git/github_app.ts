@@ -11,7 +11,8 @@ import { sha256 } from "../../common/mod.ts";
 import { printable, SecretValues, SourceFailure } from "../common/mod.ts";
 
 /** GitHub's tokens last one hour. They are renewed early, so that none expires during a fetch. */
-const LIFETIME_MS = 3_600_000, RENEW_BEFORE_MS = 600_000;
+const LIFETIME_MS = 3_600_000;
+const RENEW_BEFORE_MS = 600_000;
 
 interface App {
   id: string;
@@ -84,8 +85,10 @@ function readApp(values: SecretValues, url: string): App | undefined {
     if (value === undefined || /^\w[\w.-]*$/.test(value)) return value;
     throw values.invalid(key, "characters other than letters, digits, dots and hyphens");
   };
-  const id = read("githubAppID"), privateKey = values.get("githubAppPrivateKey");
-  const installationId = read("githubAppInstallationID"), owner = read("githubAppInstallationOwner");
+  const id = read("githubAppID");
+  const privateKey = values.get("githubAppPrivateKey");
+  const installationId = read("githubAppInstallationID");
+  const owner = read("githubAppInstallationOwner");
   const installation = installationId ? { id: installationId } : owner && { owner };
   if (!id) throw values.missing("githubAppID");
   if (!installation) throw values.missing("githubAppInstallationID");

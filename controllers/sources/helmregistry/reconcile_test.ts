@@ -213,7 +213,8 @@ const generateKey = async () => {
 test(
   "spec.verify accepts only charts whose provenance file is signed by a key in the Secret",
   async (env, charts) => {
-    const trusted = await generateKey(), other = await generateKey();
+    const trusted = await generateKey();
+    const other = await generateKey();
     const archive = await charts.add("web", "1.0.0");
     const provenancePath = "/stable/web-1.0.0.tgz.prov";
     env.putSecret("keys", { "pubring.asc": trusted.toPublic().armor() });
