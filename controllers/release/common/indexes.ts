@@ -9,8 +9,6 @@ const LATER_WAVES = "release-in-later-wave-by-tenant";
 const BY_DEPENDENCY = "release-by-dependency";
 const BY_SOURCE = "release-by-source";
 
-export { sourceKey };
-
 /** Adds the indexes. Must be called before the informer starts. */
 export function addIndexes(releases: Informer<Release>): void {
   releases.addIndex(BY_CLUSTER, (release) => [clusterKey(release)]);

@@ -1,6 +1,6 @@
 /** Compares the revisions of Releases that share a GitRepository through `helm.valuesRepository`. @module */
 import { listSourceUses, type Release } from "../../../shared/api/mod.ts";
-import { sourceKey } from "../common/indexes.ts";
+import { sourceKey } from "../../common/source_use/mod.ts";
 
 interface Revisions {
   revision: string;

@@ -38,6 +38,7 @@ import {
   managedEntries,
   type ManagedEntry,
 } from "../../../shared/status/inventory/mod.ts";
+import { createManifestFinder, loadLastManifests } from "../../common/mod.ts";
 import { previewCrd } from "../apply/crds.ts";
 import { findExpiredJobs, hasTtl } from "../apply/finished_jobs.ts";
 import { Blocked } from "../common/blocked.ts";
@@ -50,7 +51,6 @@ import { applyOverrides } from "../desired/overrides.ts";
 import { checkPruneLimit } from "../prune/prune.ts";
 import { locateEntry, previewRemoval, type RemoveOptions } from "../prune/remove.ts";
 import { findClaims } from "../prune/successor.ts";
-import { createManifestFinder, loadLastManifests } from "../render/manifests.ts";
 import type { Rendered } from "../render/renderer.ts";
 import { findUnchangedManifests } from "../rollout/unchanged_manifests.ts";
 import { readPeers } from "./peers.ts";

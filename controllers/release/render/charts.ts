@@ -22,7 +22,7 @@ import {
   type SourceFiles,
 } from "../../../shared/render/pipeline/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { sourceKey } from "../common/indexes.ts";
+import { sourceKey } from "../../common/source_use/mod.ts";
 import { type AddedChart, describeApplied, type Source, sourceFailed } from "./source.ts";
 
 /** The maximum unpacked size of a chart, which is also Helm's limit. */

@@ -1,1 +1,0 @@
-export { createManifestFinder, loadLastManifests, loadStoredObjects } from "../../common/mod.ts";
