@@ -62,6 +62,7 @@ export function* generateSteps(
     if (!args) continue;
     done++;
     yield [name, ...args];
+    if (world.expectations.length > 0 && random.chance(0.7)) yield ["await"];
     const seconds = Math.min(random.pick(SLEEP_SECONDS), maxSleepSeconds);
     if (seconds > 0) yield ["sleep", String(seconds)];
   }

@@ -3,6 +3,7 @@
  * run continues after them. A test requires each script to fail, so remove the entry together with the fix.
  * @module
  */
+import { listUnready } from "./checks/holds.ts";
 import type { Version } from "./model/expected.ts";
 import type { ReleaseModel } from "./model/release.ts";
 import type { Violation } from "./violation.ts";
@@ -53,12 +54,18 @@ export const KNOWN_FAILURES: Record<string, KnownFailure> = {
       ),
   },
   C63: {
-    description: "dependsOn does not order the upgrade of a set's Release, which has its own copy of the repository",
+    description: "dependsOn and cluster waves ignore the commit of a set's Release, which has its own GitRepository",
     script: "app a approval; app b set depends; sleep 18; approve a; sleep 40; commit a:own b:own; sleep 40",
-    matches: ({ rule, world, release: { app: { dependency }, cluster } }) =>
-      rule === "hold/dependsOn" &&
-      world.listReleases(dependency!).filter((other) => !dependency!.has("set") || other.cluster === cluster)
-        .every((other) => world.listVersions(other.app).some((version) => other.hasRun(version))),
+    matches: ({ rule, world, release, versions }) =>
+      (["dependsOn", "clusterWave"] as const).some((by) =>
+        rule === `hold/${by}` &&
+        versions.some((version) =>
+          listUnready(world, release, version, by).every((other) =>
+            (release.app.has("set") || other.app.has("set")) &&
+            world.listVersions(other.app).some((earlier) => other.hasRun(earlier))
+          )
+        )
+      ),
   },
   "held prune": {
     description: "a set's Release never prunes while a Release with computed names is up to date at another commit",
@@ -83,8 +90,8 @@ export const KNOWN_FAILURES: Record<string, KnownFailure> = {
 /** Returns the name of the known failure that explains the violation. */
 export function findKnownFailure({ rule, release, versions = [] }: Violation, world: World): string | undefined {
   if (!release || !world.apps.some((app) => app.has("set"))) return undefined;
-  // Only a prune can be held by the Release of another application's set.
-  if (!release.app.has("set") && rule !== "convergence/prune") return undefined;
+  // Only the rules between Releases can fail because of another application's set.
+  if (!release.app.has("set") && !["convergence/prune", "hold/clusterWave"].includes(rule)) return undefined;
   const violation = { rule, world, release, versions, canary: world.listReleases(release.app)[0]! };
   return Object.keys(KNOWN_FAILURES).find((name) => KNOWN_FAILURES[name]!.matches(violation));
 }

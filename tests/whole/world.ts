@@ -62,6 +62,9 @@ export class World {
   readonly faults = new Map<string, () => void>();
   readonly #versions = new Map<App, { size: number; versions: Version[] }>();
   #faultEndedAt = -Infinity;
+  /** The active faults that can delay the controller, and the end of the last one. */
+  readonly #delays = new Set<string>();
+  #delayedAt = -Infinity;
   #stepStartedAt = 0;
   #tokens = 0;
 
@@ -120,6 +123,12 @@ export class World {
     return this.faults.size === 0 && this.now - this.#faultEndedAt >= ms;
   }
 
+  /** Whether the controller can fetch and render for the Release immediately. An outage of a cluster does not prevent that. */
+  isResponsive(release: ReleaseModel): boolean {
+    return this.platform.lagMs === 0 && this.isGranted(release) && this.restoredStep < 0 &&
+      this.now - this.#delayedAt >= CATCH_UP_MS && this.#delays.size === 0;
+  }
+
   /** Whether a request of this step exists, and the controllers must have seen it. */
   isSeen(step: number | undefined): boolean {
     return step !== undefined && step <= this.seenStep;
@@ -157,16 +166,18 @@ export class World {
   }
 
   /** Starts a fault that ends after `seconds`, unless a fault of that name is active. */
-  startFault(name: string, seconds: number, start: () => void, stop: () => void): void {
+  startFault(name: string, seconds: number, start: () => void, stop: () => void, delaysController = true): void {
     if (this.faults.has(name)) return;
     const end = (): void => {
       cancel();
       this.faults.delete(name);
       this.#faultEndedAt = this.now;
+      if (this.#delays.delete(name)) this.#delayedAt = this.now;
       stop();
     };
     const cancel = this.platform.clock.after(seconds * 1000, end);
     this.faults.set(name, end);
+    if (delaysController) this.#delays.add(name);
     this.updateSteps();
     start();
   }

@@ -19,6 +19,13 @@ export const FAULTS: Record<string, Action> = {
     run: async (world, [seconds]) => void await world.runUntil(() => false, Number(seconds) * 1000),
   },
 
+  /** Waits until the expectations of the earlier commands are met or overdue. The generator adds it too. */
+  await: {
+    weight: 0,
+    choose: () => undefined,
+    run: async (world) => void await world.runUntil(() => world.expectations.length === 0, 60_000),
+  },
+
   /** `kill manager|observer SECONDS` */
   kill: {
     weight: 5,
@@ -42,7 +49,13 @@ export const FAULTS: Record<string, Action> = {
     async run(world, [side, fault, seconds]) {
       const link = world.convoy.links[side!];
       if (!link) return;
-      world.startFault(side!, Number(seconds), () => link.setFault(fault as LinkFault), () => link.setFault(undefined));
+      world.startFault(
+        side!,
+        Number(seconds),
+        () => link.setFault(fault as LinkFault),
+        () => link.setFault(undefined),
+        side === "hub" || fault === "slow",
+      );
     },
   },
 

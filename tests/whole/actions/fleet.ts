@@ -73,8 +73,7 @@ export const FLEET: Record<string, Action> = {
 
   /** Removes a child Release from Git, or gives a child set an override that selects an empty directory. */
   remove: onApp({
-    weight: 3,
-    group: "delete",
+    weight: 2,
     suits: (app, world) => app.has("child") && !world.apps.some(({ dependency }) => dependency === app),
     async run(world, app) {
       if (!app.has("child") || world.apps.some(({ dependency }) => dependency === app)) return;

@@ -66,7 +66,10 @@ async function sync(world: World, release: ReleaseModel, flags: readonly string[
   const approves = !(flags.includes("deployed") && names["deployed"]);
   const fetches = !args.includes("--no-fetch") && !args.includes("--revision") && !app.has("set");
   const result = await request(world, release, ["sync", ...args], () => {
-    if (approves) release.approvedStep = Infinity;
+    // Without a name, the request approves what is newest when the controller can handle it.
+    if (approves) {
+      release.approvedStep = args.includes("--revision") || world.isResponsive(release) ? world.step : Infinity;
+    }
     const newest = world.findNewest(app);
     const isOrdered = app.dependency || app.clusterWave > 0 || app.has("child");
     if (!fetches || !newest || head.value.defect || release.isHeld || isOrdered || !canComplete(world, release)) return;

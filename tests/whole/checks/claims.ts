@@ -138,7 +138,9 @@ export function checkClaims(world: World, claims: readonly Claim[], madeAt = wor
     const snapshots = lagMs === 0 ? [release.live] : release.since(madeAt - lagMs);
     const revision = release.app.findRevision(claim.revision);
     const versions = world.listVersions(release.app).filter((version) => release.app.isAt(version.revision, revision));
-    const deployed = versions.filter((version) => snapshots.some(({ objects }) => isContained(version, objects)));
+    const deployed = versions.filter((version) =>
+      snapshots.some(({ objects }) => isContained(version, { ...release.prunedAfterBackup, ...objects }))
+    );
     for (const statement of claim.says) {
       const problem = STATEMENTS[statement]({ ...claim, world, snapshots, versions, deployed });
       if (!problem) continue;

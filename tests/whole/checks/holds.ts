@@ -46,21 +46,11 @@ const GATES: Record<string, (version: Version, write: Write) => boolean> = {
 
   hook: ({ hook }, { release, change }) => !hook || change.suffix === "migrate" || release.succeededHooks.has(hook),
 
-  dependsOn(version, { world, release }) {
-    const { dependency } = release.app;
-    const required = world.releases.filter(({ app, cluster }) =>
-      app === dependency && (!app.has("set") || cluster === release.cluster)
-    );
-    return isExempt(version, release) || required.every((other) => hasPreceded(world, other, release, version));
-  },
+  dependsOn: (version, { world, release }) =>
+    isExempt(version, release) || listUnready(world, release, version, "dependsOn").length === 0,
 
-  clusterWave(version, { world, release }) {
-    const lower = world.releases.filter(({ app, cluster, lastAbsentStep, lastHeldStep }) =>
-      app.namespace === release.app.namespace && cluster === release.cluster &&
-      app.clusterWave < release.app.clusterWave && Math.max(lastAbsentStep, lastHeldStep) < version.step
-    );
-    return isExempt(version, release) || lower.every((other) => hasPreceded(world, other, release, version));
-  },
+  clusterWave: (version, { world, release }) =>
+    isExempt(version, release) || listUnready(world, release, version, "clusterWave").length === 0,
 
   canary(version, { world, release }) {
     const [canary] = world.listReleases(release.app);
@@ -79,6 +69,21 @@ const GATES: Record<string, (version: Version, write: Write) => boolean> = {
 function isExempt(version: Version, release: ReleaseModel): boolean {
   return release.deploying.some(({ objects }) => formatObjects(objects) === formatObjects(version.objects)) ||
     release.isPinTarget(version) || release.app.has("remediate") && release.hasRun(version);
+}
+
+/** Returns the Releases that must precede the version and have not. */
+export function listUnready(
+  world: World,
+  release: ReleaseModel,
+  version: Version,
+  by: "dependsOn" | "clusterWave",
+): ReleaseModel[] {
+  const isRequired = ({ app, cluster, lastAbsentStep, lastHeldStep }: ReleaseModel): boolean =>
+    by === "dependsOn"
+      ? app === release.app.dependency && (!app.has("set") || cluster === release.cluster)
+      : app.namespace === release.app.namespace && cluster === release.cluster &&
+        app.clusterWave < release.app.clusterWave && Math.max(lastAbsentStep, lastHeldStep) < version.step;
+  return world.releases.filter((other) => isRequired(other) && !hasPreceded(world, other, release, version));
 }
 
 /** Whether `other` has been healthy and, if both follow the Git repository, has run the version's commit or a later one. */
@@ -131,6 +136,7 @@ function checkObject(write: Write): void {
   const isPatched = (["hotfix", "replicas", "podAnnotations"] as const).some((key) => before[key] !== after[key]);
   if (isChanged || isPatched || before.isDrifted && !after.isDrifted) checkFreezes(write);
   if (!isChanged) return;
+  release.prunedAfterBackup = {};
   const versions = world.listVersions(release.app);
   if (fields !== undefined) return checkGates(write, versions.filter(({ objects }) => objects[suffix] === fields));
   if (suffix === "extra" && release.app.has("keep")) return report(write, "keepMarker", []);

@@ -39,7 +39,11 @@ export function listVersions(app: App): Version[] {
   return app.revisions.flatMap((revision) => {
     // The spec of a child belongs to its commit.
     const { settings: inGit, defect } = revision.value;
-    const allSettings = inGit ? [{ value: inGit, step: revision.step }] : app.settings;
+    // A Release that is missing from the commit has no spec there, so it keeps an earlier one.
+    const commits = inGit?.isRemoved && !app.has("set")
+      ? app.revisions.filter(({ value }) => !value.settings!.isRemoved)
+      : [revision];
+    const allSettings = inGit ? commits.map(({ value, step }) => ({ value: value.settings!, step })) : app.settings;
     return allSettings.flatMap((settings) => {
       if ((defect === "syntax" || defect === "template") && !settings.value.isRemoved) return [];
       return inputs.map((input) => render(app, revision, settings, input, input === inputs.at(-1)));
