@@ -53,6 +53,7 @@ export const LONG_FILES: readonly string[] = [
   "tests/system/lifecycle_test.ts",
   "tests/system/waves_test.ts",
   "tests/upgrade/holds_test.ts",
+  "tests/whole/oracle_test.ts",
 ];
 
 const inFolder = (name: string) => (file: string): boolean => file.startsWith(`tests/${name}/`);

@@ -48,7 +48,8 @@ export function planRemoval(input: RemovalInput): Removal {
       ? names.every((name) => before.releases.includes(name))
       // The stored list of Releases is truncated, so compare the selected clusters instead.
       : before.id === computeApprovalId(before.since, matched));
-  const since = isSame ? before.since : rfc3339(now);
+  // The delay starts again if the clock was set back to before its start.
+  const since = isSame && Date.parse(before.since) <= now ? before.since : rfc3339(now);
   const id = computeApprovalId(since, matched);
   // The labels, the selector and any approval in a backup may have been corrected after it was taken.
   const afterRestore = restored || before?.afterRestore;

@@ -1,0 +1,15 @@
+/** Shrunk scripts of failures that the whole-system test has found in Convoy. */
+import { assertPassed, test } from "./testing.ts";
+import { runScript } from "./run.ts";
+import { parseScript } from "./script.ts";
+
+const SCRIPTS = {
+  "a step without a soak period finishes after the clock is set back":
+    "app a approval; sleep 18; clock 3600; approve a; sleep 8",
+  "a set deletes an unmatched Release after the clock is set back":
+    "app a set; sleep 18; narrow a; clock 3600; sleep 18",
+};
+
+for (const [name, script] of Object.entries(SCRIPTS)) {
+  test(name, async () => assertPassed(await runScript(parseScript(script))));
+}
