@@ -1,11 +1,12 @@
 /** Tests `spec.dependsOn` on a virtual clock. */
 import assert from "node:assert/strict";
 import { API_VERSION, CLUSTERS, RELEASES } from "../../shared/api/mod.ts";
+import type { Unstructured } from "../../shared/kube/client/mod.ts";
 import { Simulation } from "../crash/simulation.ts";
 import { changesOf, job } from "../support/release/hooks.ts";
 import { configMap, deployment } from "../support/system/manifests.ts";
 import { MINUTE, readCondition, SPEC } from "../support/system/simulated_release.ts";
-import { CONFIG_MAPS } from "../support/system/system.ts";
+import { CONFIG_MAPS, targetResource } from "../support/system/system.ts";
 
 /** Shorter than the fallback poll, so that a wait can only end through a watch. */
 const PROMPTLY = 10_000;
@@ -150,4 +151,31 @@ Deno.test("dependents that are also being deleted go first, and a cycle does not
     if (!isCycle) assert.deepEqual(changes.match(/-(web|db)/g), ["-web", "-db"]);
     assert.deepEqual((await simulation.client.list(RELEASES)).items, []);
   }
+});
+
+Deno.test("a kind that a dependency has just installed is not reported as unserved from cached discovery", async () => {
+  await using simulation = await Simulation.start();
+  const gate = "apiVersion: demo.example/v1\nkind: Gate\nmetadata: {name: g, namespace: default}\n";
+  await push(simulation, { ...workload("db"), "web/gate.yaml": gate });
+  await apply(simulation, "web", after("db"));
+  await simulation.applyRelease({ ...SPEC, source: { git: { repository: "apps", path: "web" } }, observeOnly: true });
+  await simulation.runFor(1_000);
+  await simulation.targetClient.create(
+    targetResource("apiextensions.k8s.io", "v1", "customresourcedefinitions", "CustomResourceDefinition", false),
+    {
+      apiVersion: "apiextensions.k8s.io/v1",
+      kind: "CustomResourceDefinition",
+      metadata: { name: "gates.demo.example" },
+      spec: {
+        group: "demo.example",
+        scope: "Namespaced",
+        names: { kind: "Gate", plural: "gates" },
+        versions: [{ name: "v1", served: true, storage: true, schema: { openAPIV3Schema: { type: "object" } } }],
+      },
+    } as Unstructured,
+  );
+  await apply(simulation, "db");
+  const { items } = await simulation.client.list<Unstructured>(targetResource("", "v1", "events", "Event"));
+  assert.deepEqual(items.filter(({ reason }) => reason === "ApplyFailed"), []);
+  assert.match(await readApplied(simulation, "web"), /^True/);
 });

@@ -11,7 +11,7 @@ import {
 } from "../../../shared/cluster/apply/mod.ts";
 import { isContainerKind, listField } from "../../../shared/cluster/deletion/mod.ts";
 import type { Redact } from "../../../shared/cluster/redaction/mod.ts";
-import type { Target } from "../../../shared/cluster/target/mod.ts";
+import { confirmResource, type Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { ApplyResult } from "../caches/apply_cache.ts";
 import type { ApplyItem } from "../desired/items.ts";
@@ -57,9 +57,12 @@ export async function applyItem(
     return { state: "waiting", detail: `waits for CustomResourceDefinition ${item.crd.name} to be established` };
   }
   try {
-    item.resource ??= await target.resourceFor({ group: item.group, kind: item.kind, version: item.version });
+    const { group, kind, version } = item;
+    const found = item.resource ?? await confirmResource(target, { group, kind, version });
+    item.resource = "hasApiVersion" in found ? undefined : found;
   } catch (error) {
-    if (!(error instanceof DiscoveryError)) throw error;
+    if (error instanceof StatusError && error.code < 500) return describeUnserved(item);
+    if (!(error instanceof DiscoveryError || error instanceof StatusError)) throw error;
     return waitsForService(item);
   }
   if (!item.resource) return describeUnserved(item);

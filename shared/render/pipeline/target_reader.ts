@@ -11,7 +11,7 @@ import {
   StatusError,
   type Unstructured,
 } from "../../kube/client/mod.ts";
-import type { Target } from "../../cluster/target/mod.ts";
+import { confirmResource, type Target } from "../../cluster/target/mod.ts";
 import type { LookupRequest } from "./engine/contract.ts";
 import { createFileError } from "./error.ts";
 import { SecretTexts } from "./secret_texts.ts";
@@ -133,19 +133,9 @@ export class TargetReader {
   }
 }
 
-/** Confirms a miss with the server, because cached discovery may predate a new CRD. */
 async function findResource(target: ReadableTarget, { apiVersion, kind }: ReadRequest): Promise<Resource | ReadResult> {
-  const { group, version } = parseApiVersion(apiVersion);
-  const cached = await target.resourceFor({ group, version, kind });
-  if (cached) return cached;
-  if (!/^(\w[\w.-]*\/)?\w+$/.test(apiVersion)) return { state: "NotServed", hasApiVersion: false };
-  const path = `${group === "" ? "/api" : "/apis"}/${apiVersion}`;
-  const served = await target.client.raw<{ resources?: { kind: string }[] }>({ method: "GET", path })
-    .catch((error) => error instanceof StatusError && error.code === 404 ? undefined : Promise.reject(error));
-  const notServed: ReadResult = { state: "NotServed", hasApiVersion: served !== undefined };
-  if (!served?.resources?.some((resource) => resource.kind === kind)) return notServed;
-  target.invalidateDiscovery();
-  return await target.resourceFor({ group, version, kind }) ?? notServed;
+  const found = await confirmResource(target, { ...parseApiVersion(apiVersion), kind });
+  return "hasApiVersion" in found ? { state: "NotServed", ...found } : found;
 }
 
 /**
