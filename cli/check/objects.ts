@@ -1,5 +1,6 @@
 /** Checks the conditions of Clusters, sources and Notifications. @module */
 import { CLUSTERS, NOTIFICATIONS } from "../../shared/api/mod.ts";
+import { isCurrent } from "../../shared/api/state/mod.ts";
 import { type Condition, hasReason, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import type { ApiConnection } from "../connect.ts";
@@ -83,7 +84,7 @@ function checkObject(check: string, { metadata, spec, status }: Checked, type: s
     report(result, `${reason}: ${message}`, FIXES[reason] ?? `Correct that cause. See "convoy get ${target} -o yaml"`);
   if (spec.suspend) return report("warning", "paused", `Run "convoy unpause ${target}"`);
   const condition = findCondition(status?.conditions, type);
-  if (!condition || condition.status === "Unknown" || condition.observedGeneration !== generation) {
+  if (!condition || condition.status === "Unknown" || !isCurrent(condition, { metadata: { generation } })) {
     return report("unknown", "no result for its current spec yet", "If this persists, check the controller's log");
   }
   if (condition.status === "False") return explain("failed", condition);

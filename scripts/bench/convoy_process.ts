@@ -39,7 +39,7 @@ export async function startMeasured(
   }
 }
 
-async function readReadyLine(stream: ReadableStream<Uint8Array>): Promise<Record<string, unknown>> {
+async function readReadyLine(stream: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<Record<string, unknown>> {
   const reader = stream.pipeThrough(new TextDecoderStream()).getReader();
   let text = "";
   while (!text.includes("\n")) {

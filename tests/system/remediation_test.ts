@@ -1,7 +1,7 @@
 /** Tests `spec.remediation` on a virtual clock. */
 import assert from "node:assert/strict";
 import { evaluateRollout } from "../../cli/wait/rollout.ts";
-import { readReleaseState } from "../../controllers/releaseset/member_state.ts";
+import { readMemberState } from "../../controllers/releaseset/member_state.ts";
 import { API_VERSION, RELEASES } from "../../shared/api/mod.ts";
 import type { KubeObject, Unstructured } from "../../shared/kube/client/mod.ts";
 import { Simulation } from "../crash/simulation.ts";
@@ -84,7 +84,7 @@ Deno.test("a failed rollout is retried, rolled back and never reported as a succ
   }
   assert.match(await readCondition(simulation, "Healthy"), /^True/);
   assert.match((evaluateRollout(release, undefined, {}) as { failed: string }).failed, /RolledBack/);
-  assert.equal(readReleaseState(release).health, "Failed");
+  assert.equal(readMemberState(release).health, "Failed");
   const events = await simulation.client.list<KubeObject & { reason: string }>(EVENTS, { namespace: "default" });
   const reasons = events.items.map(({ reason }) => reason);
   for (const reason of ["RolloutRetried", "RollingBack", "RolledBack"]) assert.ok(reasons.includes(reason), reason);

@@ -7,6 +7,7 @@ import {
   type ReleaseSet,
   SET_UPDATED_AT,
 } from "../../../shared/api/mod.ts";
+import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
 
 /** Describes what is newer than the Release's latest Render and how to see it, or returns undefined if nothing is. */
@@ -31,7 +32,7 @@ export async function describeUnrendered(client: KubeClient, release: Release): 
     }
   }
   const applied = status.conditions?.find(({ type }) => type === "Applied");
-  if (status.observedGeneration !== generation) return "its newest spec has not been rendered yet. Try again";
+  if (!isCurrent(status, { metadata: { generation } })) return "its newest spec has not been rendered yet. Try again";
   const isFailed = applied?.reason === "RenderFailed" || applied?.reason === "SourceFailed";
   const isBehind = applied?.status !== "True" && (status.attemptedRevision ?? deployed) !== deployed;
   return isFailed || isBehind ? `its newest revision has no Render: ${applied?.message}. ${hint}` : undefined;

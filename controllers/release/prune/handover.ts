@@ -1,5 +1,6 @@
 /** Transfers objects between Releases by changing their owner label. @module */
 import type { Release } from "../../../shared/api/mod.ts";
+import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { impersonation, releaseObject } from "../../../shared/cluster/apply/mod.ts";
 import {
   DiscoveryError,
@@ -23,7 +24,7 @@ import { forEachLimit } from "../common/concurrency.ts";
 import { formatList, formatObjectRef } from "../common/format.ts";
 import { isDeletedOrRetired } from "../common/queries.ts";
 import type { TargetDeps, Uses } from "../context.ts";
-import { type Peer, type PeerDelayReason } from "../peers/peers.ts";
+import type { Peer, PeerDelayReason } from "../peers/peers.ts";
 import { isSameRevision, type SourceOverlap } from "../../common/source_use/mod.ts";
 import { getTarget } from "../preconditions.ts";
 import { createManifestFinder, formatCount, loadStoredObjects } from "../../common/mod.ts";
@@ -189,7 +190,7 @@ function getDelayReason({ metadata, spec, status }: Release): PeerDelayReason {
   if (spec.pin) return "Pinned";
   if (spec.suspend) return "Suspended";
   const applied = findCondition(status?.conditions, "Applied");
-  return applied?.status === "False" && applied.observedGeneration === metadata.generation
+  return applied?.status === "False" && isCurrent(applied, { metadata })
     ? applied.reason as PeerDelayReason
     : "NotReadYet";
 }

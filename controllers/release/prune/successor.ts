@@ -1,5 +1,6 @@
 /** Finds the Releases that take over from one that is deleted or retired. @module */
 import type { Release } from "../../../shared/api/mod.ts";
+import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
@@ -80,7 +81,7 @@ export function findPendingPeers({ release, peers, wallTime }: Uses<"release" | 
     const other = peer.release, { metadata, spec, status } = other;
     if (spec.pin || !peers.sourceOverlap(release, other) || peers.isUpToDate(peer)) return false;
     const applied = findCondition(status?.conditions, "Applied");
-    if (!applied || applied.observedGeneration !== metadata.generation) return true;
+    if (!applied || !isCurrent(applied, { metadata })) return true;
     if (applied.reason === "SourceFailed" || applied.reason === "RenderFailed") return false;
     if (applied.status !== "False" && !spec.suspend && peers.hasUnattemptedRevision(other)) return true;
     return [requestedAt, status?.reconciledAt].some((time) =>

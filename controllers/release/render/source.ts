@@ -10,6 +10,7 @@ import {
   sourceObjectKey,
   type SourceStatus,
 } from "../../../shared/api/mod.ts";
+import { isCurrent } from "../../../shared/api/state/mod.ts";
 import type { KubeObject } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { ArtifactError, type ArtifactRef } from "../../../shared/render/artifact/mod.ts";
@@ -80,7 +81,7 @@ function findArtifact(release: Release, sources: Sources, isUrlLimited: boolean,
     return new Blocked("SourceFailed", `GitRepository ${name} not found: create it or correct ${field}`);
   }
   const ready = findCondition(found.status?.conditions, "Ready");
-  if (ready?.status === "False" && isCurrent(found)) {
+  if (ready?.status === "False" && isCurrent(found.status, found)) {
     return new Blocked(
       "SourceFailed",
       `GitRepository ${name}: ${ready.reason}: ${ready.message}${describeApplied(release)}`,
@@ -108,7 +109,7 @@ function findInRegistry(
     return new Blocked("SourceFailed", `${title} not found: create it or correct spec.source.${field}.registry`);
   }
   const entry = found.status?.artifacts?.find((a) => a.name === name && a.reference === reference);
-  if (entry?.reason !== undefined && isCurrent(found)) {
+  if (entry?.reason !== undefined && isCurrent(found.status, found)) {
     return new Blocked("SourceFailed", `${title}: ${entry.reason}: ${entry.message ?? ""}${describeApplied(release)}`);
   }
   const { digest, revision, lastUpdateTime, url } = entry ?? {};
@@ -124,16 +125,12 @@ function toArtifactRef({ digest, revision, lastUpdateTime, url }: ArtifactRef): 
 
 type SourceObject = KubeObject & { status?: Pick<SourceStatus, "observedGeneration" | "conditions"> };
 
-function isCurrent(source: SourceObject): boolean {
-  return source.status?.observedGeneration === source.metadata.generation;
-}
-
 /** Whether a first rollout would use an artifact of the source's previous spec. Only a deployed Release may do that. */
 function isTooOld(source: SourceObject, release: Release, isUrlLimited: boolean): boolean {
   // Only the condition shows that every artifact of a registry has been fetched again.
   const ready = findCondition(source.status?.conditions, "Ready");
-  if (isUrlLimited && ready?.observedGeneration !== source.metadata.generation) return true;
-  return !isCurrent(source) && !release.status?.renderRef;
+  if (isUrlLimited && !isCurrent(ready, source)) return true;
+  return !isCurrent(source.status, source) && !release.status?.renderRef;
 }
 
 function describeSuspension({ spec }: { spec: { suspend: boolean } }): string {

@@ -10,7 +10,7 @@ import {
   RESTORE_CONFIRMED,
   RESTORED,
 } from "../../../shared/api/mod.ts";
-import { describeNotReady, readReleaseState } from "../../../shared/api/state/mod.ts";
+import { describeNotReady, isCurrent, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { entryId, hookId } from "../../../shared/status/inventory/mod.ts";
@@ -111,8 +111,8 @@ export function entryChanged(
   const a = old.status;
   const b = registry.status;
   // Whether the status is up to date affects every artifact.
-  const affectsAll = (a?.observedGeneration === old.metadata.generation) !==
-      (b?.observedGeneration === registry.metadata.generation) ||
+  const affectsAll = isCurrent(a, old) !==
+      isCurrent(b, registry) ||
     findCondition(a?.conditions, "Ready")?.observedGeneration !==
       findCondition(b?.conditions, "Ready")?.observedGeneration;
   if (affectsAll) return () => true;

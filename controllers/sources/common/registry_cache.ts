@@ -1,5 +1,6 @@
 /** In-memory fetch state of the artifacts requested from a registry. @module */
 import type { HelmRegistry, OCIRegistry, RegistryStatus } from "../../../shared/api/mod.ts";
+import { isCurrent } from "../../../shared/api/state/mod.ts";
 import type { SourceFailure } from "./failure.ts";
 import type { SyncRequest } from "./sync_requests.ts";
 import { type ArtifactRequest, artifactRequestId } from "./artifact_requests.ts";
@@ -46,7 +47,7 @@ export class RegistryCache {
     const ids = new Set(requests.map(artifactRequestId));
     for (const id of this.items.keys()) if (!ids.has(id)) this.items.delete(id);
     const { status, metadata } = registry;
-    const current = status?.observedGeneration === metadata.generation;
+    const current = isCurrent(status, { metadata });
     let known: Map<string, ArtifactEntry> | undefined;
     return requests.map((request) => {
       const id = artifactRequestId(request);

@@ -6,6 +6,7 @@ import {
   type Secret,
   type SourceStatus,
 } from "../../../shared/api/mod.ts";
+import { isCurrent } from "../../../shared/api/state/mod.ts";
 import type { ArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import { type Action, findCondition } from "../../../shared/kube/controller/mod.ts";
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
@@ -235,7 +236,7 @@ function generationKey({ metadata }: GitRepository): string {
 /** Recovers the last fetch of this generation from the status, which does not record the verification keys. */
 function lastFetchFromStatus(repository: GitRepository): { message: string; keys?: string } | undefined {
   const ready = findCondition(repository.status?.conditions, "Ready");
-  const current = ready?.status === "True" && ready.observedGeneration === repository.metadata.generation;
+  const current = ready?.status === "True" && isCurrent(ready, repository);
   return current ? { message: ready.message } : undefined;
 }
 

@@ -55,7 +55,7 @@ async function startLeader() {
 
 function recordRequests(): Transport & { sent: TransportRequest[] } {
   const sent: TransportRequest[] = [];
-  const response = { status: 200, headers: {}, text: async () => "{}", async *lines() {} };
+  const response = { status: 200, headers: {}, text: async () => '{"kind":"Event"}', async *lines() {} };
   return { sent, request: async (request) => (sent.push(request), response), close() {} };
 }
 

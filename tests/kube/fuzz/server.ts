@@ -78,7 +78,7 @@ export async function startFuzzTarget(plant?: string): Promise<FuzzTarget> {
   let log = "", logOffset = 0;
   let end: string | undefined;
   const ready = Promise.withResolvers<boolean>();
-  const read = async (stream: ReadableStream<Uint8Array>) => {
+  const read = async (stream: ReadableStream<Uint8Array<ArrayBuffer>>) => {
     for await (const chunk of stream.pipeThrough(new TextDecoderStream())) {
       log += chunk;
       if (chunk.includes('"ready":true')) ready.resolve(true);
