@@ -56,14 +56,17 @@ export function* generateSteps(
   const names = Object.entries(ACTIONS).filter(([, { group }]) => enabled.includes(group))
     .flatMap(([name, { weight }]) => Array<string>(weight).fill(name));
   if (random.chance(0.9)) yield ["sleep", "18"];
+  let follower: string | undefined;
   for (let done = 0; done < actions;) {
-    const name = random.pick(names);
-    const args = ACTIONS[name]!.choose(world, random);
+    const name = follower ?? random.pick(names);
+    const { choose, followers } = ACTIONS[name]!;
+    const args = choose(world, random);
+    follower = args && followers && random.chance(0.5) ? random.pick(followers) : undefined;
     if (!args) continue;
     done++;
     yield [name, ...args];
     if (world.expectations.length > 0 && random.chance(0.7)) yield ["await"];
-    const seconds = Math.min(random.pick(SLEEP_SECONDS), maxSleepSeconds);
+    const seconds = Math.min(random.pick(follower ? SLEEP_SECONDS.slice(0, -3) : SLEEP_SECONDS), maxSleepSeconds);
     if (seconds > 0) yield ["sleep", String(seconds)];
   }
 }

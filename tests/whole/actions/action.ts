@@ -11,6 +11,8 @@ export interface Action {
   weight: number;
   /** Actions of a group are enabled together. Each seed enables some groups, and all actions without one. */
   group?: string;
+  /** Actions that are likely to interact with this one. One of them often follows it, whatever its group. */
+  followers?: readonly string[];
   /** Returns random arguments, or undefined if the action makes no sense now. */
   choose(world: World, random: Random): string[] | undefined;
   /** Performs the action and records it in the model. It must accept any state, because shrinking removes steps. */

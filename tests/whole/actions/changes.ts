@@ -102,6 +102,7 @@ export const CHANGES: Record<string, Action> = {
   /** `commit APP:EDIT...` publishes one revision with all the edits. With the word `polled`, no webhook announces it. */
   commit: {
     weight: 24,
+    followers: ["rollback", "wait", "commit", "sync"],
     choose(world, random) {
       const apps = random.chance(0.3) ? world.apps : [random.pick(world.apps)];
       const edits = apps.flatMap((app) => {
@@ -171,6 +172,7 @@ export const CHANGES: Record<string, Action> = {
   manual: onApp({
     weight: 2,
     group: "manual",
+    followers: ["commit", "option"],
     suits: (app) => !app.has("set") && !app.has("child"),
     async run(world, app) {
       if (app.has("set") || app.has("child")) return;

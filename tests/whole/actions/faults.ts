@@ -30,6 +30,7 @@ export const FAULTS: Record<string, Action> = {
   kill: {
     weight: 5,
     group: "kill",
+    followers: ["sync", "commit", "pause"],
     choose: (_, random) => [random.pick(PROCESSES), chooseSeconds(random)],
     async run(world, [name, seconds]) {
       const { convoy } = world;
@@ -42,9 +43,14 @@ export const FAULTS: Record<string, Action> = {
   network: {
     weight: 7,
     group: "network",
+    followers: ["delete", "retire", "commit", "sync", "sync"],
     choose(world, random) {
       const side = random.pick(["hub", ...world.releases.flatMap(({ cluster }) => [cluster, cluster])]);
-      return [side, random.pick(side === "hub" ? ["down", "slow", "502"] : LINK_FAULTS), chooseSeconds(random)];
+      return [
+        side,
+        random.pick(side === "hub" ? ["down", "slow", "502"] : [...LINK_FAULTS, "flaky", "flaky"]),
+        chooseSeconds(random),
+      ];
     },
     async run(world, [side, fault, seconds]) {
       const link = world.convoy.links[side!];

@@ -88,6 +88,7 @@ export const REQUESTS: Record<string, Action> = {
   pause: onRelease({
     weight: 4,
     group: "pause",
+    followers: ["sync", "commit"],
     run: async (world, release) =>
       void await request(world, release, ["pause"], () => release.requests.paused ??= world.step),
   }),
@@ -116,7 +117,7 @@ export const REQUESTS: Record<string, Action> = {
   rollback: onRelease({
     weight: 6,
     group: "pin",
-    suits: ({ app }) => app.revisions.length > 1,
+    suits: (release, world) => (world.readRelease(release)!.status?.history?.length ?? 0) > 1,
     vary: maybeWait,
     run: (world, release, flags) =>
       expectResult(world, release, ["rollback", ...flags], () => recordPin(world, release), {
@@ -169,6 +170,7 @@ export const REQUESTS: Record<string, Action> = {
       ...random.pick([[], [], ["--no-fetch"], ...app.currentSettings.isManual ? [["pending"], ["deployed"]] : []]),
       ...maybeWait(random),
     ],
+    followers: ["manual", "option", "commit"],
     run: sync,
     finish: finishEach("sync", (release, world) =>
       readAppliedReason(world.readRelease(release)) === "WaitingForSync" ||

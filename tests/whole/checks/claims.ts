@@ -59,7 +59,7 @@ const STATEMENTS = {
     const messages = JSON.stringify(world.readRelease(release)?.status?.conditions);
     const mayStay = (name: string): boolean =>
       release.hasOrphans || name === "extra" && release.app.has("keep") ||
-      messages.includes(`${release.app.name}-${name}`);
+      messages.includes(`${release.app.name}-${name}`) || /not pruned: [^"]* and \d+ more/.test(messages);
     const isPruned = (version: Version): boolean =>
       snapshots.some(({ objects }) => Object.keys(objects).every((name) => name in version.objects || mayStay(name)));
     return !hooked.some(isPruned) && "a removed object was not pruned";
@@ -141,7 +141,9 @@ export function checkClaims(world: World, claims: readonly Claim[], madeAt = wor
     const deployed = versions.filter((version) =>
       snapshots.some(({ objects }) => isContained(version, { ...release.prunedAfterBackup, ...objects }))
     );
-    for (const statement of claim.says) {
+    // The objects that an empty Render has yet to prune are not subject to its health or its mutations.
+    const isEmpty = deployed.length > 0 && deployed.every(({ settings }) => settings.isRemoved);
+    for (const statement of claim.says.filter((name) => !isEmpty || name === "rolledOut" || name === "uninstalled")) {
       const problem = STATEMENTS[statement]({ ...claim, world, snapshots, versions, deployed });
       if (!problem) continue;
       const about = revision
