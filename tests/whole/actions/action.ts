@@ -110,6 +110,6 @@ export function allowDeletion(world: World, release: ReleaseModel): void {
   const isObserved = app.currentSettings.observeOnly;
   release.isBeingDeleted = true;
   release.lastRequestStep = world.step;
-  release.hasOrphans ||= app.has("orphan") || isObserved || world.readRelease(release)?.spec.observeOnly === true;
+  release.hasOrphans ||= app.has("orphan") || isObserved || release.lastObservedStep === world.step;
   release.mayUninstall ||= !app.has("orphan") && !(isObserved && !app.has("child"));
 }
