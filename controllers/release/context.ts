@@ -24,6 +24,7 @@ import type { WriterDeps } from "../../shared/status/release/mod.ts";
 import type { ReleaseCaches } from "./caches/cache_store.ts";
 import type { ForeignReleases } from "./peers/foreign_releases.ts";
 import type { PeerReleases } from "./peers/peers.ts";
+import type { ReferenceOwners } from "./render/reference_owners.ts";
 import type { ReferenceWatches } from "./render/reference_watches.ts";
 import type { Rendered, Renderer } from "./render/renderer.ts";
 import type { StatusWriter } from "./common/status_writer.ts";
@@ -44,6 +45,7 @@ export interface ReconcilerDeps {
   peers: PeerReleases;
   renderer: Renderer;
   references: ReferenceWatches;
+  referenceOwners: ReferenceOwners;
   missingDependencies: MissingDependencyCache;
   releases: Informer<Release>;
   inventories: Informer<ReleaseInventory>;

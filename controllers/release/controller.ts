@@ -32,6 +32,7 @@ import type { ReconcilerDeps } from "./context.ts";
 import { ForeignReleases } from "./peers/foreign_releases.ts";
 import { PeerReleases } from "./peers/peers.ts";
 import { ReleaseReconciler } from "./reconcile.ts";
+import { ReferenceOwners } from "./render/reference_owners.ts";
 import { ReferenceWatches } from "./render/reference_watches.ts";
 import { Renderer } from "./render/renderer.ts";
 import { addTriggers } from "./triggers/mod.ts";
@@ -72,6 +73,7 @@ export const releaseRole: Role = {
       foreign: ctx.shard && new ForeignReleases(ctx, informers.releases, ctx.shard),
       peers: new PeerReleases({ ...informers, writeCache: writer.writeCache, sources: informers }),
       references,
+      referenceOwners: new ReferenceOwners(ctx.client, clock),
       renderer: new Renderer({ ...ctx, references, sops }),
       missingDependencies: new MissingDependencyCache(ctx.artifacts),
       lostClusters: new Set(),

@@ -15,7 +15,7 @@ export async function retainRenders(
   if (release.metadata.deletionTimestamp) return;
   const { next, sourceRender } = { ...status, ...await reconcileNextRender(ctx, blocked) };
   const renders = await deleteExpiredRenders(ctx);
-  const recorded = hasChildren(ctx.inventory()) ? sourceRender : status.sourceRender;
+  const recorded = hasChildren(release, ctx.inventory()) ? sourceRender : status.sourceRender;
   const isSame = next === status.next && renders === status.renders &&
     equalJson(recorded ?? null, status.sourceRender ?? null);
   if (!isSame) await statusWriter.write({ ...status, next, renders, sourceRender: recorded });

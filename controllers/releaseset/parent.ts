@@ -17,5 +17,5 @@ export function describeChild(
   );
   const distinct = new Map(uses.map((use) => [`${sourceKey(use)} ${JSON.stringify(use.spec.source.oci)}`, use]));
   const reads = [...distinct.values()].map((use) => ({ use, revision: getSourceArtifact(use, sources)?.revision }));
-  return { kind: "ReleaseSet", object: set, reads, references: [] };
+  return { kind: "ReleaseSet", object: set, readerUid: set.metadata.uid, reads };
 }

@@ -192,7 +192,7 @@ export const releaseStatus = z.object({
     valuesRevision,
     renderRef: z.string().describe("Name of the Render. It is the active one or the one in next."),
   }).optional().describe(
-    "For a Release that manages Releases or ReleaseSets, its Render of the newest revision that it has read. They wait for it.",
+    "For a Release that manages objects in the hub, its Render of the newest revision that it has read. Releases that depend on those objects wait for it.",
   ),
   overlayIgnoredGeneration: int(0).optional().describe(
     "The last generation at which render.kustomize is ignored for plain manifests, as earlier versions did.",

@@ -1,6 +1,7 @@
 /** What the gates of the Release controller hold back and what they let through, on a virtual clock. */
 import assert from "node:assert/strict";
 import { API_VERSION, CLUSTERS, RELEASES } from "../../shared/api/mod.ts";
+import { readReleaseState, summarizeRelease } from "../../shared/api/state/mod.ts";
 import { ignoreNotFound, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { Simulation } from "../crash/simulation.ts";
@@ -99,6 +100,11 @@ Deno.test("an action that was undone before it ran is not reported as succeeded"
   const body = { spec: { desiredState: "Running" } };
   await whilePaused("Suspend", () => simulation.client.patch(RELEASES, KEY, { type: "merge", body }));
   assert.equal(Object((await simulation.targetClient.get<Unstructured>(DEPLOYMENTS, KEY)).spec).replicas, 1);
+
+  const readState = async () => summarizeRelease(readReleaseState(await getRelease(simulation))).overall;
+  assert.equal(await readState(), "Failing");
+  await run(simulation, simulation.push(commit("3")));
+  assert.equal(await readState(), "Ready", "a later rollout supersedes the failed action");
 });
 
 Deno.test("RolloutSucceeded does not claim a spec or a revision that is blocked", async () => {

@@ -165,3 +165,51 @@ Deno.test("C64 a ReleaseSet starts no rollout until its parent has applied the c
   await untilShop(system, "v2 v2");
   await assertNoMixedRender(system);
 });
+
+Deno.test("C64 a Release waits for another one that applies its variables from the same commit", async () => {
+  const commit = (version: string) => {
+    const { "hub/variables.yaml": _, ...files } = shop(version, { inConfigMap: true });
+    return { ...files, "vars/variables.yaml": configMap("shop", { SPEC: `v${version}` }, NS) };
+  };
+  const vars = child("vars", 0, { cluster: { name: "convoy-hub" }, hub: {} });
+  await using system = await start({ ...commit("1"), "hub/vars.yaml": vars });
+  await system.repository.commit(commit("2"));
+  await untilShop(system, "v2 v2");
+  await convoy(system, "pause", "vars");
+  assert.match(await untilDecided(system, await system.repository.commit(commit("3"))), /Release default\/vars/);
+  await convoy(system, "unpause", "vars");
+  await untilShop(system, "v3 v3");
+  await assertNoMixedRender(system);
+});
+
+Deno.test("C64 the child of an observe-only parent waits until something else applies its spec", async () => {
+  await using system = await start(shop("1"));
+  const patch = (name: string, spec: object) =>
+    system.client.patch(RELEASES, { namespace: NS, name }, { type: "merge", body: { spec } as never });
+  await patch("fleet", { observeOnly: true });
+  assert.match(await untilDecided(system, await system.repository.commit(shop("2"))), /^WaitingForDependency/);
+  await patch("shop", { render: { substitute: { variables: { SPEC: "v2" } } } });
+  await untilShop(system, "v2 v2");
+  await assertNoMixedRender(system);
+});
+
+Deno.test("a child that depends on the health of its parent reports the cycle", async () => {
+  await using system = await start(shop("1"));
+  const depend = (until: string) => ({
+    "hub/first.yaml": child("first", 0, { dependsOn: [{ name: "fleet", until }] }),
+    ...first(`img:${until}`),
+  });
+  await system.repository.commit({
+    ...depend("Healthy"),
+    "hub/shop.yaml": child("shop", 0),
+    "shop/config.yaml": configMap("shop", {}, NS),
+  });
+  const blocked = await system.until(
+    "first",
+    (r) => condition(r, "Applied")?.reason === "DependencyCycle",
+    "the cycle",
+  );
+  assert.match(condition(blocked, "Applied")!.message, /until: Applied/);
+  const head = await system.repository.commit(depend("Applied"));
+  await convoy(system, "wait", "fleet", "--revision", head);
+});

@@ -1,6 +1,6 @@
 /** The inputs of the comparison between a child and its parent. @module */
-import type { Release, ReleaseSet } from "../../../shared/api/mod.ts";
-import type { Informer, KubeClient } from "../../../shared/kube/client/mod.ts";
+import type { Release } from "../../../shared/api/mod.ts";
+import type { Informer, KubeClient, KubeObject } from "../../../shared/kube/client/mod.ts";
 import type { Shard } from "../../../shared/role/mod.ts";
 import type { SourceDeps } from "../source_use/mod.ts";
 
@@ -11,11 +11,13 @@ export interface ParentDeps extends SourceDeps {
   signal: AbortSignal;
 }
 
+/** An object that a Release may manage, and that is an input of a render. */
 export interface Child {
-  kind: "Release" | "ReleaseSet";
-  object: Release | ReleaseSet;
-  /** The revisions that it is about to read. `use` is an entry of `listSourceUses`. */
+  kind: "Release" | "ReleaseSet" | "ConfigMap" | "Secret";
+  /** Of a ConfigMap or Secret, only the metadata is needed. */
+  object: Pick<KubeObject, "metadata"> & { spec?: unknown };
+  /** The UID of the Release or ReleaseSet that renders it. */
+  readerUid: string | undefined;
+  /** The revisions that the render is about to read. `use` is an entry of `listSourceUses`. */
   reads: readonly { use: Release; revision: string | undefined }[];
-  /** The ConfigMaps and Secrets of its namespace that are inputs of its render. */
-  references: readonly { kind: string; name: string }[];
 }

@@ -35,29 +35,30 @@ export async function describeUnapplied(deps: ParentDeps, child: Child, parent: 
   const { revision } = sourceRender!;
   const findDesired = await loadFinder(deps, parent, sourceRender!.renderRef);
   if (!findDesired) return `has not stored its Render of ${revision}`;
-  const own = { group: GROUP, kind: child.kind, namespace, name };
-  if (!findDesired(own)) return await isListed(deps, parent, own) ? `removes it at ${revision}` : undefined;
+  const { kind } = child;
+  const hasSpec = kind === "Release" || kind === "ReleaseSet";
+  const key = { group: hasSpec ? GROUP : "", kind, namespace, name };
+  const desired = findDesired(key);
+  if (!desired) return hasSpec && await isListed(deps, parent, key) ? `removes it at ${revision}` : undefined;
 
   // Any Render since the last complete apply may have been applied in part.
   const rows = renders.slice(Math.max(0, renders.findIndex((row) => row.renderRef === renderRef)));
-  const earlier = await Promise.all(rows.map((row) => loadFinder(deps, parent, row.renderRef)));
-  for (const key of [own, ...child.references.map(({ kind, name }) => ({ group: "", kind, namespace, name }))]) {
-    const desired = findDesired(key);
-    if (!desired) continue;
-    const manifests = earlier.map((find) => find?.(key));
-    const before = renderRef === undefined ? [undefined, ...manifests] : manifests;
-    const isSame = (old: Unstructured | undefined): boolean => old !== undefined && equalJson(old, desired);
-    if (before.every(isSame) || (key === own && hasChangedFields(child, desired, before))) continue;
-    const wave = waves?.find((candidate) => candidate.wave === Number(findWaveAnnotation(desired)?.value ?? 0));
-    if (isSame(before.at(-1)) && wave && wave.applied === wave.objects && await isNewest(deps, child)) continue;
-    return `has not applied ${key === own ? "its spec" : `${key.kind} ${key.name}`} of ${revision}`;
-  }
-  return undefined;
+  const manifests = await Promise.all(rows.map(async (row) => (await loadFinder(deps, parent, row.renderRef))?.(key)));
+  const before = renderRef === undefined ? [undefined, ...manifests] : manifests;
+  const isSame = (old: Unstructured | undefined): boolean => old !== undefined && equalJson(old, desired);
+  if (before.every(isSame) || (hasSpec && hasChangedFields(kind, child, desired, before))) return undefined;
+  // Another tool applies the objects of an observed parent, and nothing records when.
+  if (!hasSpec && parent.spec.observeOnly) return undefined;
+  const wave = waves?.find((candidate) => candidate.wave === Number(findWaveAnnotation(desired)?.value ?? 0));
+  const isApplied = isSame(before.at(-1)) && wave !== undefined && wave.applied === wave.objects;
+  if (isApplied && (!hasSpec || await isNewest(deps, kind, child))) return undefined;
+  return `has not applied its ${hasSpec ? "spec" : "data"} of ${revision}`;
 }
 
 /** Whether the child has the desired value of every spec field in which one of the earlier manifests differs. */
 function hasChangedFields(
-  { kind, object }: Child,
+  kind: keyof typeof KINDS,
+  { object }: Child,
   desired: Unstructured,
   earlier: readonly (Unstructured | undefined)[],
 ): boolean {
@@ -88,7 +89,11 @@ async function isListed({ client, signal }: ParentDeps, { metadata, spec }: Rele
 }
 
 /** Whether the cached child has its newest spec. The parent's status may have been read later. */
-async function isNewest({ client, signal }: ParentDeps, { kind, object: { metadata } }: Child): Promise<boolean> {
+async function isNewest(
+  { client, signal }: ParentDeps,
+  kind: keyof typeof KINDS,
+  { object: { metadata } }: Child,
+): Promise<boolean> {
   const { namespace = "", name, generation } = metadata;
   const live = await ignoreNotFound(client.get(KINDS[kind].resource, { namespace, name }, { signal }));
   return live?.metadata.generation === generation;

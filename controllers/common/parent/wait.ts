@@ -21,7 +21,7 @@ export interface ParentWait {
 
 /** Returns the wait, unless the child's spec is known to be the one that belongs to the revisions that it reads. */
 export async function findParentWait(deps: ParentDeps, child: Child): Promise<ParentWait | undefined> {
-  const parent = await findParent(deps, child.object);
+  const parent = await findParent(deps, child);
   if (!parent) return undefined;
   const { sourceRender, conditions, attemptedRevision, pin } = parent.status ?? {};
   const rendered = [sourceRender?.revision, sourceRender?.valuesRevision];
@@ -40,22 +40,24 @@ export async function findParentWait(deps: ParentDeps, child: Child): Promise<Pa
   if (!cause) return undefined;
   const applied = findCondition(conditions, "Applied");
   const state = applied && applied.status !== "True" ? ` (Applied is ${applied.status}, ${applied.reason})` : "";
+  const isReader = child.readerUid === child.object.metadata.uid;
+  const subject = isReader ? `this ${child.kind}` : `${child.kind} ${child.object.metadata.name}`;
   return {
     parent,
-    message: `Waiting for Release ${keyOf(parent)}, which manages this ${child.kind} and ${cause}${state}`,
+    message: `Waiting for Release ${keyOf(parent)}, which manages ${subject} and ${cause}${state}`,
     isBrief: unrendered?.overlap === "object" && applied?.status === "True" && !pin &&
       attemptedRevision !== unrendered.revision,
   };
 }
 
-/** Returns the Release that applies the object. A Release that manages itself, even through others, has none. */
-async function findParent(deps: ParentDeps, object: KubeObject): Promise<Release | undefined> {
+/** Returns the Release that applies the object. There is none if the reader manages it, even through others. */
+async function findParent(deps: ParentDeps, { object, readerUid }: Child): Promise<Release | undefined> {
   const ancestors: Release[] = [];
   for (let child = object; ancestors.length < MAX_DEPTH;) {
-    const owner = getOwner(child);
-    if (owner && owner.uid === object.metadata.uid) return undefined;
+    const owner = getOwner(child as KubeObject);
+    if (owner && owner.uid === readerUid) return undefined;
     const parent = owner?.uid && owner.uid !== child.metadata.uid && await getRelease(deps, owner.release, deps.signal);
-    if (!parent || parent.metadata.uid !== owner.uid || selectMode(parent) !== "Manage") break;
+    if (!parent || parent.metadata.uid !== owner.uid || ["Delete", "Retire"].includes(selectMode(parent))) break;
     ancestors.push(parent);
     child = parent;
   }

@@ -18,7 +18,7 @@ import { isMovingRemote } from "../../../shared/render/pipeline/mod.ts";
 import { resolveDependencies } from "../render/charts.ts";
 import { type Rendered, renderInputs } from "../render/renderer.ts";
 import { addContentDigest, findSource, type FoundSource, type Source } from "../render/source.ts";
-import { checkParent, type ParentContext } from "./parent.ts";
+import { checkParents, type ParentContext } from "./parent.ts";
 import { findPinnedRender } from "./pin.ts";
 
 /** A Render that can be loaded on demand. */
@@ -49,9 +49,13 @@ export async function preferredCandidate(ctx: CandidateContext, refresh: boolean
 /** Returns the Render of the source's current artifact. */
 export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): Promise<Candidate | Blocked> {
   const { release, status, renderer, peers } = ctx, target = () => getTarget(ctx);
-  const source = await loadSource(ctx);
+  const found = currentArtifact(ctx);
+  if (found instanceof Blocked) return found;
+  const parents = await checkParents(ctx, found);
+  if (parents instanceof Blocked) return parents;
+  const source = await loadSource(ctx, found);
   if (source instanceof Blocked) return source;
-  const inputs = await renderer.readInputs(release, refresh, target);
+  const inputs = await renderer.readInputs(release, refresh, target, refresh || parents.mayHaveNewValues);
   if (inputs instanceof Blocked) return inputs;
   const { revision, digest } = source.artifact;
   return {
@@ -133,10 +137,9 @@ export function currentArtifact(ctx: ArtifactContext): FoundSource | Blocked {
   }, requireGrant(ctx, release)?.spec.sourceURLs !== undefined);
 }
 
-async function loadSource(ctx: SourceContext): Promise<Source | Blocked> {
-  const { release, artifacts, waitingForCharts } = ctx, found = currentArtifact(ctx);
-  if (found instanceof Blocked) return found;
-  const source = await checkParent(ctx, found) ?? await addContentDigest(found, release, artifacts);
+async function loadSource(ctx: SourceContext, found: FoundSource): Promise<Source | Blocked> {
+  const { release, artifacts, waitingForCharts } = ctx;
+  const source = await addContentDigest(found, release, artifacts);
   if (source instanceof Blocked) return source;
   const origin = () => {
     // Register before reading, so that any later change triggers a reconcile.

@@ -1,41 +1,47 @@
-/** Keeps a Release from rendering a commit before the Release that manages it has applied that commit's spec. @module */
-import { listSourceUses, type Release } from "../../../shared/api/mod.ts";
+/** Keeps a Release from rendering a commit before other Releases have applied that commit's spec and values for it. @module */
+import { listSourceUses } from "../../../shared/api/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import { type Child, findParentWait, type ParentDeps } from "../../common/parent/mod.ts";
+import { findParentWait, type ParentDeps } from "../../common/parent/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { FAST_POLL_MS, SLOW_POLL_MS } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import type { FoundSource } from "../render/source.ts";
 
-export type ParentContext = ParentDeps & Uses<"release" | "status">;
+const BRIEF_POLL_MS = 500;
+
+export type ParentContext = ParentDeps & Uses<"release" | "status" | "referenceOwners">;
 
 /** The wait for a parent that is about to read the commit, which a settled child need not report. */
 export class ParentPending extends Blocked {}
 
-/** Returns `Blocked` unless the Release's spec is known to be the one that belongs to these files. */
-export async function checkParent(ctx: ParentContext, found: FoundSource): Promise<Blocked | undefined> {
+/**
+ * Returns `Blocked` unless the Release's spec and referenced values are known to be the ones that belong to these files.
+ * Otherwise returns whether those values may have just been applied, so that a cache cannot be trusted.
+ */
+export async function checkParents(
+  ctx: ParentContext,
+  found: FoundSource,
+): Promise<Blocked | { mayHaveNewValues: boolean }> {
   const { release, releases } = ctx;
-  if (!getOwner(release)) return undefined;
-  const references = listReferences(release);
-  if (references.length === 0 && isDeployed(ctx, found)) return undefined;
+  const isNew = !isDeployed(ctx, found);
+  const references = await ctx.referenceOwners.listManaged(release);
+  const own = isNew && getOwner(release) ? [{ kind: "Release" as const, object: release }] : [];
   const revisions = [found.artifact.revision, found.values?.revision];
   const reads = listSourceUses(release).map((use, index) => ({ use, revision: revisions[index] }));
-  const wait = await findParentWait(ctx, { kind: "Release", object: release, reads, references });
-  if (!wait) return undefined;
-  // A change of a parent in another shard enqueues nothing.
-  const requeueAfter = releases.get(keyOf(wait.parent)) ? SLOW_POLL_MS : FAST_POLL_MS;
-  return new (wait.isBrief ? ParentPending : Blocked)("WaitingForDependency", wait.message, requeueAfter);
+  for (const managed of [...own, ...references]) {
+    const wait = await findParentWait(ctx, { ...managed, readerUid: release.metadata.uid, reads });
+    if (!wait) continue;
+    // Only a change of the Release's own parent, in the same shard, enqueues it.
+    const isWatched = wait.parent.metadata.uid === getOwner(release)?.uid && releases.get(keyOf(wait.parent));
+    const requeueAfter = isWatched ? SLOW_POLL_MS : wait.isBrief ? BRIEF_POLL_MS : FAST_POLL_MS;
+    return new (wait.isBrief ? ParentPending : Blocked)("WaitingForDependency", wait.message, requeueAfter);
+  }
+  return { mayHaveNewValues: isNew && references.length > 0 };
 }
 
 /** Whether these files are applied with the current spec already. */
 function isDeployed({ release, status }: ParentContext, { artifact, values }: FoundSource): boolean {
   return status.source?.digest === artifact.digest && status.source.revision === artifact.revision &&
     status.source.valuesRevision === values?.revision && status.appliedGeneration === release.metadata.generation;
-}
-
-/** Returns the ConfigMaps and Secrets in the hub from which the Release reads values or variables. */
-function listReferences({ spec: { render } }: Release): Child["references"] {
-  return [...render.helm?.valuesFrom ?? [], ...render.substitute?.variablesFrom ?? []]
-    .filter((reference) => reference.clusterNamespace === undefined);
 }

@@ -1,5 +1,6 @@
 /** `spec.dependsOn` orders the rollout and the deletion of named Releases of one namespace. @module */
 import { FINALIZER, type Release } from "../../../shared/api/mod.ts";
+import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { formatList } from "../common/format.ts";
@@ -55,6 +56,14 @@ export function listHealthDependencies(releases: Informer<Release>, release: Rel
 /** Returns `Blocked` if the Release waits for itself, through dependencies and cluster waves. */
 export function checkCycle(releases: Informer<Release>, release: Release): Blocked | undefined {
   if (!release.spec.dependsOn?.length) return undefined;
+  const parent = release.spec.dependsOn.find(({ name, until }) =>
+    until !== "Applied" && isManagedBy(release, releases.get(dependencyKey(release, name)))
+  );
+  if (parent) {
+    const message = `spec.dependsOn waits for the health of ${parent.name}, which manages this Release and waits for ` +
+      "its health. Remove that entry, or set until: Applied";
+    return new Blocked("DependencyCycle", message, SLOW_POLL_MS);
+  }
   const path = findWaitPath(releases, release, release, (other) => !isPassive(other));
   if (!path) return undefined;
   const names = path.map(({ release: { metadata, spec }, isLowerWave }) =>
@@ -67,6 +76,11 @@ export function checkCycle(releases: Informer<Release>, release: Release): Block
     `These Releases wait for each other: ${names.join(" -> ")}. Remove an entry from spec.dependsOn${fix}`,
     SLOW_POLL_MS,
   );
+}
+
+function isManagedBy(release: Release, other: Release | undefined): boolean {
+  return other !== undefined && !isPassive(other) && getOwner(release)?.release === keyOf(other) &&
+    keyOf(other) !== keyOf(release);
 }
 
 /** Returns the dependents that are also being deleted. They are finalized first, unless that wait would be a cycle. */

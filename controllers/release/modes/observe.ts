@@ -81,7 +81,7 @@ async function selectObserved(ctx: ReconcileContext): Promise<Observed | Blocked
 
 async function observe(ctx: ReconcileContext, { target, rendered, objects }: Observed): Promise<Outcome> {
   const { release, writer } = ctx;
-  const { renderRef, revision, digest, notes } = rendered;
+  const { renderRef, revision, valuesRevision, digest, notes } = rendered;
   const result = await catchTargetErrors(release, async (): Promise<Outcome | Blocked> => {
     const items = await resolveItems(
       selectManagedObjects(objects),
@@ -100,7 +100,9 @@ async function observe(ctx: ReconcileContext, { target, rendered, objects }: Obs
       () => membershipWriter.run({ writer, release, inventory: ctx.inventory(), entries, observed }),
     );
     const blocked = describeObservation(release, `; comparing ${formatCount(items.length, "object")} of ${revision}`);
-    return { blocked, next, notes, ...digest !== undefined && { attemptedRevision: revision } };
+    if (digest === undefined) return { blocked, next, notes };
+    const sourceRender = { revision, ...valuesRevision && { valuesRevision }, renderRef };
+    return { blocked, next, notes, attemptedRevision: revision, sourceRender };
   });
   return { ...result instanceof Blocked ? { blocked: result } : result, isSyncHandled: true };
 }

@@ -32,10 +32,16 @@ export class RenderInputLoader {
   /**
    * Reads the inputs. The capabilities of an unreachable target count as unchanged.
    * @param refresh bypasses the caches
+   * @param refreshValues bypasses only the cache of referenced data
    * @throws ValuesError if referenced data is missing, or TargetError if it is on an unreachable target
    */
-  async read(release: Release, refresh: boolean, target: () => Promise<Target>): Promise<RenderInputs> {
-    const referenced = await this.#values.read(release, refresh, target);
+  async read(
+    release: Release,
+    refresh: boolean,
+    target: () => Promise<Target>,
+    refreshValues = refresh,
+  ): Promise<RenderInputs> {
+    const referenced = await this.#values.read(release, refreshValues, target);
     if (this.#capabilityDigests.has(release.metadata.uid ?? "")) {
       await catchTargetErrors(release, () => this.capabilities(release, target, refresh));
     }

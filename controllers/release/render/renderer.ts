@@ -162,9 +162,14 @@ export class Renderer {
   }
 
   /** Reads the inputs other than the source. `refresh` bypasses the cache. @returns Blocked with RenderFailed */
-  async readInputs(release: Release, refresh: boolean, target: () => Promise<Target>): Promise<RenderInputs | Blocked> {
+  async readInputs(
+    release: Release,
+    refresh: boolean,
+    target: () => Promise<Target>,
+    refreshValues = refresh,
+  ): Promise<RenderInputs | Blocked> {
     try {
-      return await this.#loader.read(release, refresh, target);
+      return await this.#loader.read(release, refresh, target, refreshValues);
     } catch (error) {
       if (error instanceof ValuesError || error instanceof RenderError) {
         return new Blocked("RenderFailed", error.message, POLL_MS);

@@ -4,6 +4,9 @@ import {
   durationMs,
   getRestoreState,
   GROUP,
+  type InventoryEntry,
+  isHubOnly,
+  type Release,
   type ReleaseInventory,
   type ReleaseStatus,
 } from "../../../shared/api/mod.ts";
@@ -77,19 +80,23 @@ export function computeStatus(
 }
 
 /** Records what is known about the source's current revision. */
-function recordSource({ status }: StatusBuilder, outcome: Outcome, inventory: ReleaseInventory | undefined): void {
+function recordSource(
+  { release, status }: StatusBuilder,
+  outcome: Outcome,
+  inventory: ReleaseInventory | undefined,
+): void {
   const { attemptedRevision, notes, sourceRender, checkpoint } = outcome;
   if ("next" in outcome) status.next = outcome.next;
-  if (sourceRender) status.sourceRender = hasChildren(inventory) ? sourceRender : undefined;
+  if (sourceRender) status.sourceRender = hasChildren(release, inventory) ? sourceRender : undefined;
   if (notes) status.warnings = notes.slice(0, MAX_WARNINGS).map((note) => note.slice(0, MAX_WARNING_LENGTH));
   if (attemptedRevision !== undefined && !checkpoint) status.attemptedRevision = attemptedRevision;
 }
 
-/** Whether the Release manages Releases or ReleaseSets. */
-export function hasChildren(inventory: ReleaseInventory | undefined): boolean {
-  return inventory?.inventory?.some(({ group, kind }) =>
-    group === GROUP && (kind === "Release" || kind === "ReleaseSet")
-  ) ?? false;
+/** Whether the Release manages Releases or ReleaseSets, or may manage ConfigMaps and Secrets that they read. */
+export function hasChildren(release: Release, inventory: ReleaseInventory | undefined): boolean {
+  const isChild = ({ group, kind }: InventoryEntry): boolean =>
+    group === GROUP && ["Release", "ReleaseSet"].includes(kind);
+  return isHubOnly(release) || (inventory?.inventory?.some(isChild) ?? false);
 }
 
 function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {

@@ -81,6 +81,7 @@ function selectOverall(state: ReleaseState): Omit<Overview, "flags"> {
   const conditions = showConditions(state).filter(({ type, status }) =>
     // Another tool manages an observed Release's objects, so a difference is no failure of the Release.
     !(type === "InSync" && status === "False" && state.mode === "Observe") &&
+    !(type === "LifecycleSucceeded" && status === "False" && isActionSuperseded(state)) &&
     !((type === "InSync" || type === "Healthy") && hasNothingToCheck(state, type))
   );
   const main = findMainCondition(conditions);
@@ -99,6 +100,13 @@ function selectOverall(state: ReleaseState): Omit<Overview, "flags"> {
   }
   const message = describeUnhealthy(state);
   return message ? { overall: "Waiting", cause: { ...cause, reason: "Progressing", message } } : { overall: "Ready" };
+}
+
+/** Whether a rollout has started and succeeded since the last lifecycle action finished. */
+function isActionSuperseded({ release: { status } }: ReleaseState): boolean {
+  const rollout = status?.history?.at(-1);
+  return rollout?.result === "Succeeded" &&
+    Date.parse(rollout.startedAt) > Date.parse(status?.lifecycle?.finishedAt ?? "");
 }
 
 function listFlags({ mode, holds, conditions: { Applied, InSync } }: ReleaseState): Flag[] {

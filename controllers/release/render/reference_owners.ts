@@ -1,0 +1,54 @@
+/** Finds the ConfigMaps and Secrets in the hub that a Release reads and that another Release manages. @module */
+import { LRUCache } from "lru-cache";
+import { CONFIG_MAPS, type Release, SECRETS } from "../../../shared/api/mod.ts";
+import { cacheClock, type Clock } from "../../../shared/base/runtime/mod.ts";
+import { getOwner, OWNER_ANNOTATION, OWNER_LABEL } from "../../../shared/cluster/target/mod.ts";
+import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import type { Child } from "../../common/parent/mod.ts";
+
+/** The owner of an object rarely changes, and one commit makes all Releases look it up. */
+const CACHE_MS = 30_000;
+const RESOURCES = { Secret: SECRETS, ConfigMap: CONFIG_MAPS };
+
+export type ManagedReference = Pick<Child, "kind" | "object">;
+
+export class ReferenceOwners {
+  readonly #cache: LRUCache<string, { managed?: ManagedReference }>;
+
+  constructor(private readonly client: KubeClient, clock: Clock) {
+    this.#cache = new LRUCache({ max: 10_000, ttl: CACHE_MS, perf: cacheClock(clock) });
+  }
+
+  /** Returns the managed objects with only their name and owner, because other annotations may contain their data. */
+  async listManaged({ metadata: { namespace = "" }, spec: { render } }: Release): Promise<ManagedReference[]> {
+    const references = [...render.helm?.valuesFrom ?? [], ...render.substitute?.variablesFrom ?? []];
+    const found = await Promise.all(
+      references.filter(({ clusterNamespace }) => !clusterNamespace).map(({ kind, name }) =>
+        this.#find(kind, namespace, name)
+      ),
+    );
+    return found.filter((reference) => reference !== undefined);
+  }
+
+  async #find(kind: keyof typeof RESOURCES, namespace: string, name: string): Promise<ManagedReference | undefined> {
+    const id = `${kind} ${namespace}/${name}`;
+    const cached = this.#cache.get(id);
+    if (cached) return cached.managed;
+    const live = await ignoreNotFound(this.client.get(RESOURCES[kind], { namespace, name }));
+    if (!live) return undefined;
+    const owner = getOwner(live);
+    const managed = owner && {
+      kind,
+      object: {
+        metadata: {
+          namespace,
+          name,
+          labels: { [OWNER_LABEL]: owner.uid },
+          annotations: { [OWNER_ANNOTATION]: owner.release },
+        },
+      },
+    };
+    this.#cache.set(id, managed ? { managed } : {});
+    return managed;
+  }
+}
