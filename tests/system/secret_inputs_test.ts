@@ -390,6 +390,45 @@ for (const [name, run] of Object.entries(PATHS)) {
   });
 }
 
+const annotated = (annotation: string): string =>
+  `{apiVersion: v1, kind: ConfigMap, metadata: {name: c, namespace: apps, annotations: {${annotation}}}}`;
+
+const OWN_MESSAGES: Record<string, (scenario: Scenario) => Promise<void>> = {
+  async "an invalid wave"(scenario) {
+    await scenario.deploy({ c: annotated('convoy.kumodo.io/wave: "${p}"') });
+    await scenario.until("Applied", /wave of ConfigMap apps\/c must be an integer, not "?\[redacted\]"?$/);
+  },
+  async "an invalid hook setting"(scenario) {
+    await scenario.deploy({ hook: hook('convoy.kumodo.io/hook: PreApply, convoy.kumodo.io/hook-timeout: "${p}"') });
+    await scenario.until("Applied", /RenderFailed.*hook-timeout/);
+  },
+  async "an unsupported sync option"(scenario) {
+    await scenario.deploy({ c: annotated('argocd.argoproj.io/sync-options: "Replace=true,${p}"') });
+    await scenario.until("RolloutSucceeded", /^True/);
+    const events = await scenario.simulation.client.raw({ method: "GET", path: "/api/v1/namespaces/default/events" });
+    assert.match(JSON.stringify(events), /Replace=true is not supported.*\[redacted\] is not supported/);
+  },
+  async "the annotations that prevent a prune"(scenario) {
+    await scenario.deploy({
+      c: annotated('convoy.kumodo.io/prune: "${p}"'),
+      d: annotated('argocd.argoproj.io/sync-options: "Prune=false,${p}"').replace("name: c", "name: d"),
+    });
+    await scenario.until("RolloutSucceeded", /^True/);
+    await scenario.push({});
+    await scenario.simulation.runFor(MINUTE);
+    const events = await scenario.simulation.client.raw({ method: "GET", path: "/api/v1/namespaces/default/events" });
+    assert.match(JSON.stringify(events), /Did not delete ConfigMap apps\/d: annotated \S+ Prune=false"/);
+  },
+};
+
+for (const [name, run] of Object.entries(OWN_MESSAGES)) {
+  Deno.test(`Convoy's own message shows no value for ${name}`, async () => {
+    await using scenario = await Scenario.start(VARIABLES);
+    await run(scenario);
+    await scenario.assertNoLeak();
+  });
+}
+
 Deno.test("S3: errors of a chart keep their place and their own words, and show no value", async () => {
   await using scenario = await Scenario.start(VALUES);
   const password = '(regexFind "X[^@]+" .Values.p)';

@@ -1,6 +1,7 @@
 /** Reports the side effects of a wave's applies, with one event per topic regardless of the number of objects. @module */
 import type { Release } from "../../../shared/api/mod.ts";
 import { type ApplyOutcome, unsupportedAnnotations } from "../../../shared/cluster/apply/mod.ts";
+import type { Redact } from "../../../shared/cluster/redaction/mod.ts";
 import type { EventRecorder } from "../../../shared/kube/controller/mod.ts";
 import { formatList, formatObjectRef } from "../common/format.ts";
 import type { EventReason } from "../common/reasons.ts";
@@ -17,6 +18,8 @@ type EventType = "Normal" | "Warning";
 export class ApplyEvents {
   /** The collected events, keyed by message prefix. */
   readonly #topics = new Map<string, { type: EventType; reason: EventReason; objects: string[] }>();
+
+  constructor(private readonly mask: Redact) {}
 
   add(item: ApplyItem, outcome: AcceptedOutcome): void {
     const { adopted, recreated, skipped, takenOver = [], removedFields = [], warnings = [] } = outcome;
@@ -37,7 +40,7 @@ export class ApplyEvents {
       record("Normal", "FieldsRemoved", "Removed fields that conflict with the manifest from", removedFields);
     }
     if (warnings.length > 0) record("Warning", "TargetWarned", "The cluster returned warnings for", warnings);
-    const unsupported = unsupportedAnnotations(outcome.object);
+    const unsupported = unsupportedAnnotations(outcome.object, this.mask);
     if (unsupported.length > 0) record("Warning", "UnsupportedAnnotation", "Ignored settings on", unsupported);
     if (outcome.autoscaled) record("Normal", "ReplicasPreserved", "Left the replica count to an autoscaler on");
     else if (overridesAutoscaler(outcome)) {

@@ -38,7 +38,9 @@ export async function sendObjects(
   }
   const unsent = items.filter((item) => !results.has(item.id));
   const isStrict = release.spec.waves?.find((w) => w.wave === items[0]?.wave)?.onFailure === "Stop";
-  const applyEvents = new ApplyEvents(), accepted: [ApplyItem, Unstructured][] = [], health = createHealthContext(ctx);
+  const applyEvents = new ApplyEvents(ctx.rendered.mask);
+  const accepted: [ApplyItem, Unstructured][] = [];
+  const health = createHealthContext(ctx);
   let checkpoint: Promise<void> | undefined;
   skipUnchanged(ctx, unsent, entries);
   await saveReplicas(ctx, unsent);

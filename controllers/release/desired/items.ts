@@ -2,6 +2,7 @@
 import type { Release } from "../../../shared/api/mod.ts";
 import { isObject } from "../../../shared/base/json/mod.ts";
 import { resolveObjectNamespace } from "../../../shared/cluster/apply/mod.ts";
+import { createRedactor, type Redact } from "../../../shared/cluster/redaction/mod.ts";
 import type { GroupKind, Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, parseApiVersion, type Resource, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
@@ -79,6 +80,7 @@ export async function findResource(target: Target, kind: GroupKind): Promise<Res
  * @param objects in apply order
  * @param prerequisites provide the scope of kinds that are not installed yet
  * @param entries provide the scope of kinds that are no longer served
+ * @param mask redacts the values that a message quotes. The default assumes Secret inputs
  * @returns Blocked with RenderFailed when two documents define one object or a wave is not an integer
  */
 export async function resolveItems(
@@ -87,8 +89,10 @@ export async function resolveItems(
   target: Target,
   prerequisites: readonly Unstructured[] = [],
   entries: readonly EntryKey[] = [],
+  mask: Redact = createRedactor({ hasSecretInputs: true }),
 ): Promise<ApplyItem[] | Blocked> {
-  const crds = findCustomKinds(objects), upcoming = findCustomKinds(prerequisites);
+  const crds = findCustomKinds(objects);
+  const upcoming = findCustomKinds(prerequisites);
   const seen = new Set<string>();
   const items: ApplyItem[] = [];
   for (const object of objects) {
@@ -108,17 +112,17 @@ export async function resolveItems(
       return new Blocked("RenderFailed", `Two documents define ${formatObjectRef(key)}: remove one of them`);
     }
     seen.add(id);
-    const wave = parseWave(object, key);
+    const wave = parseWave(object, key, mask);
     if (wave instanceof Blocked) return wave;
     items.push({ ...key, id, version, wave, object, resource, ...(crd ? { crd } : {}) });
   }
   return items;
 }
 
-function parseWave(object: Unstructured, key: EntryKey): number | Blocked {
+function parseWave(object: Unstructured, key: EntryKey, mask: Redact): number | Blocked {
   const { name: annotation, value: text = "0" } = findWaveAnnotation(object) ?? {};
   if (/^-?\d{1,6}$/.test(text)) return Number(text);
-  const shown = JSON.stringify(text.slice(0, 100));
+  const shown = mask(JSON.stringify(text)).slice(0, 100);
   return new Blocked(
     "RenderFailed",
     `Annotation ${annotation} of ${formatObjectRef(key)} must be an integer, not ${shown}`,

@@ -1,5 +1,6 @@
 /** The annotations and labels of Helm, Flux and Argo CD that affect applies and drift. See docs/annotations.md. @module */
 import type { Unstructured } from "../../kube/client/mod.ts";
+import type { Redact } from "../redaction/mod.ts";
 import { ownFields } from "./manager.ts";
 
 const FLUX_SSA = "kustomize.toolkit.fluxcd.io/ssa";
@@ -87,7 +88,7 @@ const OPTION_HINTS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Describes each annotation or label on the object that Convoy recognizes but does not support. */
-export function unsupportedAnnotations(object: Unstructured): string[] {
+export function unsupportedAnnotations(object: Unstructured, mask: Redact = (text) => text): string[] {
   const found: string[] = [];
   for (const [key, values] of Object.entries(VALID_VALUES)) {
     const isSet = SECTIONS.some((section) => readMarker(object, section, key) !== "");
@@ -102,7 +103,8 @@ export function unsupportedAnnotations(object: Unstructured): string[] {
   }
   for (const option of syncOptions(object)) {
     if (SUPPORTED_OPTIONS.some((pattern) => pattern.test(option))) continue;
-    found.push(`${ARGO_SYNC}: ${option} is not supported (${OPTION_HINTS.get(option) ?? "it has no effect"})`);
+    const hint = OPTION_HINTS.get(option);
+    found.push(`${ARGO_SYNC}: ${hint ? option : mask(option)} is not supported (${hint ?? "it has no effect"})`);
   }
   return found;
 }

@@ -41,11 +41,16 @@ export function findKeepMarker(object: Marked, cause: DeletionCause): string | u
   const { annotations, labels } = object?.metadata ?? {};
   const own = annotations?.[PRUNE_ANNOTATION];
   // Deleting is the default, so a misspelled value was meant to protect the object.
-  if (own !== undefined) return isEnabled(own) ? undefined : describe("annotated", PRUNE_ANNOTATION, own);
+  if (own !== undefined) {
+    if (isEnabled(own)) return undefined;
+    return describe("annotated", PRUNE_ANNOTATION, /^disabled$/i, own) ??
+      `annotated ${PRUNE_ANNOTATION} with a value other than Enabled`;
+  }
   for (const { key, value, causes, alsoLabel } of KEEP_MARKERS) {
     if (causes && !causes.includes(cause)) continue;
-    if (value.test(trim(annotations?.[key]))) return describe("annotated", key, annotations?.[key]);
-    if (alsoLabel && value.test(trim(labels?.[key]))) return describe("labeled", key, labels?.[key]);
+    const marker = describe("annotated", key, value, annotations?.[key]) ??
+      (alsoLabel && describe("labeled", key, value, labels?.[key]));
+    if (marker) return marker;
   }
   return undefined;
 }
@@ -63,6 +68,8 @@ function trim(value: unknown): string {
   return String(value ?? "").trim();
 }
 
-function describe(verb: string, key: string, value: unknown): string {
-  return `${verb} ${key}: ${trim(value).slice(0, 100)}`;
+/** Describes a marker whose value matches. Shows only the match, because the rest could come from a Secret. */
+function describe(verb: string, key: string, pattern: RegExp, value: unknown): string | undefined {
+  const match = pattern.exec(trim(value))?.[0];
+  return match && `${verb} ${key}: ${match.replace(/[,\s]/g, "")}`;
 }

@@ -36,7 +36,7 @@ const SERVER_PHRASES = [
   /supported values: "[\w./-]*"(?:, "[\w./-]*")*/,
   /\b(?:[A-Z][a-z]+)+=(?:True|False|Unknown): (?:[A-Z][a-z]{2,}){2,}(?::|(?!\S))/,
   /\(rule: [\w .[\]-]+\)/,
-  /convoy\.kumodo\.io\/[a-z-]+/,
+  /(?:convoy\.kumodo|kustomize\.toolkit\.fluxcd)\.io\/[a-z-]+/,
   /(?<=finalizers?:? (?:[\w./-]{1,99}, ){0,9})[a-z][a-z.-]*\.[a-z]+(?:\/[a-z.-]+)?(?![^\s,])/,
   /\b\d+ of \d+(?= [a-z])|\b(?:generation|line) \d+\b|\(currently \d+\)/,
 ];
@@ -51,6 +51,8 @@ const WORD = /[^\s"'(),;[\]]+/g;
 const SEPARATORS = /[.,:;=/!?*|$()<>{}[\]'`…]+/;
 /** A count or a quantity. A longer number could be a PIN. */
 const SMALL_NUMBER = /^-?\d{1,3}(?:[smh%]|ms|[KMGT]B?)?$|^\d{1,5}(?:m|[KMGT]iB?)$/;
+/** A longer number with a thousands separator or a decimal point, as Helm's schema errors print it. */
+const SPLIT_NUMBER = /(?<![\w.])(?=(?:[.,]?\d){4})\d+[.,]\d/;
 
 /** Returns the function that removes the Secret data of one render. It prepares nothing until it is called. */
 export function createRedactor(context: RedactionContext): Redact {
@@ -131,9 +133,11 @@ function isClosing(gap: string, token: string): boolean {
 
 function classifyWord(token: string, words: ReadonlySet<string>): Verdict {
   if (token.length > MAX_WORD_LENGTH || /^\W{4,}$/.test(token)) return "Drop";
+  if (token === "-") return "Filler";
   // List indexes, positions in a file and endings as in `node(s)` are no data.
   const bare = token.replace(/\[\d{1,3}\]|(?<=\.[a-z]+):\d+(?::\d+)?\b|\(s\)|'s$/g, "");
   if (isVocabulary(bare.replace(/^\(|[,:;.)]+$/g, ""))) return bare.length > 1 ? "Keep" : "Filler";
+  if (SPLIT_NUMBER.test(bare)) return "Drop";
   const parts = toParts(bare);
   const numbers = parts.filter((part) => SMALL_NUMBER.test(part));
   const others = parts.filter((part) => !SMALL_NUMBER.test(part));
@@ -150,6 +154,7 @@ function isPublicName(part: string, words: ReadonlySet<string>): boolean {
 
 /** A quoted string is a value unless it names an object, a field or a file. */
 function isQuotedName(content: string, words: ReadonlySet<string>): boolean {
+  if (SPLIT_NUMBER.test(content)) return false;
   const isName = (part: string): boolean => part === "redacted" || isPublicName(part, words);
   return !/\s|^\W{4,}$/.test(content) && toParts(content.replace(/\[\d{1,3}\]/g, "")).every(isName) ||
     // An unknown field is in the manifest, but its parents need not be.

@@ -42,6 +42,10 @@ Deno.test("with Secret inputs, values are dropped without being known", () => {
       ["cannot connect to mysql://user:secret@host", "cannot connect to [redacted]"],
       ["cannot use top-secret Secret123 12-34-56", "cannot use [redacted]"],
       [`denied for User "zebra" with "*?*?*?" or *?*?*?`, "denied for User [redacted] with [redacted] or [redacted]"],
+      [
+        "errors:\n- maximum: got 4,471, want 10\n- not 44.71",
+        "errors:\n- maximum: got [redacted], want 10\n- not [redacted]",
+      ],
       ["cannot use secret value", "cannot use [redacted]"],
       ['bad "truncated zebra', "bad [redacted]truncated [redacted]"],
       ["cannot pull image example.com/web:1 (ImagePullBackOff)", "cannot pull image [redacted] (ImagePullBackOff)"],

@@ -39,9 +39,9 @@ export class RenderError extends Error {
   }
 }
 
-/** Formats a problem as `file:line:column: message`, omitting the unknown parts. */
+/** Formats a problem as `file:line:column: message`, omitting the unknown parts and the source's root directory. */
 export function describeProblem(problem: RenderProblem): string {
   const { file, line, column, message } = problem;
   const location = line > 0 ? column > 0 ? `${file}:${line}:${column}` : `${file}:${line}` : file;
-  return location ? `${location}: ${message}` : message;
+  return location && location !== "." ? `${location}: ${message}` : message;
 }

@@ -21,12 +21,19 @@ export function findIgnoredSettings(settings: Settings, collected: CollectedFile
   const report = (field: string, cause: string, fix?: string): number => notes.push(createNote(field, cause, fix));
   const wrongType = `the source path contains ${CONTENTS[type]}`;
   const correctPath = "remove it, or correct the source path";
-  if (type !== "Manifests" && recurse === false) report("recurse", wrongType);
-  if (jsonnet && type !== "Manifests") report("jsonnet", wrongType, "remove it, or set render.type: Manifests");
-  if (jsonnet && type === "Manifests" && !collected.jsonnet) report("jsonnet", "no .jsonnet file is selected");
+  const isForAnyType = coversAnyType(settings);
+  if (type !== "Manifests" && recurse === false && !isForAnyType) report("recurse", wrongType);
+  // An import that cannot see the files enables Jsonnet in case there is some.
+  if (jsonnet && (isSet(jsonnet) || !isForAnyType && settings.type !== "Manifests")) {
+    if (type !== "Manifests") report("jsonnet", wrongType, "remove it, or set render.type: Manifests");
+    else if (!collected.jsonnet) report("jsonnet", "no .jsonnet file is selected");
+  }
   if (type !== "Helm") {
     const built = type === "Kustomize" ? collected.job : collected.postRender;
     for (const [field, value] of Object.entries(helm ?? {})) {
+      // A ReleaseSet sets the name for any source. It also identifies the application when a Release is renamed.
+      if (field === "releaseName") continue;
+      if (isForAnyType && (field === "upgradeCRDs" || field === "keepGenerated")) continue;
       // Generated values are also preserved for the charts of a kustomization.
       if (field === "keepGenerated" && built?.files.some(isChartFile)) continue;
       if (field === "includeCRDs" ? value === false : isSet(value)) report(`helm.${field}`, wrongType, correctPath);
@@ -83,6 +90,11 @@ export function findUnmatchedEntries(
     notes.push(createNote(`kustomize.patches[${i}]`, "its target matches no object", "correct or remove it"));
   }
   return notes;
+}
+
+/** Whether the settings have the switches of both manifests and charts, as an import writes them if it cannot see the files. */
+function coversAnyType({ type = "Auto", jsonnet, helm }: Settings): boolean {
+  return type === "Auto" && Boolean(jsonnet && helm?.upgradeCRDs && helm.keepGenerated);
 }
 
 function createNote(field: string, cause: string, fix = "remove it"): RenderProblem {

@@ -34,7 +34,7 @@ Deno.test("input without effect", async (t) => {
   await t.step("a field for another kind of source causes a warning", async () => {
     const helm = { ...HELM, values: { a: 1 }, releaseName: "a", valuesFiles: [], keepGenerated: true };
     for (const files of [PLAIN, KUSTOMIZATION]) {
-      await check(files, { helm }, ["helm.values", "helm.releaseName", "helm.keepGenerated"]);
+      await check(files, { helm }, ["helm.values", "helm.keepGenerated"]);
       await check(files, { helm: HELM, substitute: { strict: true } }, []);
     }
     for (const files of [KUSTOMIZATION, CHART]) await check(files, { recurse: false }, ["recurse"]);
@@ -42,6 +42,35 @@ Deno.test("input without effect", async (t) => {
       await check(files, { jsonnet: {}, substitute: { strict: true, target: "Values" } }, ["jsonnet", "substitute"]);
     }
     await check(CHART, { helm, substitute: { strict: true, target: "Values" } }, []);
+  });
+
+  await t.step("the defaults of a ReleaseSet and of an import without a checkout cause no warning", async () => {
+    const helm = { ...HELM, releaseName: "a" };
+    const imported = { recurse: false, jsonnet: {}, helm: { ...helm, upgradeCRDs: true, keepGenerated: true } };
+    for (const files of [PLAIN, KUSTOMIZATION, CHART]) {
+      await check(files, { type: "Auto", helm }, []);
+      await check(files, { type: "Auto", ...imported }, []);
+    }
+    await check(PLAIN, { type: "Manifests", recurse: false, jsonnet: {} }, []);
+    await check(PLAIN, { ...imported, helm: { ...imported.helm, values: { a: 1 } } }, ["helm.values"]);
+  });
+
+  await t.step("an error about the root directory has no location", async () => {
+    await assert.rejects(
+      render({ "a.jsonnet": "[]" }, { jsonnet: { libraries: ["lib"] } }),
+      /: Cannot render: render\.jsonnet\./,
+    );
+    await assert.rejects(render(PLAIN, { type: "Helm" }), /: Cannot render: there is no Chart\.yaml/);
+  });
+
+  await t.step("an error while the render is prepared shows no Secret value", async () => {
+    const files = new ListedFiles([{
+      path: "kustomization.yaml",
+      read: async () => Buffer.from("resources: [zebra]"),
+    }]);
+    const variables = [{ name: "p", value: "zebra", isSecret: true }];
+    const job = prepareRender(files, ".", { substitute: { strict: true } }, { releaseName: "r", variables });
+    await assert.rejects(job, /resources references "\[redacted\]", which does not exist/);
   });
 
   await t.step("a field that another one disables causes a warning", async () => {

@@ -6,7 +6,7 @@ import { canonicalJson, stringifyJson } from "../../base/json/mod.ts";
 import { collectFiles } from "./collect_files.ts";
 import { type DecryptionKeys, Decryptor } from "./decryption.ts";
 import type { EngineFile, HelmJob, KustomizeJob } from "./engine/contract.ts";
-import type { RenderProblem } from "./error.ts";
+import { RenderError, type RenderProblem } from "./error.ts";
 import { findIgnoredSettings } from "./ignored_settings.ts";
 import { ignoresOverlay } from "./ignored_overlay.ts";
 import type { PlainFolder } from "./plain_folder.ts";
@@ -105,9 +105,27 @@ export async function prepareRender(
   settings: RenderSettings,
   context: RenderContext,
 ): Promise<RenderJob> {
+  const secrets = new SecretTexts();
+  try {
+    return await createJob(files, folder, settings, context, secrets);
+  } catch (error) {
+    // Callers handle the subclasses by their type.
+    if (!(error instanceof RenderError) || error.constructor !== RenderError) throw error;
+    // No template has run yet, so a search finds every value.
+    const problems = error.problems.map((problem) => ({ ...problem, message: secrets.mask(problem.message) }));
+    throw new RenderError(problems, { cause: error.cause });
+  }
+}
+
+async function createJob(
+  files: SourceFiles,
+  folder: string,
+  settings: RenderSettings,
+  context: RenderContext,
+  secrets: SecretTexts,
+): Promise<RenderJob> {
   const path = cleanPath(folder);
   const namespace = settings.targetNamespace ?? context.namespace ?? "default";
-  const secrets = new SecretTexts();
   const decryption = new Decryptor(context, secrets);
   secrets.addValues(context.values ?? []);
   const resolved = settings.substitute && resolveVariables(settings.substitute, context, secrets);
