@@ -90,7 +90,9 @@ export async function isKnownApplied(entry: ManagedEntry, release: Release, clie
 }
 
 /** Returns the annotation that sets an object's wave, if it has one. */
-export function findWaveAnnotation({ metadata }: Unstructured): { name: string; value: string } | undefined {
+export function findWaveAnnotation(
+  { metadata }: Pick<Unstructured, "metadata">,
+): { name: string; value: string } | undefined {
   const name = WAVE_ANNOTATIONS.find((candidate) => metadata.annotations?.[candidate] !== undefined);
   return name === undefined ? undefined : { name, value: metadata.annotations![name]! };
 }

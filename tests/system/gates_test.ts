@@ -138,3 +138,12 @@ Deno.test("an approval during an outage covers the Render that waited, not one f
   assert.equal(await readVersion(simulation), "2");
   assert.match(await readCondition(simulation, "Applied"), /WaitingForSync/);
 });
+
+Deno.test("rollout settings without effect are reported until they are corrected", async () => {
+  const waves = [{ wave: 0, timeout: "1m" }, { wave: 3, timeout: "1m" }];
+  await using simulation = await start({ waves, prune: false, maxPrune: 1 });
+  const readWarnings = async () => (await getRelease(simulation)).status?.warnings?.map((text) => text.split(",")[0]);
+  assert.deepEqual(await readWarnings(), ["spec.waves has no effect for wave 3", "spec.maxPrune has no effect"]);
+  await run(simulation, simulation.applyRelease(SPEC));
+  assert.equal(await readWarnings(), undefined);
+});

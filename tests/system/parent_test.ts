@@ -1,6 +1,7 @@
 /** A Release that another one manages never combines one commit's files with another commit's spec. */
 import assert from "node:assert/strict";
-import { API_VERSION, RELEASE_SETS, RELEASES, type ReleaseSet, RENDERS } from "../../shared/api/mod.ts";
+import { API_VERSION, type Release, RELEASE_SETS, RELEASES, type ReleaseSet, RENDERS } from "../../shared/api/mod.ts";
+import { readReleaseState } from "../../shared/api/state/mod.ts";
 import { ignoreNotFound, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { getRender } from "../../shared/render/pipeline/mod.ts";
 import { eventually } from "../support/base/mod.ts";
@@ -86,6 +87,7 @@ for (const [name, layout] of Object.entries(LAYOUTS)) {
     const head = await system.repository.commit({ ...shop("2", layout), ...slow });
     assert.match(await untilDecided(system, head), /^WaitingForDependency: .*Release default\/fleet/);
     assert.equal(await readShop(system), "v1 v1");
+    assert.ok(readReleaseState(await system.release("shop")).holds.includes("Behind"));
     await system.repository.commit(first("img:2"));
     await untilShop(system, "v2 v2");
     await assertNoMixedRender(system);
@@ -212,4 +214,13 @@ Deno.test("a child that depends on the health of its parent reports the cycle", 
   assert.match(condition(blocked, "Applied")!.message, /until: Applied/);
   const head = await system.repository.commit(depend("Applied"));
   await convoy(system, "wait", "fleet", "--revision", head);
+});
+
+Deno.test("a child whose dependency is in a later wave of their parent names that cause", async () => {
+  await using system = await start(shop("1"));
+  const dependent = child("first", 0, { dependsOn: [{ name: "shop" }] });
+  await system.repository.commit({ ...shop("2"), ...first("img:2"), "hub/first.yaml": dependent });
+  const isNamed = (release: Release) =>
+    /shop \(.*move it to the same wave/.test(condition(release, "Applied")!.message);
+  await system.until("first", isNamed, "the cause");
 });

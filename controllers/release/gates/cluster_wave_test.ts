@@ -56,7 +56,7 @@ Deno.test("checkLowerWaves() ignores conditions that describe an earlier spec or
 Deno.test("checkLowerWaves() includes the fix for a suspended Release and for a blocked prune", () => {
   const suspended = release("a", 0, "True", "True");
   suspended.spec.suspend = true;
-  assert.match(describeLower(suspended)!, /it is suspended; set its spec.suspend: false/);
+  assert.match(describeLower(suspended)!, /it is paused by spec.suspend; convoy unpause a /);
   const blocked = release("a", 0, "False", "True");
   blocked.status!.conditions![0]!.reason = "PruneBlocked";
   assert.match(describeLower(blocked)!, /PruneBlocked.*convoy sync a --confirm-prune/);

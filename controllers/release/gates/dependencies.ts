@@ -2,6 +2,7 @@
 import { FINALIZER, type Release } from "../../../shared/api/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
+import { findWaveAnnotation } from "../../common/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { formatList } from "../common/format.ts";
 import { dependencyKey, releasesDependingOn, releasesOfTenant } from "../common/indexes.ts";
@@ -28,8 +29,9 @@ export function checkDependencies(
   describeUnready: DescribeUnready,
 ): Blocked | undefined {
   const unmet = (release.spec.dependsOn ?? []).flatMap((dependency) => {
-    const reason = describeUnmet(releases.get(dependencyKey(release, dependency.name)), dependency, describeUnready);
-    return reason ? [`${dependency.name} (${reason})`] : [];
+    const other = releases.get(dependencyKey(release, dependency.name));
+    const reason = describeUnmet(other, dependency, describeUnready);
+    return reason ? [`${dependency.name} (${reason}${describeInvertedWaves(release, other)})`] : [];
   });
   if (unmet.length === 0) return undefined;
   return new Blocked("WaitingForDependency", `spec.dependsOn waits for ${formatList(unmet)}`, SLOW_POLL_MS);
@@ -43,6 +45,16 @@ function describeUnmet(
   if (!other) return "not found in this namespace; create it or remove it from spec.dependsOn";
   if (other.metadata.deletionTimestamp) return "it is being deleted";
   return describeUnready(other, until === "Applied" ? "Applied" : "RolledOut");
+}
+
+/** The parent of both Releases applies a change to the dependency only once this Release is healthy. */
+function describeInvertedWaves(release: Release, other: Release | undefined): string {
+  const parent = getOwner(release)?.release;
+  if (!other || !parent || getOwner(other)?.release !== parent) return "";
+  const getWave = (child: Release): number => Number(findWaveAnnotation(child)?.value ?? 0);
+  return getWave(other) > getWave(release)
+    ? `; Release ${parent} applies it only after this Release is healthy, so move it to the same wave or an earlier one`
+    : "";
 }
 
 /** Returns the dependencies whose health a rollout relies on. */

@@ -3,6 +3,7 @@ import { putRender } from "../../../shared/render/pipeline/mod.ts";
 import { Blocked, catchTargetErrors } from "../common/blocked.ts";
 import { formatList } from "../common/format.ts";
 import type { ReconcileContext } from "../context.ts";
+import { describeIneffectiveSettings } from "../desired/ineffective_settings.ts";
 import { selectBlocked } from "../desired/rollback.ts";
 import { type DesiredState, isSettled, selectRender, type SettledState } from "../desired/select_render.ts";
 import type { Gate } from "../gates/gate.ts";
@@ -88,7 +89,10 @@ async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Bl
   const outcome: Outcome = {
     blocked,
     started: recordStart(ctx, desired, stored),
-    ...blocked ? {} : { notes: rendered.notes, sourceRender: describeSourceRender(desired.source, rendered.renderRef) },
+    ...blocked ? {} : {
+      notes: rendered.notes && [...rendered.notes, ...describeIneffectiveSettings(release, objects)],
+      sourceRender: describeSourceRender(desired.source, rendered.renderRef),
+    },
   };
   const checkpoint = (message: string): Promise<void> => {
     outcome.hasCheckpoint = true;

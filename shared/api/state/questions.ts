@@ -35,7 +35,7 @@ export function describeNotReady(state: ReleaseState, until: Milestone = "Health
     state;
   // Another tool applies the objects, so only their health is known.
   if (spec.observeOnly) return describeUnhealthy(state);
-  if (spec.suspend) return "it is suspended; set its spec.suspend: false";
+  if (spec.suspend) return `it is paused by spec.suspend; convoy unpause ${metadata.name} ends that`;
   if (applied.stored?.reason === "PruneBlocked") {
     return `its pruning is not confirmed (PruneBlocked); ` +
       `convoy sync ${metadata.name} --confirm-prune deletes those objects and their data`;

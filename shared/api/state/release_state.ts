@@ -91,8 +91,11 @@ export function readReleaseState(release: Release, staleness: Staleness = {}): R
 export function findPendingRevision({ status }: Release): string | undefined {
   if (!status?.source) return undefined;
   if (status.next) return status.next.revision;
-  const hasFailed = status.conditions?.some(({ type, status }) => type === "Applied" && status === "False");
-  return hasFailed && !status.pin && status.attemptedRevision !== status.source.revision
+  // A Release that waits for its parent has no next Render yet.
+  const isHeld = status.conditions?.some(({ type, status, reason }) =>
+    type === "Applied" && (status === "False" || reason === "WaitingForDependency")
+  );
+  return isHeld && !status.pin && status.attemptedRevision !== status.source.revision
     ? status.attemptedRevision
     : undefined;
 }
