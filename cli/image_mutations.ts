@@ -99,5 +99,6 @@ function createMutation({ object, path, name: container }: Container, image: str
     name: `${`image-${name}-${container}`.slice(0, MAX_NAME_LENGTH - 7)}-${hash.slice(0, 6)}`,
     target: { group, kind, name, ...(namespace && { namespace }) },
     strategicMergePatch: patch as JsonObject,
+    updateOnly: true,
   };
 }

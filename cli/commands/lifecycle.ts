@@ -8,13 +8,13 @@ import { type Release, RELEASES } from "../../shared/api/mod.ts";
 import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { type ConnectOptions, withConnection } from "../connect.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
-import { parseFormat, UsageError } from "../output.ts";
+import { formatError, parseFormat, UsageError } from "../output.ts";
 import { runTargetAction } from "../target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions, type Target } from "../targets.ts";
-import { parseTimeout, poll, type Progress, rereadRelease } from "../wait/poll.ts";
+import { parseTimeout, poll, type Progress, ReleaseDeletedError, rereadRelease } from "../wait/poll.ts";
 import { createWaveReporter } from "../wait/waves.ts";
 import { printRollbackPreview } from "./preview/preview_request.ts";
-import { warnIfInactive } from "./requests.ts";
+import { warnIfInactive, warnIfRestored } from "./requests.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 
 const ACTIONS = {
@@ -107,7 +107,8 @@ export function addLifecycle(program: Command, io: CommandIo): void {
 }
 
 async function runAction(action: Action, args: string[], options: Options, io: CommandIo): Promise<void> {
-  const format = parseFormat(options.output, ["name", "json", "yaml"]), selection = parseSelection(args, options);
+  const format = parseFormat(options.output, ["name", "json", "yaml"]);
+  const selection = parseSelection(args, options);
   const timeoutMs = parseTimeout(options.timeout);
   if (options.dryRun && options.wait) throw new UsageError("Cannot use --wait together with --dry-run");
   await withConnection(options, (api) =>
@@ -131,13 +132,15 @@ async function runAction(action: Action, args: string[], options: Options, io: C
         if (requested.spec.suspend) {
           io.printError(`warning: the Release is paused, so nothing changes until "convoy unpause ${name}"`);
         } else if (action === "Rollback") warnIfInactive(requested, io);
+        else warnIfRestored(requested, io);
         if (options.dryRun && format === "name") await printRollbackPreview(api, requested, io);
         return requested;
       },
       wait: !options.wait ? undefined : (requested, { startedAt, report }) => {
         const reportWaves = createWaveReporter(report);
+        let current = requested;
         return poll(async (signal) => {
-          const current = await rereadRelease(api.client, requested, signal);
+          current = await rereadRelease(api.client, requested, signal);
           reportWaves(current);
           return evaluateAction(requested, current);
         }, {
@@ -145,6 +148,9 @@ async function runAction(action: Action, args: string[], options: Options, io: C
           timeoutMs,
           timeoutMessage: `${action} of release "${requested.metadata.name}" did not finish`,
           onProgress: io.confirm && ((message) => report(`waiting: ${message}`)),
+        }).catch((error) => {
+          const stored = !(error instanceof ReleaseDeletedError) && describeStoredRequest(requested, current);
+          throw stored ? new Error(`${formatError(error)}. ${stored}`, { cause: error }) : error;
         });
       },
       describe: (release, title) =>
@@ -174,12 +180,29 @@ async function confirmAction(client: KubeClient, action: Action, targets: Target
   }
 }
 
+/** Explains what an action that has failed or timed out leaves in the spec, where it can take effect later. */
+function describeStoredRequest({ spec }: Release, current: Release): string | undefined {
+  const { name } = current.metadata;
+  const { action } = spec.lifecycle!;
+  const pinned = spec.pin?.renderRef;
+  if (action === "Rollback" && current.spec.pin?.renderRef === pinned) {
+    const revision = current.status?.renders?.find((row) => row.renderRef === pinned)?.revision ?? pinned;
+    const when = current.spec.desiredState === "Retired" ? `, so "convoy resume ${name}" installs that revision` : "";
+    return `The pin to ${revision} is stored${when}. To remove the pin, run "convoy unpin ${name}"`;
+  }
+  if ((action === "Suspend" || action === "Retire") && current.spec.desiredState === spec.desiredState) {
+    return `spec.desiredState: ${spec.desiredState} is stored and still applies. To undo it, run "convoy resume ${name}"`;
+  }
+  return undefined;
+}
+
 const getLifecycleCondition = (release: Release) =>
   release.status?.conditions?.find((c) => c.type === "LifecycleSucceeded");
 
 /** Evaluates the action recorded in `requested` against the Release's current state. */
 function evaluateAction(requested: Release, current: Release): Progress<Release> {
-  const { name } = requested.metadata, { id, action } = requested.spec.lifecycle!;
+  const { name } = requested.metadata;
+  const { id, action } = requested.spec.lifecycle!;
   const title = `${action} of release "${name}"`;
   if (current.spec.lifecycle?.id !== id) return { failed: `${title} was replaced by another action` };
   // LifecycleSucceeded would report on the new spec, not on the requested state.

@@ -17,6 +17,7 @@ import { runTargetAction } from "../target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions, type Target } from "../targets.ts";
 import { parseExpiry, warnIfInactive } from "./requests.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
+import { describeUnreached } from "./unreached.ts";
 
 interface Options extends ConnectOptions, SelectOptions {
   output: string;
@@ -145,8 +146,16 @@ async function mutate(
       warn(`there is no preview: ${(error as Error).message}`);
     }
   }
-  warnIfInactive(planned, io);
-  return dryRun ? planned : await send(false);
+  // The status must be read first, because storing the mutations resets the rollout's progress.
+  const unreached = await describeUnreached(
+    api.client,
+    current instanceof Error ? undefined : current,
+    planned,
+    dryRun,
+  );
+  const result = dryRun ? planned : await send(false);
+  warnIfInactive(planned, io, unreached);
+  return result;
 }
 
 /** Returns the Render that the next apply patches. */

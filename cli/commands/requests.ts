@@ -1,5 +1,5 @@
 /** Helpers of the commands that store a pin or a mutation. @module */
-import type { Release } from "../../shared/api/mod.ts";
+import { getRestoreState, type Release } from "../../shared/api/mod.ts";
 import { UsageError } from "../output.ts";
 import { parseDuration } from "../wait/poll.ts";
 import type { CommandIo } from "./shared.ts";
@@ -12,15 +12,37 @@ export function parseExpiry(verb: string, duration: string | undefined): { expir
   throw new UsageError(`Cannot ${verb} for "${duration}": --for takes a duration such as 30m or 2h`);
 }
 
-/** Warns if the Release stores a request, but does not apply anything now. */
-export function warnIfInactive({ metadata: { name }, spec, status }: Release, { printError }: CommandIo): void {
+/**
+ * Warns if the Release stores a request, but does not apply it now.
+ * @param unreached the warning for a Release that is active, but whose rollout has not reached the requested objects
+ */
+export function warnIfInactive(
+  release: Release,
+  io: CommandIo,
+  unreached?: string,
+): void {
+  const { metadata: { name }, spec, status } = release;
   const applied = status?.conditions?.find(({ type }) => type === "Applied");
   const warn = (state: string, until: string): void =>
-    printError(`warning: release "${name}" ${state}, so its cluster does not change until ${until}`);
+    io.printError(`warning: release "${name}" ${state}, so its cluster does not change until ${until}`);
   if (spec.suspend) warn("is paused", `"convoy unpause ${name}"`);
   else if (spec.observeOnly) warn("only observes", "spec.observeOnly is removed");
   else if (spec.desiredState === "Retired") warn("is retired", `"convoy resume ${name}"`);
   else if (["Suspended", "ClusterUnreachable", "ClusterNotFound", "NotGranted"].includes(applied?.reason ?? "")) {
     warn(`reports ${applied!.reason}`, "that is resolved");
-  }
+  } else if (!warnIfRestored(release, io) && unreached) io.printError(`warning: release "${name}": ${unreached}`);
+}
+
+/** Warns and returns true if the Release was restored, and may not change its cluster yet. */
+export function warnIfRestored(release: Release, { printError }: CommandIo): boolean {
+  const state = getRestoreState(release);
+  const reason = release.status?.conditions?.find(({ type }) => type === "Applied")?.reason;
+  // Until its first rollout has a result, a restored Release has no Render to maintain while the newest one is blocked.
+  if (!state || (state.checked && (reason === "Progressing" || reason === "Applied"))) return false;
+  const { name } = release.metadata;
+  printError(
+    `warning: release "${name}" was restored from a backup, so its cluster does not change until its first rollout ` +
+      `can run. "convoy status ${name}" shows what it waits for`,
+  );
+  return true;
 }

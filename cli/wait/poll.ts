@@ -36,7 +36,8 @@ export function parseTimeout(text: string): number {
 /** Repeats `check` until it reports `done`, tolerating API server outages. @throws Error on failure or timeout */
 export async function poll<T>(check: (signal: AbortSignal) => Promise<Progress<T>>, options: PollOptions): Promise<T> {
   const elapsed = options.startedAt === undefined ? 0 : Math.floor(performance.now() - options.startedAt);
-  const remaining = options.timeoutMs - elapsed, isLate = elapsed > 0 && remaining < POLL_MS;
+  const remaining = options.timeoutMs - elapsed;
+  const isLate = elapsed > 0 && remaining < POLL_MS;
   const signal = AbortSignal.timeout(isLate ? LAST_CHECK_MS : remaining);
   let pending = "the API server did not respond";
   while (!signal.aborted) {
@@ -59,14 +60,16 @@ function isTemporary(error: unknown): error is Error {
   return error instanceof TransportError || (error instanceof StatusError && (error.code >= 500 || error.code === 429));
 }
 
-/** Reads a Release again. @throws Error if it was deleted, even if another one has taken its name */
+export class ReleaseDeletedError extends Error {}
+
+/** Reads a Release again. @throws ReleaseDeletedError if it was deleted, even if another one has taken its name */
 export async function rereadRelease(client: KubeClient, { metadata }: Release, signal: AbortSignal): Promise<Release> {
   const { name, namespace = "", uid } = metadata;
   const release = await client.get<Release>(RELEASES, { namespace, name }, { signal }).catch((error) => {
     if (!hasReason(error, "NotFound")) throw error;
   });
   if (!release || release.metadata.uid !== uid || release.metadata.deletionTimestamp) {
-    throw new Error(`Release "${name}" was deleted`);
+    throw new ReleaseDeletedError(`Release "${name}" was deleted`);
   }
   return release;
 }

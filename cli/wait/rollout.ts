@@ -18,6 +18,7 @@ import { type Condition, keyOf, type KubeClient } from "../../shared/kube/client
 import { listChildren } from "./children.ts";
 import { poll, type PollOptions, type Progress, rereadRelease } from "./poll.ts";
 import { readSourceState, type SourceState } from "./source_state.ts";
+import { describeUnpruned } from "./unpruned.ts";
 import { createWaveReporter } from "./waves.ts";
 
 export interface Expectation {
@@ -51,9 +52,20 @@ export function waitForRollout(
     wasAttempted ||= options.revision !== undefined &&
       matchesRevision(release.status?.attemptedRevision, options.revision);
     const progress = evaluateRollout(release, source, options, wasAttempted);
-    const result = "done" in progress && await checkChildren(client, release, options.revision, signal) || progress;
+    const children: Release[] = [];
+    const result = "done" in progress && await checkChildren(client, release, options.revision, children, signal) ||
+      progress;
     if ("done" in result) {
-      for (const text of [source?.pauseWarning, ...listWarnings(release)]) {
+      const warnings = [
+        source?.pauseWarning,
+        ...listWarnings(release),
+        await describeUnpruned(client, release, signal),
+      ];
+      for (const child of children) {
+        const text = await describeUnpruned(client, child, signal);
+        if (text) warnings.push(`Release ${keyOf(child)}: ${text}`);
+      }
+      for (const text of warnings) {
         if (text) options.report?.(`warning: ${text}`);
       }
     }
@@ -61,11 +73,15 @@ export function waitForRollout(
   }, options);
 }
 
-/** Returns undefined once the commit is also rolled out by the Releases that `root` manages, and by their children. */
+/**
+ * Returns undefined once the commit is also rolled out by the Releases that `root` manages, and by their children.
+ * @param checked receives those Releases
+ */
 async function checkChildren(
   client: KubeClient,
   root: Release,
   expected: string | undefined,
+  checked: Release[],
   signal: AbortSignal,
 ): Promise<Progress<never> | undefined> {
   const revision = expected && matchesRevision(root.status?.attemptedRevision, expected) ? expected : undefined;
@@ -77,6 +93,7 @@ async function checkChildren(
     for (const child of await listChildren(client, parent, signal)) {
       if (family.has(keyOf(child))) continue;
       family.set(keyOf(child), child);
+      checked.push(child);
       // The source's revision is the same for all children only in Git.
       const source = child.spec.source.git ? shared && { ...shared, values: undefined } : undefined;
       const progress = evaluateRollout(child, source, { revision: source && revision });

@@ -60,6 +60,9 @@ export const mutation = withRules(
       .describe("A JSON merge patch (RFC 7386). It replaces each list that it contains."),
     strategicMergePatch: anyObject().optional()
       .describe("A strategic merge patch, as for kubectl patch. It merges lists such as containers by key."),
+    updateOnly: z.boolean().optional().describe(
+      "Whether strategicMergePatch skips the list items that the object does not have, instead of adding them.",
+    ),
     reason: reason(),
     expiresAt: expiresAt(),
     by: by(),

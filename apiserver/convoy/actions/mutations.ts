@@ -11,7 +11,7 @@ const MAX_OPERATIONS = 100;
 const OPERATIONS = ["add", "remove", "replace", "move", "copy", "test"] as const;
 
 /**
- * PUT `{mutations: [{name, target, PATCH, reason?, expiresAt?}], keepOthers?}` replaces the list. With `keepOthers`, it
+ * PUT `{mutations: [{name, target, PATCH, updateOnly?, reason?, expiresAt?}], keepOthers?}` replaces the list. With `keepOthers`, it
  * replaces only the mutations of the same name, and appends the requested ones. Unchanged mutations keep their user and
  * time. DELETE removes all mutations, or only the one given in `?name=`.
  */
@@ -86,6 +86,7 @@ function readMutation(fields: FieldReader, now: number): JsonObject {
   put("jsonPatch", patch);
   put("mergePatch", fields.record("mergePatch"));
   put("strategicMergePatch", fields.record("strategicMergePatch"));
+  put("updateOnly", fields.boolean("updateOnly"));
   put("reason", fields.text("reason"));
   put("expiresAt", fields.futureTime("expiresAt", now));
   // The server sets `by` and `at`. They are accepted and ignored so that clients can send back a mutation they read.

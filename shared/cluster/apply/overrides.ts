@@ -9,7 +9,7 @@ import { canonicalJson, cloneJson, equalJson, isObject, type JsonObject } from "
 import { jsonPatch, mergePatch, PatchError } from "../../kube/patch/mod.ts";
 import { parseApiVersion, StatusError, type Unstructured } from "../../kube/client/mod.ts";
 import { findSkip } from "./annotations.ts";
-import { findDroppedFields, mergeByKey } from "./mutation_lists.ts";
+import { findDroppedFields, mergeByKey, type MissingItems } from "./mutation_lists.ts";
 import { ObjectSizes } from "./size_limits.ts";
 
 type Mutation = NonNullable<Release["spec"]["mutations"]>[number];
@@ -58,9 +58,12 @@ export function overridesKey(release: Pick<Release, "spec">, now: number): strin
   return canonicalJson([
     isSuspended,
     // The last patch form is appended only if set, so that the stored keys of other mutations stay valid.
-    mutations.map((
-      m,
-    ) => [m.target, m.jsonPatch, m.mergePatch, ...m.strategicMergePatch ? [m.strategicMergePatch] : []]),
+    mutations.map((m) => [
+      m.target,
+      m.jsonPatch,
+      m.mergePatch,
+      ...m.strategicMergePatch ? [m.strategicMergePatch, m.updateOnly ?? false] : [],
+    ]),
   ]);
 }
 
@@ -84,7 +87,7 @@ export function applyOverrides(object: Unstructured, release: Pick<Release, "spe
 }
 
 /** One mutation's effect on one object. */
-interface MutationStep {
+interface MutationStep extends MissingItems {
   mutation: Mutation;
   before: Unstructured;
   after: Unstructured;
@@ -98,9 +101,9 @@ function overrideObject(
 ): Unstructured {
   let mutated = object;
   for (const mutation of active.filter((m) => isTarget(m, object, spec))) {
-    const before = mutated;
-    mutated = mutate(before, mutation);
-    onStep?.({ mutation, before, after: mutated });
+    const step = mutate(mutated, mutation);
+    mutated = step.after;
+    onStep?.(step);
   }
   if (hasReplicas(mutated) && !hasReplicas(object)) {
     mutated.metadata.annotations = { ...mutated.metadata.annotations, [MUTATED_REPLICAS_ANNOTATION]: "true" };
@@ -148,12 +151,16 @@ interface MutationEffect {
   warning?: string | undefined;
 }
 
-function addStep(effect: MutationEffect, { mutation, before, after }: MutationStep): void {
+function addStep(effect: MutationEffect, { mutation, before, after, added, skipped }: MutationStep): void {
   effect.objects++;
+  const title = `${before.kind} ${before.metadata.name}`;
+  if (skipped.length > 0) {
+    effect.warning ??= `${title} has no ${formatPaths(skipped)}, so the patch for it is not applied. ` +
+      "Remove the mutation, or replace it with one for the current name";
+  }
   if (equalJson(before, after)) return;
   effect.isChanging = true;
   if (effect.warning) return;
-  const title = `${before.kind} ${before.metadata.name}`;
   const dropped = mutation.mergePatch ? findDroppedFields(before, mutation.mergePatch as JsonObject) : [];
   // A mutation is meant for an object that exists.
   const skip = findSkip(before, before);
@@ -162,7 +169,15 @@ function addStep(effect: MutationEffect, { mutation, before, after }: MutationSt
       "To keep them, use strategicMergePatch or jsonPatch";
   } else if (skip && findSkip(after, after)) {
     effect.warning = `${title} is not updated, because it has ${skip.marker}`;
+  } else if (added.length > 0) {
+    effect.warning = `the patch adds ${
+      formatPaths(added)
+    } to ${title}. To change only existing items, set updateOnly: true`;
   }
+}
+
+function formatPaths(paths: readonly string[]): string {
+  return paths.slice(0, 3).join(", ") + (paths.length > 3 ? " and more" : "");
 }
 
 export function findMutationNames(object: Unstructured, release: Pick<Release, "spec">, now: number): string[] {
@@ -192,20 +207,25 @@ export function matchesMutationTarget(
     (target.namespace === undefined || target.namespace === namespace);
 }
 
-function mutate(object: Unstructured, mutation: Mutation): Unstructured {
+function mutate(object: Unstructured, mutation: Mutation): MutationStep {
   const fail = (cause: string) =>
     new MutationError(
       `spec.mutations[name=${mutation.name}] cannot be applied to ${object.kind} ${object.metadata.name}: ${cause}; ` +
         "correct or remove it with a PUT to the Release's mutations subresource",
     );
   let next: unknown = cloneJson(object);
+  let missing: MissingItems = { added: [], skipped: [] };
   const checkSize = () => {
     const excess = new ObjectSizes().add(next);
     if (excess) throw fail(`the result ${excess}`);
   };
   if (mutation.mergePatch) next = mergePatch(next as JsonObject, cloneJson(mutation.mergePatch) as JsonObject);
   try {
-    if (mutation.strategicMergePatch) next = mergeByKey(object, mutation.strategicMergePatch as JsonObject);
+    if (mutation.strategicMergePatch) {
+      const { merged, ...items } = mergeByKey(object, mutation.strategicMergePatch as JsonObject, mutation.updateOnly);
+      next = merged;
+      missing = items;
+    }
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;
     // The error quotes the object, which may contain Secret data.
@@ -238,7 +258,7 @@ function mutate(object: Unstructured, mutation: Mutation): Unstructured {
     return value !== undefined && value !== object.metadata.annotations?.[name];
   });
   if (hook) throw fail(`annotation ${hook} can only be set in the manifest`);
-  return changed;
+  return { mutation, before: object, after: changed, ...missing };
 }
 
 function suspendObject(object: Unstructured): Unstructured {

@@ -145,3 +145,41 @@ Deno.test("overridesKey() is the same as in earlier versions for their patch for
     '[false,[[{"group":"apps","kind":"Deployment"},null,{"a":1}]]]',
   );
 });
+
+Deno.test("a strategicMergePatch reports the list items that it adds, and skips those that it must not add", () => {
+  const apply = (before: Unstructured, podSpec: object, updateOnly = false): [unknown, string | undefined] => {
+    const target = { group: before.apiVersion.split("/")[0], kind: before.kind };
+    const mutations = [{
+      name: "m",
+      target,
+      updateOnly,
+      strategicMergePatch: { spec: { template: { spec: podSpec } } },
+    }];
+    const result = applyOverridesToAll([before], release({ mutations }), NOW);
+    return [result.objects[0]!.spec, result.mutations[0]!.message];
+  };
+  const web = object("Deployment", pod([main]));
+  const custom = object("Rollout", pod([main]), "argoproj.io/v1alpha1");
+  const unnamed = object("Rollout", pod([main, { image: "x" }]), "argoproj.io/v1alpha1");
+  const partial = { name: "gone", env: [{ name: "B" }] };
+  for (
+    const [before, podSpec, updateOnly] of [
+      [web, { containers: [sidecar] }, true],
+      [web, { initContainers: [sidecar] }, true],
+      [custom, { containers: [sidecar] }, true],
+      [unnamed, { containers: [sidecar] }, true],
+      [object("Rollout", {}, "argoproj.io/v1alpha1"), { containers: [sidecar] }, true],
+      [web, { containers: [partial] }, false],
+    ] as const
+  ) {
+    const [spec, message] = apply(before, podSpec, updateOnly);
+    assert.deepEqual(spec, before.spec);
+    assert.match(message!, /web has no spec.template.spec.\w+\[name=(proxy|gone)]/);
+  }
+  const [added, message] = apply(web, { containers: [sidecar] });
+  assert.deepEqual(added, pod([sidecar, main]));
+  assert.match(message!, /adds spec.template.spec.containers\[name=proxy] to Deployment web/);
+  assert.deepEqual(apply(web, { containers: [partial, { name: "c", image: "b" }] })[0], pod([{ ...main, image: "b" }]));
+  assert.deepEqual(apply(web, { containers: [{ $patch: "replace" }, sidecar] }, true), [pod([sidecar]), undefined]);
+  assert.equal(apply(web, { containers: [{ name: "c", env: [{ name: "B", value: "1" }] }] })[1], undefined);
+});
