@@ -419,6 +419,19 @@ const OWN_MESSAGES: Record<string, (scenario: Scenario) => Promise<void>> = {
     const events = await scenario.simulation.client.raw({ method: "GET", path: "/api/v1/namespaces/default/events" });
     assert.match(JSON.stringify(events), /Did not delete ConfigMap apps\/d: annotated \S+ Prune=false"/);
   },
+  async "the fields that a mutation drops"(scenario) {
+    const target = { group: "example.com", kind: "Widget" };
+    await scenario.deploy({ crd: CRD, widget: widget("x").replace('url: "x"', 'rules: [{name: a, "${p}": b}]') });
+    await scenario.until("Applied", /^True/);
+    const mutations = [{ name: "m", target, mergePatch: { spec: { rules: [{ name: "a" }] } } }];
+    await scenario.simulation.request("PUT", "mutations", { mutations });
+    await scenario.simulation.runFor(MINUTE);
+    assert.equal(
+      (await getRelease(scenario.simulation)).status!.mutations![0]!.message,
+      "mergePatch replaces whole lists, so Widget main loses [redacted] of spec.rules[0]. " +
+        "To keep them, use strategicMergePatch or jsonPatch",
+    );
+  },
 };
 
 for (const [name, run] of Object.entries(OWN_MESSAGES)) {
@@ -457,4 +470,6 @@ Deno.test("a Release without Secret inputs shows the target's text in full", asy
   await scenario.until("Applied", /^True/);
   await scenario.reportFailure('cannot connect to "gearbox.example.com:5432"');
   await scenario.until("Healthy", /cannot connect to "gearbox.example.com:5432"/);
+  await scenario.push({ c: annotated("convoy.kumodo.io/wave: gearbox") });
+  await scenario.until("Applied", /must be an integer, not "gearbox"/);
 });

@@ -86,7 +86,7 @@ export async function applyItem(
       case "terminating":
         return {
           state: "waiting",
-          detail: `waits for its predecessor to be deleted${describeFinalizers(outcome.live)}`,
+          detail: `waits for its predecessor to be deleted${describeFinalizers(outcome.live, ctx.mask)}`,
         };
       default:
         return acceptOutcome(item, outcome, ctx);
@@ -160,9 +160,10 @@ function classifyError(error: StatusError, item: ApplyItem, { target, mask }: Ap
   return { state: "failed", detail: mask(error.message), isTransient: error.code >= 500 || error.code === 429 };
 }
 
-function describeFinalizers({ metadata }: Unstructured): string {
+function describeFinalizers({ metadata }: Unstructured, mask: Redact): string {
   const { finalizers = [], deletionTimestamp } = metadata;
-  return finalizers.length > 0 ? ` (held by finalizers ${finalizers.join(", ")} since ${deletionTimestamp})` : "";
+  if (finalizers.length === 0) return "";
+  return ` (held by ${mask(`finalizers ${finalizers.join(", ")}`)} since ${deletionTimestamp})`;
 }
 
 async function isEstablished(

@@ -50,7 +50,7 @@ export async function installCrds(ctx: CrdContext, { onlyMissing = false } = {})
       if (isSkipped && !onlyMissing && !contains(live.spec, manifest.spec)) outdated.push(manifest.metadata.name);
       if (live.metadata.deletionTimestamp) return fail("it is being deleted; check the finalizers of its resources");
       const conflict = findNameConflict(live);
-      if (conflict) return fail(conflict);
+      if (conflict) return fail(ctx.rendered.mask(conflict));
       if (!await isServed(ctx, live)) {
         const age = ctx.wallTime - Date.parse(live.metadata.creationTimestamp ?? "");
         waiting ??= new Blocked(

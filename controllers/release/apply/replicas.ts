@@ -70,11 +70,16 @@ export async function restoreReplicas(
     if (saved === undefined) return;
     const replicas = Number(saved), isSet = ownFields(live)?.has(["f:spec", "f:replicas"]) === true;
     const isRestored = isSet || !Number.isInteger(replicas) || replicas === getReplicas(live);
-    await recordRejection(ctx, item, `cannot restore its replica count of ${saved}`, async () => {
-      const metadata = { uid: live.metadata.uid, annotations: { [REPLICAS_ANNOTATION]: null } };
-      await patchObject(ctx, item, { metadata, ...(isRestored ? {} : { spec: { replicas } }) });
-      if (!isRestored) scaled.push(item.id);
-    });
+    await recordRejection(
+      ctx,
+      item,
+      `cannot restore its replica ${ctx.rendered.mask(`count of ${saved}`)}`,
+      async () => {
+        const metadata = { uid: live.metadata.uid, annotations: { [REPLICAS_ANNOTATION]: null } };
+        await patchObject(ctx, item, { metadata, ...(isRestored ? {} : { spec: { replicas } }) });
+        if (!isRestored) scaled.push(item.id);
+      },
+    );
   });
   return scaled;
 }

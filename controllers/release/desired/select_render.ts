@@ -133,6 +133,7 @@ async function prepare(
     cluster.target,
     rendered.objects.filter(isPrerequisite),
     managedEntries(ctx.inventory()),
+    rendered.mask,
   );
   if (items instanceof Blocked) return items;
   const plan = planApply(ctx, rendered.renderRef, cluster.change);
@@ -142,7 +143,9 @@ async function prepare(
     ? withoutHandedOver(items, ctx.inventory())
     : items;
   const action = rolloutAction(status, rendered, cluster.change);
-  return { ...overridden, inputs, source, cluster, isFallback, rendered, items: owned, plan, action };
+  // A message can name the map keys of a manifest.
+  const mutations = overridden.mutations.map((m) => m.message ? { ...m, message: rendered.mask(m.message) } : m);
+  return { ...overridden, mutations, inputs, source, cluster, isFallback, rendered, items: owned, plan, action };
 }
 
 /** Drops objects that were handed over during a cluster wave wait, so that the active Render cannot reclaim them. */

@@ -32,7 +32,7 @@ export interface Risk {
  */
 export async function describeReverts(
   ctx: Uses<"release" | "status" | "wallTime" | "client" | "target" | "signal">,
-  { items, objects }: DesiredState,
+  { items, objects, rendered }: DesiredState,
 ): Promise<Risk | undefined> {
   const { release, status, wallTime, target, signal } = ctx, active = getRestoreState(release)?.renderRef;
   // A pin does not follow the source, so all of its Render comes from the backup.
@@ -54,7 +54,9 @@ export async function describeReverts(
       .catch(ignoreRejection);
     const versions = [desiredObject(old, release, resource), desired, live, dryRun?.result ?? desired];
     const paths = findRevertedPaths(live.metadata.managedFields?.find(isOwnEntry)?.fieldsV1, versions);
-    if (paths.length > 0) reverted.push(`${formatObjectRef(item)} (${formatList([...new Set(paths)])})`);
+    if (paths.length > 0) {
+      reverted.push(`${formatObjectRef(item)} (${formatList([...new Set(paths.map(rendered.mask))])})`);
+    }
   });
   if (reverted.length > 0) return { effect: `revert ${formatList(reverted.sort())} to the values in the backup` };
   // Deletion and retirement preserve objects such as namespaces and volumes.

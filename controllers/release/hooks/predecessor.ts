@@ -43,7 +43,7 @@ export async function removePredecessor(ctx: HookContext, hook: RenderHook): Pro
   }
   // An earlier process created the object for this run, but stopped before recording the start.
   if (owner === "own" && belongsToHookRun(live, { phase, run: rfc3339(operation.attemptedAt) })) return undefined;
-  if (live.metadata.deletionTimestamp) return waitForDeletion(found);
+  if (live.metadata.deletionTimestamp) return waitForDeletion(ctx, found);
   // The hook ran after the backup was taken. Applying it changes only its annotations, so its result counts for this run.
   const isSameRender = live.metadata.annotations?.[HOOK_RENDER_ANNOTATION] === operation.renderRef;
   if (getRestoreState(release) && isSameRender && wasCreatedAsHook(live, phase)) return undefined;
@@ -66,7 +66,7 @@ export async function removePredecessor(ctx: HookContext, hook: RenderHook): Pro
     const remaining = await findLive(ctx, found.key);
     // A controller may recreate the object immediately, as for the default ServiceAccount.
     return remaining && (runsToCompletion || remaining.live.metadata.deletionTimestamp)
-      ? waitForDeletion(remaining)
+      ? waitForDeletion(ctx, remaining)
       : undefined;
   }
   if (runsToCompletion) {
@@ -76,8 +76,11 @@ export async function removePredecessor(ctx: HookContext, hook: RenderHook): Pro
   return undefined;
 }
 
-function waitForDeletion({ key, live: { metadata: { finalizers = [] } } }: LiveObject): StartProblem {
-  const detail = finalizers.length > 0 ? ` (finalizers: ${finalizers.join(", ")})` : "";
+function waitForDeletion(
+  { mask }: HookContext,
+  { key, live: { metadata: { finalizers = [] } } }: LiveObject,
+): StartProblem {
+  const detail = finalizers.length > 0 ? ` (${mask(`finalizers: ${finalizers.join(", ")}`)})` : "";
   return { cause: "Transient", message: `waits for ${formatObjectRef(key)} of an earlier run to be deleted${detail}` };
 }
 

@@ -8,6 +8,7 @@ import { isObject } from "../../../shared/base/json/mod.ts";
 import { getLive, impersonation, LIFECYCLE_MANAGER } from "../../../shared/cluster/apply/mod.ts";
 import { field } from "../../../shared/cluster/deletion/mod.ts";
 import { assess } from "../../../shared/cluster/health/mod.ts";
+import type { Redact } from "../../../shared/cluster/redaction/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { createHealthContext } from "../apply/recheck_health.ts";
@@ -84,7 +85,7 @@ async function restartWorkload(
   if (!live) return { skipReason: "not found on the cluster" };
   const text = formatObjectRef(item);
   if (field(live.spec, "template", "metadata", "annotations", RESTART_ANNOTATION) !== requestId) {
-    const skipReason = findSkipReason(live);
+    const skipReason = findSkipReason(live, rendered.mask);
     if (skipReason) return { skipReason };
     try {
       await target.client.patch(item.resource!, key, {
@@ -119,7 +120,7 @@ async function restartWorkload(
 }
 
 /** Returns the reason why changing the pod template would not replace any pods, or undefined if it would. */
-function findSkipReason({ spec }: Unstructured): string | undefined {
+function findSkipReason({ spec }: Unstructured, mask: Redact): string | undefined {
   if (!isObject(spec)) return undefined;
   if (spec.paused === true) return "paused";
   if (spec.replicas === 0) return "it has no pods";
@@ -127,6 +128,6 @@ function findSkipReason({ spec }: Unstructured): string | undefined {
   if (type === "OnDelete") return "update strategy OnDelete: delete its pods to restart it";
   const partition = isObject(rollingUpdate) ? rollingUpdate.partition : undefined;
   return typeof partition === "number" && partition >= Number(spec.replicas ?? 1)
-    ? `partition ${partition}`
+    ? mask(`partition ${partition}`)
     : undefined;
 }

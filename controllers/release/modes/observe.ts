@@ -89,6 +89,7 @@ async function observe(ctx: ReconcileContext, { target, rendered, objects }: Obs
       target,
       objects.filter(isPrerequisite),
       monitoredEntries(ctx.inventory()),
+      rendered.mask,
     );
     if (items instanceof Blocked) return items;
     // Objects that the Release applied earlier stay in the inventory, so that they are tracked when it continues.
