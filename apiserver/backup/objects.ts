@@ -7,6 +7,7 @@ import {
   RESTORE_CONFIRMED,
   RESTORED,
   type RestoreState,
+  SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import { equalJson, isObject } from "../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
@@ -45,7 +46,13 @@ export function markRestored(object: Unstructured, revision: number, aggregated:
   }
   if (kind === "Release") {
     const renderRef = activeRender(object.status as ReleaseStatus | undefined)?.renderRef;
-    const state: RestoreState = { revision, renderRef, ...(metadata.deletionTimestamp && { deleting: true }) };
+    const syncRequest = metadata.annotations?.[SYNC_REQUESTED_AT];
+    const state: RestoreState = {
+      revision,
+      renderRef,
+      syncRequest,
+      ...(metadata.deletionTimestamp && { deleting: true }),
+    };
     const { [RESTORE_CONFIRMED]: _, ...annotations } = metadata.annotations ?? {};
     metadata.annotations = { ...annotations, [RESTORED]: JSON.stringify(state) };
   } else if (kind === "ReleaseSet") {

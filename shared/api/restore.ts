@@ -11,6 +11,8 @@ const restoreState = z.object({
   revision: z.number(),
   /** The active Render in the backup. A controller that ran during the restore can overwrite the one in the status. */
   renderRef: z.string().optional(),
+  /** The last sync request in the backup. */
+  syncRequest: z.string().optional(),
   /** The Release was terminating when it was backed up. */
   deleting: z.boolean().optional(),
   /** The controller has compared the Release with its cluster, and may change the cluster. */

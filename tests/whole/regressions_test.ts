@@ -4,6 +4,10 @@ import { runScript } from "./run.ts";
 import { parseScript } from "./script.ts";
 
 const SCRIPTS = {
+  "a sync after a restore approves the waiting Render":
+    "app a manual; sleep 3; backup; sync a; sleep 8; restore; sleep 3",
+  "a prune does not wait for a takeover that depends on it":
+    "app a; app b depends observe; sleep 8; pause a; observe b; commit a:extra",
   "a step without a soak period finishes after the clock is set back":
     "app a approval; sleep 18; clock 3600; approve a; sleep 8",
   "a set deletes an unmatched Release after the clock is set back":

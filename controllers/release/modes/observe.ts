@@ -3,10 +3,10 @@
  * them. See docs/migrating.md.
  * @module
  */
-import type { Release } from "../../../shared/api/mod.ts";
+import { activeRender, type Release } from "../../../shared/api/mod.ts";
 import { reasonHas } from "../../../shared/api/state/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
-import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
 import { isPrerequisite, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
 import { membershipWriter, monitoredEntries, toMembershipEntry } from "../../../shared/status/inventory/mod.ts";
@@ -59,6 +59,17 @@ export async function continueObservation(ctx: ReconcileContext, blocked: Blocke
   if (reasonHas(blocked.reason, "targetUnavailable")) return { blocked };
   const subject = await catchTargetErrors(ctx.release, async () => passGates(ctx, GATES, await selectObserved(ctx)));
   const outcome = subject instanceof Blocked ? { blocked: subject } : await observe(ctx, subject);
+  // A peer's prune waits until this Release has rendered the revision, and the takeover may be waiting for that peer.
+  if (!(subject instanceof Blocked) && outcome.next) {
+    const { digest, revision } = subject.rendered;
+    ctx.peers.recordRender(keyOf(ctx.release), {
+      generation: ctx.release.metadata.generation,
+      digest,
+      revision,
+      renderRef: activeRender(ctx.status)?.renderRef ?? "",
+      next: { renderRef: outcome.next.renderRef, reason: blocked.reason },
+    });
+  }
   return { ...outcome, blocked, isSyncHandled: true, requeueAfter: outcome.blocked?.requeueAfter };
 }
 

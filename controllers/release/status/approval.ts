@@ -27,7 +27,7 @@ export function bindApproval(
   // A request in a backup was made for what was newest then.
   const isTargeted = target
     ? [revision, valuesRevision].some((candidate) => matchesRevision(candidate, target))
-    : getRestoreState(release)?.checked ?? !getRestoreState(release);
+    : getRestoreState(release)?.syncRequest !== request;
   if (!revision || !isTargeted) return { ...status, approval: { request } };
   return { ...status, approval: { request, revision, ...(valuesRevision && { valuesRevision }) } };
 }
