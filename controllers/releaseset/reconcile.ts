@@ -13,6 +13,7 @@ import {
   type ReleaseSet,
   SET_UPDATED_AT,
 } from "../../shared/api/mod.ts";
+import { equalJson } from "../../shared/base/json/mod.ts";
 import type { ArtifactStore } from "../../shared/render/artifact/mod.ts";
 import { type Action, type EventRecorder, findCondition } from "../../shared/kube/controller/mod.ts";
 import { hasReason, type Informer, type KubeClient, StatusError } from "../../shared/kube/client/mod.ts";
@@ -159,7 +160,8 @@ export class ReleaseSetReconciler {
       ? { ...set.status, revision }
       : set.status;
     const isSame = status?.revision === revision;
-    if (child && !isSame) {
+    // A commit that changes no files can still change the set, and `status.sources` would report it as rolled out.
+    if (child && (!isSame || !equalJson(sources, status?.sources ?? []))) {
       const wait = await findParentWait({ ...this.deps, signal }, child);
       if (wait && !wait.isBrief) await stop(wait.message);
       // The pins must not come from a commit that arrived after the one that was checked.

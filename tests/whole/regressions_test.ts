@@ -4,6 +4,8 @@ import { runScript } from "./run.ts";
 import { parseScript } from "./script.ts";
 
 const SCRIPTS = {
+  "a wait does not accept a commit whose change to a child set is still blocked":
+    "app a set child; sleep 18; remove a; wait a-c1",
   "a sync after a restore approves the waiting Render":
     "app a manual; sleep 3; backup; sync a; sleep 8; restore; sleep 3",
   "a prune does not wait for a takeover that depends on it":
