@@ -40,7 +40,8 @@ export function findViolations(files: ReadonlyMap<string, string>): string[] {
     if (!isProductSource(file)) continue;
     for (const [, specifier] of text.matchAll(/\b(?:from|import)\s*\(?\s*"(\.[^"]*\.tsx?)"/g)) {
       const target = join(dirname(file), specifier!);
-      const from = file.split("/"), to = target.split("/");
+      const from = file.split("/");
+      const to = target.split("/");
       const depth = from.findIndex((name, index) => name !== to[index]);
       const parent = from.slice(0, depth).join("/");
       const problem = checkDirection(parent, from[depth]!, to[depth]!) ?? checkSelfContained(file, target) ??

@@ -47,11 +47,13 @@ export async function checkObjects(
     if (!allNamespaces || !hasReason(error, "Forbidden")) throw error;
   });
   if (!objects) return await checkObjects(api, resource, { allNamespaces: false, isRoleRunning });
-  const check = resource.plural, scope = allNamespaces ? "in all namespaces" : `in namespace "${api.namespace}"`;
-  const isCluster = resource === CLUSTERS, type = isCluster ? "Reachable" : "Ready";
+  const check = resource.plural;
+  const scope = allNamespaces ? "in all namespaces" : `in namespace "${api.namespace}"`;
+  const isCluster = resource === CLUSTERS;
+  const type = isCluster ? "Reachable" : "Ready";
   if (objects.length === 0) {
-    const message = `none ${allNamespaces ? "in any namespace" : scope}`,
-      fix = 'Register one with "convoy cluster add CONTEXT", unless a Grant shares one';
+    const message = `none ${allNamespaces ? "in any namespace" : scope}`;
+    const fix = 'Register one with "convoy cluster add CONTEXT", unless a Grant shares one';
     return [isCluster ? { check, result: "warning", message, fix } : passed(check, message)];
   }
   const problems = objects.flatMap((object) => checkObject(check, object, type) ?? []);
@@ -73,7 +75,8 @@ export function getRoleName(resource: Resource): string {
 }
 
 function checkObject(check: string, { metadata, spec, status }: Checked, type: string): Finding | undefined {
-  const { namespace, name, generation } = metadata, target = `${check}/${name} -n ${namespace}`;
+  const { namespace, name, generation } = metadata;
+  const target = `${check}/${name} -n ${namespace}`;
   const report = (result: Finding["result"], message: string, fix: string): Finding => ({
     check,
     result,

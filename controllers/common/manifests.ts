@@ -17,7 +17,8 @@ export function createManifestFinder(
   const byId = new Map<string, Unstructured>();
   // The scope of a kind is not known here, so each object is indexed for both. The first object with a key is used.
   for (const object of (hooks ? objects : selectManagedObjects(objects)).toReversed()) {
-    const { group } = parseApiVersion(object.apiVersion), { kind, metadata: { name } } = object;
+    const { group } = parseApiVersion(object.apiVersion);
+    const { kind, metadata: { name } } = object;
     for (const namespaced of [true, false]) {
       byId.set(
         entryId({ group, kind, name, namespace: resolveObjectNamespace(object, release, { namespaced }) }),

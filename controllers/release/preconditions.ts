@@ -40,9 +40,9 @@ export async function checkPreconditions(
   }
   const denied = checkGrants(ctx, release);
   if (denied) return denied;
-  const key = clusterKey(release),
-    { name } = release.spec.cluster,
-    cluster = isHubOnly(release) ? undefined : ctx.clusters.get(key);
+  const key = clusterKey(release);
+  const { name } = release.spec.cluster;
+  const cluster = isHubOnly(release) ? undefined : ctx.clusters.get(key);
   if (!cluster && !isHubOnly(release)) {
     return new Blocked(
       "ClusterNotFound",
@@ -59,7 +59,8 @@ export async function checkPreconditions(
     await target.client.raw({ method: "GET", path: "/version", signal });
     lostClusters.delete(key);
   }
-  const identity = await target.identify(), { epoch = target.epoch } = ctx.applyCache;
+  const identity = await target.identify();
+  const { epoch = target.epoch } = ctx.applyCache;
   const isReplaced = identity && status.clusterIdentity && identity !== status.clusterIdentity;
   return { target, identity, change: isReplaced ? "Replaced" : epoch === target.epoch ? undefined : "Restored" };
 }

@@ -17,7 +17,8 @@ interface GrantedDeps {
 }
 
 export function listUsableClusters({ clusters, listGrants }: GrantedDeps, { metadata, spec }: ReleaseSet): Cluster[] {
-  const { namespace = "" } = metadata, owner = spec.clusters.namespace ?? namespace;
+  const { namespace = "" } = metadata;
+  const owner = spec.clusters.namespace ?? namespace;
   return listInNamespace(clusters, owner)
     .filter((cluster) => owner === namespace || listClusterGrants(listGrants, namespace, cluster).length > 0);
 }

@@ -64,7 +64,8 @@ Deno.test("ReleaseSet: without variables or items, expression text stays literal
 Deno.test("ReleaseSet: expressions read the cluster, the item and variables, and never change the structure", async () => {
   await using fixture = new ReleaseSetFixture();
   await fixture.applyClusters(["a"], { env: "prod" });
-  const note = "x\nadmin: true ${{ cluster.name }}", metadata = { annotations: { note, "example.com/size": "3" } };
+  const note = "x\nadmin: true ${{ cluster.name }}";
+  const metadata = { annotations: { note, "example.com/size": "3" } };
   await fixture.client.patch(CLUSTERS, { namespace: NS, name: "a" }, { type: "merge", body: { metadata } });
   const values = {
     note: "${{ cluster.annotations.note }}",
@@ -132,7 +133,8 @@ Deno.test("ReleaseSet: a missing label, an invalid result or a costly expression
   await using fixture = new ReleaseSetFixture();
   await fixture.applyClusters(["a", "b", "c", "d", "e"], { team: "x" });
   const spec = { variables: {}, onUnmatch: "Delete", maxDelete: "100%", deletionDelay: "1s" };
-  const render = { targetNamespace: "${{ cluster.labels.team }}" }, strategy = { maxUnavailable: "100%" };
+  const render = { targetNamespace: "${{ cluster.labels.team }}" };
+  const strategy = { maxUnavailable: "100%" };
   await fixture.set({ ...spec, strategy, ...template("v1", { render }) });
   await settle(fixture);
   await fixture.applyClusters(["b"]);
@@ -259,7 +261,8 @@ Deno.test("ReleaseSet: the deletion guards cover removed directories, and an unk
   await push("aa", "wxyz");
   await fixture.set({ ...DIRECTORIES, onUnmatch: "Delete", maxDelete: 1, deletionDelay: "30s" });
   await settle(fixture);
-  const all = await names(fixture), key = { namespace: NS, name: "apps" };
+  const all = await names(fixture);
+  const key = { namespace: NS, name: "apps" };
   const expect = async (expected: string) => {
     await fixture.runReconciles();
     await fixture.clock.advance(60_000);

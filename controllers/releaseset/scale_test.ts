@@ -7,7 +7,8 @@ import { observeMembers } from "./observe.ts";
 import { groupByCluster } from "./cluster_state.ts";
 import { type DesiredRelease, ResolvedReleaseSet } from "../common/release_set/mod.ts";
 
-const NOW = Date.UTC(2026, 0, 1), TIME = "2025-12-31T00:00:00Z";
+const NOW = Date.UTC(2026, 0, 1);
+const TIME = "2025-12-31T00:00:00Z";
 const condition = (type: string, status: string, message = "") => ({
   type,
   status,

@@ -109,7 +109,9 @@ async function compareWithDryRun(input: CheckInput): Promise<CheckResult> {
       const mayBeAbsent = !input.isObserved && (expiresAfterFinishing(desired) || ignoresDrift(desired));
       return { finding: { state: mayBeAbsent ? "InSync" : "Missing" }, version: undefined };
     }
-    const version = getResourceVersion(live), owner = checkOwnership(live, input.release), unlabeled = owner !== "own";
+    const version = getResourceVersion(live);
+    const owner = checkOwnership(live, input.release);
+    const unlabeled = owner !== "own";
     if (owner === "other") {
       return { finding: { state: "Unknown", message: `the object belongs to Release ${formatOwner(live)}` }, version };
     }
@@ -118,7 +120,8 @@ async function compareWithDryRun(input: CheckInput): Promise<CheckResult> {
     const ignore = resolveIgnoreRules(input.release, desired, live, input.target).paths;
     const difference = await findDifference(live, desired, ignore, input);
     if (!difference) continue;
-    const { fields, applied } = difference, added = findAddedPaths(live, desired, ignore, fields);
+    const { fields, applied } = difference;
+    const added = findAddedPaths(live, desired, ignore, fields);
     const finding: DriftResult = fields.length === 0 ? { state: "InSync" } : {
       state: "Drifted",
       fields: listFields(fields, input),

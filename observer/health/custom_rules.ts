@@ -16,7 +16,8 @@ export async function loadRules(
   cache: HealthCache,
 ): Promise<CompiledHealthRules> {
   const compile = (redact: boolean) => compileHealthRules(release.spec.healthRules ?? [], healthRules.list(), redact);
-  const redacting = compile(true), covered = entries.filter(({ group, kind }) => redacting.covers(group, kind));
+  const redacting = compile(true);
+  const covered = entries.filter(({ group, kind }) => redacting.covers(group, kind));
   if (covered.length === 0 || rendersSecrets(release)) return redacting;
   // During a rollout, a live object can still be that of the previous Render.
   const refs = new Set(

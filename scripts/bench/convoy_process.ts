@@ -84,7 +84,8 @@ export async function startConvoy(
     ...["--allow-file-repositories", "--log-level=error"],
   ], env);
   const { kubeconfig, metrics } = started.ready as { kubeconfig: string; metrics: string };
-  const transport = await kubeconfigFileTransport(kubeconfig), client = createKubeClient(transport);
+  const transport = await kubeconfigFileTransport(kubeconfig);
+  const client = createKubeClient(transport);
   return {
     ...started,
     client,
@@ -167,7 +168,8 @@ export async function waitUntilStable(
   stableMs: number,
   timeoutMs = Infinity,
 ): Promise<void> {
-  let last = -1, since = performance.now();
+  let last = -1;
+  let since = performance.now();
   for (const end = since + timeoutMs; performance.now() < Math.min(since + stableMs, end); await wait(500)) {
     const value = await read();
     if (value !== last) [last, since] = [value, performance.now()];

@@ -16,7 +16,9 @@ import {
 import { sha256 } from "../../shared/render/artifact/mod.ts";
 import type { RenderFigure } from "./render.ts";
 
-const SMALL = 1_000, FACTOR = 10, ROUNDS = 5;
+const SMALL = 1_000;
+const FACTOR = 10;
+const ROUNDS = 5;
 /** Linear work takes about 10 times as long, and quadratic work about 100 times. */
 const MAX_RATIO = 20;
 
@@ -66,8 +68,10 @@ const WORKLOADS: Record<string, (count: number) => Run> = {
 export async function benchScaling(): Promise<RenderFigure[]> {
   const figures: RenderFigure[] = [];
   for (const [name, create] of Object.entries(WORKLOADS)) {
-    const small = create(SMALL), large = create(SMALL * FACTOR);
-    let smallMs = Infinity, largeMs = Infinity;
+    const small = create(SMALL);
+    const large = create(SMALL * FACTOR);
+    let smallMs = Infinity;
+    let largeMs = Infinity;
     // Both samples process the same amount of input, so that garbage collection and other load affect them alike.
     for (let round = 0; round < ROUNDS; round++) {
       smallMs = Math.min(smallMs, await measureMs(small, FACTOR));

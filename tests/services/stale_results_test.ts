@@ -28,7 +28,8 @@ Deno.test("O3: the results of a dead observer are shown as stale, and no gate ac
   await using afterShutdown = new AsyncDisposableStack();
   await using cleanup = new AsyncDisposableStack();
   const system = cleanup.use(await startSystem({ clusters: ["c1", "c2"], flags, clock: createClock() }));
-  const kubeconfig = system.ready.kubeconfig!, target = await system.cluster().client();
+  const kubeconfig = system.ready.kubeconfig!;
+  const target = await system.cluster().client();
   const start = async (role: string, skew: number): Promise<RunningProcess> => {
     const options = completeRunOptions({
       role: [role],
@@ -90,7 +91,8 @@ Deno.test("O3: the results of a dead observer are shown as stale, and no gate ac
     assert.equal((await get("releases", "base", "-o", "json")).err, "");
   });
 
-  const watched: string[] = [], print = (text: string) => void watched.push(text);
+  const watched: string[] = [];
+  const print = (text: string) => void watched.push(text);
   const io = { print, printError: print, version: { convoy: "", deno: "", platform: "" } };
   const watching = runCommandLine(["get", "releases", "set-c1", "--watch", "--kubeconfig", kubeconfig], io);
   afterShutdown.defer(async () => void await watching);

@@ -123,7 +123,8 @@ Deno.test("sync --confirm-prune unblocks pruning, and is rejected if pruning is 
   await system.repository.commit({ "web/c.yaml": null });
   await system.until("web", (r) => hasCondition(r, "Applied", "False", "PruneBlocked"), "blocked");
   const setFinalizers = async (finalizers: string[]) => {
-    const target = await system.cluster().client(), body = { metadata: { finalizers } };
+    const target = await system.cluster().client();
+    const body = { metadata: { finalizers } };
     await target.patch(CONFIG_MAPS, { namespace: "apps", name: "cfg" }, { type: "merge", body }).finally(() =>
       target.close()
     );

@@ -44,7 +44,8 @@ function remove({ targetClient }: Simulation, name: string): Promise<unknown> {
 }
 
 async function advance(simulation: Simulation, ms: number): Promise<void> {
-  const { clock } = simulation, end = clock.now() + ms;
+  const { clock } = simulation;
+  const end = clock.now() + ms;
   for (await simulation.settle(); clock.now() < end; await simulation.settle()) clock.moveTo(Math.min(clock.next, end));
 }
 
@@ -190,7 +191,8 @@ Deno.test("the periodic namespace check reports a server error only if it persis
     createNamespace: {},
     render: { targetNamespace: "extra" },
   });
-  const { cluster } = simulation, handle = cluster.handle.bind(cluster);
+  const { cluster } = simulation;
+  const handle = cluster.handle.bind(cluster);
   let failures = 0;
   cluster.handle = async (request) => {
     if (!/namespaces\/extra(\?|$)/.test(request.path)) return handle(request);

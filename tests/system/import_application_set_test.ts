@@ -42,7 +42,8 @@ function secret(name: string, labels: object = {}, annotations: object = {}): ob
 
 /** @param later Clusters that are registered after the import, by their metadata */
 async function importSets(input: object[], files: Record<string, string> = {}, later: object[] = []): Promise<Result> {
-  const out: string[] = [], err: string[] = [];
+  const out: string[] = [];
+  const err: string[] = [];
   let code = -1;
   await withTempDir(async (dir) => {
     const all = { ...files, "argo.yaml": input.map((object) => JSON.stringify(object)).join("\n---\n") };
@@ -69,8 +70,8 @@ async function importSets(input: object[], files: Record<string, string> = {}, l
     },
   };
   for (const object of ofKind("ReleaseSet")) {
-    const set = { ...object, spec: releaseSetSpec.parse(object.spec) },
-      listing: any = await new ItemLister().list(deps, set);
+    const set = { ...object, spec: releaseSetSpec.parse(object.spec) };
+    const listing: any = await new ItemLister().list(deps, set);
     for (
       const { cluster, item, content } of new ResolvedReleaseSet(set, new Map(), listing.items).resolve(clusters) as any
     ) {
@@ -144,7 +145,8 @@ Deno.test("import argocd: Helm values keep their types, defaults and literal tem
 Deno.test("import argocd: a repository URL in a cluster annotation is copied, expanded or reported", async () => {
   const set = applicationSet([{ clusters: {} }], { repoURL: "{{metadata.annotations.repo_url}}", path: "x" });
   const urls = ({ objects }: Result) => objects.filter((o) => o.kind === "GitRepository").map((o) => o.spec.url).sort();
-  const a = secret("a", {}, { repo_url: URL }), other = "https://git.example/other.git";
+  const a = secret("a", {}, { repo_url: URL });
+  const other = "https://git.example/other.git";
   const same = await importSets([set, a, secret("b", {}, { repo_url: URL })]);
   assert.deepEqual([urls(same), same.sets.length], [[URL], 1]);
 
@@ -156,7 +158,8 @@ Deno.test("import argocd: a repository URL in a cluster annotation is copied, ex
   assert.deepEqual([urls(different), paths(different)], [[URL, other], ["app-a@a x", "app-b@b x"]]);
   assert.match(different.err, /evaluated once, because the Applications differ in their repoURL/);
 
-  const unknown = await importSets([set]), { repository } = unknown.sets[0].spec.template.spec.source.git;
+  const unknown = await importSets([set]);
+  const { repository } = unknown.sets[0].spec.template.spec.source.git;
   assert.deepEqual(urls(unknown), []);
   assert.match(unknown.err, new RegExp(`not carried over: .*until you create the GitRepository ${repository}`));
 });
@@ -263,8 +266,8 @@ Deno.test("import argocd: an ApplicationSet that cannot be converted is named, a
 
 Deno.test("import argocd: an item is identified by the Application's name, so moving it keeps its Release", async () => {
   const git = (patterns: object) => ({ git: { repoURL: URL, ...patterns } });
-  const directories = git({ directories: [{ path: "man/*/*" }] }),
-    files = git({ files: [{ path: "man/**/app.json" }] });
+  const directories = git({ directories: [{ path: "man/*/*" }] });
+  const files = git({ files: [{ path: "man/**/app.json" }] });
   const matrix = (...generators: object[]) => ({ matrix: { generators } });
   const merge = {
     merge: { mergeKeys: ["server"], generators: [{ clusters: {} }, { clusters: { values: { v: "1" } } }] },
@@ -292,7 +295,8 @@ Deno.test("import argocd: an item is identified by the Application's name, so mo
 
 Deno.test("import argocd: a set that cannot identify Applications by name keeps its Releases, and is reported", async () => {
   const git = (path: string) => ({ git: { repoURL: URL, directories: [{ path }] } });
-  const source = { path: "{{.path.path}}" }, goTemplate = true;
+  const source = { path: "{{.path.path}}" };
+  const goTemplate = true;
   const inputs = [
     applicationSet([git("a/*"), git("b/*")], source, {
       ...LOCAL,

@@ -10,7 +10,8 @@ import { CONFIG_MAPS, hasCondition, NS, startSystem } from "../support/system/sy
 const KEY = { namespace: NS, name: "web" };
 
 async function start(spec: object = {}) {
-  const system = await startSystem(), target = await system.cluster().client();
+  const system = await startSystem();
+  const target = await system.cluster().client();
   const commit = (value: string) => system.repository.commit({ "web/a.yaml": configMap("web", { value }, NS) });
   await system.repository.commit({ "web/b.yaml": deployment("web", { namespace: NS }) });
   const first = await commit("1");
@@ -48,7 +49,8 @@ Deno.test("each Render waits with its diff, while the deployed one is still corr
   assert.match((await convoy("diff", "web", "--from", "none", "--to", "next")).out, /^\+ +value: ['"]1['"]$/m);
   assert.equal((await convoy("sync", "web", "--wait")).code, 0);
 
-  const second = await t.commit("2"), waiting = await t.untilWaiting(second);
+  const second = await t.commit("2");
+  const waiting = await t.untilWaiting(second);
   assert.ok(hasCondition(waiting, "RolloutSucceeded", "Unknown", "WaitingForSync"));
   assert.match((await convoy("diff", "web")).out, /^- +value: ['"]1['"]\n\+ +value: ['"]2['"]$/m);
   assert.ok((await convoy("status", "web")).out.includes(`sync web --revision ${waiting.status!.next!.renderRef}`));
@@ -71,7 +73,8 @@ Deno.test("each Render waits with its diff, while the deployed one is still corr
 
 Deno.test("a sync that names a revision deploys no other one, and a rollback needs no sync", async () => {
   await using t = await start();
-  const { convoy } = t, reviewed = await t.commit("2");
+  const { convoy } = t;
+  const reviewed = await t.commit("2");
   await t.untilWaiting(await t.commit("3"));
   const stale = await convoy("sync", "web", "--revision", reviewed, "--wait");
   assert.deepEqual([stale.code, await t.value()], [1, undefined]);

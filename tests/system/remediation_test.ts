@@ -52,7 +52,9 @@ async function runUntil(simulation: Simulation, type: string, expected: RegExp):
 Deno.test("a failed rollout is retried, rolled back and never reported as a success, until the next revision", async () => {
   const spec = { timeout: "30s", remediation: { retries: 2, rollback: true }, retentionPolicy: { count: 1 } };
   await using simulation = await startWithRelease({ web: web("1") }, spec);
-  const before = await getRelease(simulation), abort = new AbortController(), seen: string[] = [];
+  const before = await getRelease(simulation);
+  const abort = new AbortController();
+  const seen: string[] = [];
   await simulation.push(files({ web: web("broken") }));
   await runUntil(simulation, "RolloutSucceeded", /^False/);
   const failed = await getRelease(simulation);
@@ -61,7 +63,8 @@ Deno.test("a failed rollout is retried, rolled back and never reported as a succ
   const { resourceVersion = "" } = failed.metadata;
   await simulation.runUntilIdle(10 * MINUTE);
 
-  const release = await getRelease(simulation), { status } = release;
+  const release = await getRelease(simulation);
+  const { status } = release;
   for await (const { object } of await simulation.client.watch(RELEASES, { resourceVersion, signal: abort.signal })) {
     const { status, metadata } = object as typeof release;
     seen.push(status!.conditions!.find((c) => c.type === "RolloutSucceeded")!.status);
@@ -97,7 +100,8 @@ Deno.test("a failed rollout is retried, rolled back and never reported as a succ
 
 Deno.test("a sync or a longer timeout tries a rolled-back revision again, and nothing else does", async () => {
   await using simulation = await startWithRelease({ web: web("1") }, ROLLBACK);
-  const second = { web: web("2"), hook: failingHook() }, mutation = { mergePatch: { spec: { replicas: 2 } } };
+  const second = { web: web("2"), hook: failingHook() };
+  const mutation = { mergePatch: { spec: { replicas: 2 } } };
   await push(simulation, second);
   const mutations = [{ name: "more", target: { group: "apps", kind: "Deployment" }, ...mutation }];
   for (
@@ -201,7 +205,8 @@ Deno.test("a rollback prunes what the failed rollout created, except claims, Sec
 
 Deno.test("a rollback leaves an object with the Release that it moved to", async () => {
   await using simulation = await Simulation.start();
-  const moving = configMap("moving", {}), other = { "other/a.yaml": configMap("a", {}, "default") };
+  const moving = configMap("moving", {});
+  const other = { "other/a.yaml": configMap("a", {}, "default") };
   await simulation.push({ ...files({ web: web("1"), moving }), ...other });
   await simulation.applyRelease({ ...SPEC, ...ROLLBACK });
   await simulation.apply(RELEASES, {

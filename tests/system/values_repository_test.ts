@@ -95,7 +95,8 @@ Deno.test("a values commit needs a Grant, and reaches only the canary until the 
   await system.repository.commit({ "web.yaml": "color: red" });
   await system.addRepository();
   await system.apply(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: "team" } });
-  const key = { namespace: "team", name: "web" }, spec = { source: { namespace: NS, ...source }, render: { helm } };
+  const key = { namespace: "team", name: "web" };
+  const spec = { source: { namespace: NS, ...source }, render: { helm } };
   const grant = (isShared: boolean, ...urls: string[]) =>
     apply(system, GRANTS, "team", {
       namespaces: ["team"],
@@ -169,7 +170,8 @@ Deno.test("under manual sync, the suggested command deploys the reviewed values 
   /** Waits until the color is pending, and returns the command that both diff and status suggest. */
   const review = (color: string) =>
     eventually(async () => {
-      const { out, err } = await convoy("diff web"), command = /sync web --revision \S+/.exec(err)?.[0];
+      const { out, err } = await convoy("diff web");
+      const command = /sync web --revision \S+/.exec(err)?.[0];
       const isShown = command && new RegExp(`^\\+ +color: "?${color}`, "m").test(out);
       return isShown && (await convoy("status web")).out.includes(command) ? command : undefined;
     }, { timeout: 60_000, every: 50, on: `${color} to wait` });
@@ -179,7 +181,9 @@ Deno.test("under manual sync, the suggested command deploys the reviewed values 
   await system.addRepository();
   const render = { helm: { ...helm, valuesFrom: [{ kind: "ConfigMap", name: "values" }] } };
   await system.addRelease("web", { spec: { source, render, syncPolicy: "Manual" } });
-  const red = await review("red"), blueCommit = await commit("blue"), blue = await review("blue");
+  const red = await review("red");
+  const blueCommit = await commit("blue");
+  const blue = await review("blue");
   assert.match((await convoy(red)).err, /is pending; review it/);
   await setValues("color: pink");
   const pink = await review("pink");

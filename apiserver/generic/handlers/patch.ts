@@ -275,7 +275,8 @@ function parseApplyConfig(served: ServedResource, text: string): { config: JsonO
 }
 
 function checkType(config: JsonObject, apiVersion: string, kind: string): void {
-  const actualVersion = asString(config.apiVersion), actualKind = asString(config.kind);
+  const actualVersion = asString(config.apiVersion);
+  const actualKind = asString(config.kind);
   if (actualVersion === apiVersion && actualKind === kind) return;
   const groupVersion = actualVersion.includes("/") ? actualVersion : `/${actualVersion}`;
   throw badRequest(`invalid object type: ${groupVersion}, Kind=${actualKind}`);

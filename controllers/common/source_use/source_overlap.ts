@@ -23,7 +23,8 @@ export type SourceOverlap = "object" | "ref" | "remote";
 /** Returns undefined if no revision can move an object between the Releases, as with charts from a registry. */
 export function sourceOverlap(a: Release, b: Release, sources: SourceDeps): SourceOverlap | undefined {
   if (a.spec.source.chart || b.spec.source.chart) return undefined;
-  const requested = followedArtifact(a.spec), other = followedArtifact(b.spec);
+  const requested = followedArtifact(a.spec);
+  const other = followedArtifact(b.spec);
   if (requested?.kind !== other?.kind || requested?.name !== other?.name || requested?.reference !== other?.reference) {
     return undefined;
   }
@@ -45,7 +46,8 @@ function getRegistryAddress(release: Release, sources: SourceDeps) {
 function getRepositoryAddress(release: Release, sources: SourceDeps) {
   const named = getRepository(release, sources);
   if (!named) return undefined;
-  const { namespace } = getSourceRef(release), original = named.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
+  const { namespace } = getSourceRef(release);
+  const original = named.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
   const followed = original && sources.repositories.get(`${namespace}/${original}`) || named;
   return { remote: normalizeRemote(named.spec.url), ref: canonicalJson(followed.spec.ref ?? null) };
 }

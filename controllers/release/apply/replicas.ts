@@ -68,7 +68,8 @@ export async function restoreReplicas(
   await forEachLimit(applied.filter(([item]) => isScaled(item)), async ([item, live]) => {
     const saved = getSavedReplicas(live);
     if (saved === undefined) return;
-    const replicas = Number(saved), isSet = ownFields(live)?.has(["f:spec", "f:replicas"]) === true;
+    const replicas = Number(saved);
+    const isSet = ownFields(live)?.has(["f:spec", "f:replicas"]) === true;
     const isRestored = isSet || !Number.isInteger(replicas) || replicas === getReplicas(live);
     await recordRejection(
       ctx,

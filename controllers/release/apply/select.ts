@@ -22,7 +22,8 @@ type SelectContext = Uses<
 
 /** Brings the cached results in line with the plan. Returns whether failed objects are retried in this reconcile. */
 export function selectObjects(ctx: SelectContext, { plan, items, rendered: { renderRef } }: DesiredState): boolean {
-  const { release, status, now, applyCache: cache } = ctx, applyId = `${renderRef} ${release.metadata.generation}`;
+  const { release, status, now, applyCache: cache } = ctx;
+  const applyId = `${renderRef} ${release.metadata.generation}`;
   const entries = managedEntries(ctx.inventory()).filter((entry) => entry.renderRef === renderRef);
   if (plan.scope === "All" || !cache.isFor(applyId)) {
     cache.reset(applyId);

@@ -39,7 +39,8 @@ export function skipUnchanged(
   const isCurrent = !heartbeats?.describeStale("drift", release);
   const settings = digestDriftSettings(release, target.ignoreRules ?? [], ctx.wallTime);
   for (const item of items) {
-    const baseline = unchanged.get(item.id), drift = entries.get(item.id)?.drift;
+    const baseline = unchanged.get(item.id);
+    const drift = entries.get(item.id)?.drift;
     if (!unchanged.delete(item.id) || !isCurrent || !item.resource) continue;
     if (drift?.state !== "InSync" || drift.checkedRenderRef !== baseline || drift.verifiedSettings !== settings) {
       continue;

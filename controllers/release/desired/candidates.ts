@@ -35,7 +35,8 @@ export type CandidateContext = SourceContext & Uses<"status" | "now" | "wallTime
 
 /** Returns the pinned Render if there is a pin, otherwise the source's. `refresh` bypasses cached values. */
 export async function preferredCandidate(ctx: CandidateContext, refresh: boolean): Promise<Candidate | Blocked> {
-  const { release, status, wallTime, renderer } = ctx, pin = activePin(release, wallTime);
+  const { release, status, wallTime, renderer } = ctx;
+  const pin = activePin(release, wallTime);
   if (!pin) return await sourceCandidate(ctx, refresh);
   const row = findPinnedRender(pin, status);
   if (row instanceof Blocked) return row;
@@ -48,7 +49,8 @@ export async function preferredCandidate(ctx: CandidateContext, refresh: boolean
 
 /** Returns the Render of the source's current artifact. */
 export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): Promise<Candidate | Blocked> {
-  const { release, status, renderer, peers } = ctx, target = () => getTarget(ctx);
+  const { release, status, renderer, peers } = ctx;
+  const target = () => getTarget(ctx);
   const found = currentArtifact(ctx);
   if (found instanceof Blocked) return found;
   const parents = await checkParents(ctx, found);
@@ -85,11 +87,12 @@ export function fallbackCandidate(
   const row = activeRender(status);
   // Something newer may be deployed: by another tool during an observation, or by Convoy after the backup was made.
   if (!row || status.observedSince || getRestoreState(release)) return undefined;
-  const isApplied = row === appliedRender(status), waitsForWave = reasonHas(reason, "waitsForReleases");
+  const isApplied = row === appliedRender(status);
+  const waitsForWave = reasonHas(reason, "waitsForReleases");
   // A user who pins an older Render does not want the rest of this one.
   if (!isApplied && waitsForWave && activePin(release, wallTime)) return undefined;
-  const rollback = status.remediation?.rollback,
-    stored = status.renders?.find((r) => r.renderRef === rollback?.renderRef);
+  const rollback = status.remediation?.rollback;
+  const stored = status.renders?.find((r) => r.renderRef === rollback?.renderRef);
   if (rollback && stored) {
     const { renderRef, revision } = rollback;
     // Loaded like a pinned Render, so that it runs the rollback hooks and prunes.
@@ -130,7 +133,8 @@ function describeSource(revision: string, valuesRevision: string | undefined): C
 
 /** Returns the current artifact of the Release's source, without reading it. */
 export function currentArtifact(ctx: ArtifactContext): FoundSource | Blocked {
-  const { release, repositories, registries } = ctx, { namespace } = getSourceRef(release);
+  const { release, repositories, registries } = ctx;
+  const { namespace } = getSourceRef(release);
   return checkGrants(ctx, release) ?? findSource(release, {
     repository: (name) => repositories.get(`${namespace}/${name}`),
     registry: (kind, name) => registries[kind].get(`${namespace}/${name}`),

@@ -43,7 +43,8 @@ export function planApply(
       planApply(ctx, active, cluster).scope === "Drifted";
     return { scope: "All", rollout: "Start", ...(isBaseline ? { baseline: active } : {}) };
   }
-  const result = rolloutStatus(status), isRunning = release.spec.desiredState === "Running";
+  const result = rolloutStatus(status);
+  const isRunning = release.spec.desiredState === "Running";
   const newAction = status.lifecycle?.id === release.status?.lifecycle?.id ? undefined : status.lifecycle?.action;
   const overridesChanged = status.appliedOverrides !== overridesDigest(release, wallTime);
   const sync = isSyncRequested(ctx) || cluster === "Restored";
@@ -94,7 +95,8 @@ export function findSettledRender(ctx: SettledContext, inputs: string, cluster: 
   const { release, status, applyCache: { settled, results }, driftCache } = ctx;
   if (settled?.inputs !== inputs || isActionRunning(status)) return undefined;
   if (cluster.identity && cluster.identity !== status.clusterIdentity) return undefined;
-  const { renderRef } = settled, entries = managedEntries(ctx.inventory());
+  const { renderRef } = settled;
+  const entries = managedEntries(ctx.inventory());
   const isSettled = planApply(ctx, renderRef, cluster.change).scope === "Drifted" &&
     entries.length === results.size && entries.every((entry) => entry.renderRef === renderRef) &&
     (hasSucceeded(status) || entries.every((entry) => entry.state !== "Missing")) &&

@@ -63,7 +63,8 @@ Deno.test("checkLowerWaves() includes the fix for a suspended Release and for a 
 });
 
 Deno.test("checkLowerWaves() polls quickly only if no watch event is expected, and ignores retired Releases", () => {
-  const subject = release("me", 1), outdated = release("a", 0, "True", "True", { generation: 3 });
+  const subject = release("me", 1);
+  const outdated = release("a", 0, "True", "True", { generation: 3 });
   const after = (others: Release[]) => checkLowerWaves(subject, others)?.requeueAfter;
   assert.deepEqual(after([outdated]), 5_000);
   assert.deepEqual(after([outdated, release("b", 0, "False")]), 60_000);

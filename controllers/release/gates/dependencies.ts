@@ -110,7 +110,8 @@ function findWaitPath(
   to: Release,
   includes: (release: Release) => boolean,
 ): Link[] | undefined {
-  const queue: Link[] = [{ release: from, isLowerWave: false }], seen = new Set([keyOf(from)]);
+  const queue: Link[] = [{ release: from, isLowerWave: false }];
+  const seen = new Set([keyOf(from)]);
   for (const previous of queue) {
     for (const link of listAwaited(releases, previous.release)) {
       const key = keyOf(link.release);

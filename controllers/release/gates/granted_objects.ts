@@ -18,7 +18,8 @@ export async function checkGrantedObjects(
   const crds = findCustomKinds(objects);
   for (const object of objects) {
     if (isPrerequisite(object) || findSkip(object)) continue;
-    const groupKind = getGroupVersionKind(object), { group, kind } = groupKind;
+    const groupKind = getGroupVersionKind(object);
+    const { group, kind } = groupKind;
     if (goesToHub(release, group)) continue;
     const scope = await findResource(target, groupKind) ?? crds.get(`${group}/${kind}`);
     // The apply reports a kind that is not served.

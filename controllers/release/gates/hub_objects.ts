@@ -67,7 +67,8 @@ function findExcess(object: Unstructured, parent: Release, hasGrant: boolean): s
   const { cluster, hub, serviceAccountName, render, createNamespace } = (object as Partial<Release>).spec ?? {};
   const parsed = releaseSpec.pick({ cluster: true, hub: true }).safeParse({ cluster, hub });
   if (!parsed.success) return `an invalid spec.${parsed.error.issues[0]!.path.join(".")}`;
-  const child = { ...parent, spec: { ...parent.spec, hub: undefined, ...parsed.data } }, { spec } = parent;
+  const child = { ...parent, spec: { ...parent.spec, hub: undefined, ...parsed.data } };
+  const { spec } = parent;
   if (child.spec.hub?.scope === "Fleet") return "a wider spec.hub.scope";
   if (child.spec.hub && child.spec.hub.serviceAccountName !== spec.hub!.serviceAccountName) {
     return "another spec.hub.serviceAccountName";

@@ -12,8 +12,8 @@ export function checkApproval(
   if (release.spec.syncPolicy !== "Manual" || isFallback || digest === undefined) return undefined;
   // After an observation, another tool may have deployed something newer than the active Render.
   if (renderRef === activeRender(status)?.renderRef && !status.observedSince) return undefined;
-  const { approval } = status,
-    isApproved = approval?.revision === revision && approval.valuesRevision === valuesRevision;
+  const { approval } = status;
+  const isApproved = approval?.revision === revision && approval.valuesRevision === valuesRevision;
   if (isApproved || approval?.renderRef === renderRef) return undefined;
   return new Blocked(
     "WaitingForSync",

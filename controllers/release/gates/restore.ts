@@ -33,7 +33,8 @@ export function awaitsInformers(
   ctx: Uses<"inventories" | "clusters" | "grants" | "repositories" | "registries">,
   release: Release,
 ): boolean {
-  const state = getRestoreState(release), { inventories, clusters, grants, repositories, registries } = ctx;
+  const state = getRestoreState(release);
+  const { inventories, clusters, grants, repositories, registries } = ctx;
   if (!state || state.checked) return false;
   return !haveRelisted([inventories, clusters, grants, repositories, ...Object.values(registries)], state.revision);
 }
@@ -62,7 +63,8 @@ export async function checkRollout(reconcile: ReconcileContext, desired: Desired
       : await describeReverts(ctx, desired);
     if (risk) return needsConfirmation(release, risk.effect, risk.remedy);
   }
-  const untracked = await findUntracked(ctx), find = createManifestFinder(desired.objects, release, { hooks: true });
+  const untracked = await findUntracked(ctx);
+  const find = createManifestFinder(desired.objects, release, { hooks: true });
   // Without a new Render from the source, the objects probably belong to a spec that the backup lacks.
   const isOldRender = activePin(release, wallTime) ||
     desired.rendered.renderRef === getRestoreState(release)?.renderRef;
@@ -93,8 +95,8 @@ export async function checkRetirement(
   { target }: ConnectedCluster,
 ): Promise<Blocked | undefined> {
   if (!isUnchecked(ctx.release)) return undefined;
-  const untracked = await findUntracked({ ...ctx, target }),
-    count = untracked.entries.length + managedEntries(ctx.inventory()).length;
+  const untracked = await findUntracked({ ...ctx, target });
+  const count = untracked.entries.length + managedEntries(ctx.inventory()).length;
   if (count > 0 && !isConfirmed(ctx.release)) {
     return needsConfirmation(ctx.release, "uninstall the retired application");
   }
@@ -127,7 +129,8 @@ export async function finishCatchUp(ctx: ReconcileContext, { rollout, retirement
 }
 
 async function accept(ctx: ReconcileContext, { entries, hooks, listErrors }: Recovery): Promise<void> {
-  const { release, writer, events } = ctx, inventory = ctx.inventory();
+  const { release, writer, events } = ctx;
+  const inventory = ctx.inventory();
   const report = (message: string) => events.event(release, "Warning", "UntrackedObjects", message);
   if (entries.length > 0) {
     const all = [...managedEntries(inventory), ...entries];

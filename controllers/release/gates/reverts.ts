@@ -34,7 +34,8 @@ export async function describeReverts(
   ctx: Uses<"release" | "status" | "wallTime" | "client" | "target" | "signal">,
   { items, objects, rendered }: DesiredState,
 ): Promise<Risk | undefined> {
-  const { release, status, wallTime, target, signal } = ctx, active = getRestoreState(release)?.renderRef;
+  const { release, status, wallTime, target, signal } = ctx;
+  const active = getRestoreState(release)?.renderRef;
   // A pin does not follow the source, so all of its Render comes from the backup.
   const stored = active && !activePin(release, wallTime) && await loadStoredObjects(active, release, ctx.client);
   const overridden = stored && applyOverrides(stored, release, wallTime);
@@ -45,10 +46,12 @@ export async function describeReverts(
   const reverted: string[] = [];
   let missing = 0;
   await forEachLimit(items, async (item) => {
-    const found = await findLive(ctx, item, item.version).catch(ignoreRejection), old = findOld(item);
+    const found = await findLive(ctx, item, item.version).catch(ignoreRejection);
+    const old = findOld(item);
     if (found === undefined) missing++;
     if (!found || !old || checkOwnership(found.live, release) === "other") return;
-    const { live, resource } = found, desired = desiredObject(item.object, release, resource);
+    const { live, resource } = found;
+    const desired = desiredObject(item.object, release, resource);
     if (isApplyNoOp(live, desired, release, target)) return;
     const dryRun = await dryRunApply(target, resource, desired, release, { ...impersonation(release), signal, live })
       .catch(ignoreRejection);

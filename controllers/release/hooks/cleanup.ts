@@ -31,7 +31,8 @@ export async function applyDeletePolicies(ctx: HookContext, isHealthy = true): P
     if (!hasSucceeded && !states.some((s) => s.failure)) continue;
     const isInUse = states.some(mayStillRun) || (phase === "Sync" && !isHealthy);
     for (const status of states.toReversed()) {
-      const id = `${hookId(status)} ${status.record?.run}`, cleanup = selectCleanup(ctx, status);
+      const id = `${hookId(status)} ${status.record?.run}`;
+      const cleanup = selectCleanup(ctx, status);
       if (!cleanup || (isInUse && !status.hook.runsToCompletion) || ctx.hookCache.cleaned.has(id)) continue;
       if (await cleanUp(ctx, status.record!, cleanup)) ctx.hookCache.cleaned.add(id);
     }
@@ -43,7 +44,8 @@ function mayStillRun({ state, failure, hook }: HookStatus): boolean {
 }
 
 function selectCleanup(ctx: HookContext, { hook, state, failure }: HookStatus): Cleanup | undefined {
-  const { release, target, signal } = ctx, { object, runsToCompletion, deleteAfter } = hook;
+  const { release, target, signal } = ctx;
+  const { object, runsToCompletion, deleteAfter } = hook;
   if (state !== "succeeded" && !failure) return undefined;
   if (deleteAfter.includes(failure ? "Failed" : "Succeeded")) {
     return (found) => deleteLive(ctx, found, { manifest: object, requested: true });
@@ -68,7 +70,8 @@ export async function pruneRemovedHooks(ctx: HookContext, objects: readonly Unst
   if (old.length === 0) return false;
   const rendered = new Set(objects.filter(isHook).map((o) => entryId({ ...getGroupVersionKind(o), ...o.metadata })));
   const removed = old.filter((record) => isDeleteHook(record) || !rendered.has(entryId(hookObject(record))));
-  const done: HookRecord[] = [], cleanup = deleteOrOrphan(ctx, ctx.release.spec.prune ? "prune" : undefined);
+  const done: HookRecord[] = [];
+  const cleanup = deleteOrOrphan(ctx, ctx.release.spec.prune ? "prune" : undefined);
   for (const record of removed) {
     if (await hasFinishedOrTimedOut(ctx, record) && await cleanUp(ctx, record, cleanup)) done.push(record);
   }
@@ -114,7 +117,8 @@ function deleteOrOrphan(ctx: HookDeps, cause: "prune" | "uninstall" | undefined)
 /** Reads the hook's timeout from the live object, because its manifest may no longer be stored. */
 async function hasFinishedOrTimedOut(ctx: HookContext, record: HookRecord): Promise<boolean> {
   if (!runsToCompletion(record) || record.startedAt === undefined || finishTime(record)) return true;
-  const { now, timeout } = ctx.operation, elapsed = now - Date.parse(record.startedAt);
+  const { now, timeout } = ctx.operation;
+  const elapsed = now - Date.parse(record.startedAt);
   if (elapsed < timeout) return false;
   try {
     const found = await findLive(ctx, hookObject(record));

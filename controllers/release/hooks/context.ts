@@ -49,7 +49,8 @@ export function hookKey(
 
 /** Returns the record of a hook that has not run. */
 export function newRecord(ctx: HookContext, hook: RenderHook): HookEntry {
-  const { name, phase, timeout } = hook, timeoutSeconds = timeout && Math.ceil(timeout / 1000);
+  const { name, phase, timeout } = hook;
+  const timeoutSeconds = timeout && Math.ceil(timeout / 1000);
   return { ...hookKey(ctx, hook), name, phase, renderRef: ctx.operation.renderRef, timeoutSeconds };
 }
 

@@ -33,11 +33,14 @@ import { finishTime } from "./state.ts";
  * @throws StatusError if the target rejects a request
  */
 export async function removePredecessor(ctx: HookContext, hook: RenderHook): Promise<StartProblem | undefined> {
-  const { release, operation } = ctx, { phase, runsToCompletion, object } = hook;
+  const { release, operation } = ctx;
+  const { phase, runsToCompletion, object } = hook;
   const namespace = resolveObjectNamespace(object, release, { namespaced: true });
   const found = await findLive(ctx, { ...hookKey(ctx, hook), namespace }, hook.version);
   if (!found) return undefined;
-  const { live } = found, name = formatObjectRef(found.key), owner = checkOwnership(live, release);
+  const { live } = found;
+  const name = formatObjectRef(found.key);
+  const owner = checkOwnership(live, release);
   if (owner === "other") {
     return { cause: "Rejected", message: `${name} belongs to Release ${formatOwner(live)}: rename one of them` };
   }
@@ -50,8 +53,8 @@ export async function removePredecessor(ctx: HookContext, hook: RenderHook): Pro
   if (!runsToCompletion && (isInInventory(ctx, found) || findSkip(object, live))) return undefined;
   if (owner === "none" && !hasHookAnnotation(live.metadata.annotations)) {
     if (!runsToCompletion && hook.deleteAfter.length === 0) return undefined;
-    const warning = dataLossWarning(live),
-      fix = `rename the hook, or delete that object${warning ? ` (${warning})` : ""}`;
+    const warning = dataLossWarning(live);
+    const fix = `rename the hook, or delete that object${warning ? ` (${warning})` : ""}`;
     return { cause: "Rejected", message: `${name} already exists and was not created by a hook: ${fix}` };
   }
   if (runsToCompletion && await isStillRunning(ctx, found)) {
@@ -86,7 +89,8 @@ function waitForDeletion(
 
 /** A hook that runs within its timeout is not deleted, because an interrupted migration may be unrecoverable. */
 async function isStillRunning(ctx: HookContext, { live }: LiveObject): Promise<boolean> {
-  const { now, timeout } = ctx.operation, createdAt = Date.parse(live.metadata.creationTimestamp ?? "");
+  const { now, timeout } = ctx.operation;
+  const createdAt = Date.parse(live.metadata.creationTimestamp ?? "");
   return now < createdAt + (hookSettings(live).timeout ?? timeout) && await hasRunningContainer(ctx, live);
 }
 

@@ -22,8 +22,10 @@ export interface RolloutHooks {
 export function rolloutHookContext(
   ctx: HookDeps & Uses<"status" | "now" | "rendered" | "objects" | "healthOutage">,
 ): HookContext {
-  const { release, status, now, objects, rendered: { renderRef, mask } } = ctx, { spec } = release;
-  const last = status.history?.at(-1), startedAt = Date.parse(activeRender(status)?.time ?? "") || 0;
+  const { release, status, now, objects, rendered: { renderRef, mask } } = ctx;
+  const { spec } = release;
+  const last = status.history?.at(-1);
+  const startedAt = Date.parse(activeRender(status)?.time ?? "") || 0;
   const legacy = findLegacySyncHooks(ctx, renderRef, objects);
   const hooks = selectHooks(objects, activePhases(ctx), last?.action ?? "Upgrade", last?.completesInstall)
     .filter((hook) => !legacy.includes(hook.object))
@@ -74,7 +76,8 @@ export function getHooksEndTime(
   const renderRef = activeRender(status)?.renderRef;
   const phases = ["PreApply", "Sync", ...(spec.postHooks === "AfterApply" ? ["PostApply"] : [])];
   const getEndTime = (record: HookRecord): number => {
-    const startedAt = Date.parse(record.startedAt!), { timeoutSeconds } = record;
+    const startedAt = Date.parse(record.startedAt!);
+    const { timeoutSeconds } = record;
     if (!runsToCompletion(record)) return startedAt;
     const timeout = timeoutSeconds ? timeoutSeconds * 1000 : durationMs(spec.timeout);
     // The health loop records the end by the wall clock.

@@ -41,7 +41,8 @@ export async function startHooks(
   batch: readonly Pick<RenderHook, "name" | "phase">[],
 ): Promise<void> {
   await refreshRecords(ctx);
-  const ids = new Set(batch.map(hookId)), run = rfc3339(ctx.operation.attemptedAt);
+  const ids = new Set(batch.map(hookId));
+  const run = rfc3339(ctx.operation.attemptedAt);
   const findPending = () => hookStates(ctx).filter((s) => s.state === "pending" && ids.has(hookId(s)));
   const problems = new Map<RenderHook, StartProblem>();
   const tryStep = async (step: typeof applyHook, hook: RenderHook): Promise<boolean> => {
@@ -59,7 +60,10 @@ export async function startHooks(
       other.phase === hook.phase && (hook.runsToCompletion || other.weight < hook.weight)
     );
 
-  const pending = findPending(), records: HookEntry[] = [], ready: RenderHook[] = [], created: HookEntry[] = [];
+  const pending = findPending();
+  const records: HookEntry[] = [];
+  const ready: RenderHook[] = [];
+  const created: HookEntry[] = [];
   for (const { hook } of pending) {
     if (hook.runsToCompletion || isBlocked(hook)) continue;
     if (await tryStep(removePredecessor, hook) && await tryStep(applyHook, hook)) records.push(startedRecord(hook));
@@ -85,7 +89,9 @@ export async function startHooks(
 
 /** Schedules the next attempt to start a hook. Returns the record to write if its start deadline changes. */
 function delayStart(ctx: HookContext, { hook, record }: HookStatus, problem: StartProblem): HookEntry | undefined {
-  const { hookCache: { delays }, operation } = ctx, { now, attemptedAt } = operation, { cause } = problem;
+  const { hookCache: { delays }, operation } = ctx;
+  const { now, attemptedAt } = operation;
+  const { cause } = problem;
   const last = delays.get(hookId(hook));
   const tries = last?.attemptedAt === attemptedAt && last.cause === cause ? last.attempts + 1 : 1;
   const wait = cause === "Rejected" ? requeueDelay(tries + 5, 300_000) : requeueDelay(tries, 30_000);
@@ -104,8 +110,10 @@ function toProblem({ mask }: HookContext, error: unknown): StartProblem {
 }
 
 async function applyHook(ctx: HookContext, hook: RenderHook): Promise<StartProblem | undefined> {
-  const { release, target, signal, mask, hooks, operation } = ctx, { group, version, kind } = hook;
-  const key = hookKey(ctx, hook), object = manifestForRun(hook, rfc3339(operation.attemptedAt), operation.renderRef);
+  const { release, target, signal, mask, hooks, operation } = ctx;
+  const { group, version, kind } = hook;
+  const key = hookKey(ctx, hook);
+  const object = manifestForRun(hook, rfc3339(operation.attemptedAt), operation.renderRef);
   const crd = findCustomKinds(hooks.map((other) => other.object)).get(`${group}/${kind}`);
   const item = { ...key, id: entryId(key), version, wave: 0, object, resource: undefined, ...(crd && { crd }) };
   const result = await applyItem(item, { release, target, signal, results: new Map(), mask }, new Map());

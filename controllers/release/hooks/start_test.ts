@@ -90,8 +90,10 @@ class Fixture {
     } = {},
   ): HookContext {
     this.writes = 0;
-    const client = this.#withFault(this.server.client, fault), target = this.#withFault(this.target, fault);
-    const writer = this.#writer(client), mapper = createRestMapper(target, { clock: systemClock });
+    const client = this.#withFault(this.server.client, fault);
+    const target = this.#withFault(this.target, fault);
+    const writer = this.#writer(client);
+    const mapper = createRestMapper(target, { clock: systemClock });
     return {
       release: this.release,
       target: { client: target, resourceFor: (kind) => mapper.resourceFor(kind), invalidateDiscovery() {} } as Target,
@@ -212,7 +214,8 @@ Deno.test("a Job with running but unready pods may finish, while a Job whose pod
   };
   for (const [name, state] of Object.entries(states)) {
     const { metadata: { uid = "" } } = await fixture.target.create(JOBS, job(name, { labels }));
-    const at = { namespace: NS, name }, asStatus = { subresource: "status" };
+    const at = { namespace: NS, name };
+    const asStatus = { subresource: "status" };
     await fixture.target.patch(JOBS, at, { type: "merge", body: { status: { ready: 0, active: 1 } } }, asStatus);
     if (!state) continue;
     const live = await fixture.target.get<Unstructured>(JOBS, at);
@@ -230,11 +233,13 @@ Deno.test("a Job with running but unready pods may finish, while a Job whose pod
     const containerStatuses = [{ name: "c", image: "i", imageID: "", ready: false, restartCount: 0, state }];
     await fixture.target.patch(pods, at, { type: "merge", body: { status: { containerStatuses } } }, asStatus);
   }
-  const before = await fixture.jobs(), createdAt = Date.parse(before[0]!.metadata.creationTimestamp!);
+  const before = await fixture.jobs();
+  const createdAt = Date.parse(before[0]!.metadata.creationTimestamp!);
   const ctx = fixture.process(Object.keys(states).map((name) => job(name)), { now: createdAt + 1000 });
   await startHooks(ctx, ctx.hooks);
   const isPreserved = async (name: string) => {
-    const old = before.find((o) => o.metadata.name === name)!, now = await fixture.jobs();
+    const old = before.find((o) => o.metadata.name === name)!;
+    const now = await fixture.jobs();
     return now.some((o) => o.metadata.uid === old.metadata.uid && !o.metadata.deletionTimestamp);
   };
   assert.deepEqual([await isPreserved("unseen"), await isPreserved("runs"), await isPreserved("stuck")], [

@@ -43,7 +43,8 @@ export function computeHookStates(
   const started = hooks.map((hook) => startedState(hook, byId.get(hookId(hook)), operation));
   const unfinished = new Set(hooks.filter((_, i) => started[i]?.state !== "succeeded").map((hook) => hook.phase));
   return hooks.map((hook, i) => {
-    const { name, phase, order, sync } = hook, record = byId.get(hookId(hook));
+    const { name, phase, order, sync } = hook;
+    const record = byId.get(hookId(hook));
     // The failed attempt deleted this hook's object, but the Jobs that run again may need it.
     const isNeededAgain = !hook.runsToCompletion && hook.deleteAfter.includes("Succeeded") && unfinished.has(phase) &&
       parseTime(record?.run) < operation.attemptedAt;
@@ -71,8 +72,8 @@ function startedState(hook: RenderHook, record: HookRecord | undefined, operatio
   if (record.startedAt === undefined) return undefined;
   const { state, message } = record.assessedRun === record.run ? record : {} as Partial<HookRecord>;
   if (!hook.runsToCompletion || state === "Succeeded") return { state: "succeeded" };
-  const timeout = hook.timeout ?? operation.timeout,
-    remainingMs = Date.parse(record.startedAt) + timeout - operation.now;
+  const timeout = hook.timeout ?? operation.timeout;
+  const remainingMs = Date.parse(record.startedAt) + timeout - operation.now;
   if (state !== "Failed" && remainingMs > 0) return { state: "running", requeueAfter: remainingMs, message };
   if (parseTime(record.run) < operation.attemptedAt) return undefined;
   if (state !== "Failed" && operation.isUnobserved) return { state: "running", message };
@@ -92,7 +93,8 @@ function pendingState(
 ): State {
   const { now, attemptedAt } = operation;
   if (delay?.attemptedAt !== attemptedAt || now >= delay.retryAt) return { state: "pending" };
-  const { cause, message } = delay, requeueAfter = delay.retryAt - now;
+  const { cause, message } = delay;
+  const requeueAfter = delay.retryAt - now;
   if (cause === "Rejected") return { state: "failed", message, requeueAfter };
   const isBrief = hook.phase === "PostDelete" && cause === "MissingDependency";
   const timeout = isBrief ? POST_DELETE_WAIT_MS : hook.timeout ?? operation.timeout;

@@ -5,7 +5,8 @@ import type { StartDelay } from "../caches/hook_cache.ts";
 import { selectHooks } from "../../../shared/rollout/mod.ts";
 import { computeHookStates, type HookOperation } from "./state.ts";
 
-const NOW = Date.UTC(2026, 0, 1, 12), MINUTE = 60_000;
+const NOW = Date.UTC(2026, 0, 1, 12);
+const MINUTE = 60_000;
 const run: HookOperation = {
   renderRef: "A",
   startedAt: NOW - 10 * MINUTE,
@@ -129,7 +130,8 @@ Deno.test("the state of a hook follows from its record", () => {
       ...(testCase.timeout ? { "convoy.kumodo.io/hook-timeout": testCase.timeout } : {}),
     };
     const object = { apiVersion: kind === "Job" ? "batch/v1" : "v1", kind, metadata: { name: "h", annotations } };
-    const hooks = selectHooks([object], ["PreApply"], "Upgrade"), { name } = hooks[0]!;
+    const hooks = selectHooks([object], ["PreApply"], "Upgrade");
+    const { name } = hooks[0]!;
     const records = testCase.record ? [{ name, phase: "PreApply" as const, ...testCase.record }] : [];
     const delays = new Map(testCase.delay ? [[`PreApply|${name}`, testCase.delay]] : []);
     const [found] = computeHookStates(hooks, records, { ...run, ...testCase.run }, delays);

@@ -33,7 +33,8 @@ export async function loadDeleteHooks(
     "release" | "client" | "events" | "hookCache" | "now" | "wallTime"
   >,
 ): Promise<DeleteHooks | Blocked | undefined> {
-  const { metadata, spec, status } = release, renderRef = status?.renderRef ?? activeRender(status)?.renderRef;
+  const { metadata, spec, status } = release;
+  const renderRef = status?.renderRef ?? activeRender(status)?.renderRef;
   if (renderRef === undefined || areHooksDisabled(release)) return undefined;
   try {
     const render = await getRender(client, metadata.namespace ?? "", renderRef);
@@ -80,17 +81,20 @@ export async function runDeleteHooks(
   all: HookContext & Uses<"healthOutage">,
   phase: DeletePhase,
 ): Promise<Blocked | undefined> {
-  const { healthOutage } = all, operation = { ...all.operation, isUnobserved: healthOutage !== undefined };
+  const { healthOutage } = all;
+  const operation = { ...all.operation, isUnobserved: healthOutage !== undefined };
   const ctx = { ...all, operation, hooks: all.hooks.filter((hook) => hook.phase === phase) };
   for (;;) {
-    const states = hookStates(ctx), next = nextHookStep(phase, states);
+    const states = hookStates(ctx);
+    const next = nextHookStep(phase, states);
     await applyDeletePolicies(ctx);
     if (next?.do === "hooks") {
       await startHooks(ctx, next.start);
       continue;
     }
     if (!next || !("hooks" in next)) return undefined;
-    const text = formatHooks(next.hooks), requeueAfter = earliestRequeue(POLL_MS, ...states.map((s) => s.requeueAfter));
+    const text = formatHooks(next.hooks);
+    const requeueAfter = earliestRequeue(POLL_MS, ...states.map((s) => s.requeueAfter));
     const hint = `. To delete without hooks, annotate the Release ${HOOKS_ANNOTATION}=Disabled`;
     if (next.do === "wait") {
       if (healthOutage) return new Blocked("Deleting", `Waiting for ${text}: ${healthOutage}${hint}`, requeueAfter);

@@ -54,7 +54,8 @@ export function evaluateAction(
       : { failed: verdict.message };
   }
   // Only the workloads that a suspension changes count. Other objects may have been unhealthy before.
-  const isSuspend = lifecycle.action === "Suspend", workloads = entries.filter(isSuspendable);
+  const isSuspend = lifecycle.action === "Suspend";
+  const workloads = entries.filter(isSuspendable);
   if (healthOutage && workloads.length > 0) return waitingFor(`waiting for current health: ${healthOutage}`);
   const pending = workloads.filter((e) => isSuspend ? NOT_STOPPED.has(e.state) : !isHealthyOrSuspended(e.state));
   const degraded = pending.filter((e) => e.state === "Degraded" && !e.degradedBeforeRollout);

@@ -62,7 +62,8 @@ function whileUninstalling(gate: Gate<Release>): Gate<Release> {
 /** After `spec.deletionTimeout` the deletion is reported as failed, but it is still retried. */
 function describeDelay({ release, now, pruneCache }: FinalizeContext, blocked: Blocked): Blocked {
   const { reason, message, requeueAfter = POLL_MS } = blocked;
-  const { deletionTimeout } = release.spec, startedAt = Date.parse(release.metadata.deletionTimestamp ?? "");
+  const { deletionTimeout } = release.spec;
+  const startedAt = Date.parse(release.metadata.deletionTimestamp ?? "");
   const remaining = deletionTimeout ? startedAt + durationMs(deletionTimeout) - now : Infinity;
   const withHint =
     `${message}. To keep the remaining objects, annotate the Release ${DELETION_POLICY_ANNOTATION}=Orphan`;
@@ -95,7 +96,8 @@ async function deleteRelease(ctx: FinalizeContext): Promise<Blocked | undefined>
 
 /** Reads the inventory from the API server, because a stale cache would leave objects behind permanently. */
 async function readInventory(ctx: FinalizeContext): Promise<ReleaseInventory | undefined> {
-  const { release: { metadata }, client, signal } = ctx, key = toObjectKey(metadata);
+  const { release: { metadata }, client, signal } = ctx;
+  const key = toObjectKey(metadata);
   const found = await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, key, { signal }));
   const owners = found?.metadata.ownerReferences;
   return !owners?.length || owners.some((owner) => owner.uid === metadata.uid) ? found : undefined;
@@ -118,7 +120,8 @@ async function removeObjects(
   inventory: ReleaseInventory | undefined,
   ctx: FinalizeContext,
 ): Promise<Blocked | undefined> {
-  const { release, writer } = ctx, entries = inventory ? managedEntries(inventory) : await recoverEntries(ctx);
+  const { release, writer } = ctx;
+  const entries = inventory ? managedEntries(inventory) : await recoverEntries(ctx);
   if (entries instanceof Blocked) return entries;
   // An earlier process finished everything except removing the finalizer.
   if (!inventory && entries.length === 0) return undefined;
@@ -164,7 +167,8 @@ async function useTarget<T>(
   ctx: FinalizeContext,
   use: (target: Target) => Promise<T>,
 ): Promise<T | Blocked> {
-  const { release, clusters } = ctx, key = clusterKey(release);
+  const { release, clusters } = ctx;
+  const key = clusterKey(release);
   const result = await catchTargetErrors(release, async () => {
     const denied = checkGrants(ctx, release);
     if (denied) return denied;
@@ -184,7 +188,8 @@ async function useTarget<T>(
  */
 async function orphanObjects(entries: readonly ManagedEntry[], ctx: FinalizeContext): Promise<void> {
   if (entries.length === 0) return;
-  const { release, events, signal } = ctx, { name } = release.spec.cluster;
+  const { release, events, signal } = ctx;
+  const { name } = release.spec.cluster;
   let remaining = entries.length;
   try {
     const target = await getTarget(ctx);
@@ -198,7 +203,8 @@ async function orphanObjects(entries: readonly ManagedEntry[], ctx: FinalizeCont
 }
 
 async function deleteInventory(inventory: ReleaseInventory, client: KubeClient, signal: AbortSignal): Promise<void> {
-  const { uid } = inventory.metadata, options = { signal, ...(uid ? { preconditions: { uid } } : {}) };
+  const { uid } = inventory.metadata;
+  const options = { signal, ...(uid ? { preconditions: { uid } } : {}) };
   await ignoreNotFound(client.delete(RELEASE_INVENTORIES, toObjectKey(inventory.metadata), options));
 }
 

@@ -31,7 +31,8 @@ async function retire(
   ctx: UninstallContext & Uses<"status">,
 ): Promise<{ blocked: Blocked; retirement: "InProgress" | "Done"; action: ActionProgress }> {
   const { release, status, inventory, writer } = ctx;
-  const { name } = release.spec.cluster, entries = managedEntries(inventory());
+  const { name } = release.spec.cluster;
+  const entries = managedEntries(inventory());
   const progress = (own: ActionProgress): ActionProgress =>
     status.lifecycle?.action === "Retire"
       ? own

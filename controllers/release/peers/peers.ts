@@ -77,7 +77,8 @@ export class PeerReleases {
       .filter((other) => keyOf(other) !== own && (includeUninstalling || !isDeletedOrRetired(other)))
       .filter((other) => !other.spec.observeOnly)
       .map((other) => {
-        const key = keyOf(other), last = this.#lastRendered.get(key);
+        const key = keyOf(other);
+        const last = this.#lastRendered.get(key);
         const isOld = (last?.generation ?? 0) < (other.metadata.generation ?? 0);
         return {
           release: other,
@@ -89,7 +90,8 @@ export class PeerReleases {
 
   /** Whether the peer has rendered the newest revision of its source with its current spec. */
   isUpToDate({ release, lastRendered }: Peer): boolean {
-    const { status } = release, artifact = getSourceArtifact(release, this.deps.sources);
+    const { status } = release;
+    const artifact = getSourceArtifact(release, this.deps.sources);
     // The status of a restored peer says nothing about the current revision.
     if (getRestoreState(release) && !(artifact && lastRendered)) return false;
     if (!artifact) return status?.renderRef !== undefined;

@@ -75,7 +75,8 @@ Deno.test("PeerReleases.of(): returns the remaining peers with the entries of th
     ...release("gone"),
     metadata: { name: "gone", namespace: "n", deletionTimestamp: "x" },
   } as Release;
-  const subject = release("a"), b = release("b");
+  const subject = release("a");
+  const b = release("b");
   const { peers } = setUp([subject, b, terminating, release("retired", { desiredState: "Retired" })], {
     "n/b": { inventory: [entry("old", "r0"), entry("new", "r")] } as unknown as ReleaseInventory,
   });

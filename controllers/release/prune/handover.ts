@@ -69,7 +69,8 @@ export async function handOver(
   const names = new Map(others.map((peer) => [keyOf(peer.release), peer.release]));
   const handedOver = new Map<string, string[]>();
   await forEachLimit(stale.filter((entry) => decisions.has(entryId(entry))), async (entry) => {
-    const id = entryId(entry), name = (decisions.get(id) as { to: string }).to;
+    const id = entryId(entry);
+    const name = (decisions.get(id) as { to: string }).to;
     try {
       const location = await locateEntry(entry, target);
       const options = { ...impersonation(release), signal, to: names.get(name)! };
@@ -155,7 +156,8 @@ export async function decideHandovers(
     if (behind || next) awaited.push(peer);
     others.push({ name: keyOf(other), ids: listEntryIds(peer), behind, next });
   }
-  const key = keyOf(release), result = planHandover(new Set(stale.map(entryId)), others, waits);
+  const key = keyOf(release);
+  const result = planHandover(new Set(stale.map(entryId)), others, waits);
   const isBehind = others.some((claims) => claims.behind);
   const keys = awaited.map((peer) => keyOf(peer.release)).filter((k) =>
     !isBehind || others.some((claims) => claims.name === k && claims.behind)
@@ -207,12 +209,15 @@ export function describeWaits(
   decisions: ReadonlyMap<string, HandoverDecision>,
   revision: string,
 ): { pending: string[]; held: string[] } {
-  const pending: string[] = [], held: string[] = [];
+  const pending: string[] = [];
+  const held: string[] = [];
   const byDecision = Map.groupBy(entries, (entry) => JSON.stringify(decisions.get(entryId(entry))));
   for (const group of byDecision.values()) {
-    const decision = decisions.get(entryId(group[0]!)), names = formatList(group.map(formatObjectRef));
+    const decision = decisions.get(entryId(group[0]!));
+    const names = formatList(group.map(formatObjectRef));
     if (!decision || "to" in decision) continue;
-    const { waitsFor, reason } = decision, cause = DELAY_MESSAGES[reason] ?? `it reports ${reason}`;
+    const { waitsFor, reason } = decision;
+    const cause = DELAY_MESSAGES[reason] ?? `it reports ${reason}`;
     const text =
       `${names} waits for Release ${waitsFor} to take it over or proceed without it at ${revision} (${cause})`;
     const fix =

@@ -93,7 +93,8 @@ export async function checkPruneLimit(
   entries: readonly ManagedEntry[],
   options: RemoveOptions,
 ): Promise<PruneResult | undefined> {
-  const { release, status, rendered } = ctx, { maxPrune } = release.spec;
+  const { release, status, rendered } = ctx;
+  const { maxPrune } = release.spec;
   const before = Math.max(options.manifests.count, entries.length);
   const isFleet = (entry: ManagedEntry) => isFleetObject(release, entry);
   const mayExceed = entries.some(isFleet) || isOverLimit(entries.length, before, maxPrune);
@@ -134,7 +135,8 @@ async function pruneWithBackoff(
   items: readonly ApplyItem[],
   entries: readonly ManagedEntry[],
 ): Promise<PruneResult> {
-  const { release: { metadata, spec }, pruneCache, status, now } = ctx, cached = pruneCache.pruning;
+  const { release: { metadata, spec }, pruneCache, status, now } = ctx;
+  const cached = pruneCache.pruning;
   if (entries.length === 0) return { removed: new Set(), pending: [], held: [] };
   const id = [pruneToken(status), metadata.generation, metadata.annotations?.[SYNC_REQUESTED_AT], entries.length]
     .join();
@@ -142,8 +144,8 @@ async function pruneWithBackoff(
   else if (now < cached.until) {
     return { ...cached.result, requeueAfter: cached.result.requeueAfter && cached.until - now };
   }
-  const result = await pruneEntries(ctx, items, entries),
-    until = now + (result.requeueAfter ?? durationMs(spec.interval));
+  const result = await pruneEntries(ctx, items, entries);
+  const until = now + (result.requeueAfter ?? durationMs(spec.interval));
   pruneCache.pruning = result.removed.size === 0 ? { id, until, result } : undefined;
   return result;
 }

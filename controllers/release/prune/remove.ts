@@ -52,15 +52,18 @@ export async function removeEntries(
   options: RemoveOptions,
 ): Promise<Removal> {
   const removal: Removal = { done: [], orphaned: new Map(), pending: [], held: [], failed: false };
-  const deleting = new Set(entries.map(entryId)), deferred = new Map<ManagedEntry, Denial>();
+  const deleting = new Set(entries.map(entryId));
+  const deferred = new Map<ManagedEntry, Denial>();
   const scope = deletionScope(ctx, options.cause, deleting, options.desired ?? []);
-  let started = 0, mustWait = false;
+  let started = 0;
+  let mustWait = false;
   for (const group of groupForDeletion(entries)) {
     const guard = new DeletionGuard(scope);
     await forEachLimit(group, async (entry) => {
       if (started - deferred.size >= MAX_DELETIONS) return;
       started++;
-      const name = formatObjectRef(entry), content = findContent(entry, deferred.keys());
+      const name = formatObjectRef(entry);
+      const content = findContent(entry, deferred.keys());
       const outcome: Outcome = content
         ? { kind: deferred.get(content)!.kind, reason: `${formatObjectRef(content)} would be deleted with it` }
         : await removeEntry(ctx, entry, guard, options);
@@ -80,7 +83,8 @@ export async function removeEntries(
     });
     if (mustWait) break;
   }
-  const guard = new DeletionGuard(scope), hasHeld = deferred.values().some(({ kind }) => kind === "hold");
+  const guard = new DeletionGuard(scope);
+  const hasHeld = deferred.values().some(({ kind }) => kind === "hold");
   for (const [entry, first] of deferred) {
     // Check a waiting object again. If the guard holds the workload that it waits for, those pods will never terminate.
     const rechecked = hasHeld && first.kind === "wait" ? await removeEntry(ctx, entry, guard, options, true) : first;
@@ -149,8 +153,8 @@ async function removeEntry(
 ): Promise<Outcome> {
   const redact = async (text: string): Promise<string> => (await loadRedactor(client, release, entry.renderRef))(text);
   async function attempt(): Promise<RemoveOutcome> {
-    const location = await locateEntry(entry, target),
-      options = { guard, manifest: manifests.find(entry), dryRun, signal };
+    const location = await locateEntry(entry, target);
+    const options = { guard, manifest: manifests.find(entry), dryRun, signal };
     if (!location) return { kind: "gone" };
     const remediation = cause === "prune" ? release.status?.remediation : undefined;
     return await checkRollbackHold({ target, signal }, remediation, location) ??

@@ -30,13 +30,14 @@ export async function removeAll(
 ): Promise<PendingRemoval | undefined> {
   const { release, pruneCache, client, events } = ctx;
   // Each retirement starts with an empty cache, because a partly retired Release may have been resumed in between.
-  const { deletionTimestamp, generation } = release.metadata,
-    uninstallId = deletionTimestamp ?? `generation ${generation}`;
+  const { deletionTimestamp, generation } = release.metadata;
+  const uninstallId = deletionTimestamp ?? `generation ${generation}`;
   if (pruneCache.removed.uninstallId !== uninstallId) {
     pruneCache.removed = { uninstallId, ids: new Set() };
     pruneCache.deletionPolls = 0;
   }
-  const { ids } = pruneCache.removed, remaining = () => all.filter((entry) => !ids.has(entryId(entry)));
+  const { ids } = pruneCache.removed;
+  const remaining = () => all.filter((entry) => !ids.has(entryId(entry)));
   // Objects in the hub stay, with their owner labels, so that recreating or resuming the Release adopts them again.
   const inHub = remaining().filter((entry) => goesToHub(release, entry.group));
   for (const entry of inHub) ids.add(entryId(entry));

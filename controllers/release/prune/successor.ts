@@ -31,9 +31,11 @@ export function waitForSuccessors(
   ctx: Uses<"release" | "peers" | "now" | "wallTime" | "hookCache">,
   hasHooks: boolean,
 ): Blocked | undefined {
-  const { release, peers, now, hookCache } = ctx, { spec, metadata: { generation } } = release;
+  const { release, peers, now, hookCache } = ctx;
+  const { spec, metadata: { generation } } = release;
   if (spec.pruneHandover !== "Wait") return undefined;
-  const others = peers.list(release), unrendered = others.filter(isUnrendered).map((peer) => peer.release);
+  const others = peers.list(release);
+  const unrendered = others.filter(isUnrendered).map((peer) => peer.release);
   const isCopy = (other: Release) => equalJson([spec.source, spec.render], [other.spec.source, other.spec.render]);
   const certain = unrendered.filter((other) => isSameHelmRelease(release, other) || isCopy(other)).map(keyOf);
   const possible = unrendered.filter(({ status = {} }) => conditionStatus(status, "Applied") !== "False").map(keyOf);
@@ -59,7 +61,8 @@ export async function findClaims(
   { release, peers, client }: Uses<"release" | "peers" | "client">,
   objects: readonly EntryKey[],
 ): Promise<Map<string, string>> {
-  const claims = new Map<string, string>(), ids = new Set(objects.map(entryId));
+  const claims = new Map<string, string>();
+  const ids = new Set(objects.map(entryId));
   for (const { release: other, entries } of peers.list(release)) {
     const next = other.status?.next && await loadStoredObjects(other.status.next.renderRef, other, client);
     const claimed = [...entries(), ...(next ? objects.filter(createManifestFinder(next, other)) : [])];
@@ -78,7 +81,8 @@ export function findPendingPeers({ release, peers, wallTime }: Uses<"release" | 
   if (release.spec.pruneHandover !== "Wait") return [];
   const requestedAt = release.metadata.deletionTimestamp ?? release.status?.lifecycle?.requestedAt;
   return peers.list(release).filter((peer) => {
-    const other = peer.release, { metadata, spec, status } = other;
+    const other = peer.release;
+    const { metadata, spec, status } = other;
     if (spec.pin || !peers.sourceOverlap(release, other) || peers.isUpToDate(peer)) return false;
     const applied = findCondition(status?.conditions, "Applied");
     if (!applied || !isCurrent(applied, { metadata })) return true;

@@ -46,7 +46,9 @@ export async function resolveDependencies(
   release: Release,
   ctx: ChartsContext,
 ): Promise<Source | Blocked> {
-  const { artifact, path } = source, { render } = release.spec, folder = cleanPath(path);
+  const { artifact, path } = source;
+  const { render } = release.spec;
+  const folder = cleanPath(path);
   let known: Map<string, Dependency> | undefined;
   const findEntry = (dependency: MissingDependency) => {
     known ??= new Map(ctx.getSourceObject()?.status?.dependencies?.map((entry) => [getDependencyKey(entry), entry]));
@@ -57,7 +59,8 @@ export async function resolveDependencies(
     if (digest === undefined || reason !== undefined) return undefined;
     return { digest, revision, lastUpdateTime, ...(url === undefined ? {} : { url }) };
   };
-  let subcharts: readonly MissingDependency[] = [], referenced: readonly MissingDependency[];
+  let subcharts: readonly MissingDependency[] = [];
+  let referenced: readonly MissingDependency[];
   try {
     if (render.type === "Auto" || render.type === "Helm") subcharts = await ctx.missingDependencies.get(artifact, path);
     referenced = await ctx.missingDependencies.getRemotes(artifact, path, render, findFetched);
@@ -71,7 +74,8 @@ export async function resolveDependencies(
   for (const { type, name, repository } of referenced) {
     const check = (url: string) => ctx.grant && checkRemoteUrl(ctx.grant, url, type ? undefined : name);
     // A URL that may be a directory of a repository is also allowed by the URL of that repository.
-    const location = repository.split("?")[0]!, root = type === "Resource" ? parseGitUrl(location)?.url : undefined;
+    const location = repository.split("?")[0]!;
+    const root = type === "Resource" ? parseGitUrl(location)?.url : undefined;
     const denied = check(root ?? location) && check(location);
     if (denied) return new Blocked("NotGranted", denied);
   }

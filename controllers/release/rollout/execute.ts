@@ -21,7 +21,8 @@ import { nextStep, type ObjectState, type RolloutState, type Step } from "./plan
 import { findUnusableHealth } from "./usable_health.ts";
 
 /** A rollout yields after this many objects or this time, so that it reports progress and a newer commit can supersede it. */
-const MAX_OBJECTS_PER_RECONCILE = 250, MAX_APPLY_MS = PROGRESS_DELAY_MS;
+const MAX_OBJECTS_PER_RECONCILE = 250;
+const MAX_APPLY_MS = PROGRESS_DELAY_MS;
 
 export interface Execution {
   /** The step at which the execution stopped. */
@@ -40,11 +41,14 @@ export async function executePlan(
   items: readonly ApplyItem[],
   stale: StaleObjects,
 ): Promise<Execution> {
-  const { status, applyCache: { results } } = ctx, isDone = hasSucceeded(status);
-  let healthPoll = await recheckHealth(ctx, items), pruned: PruneResult | undefined;
+  const { status, applyCache: { results } } = ctx;
+  const isDone = hasSucceeded(status);
+  let healthPoll = await recheckHealth(ctx, items);
+  let pruned: PruneResult | undefined;
   let budget = isDone ? Infinity : MAX_OBJECTS_PER_RECONCILE;
   const deadline = isDone ? Infinity : ctx.startedAt + MAX_APPLY_MS;
-  const inventory = ctx.inventory(), entries = entriesById(inventory);
+  const inventory = ctx.inventory();
+  const entries = entriesById(inventory);
   for (;;) {
     const state = describeObjects(ctx, items, entries);
     const hooks = await checkHooks(ctx, state.objects.every((o) => o.sent === "accepted" && o.isHealthy));
@@ -52,7 +56,8 @@ export async function executePlan(
     const next = nextStep({ ...state, hooks: hooks.all, stale: staleCount, isDone });
     if (next.do === "apply" && budget > 0) {
       const wave = items.filter((item) => item.wave === next.wave);
-      const unsent = wave.filter((item) => !results.has(item.id)), deferred = new Set(unsent.slice(budget));
+      const unsent = wave.filter((item) => !results.has(item.id));
+      const deferred = new Set(unsent.slice(budget));
       const batch = wave.filter((item) => !deferred.has(item));
       budget -= unsent.length;
       await sendObjects(ctx, findPrerequisites(batch, items).filter((item) => item.wave > next.wave), entries);
@@ -99,7 +104,8 @@ function describeObjects(
   const { release: { spec }, status, applyCache, rendered } = ctx;
   const unusable = findUnusableHealth(ctx, entries.values(), rendered.renderRef);
   const objects = items.map((item): ObjectState => {
-    const result = applyCache.results.get(item.id), entry = entries.get(item.id);
+    const result = applyCache.results.get(item.id);
+    const entry = entries.get(item.id);
     const isAssessed = entry?.assessedRenderRef === rendered.renderRef && !unusable.has(item.id);
     return {
       ...entryKey(item),

@@ -16,7 +16,8 @@ export async function writeInventory(
   items: readonly ApplyItem[],
 ): Promise<StaleObjects> {
   const { release, rendered: { digest, revision, renderRef, isFallback } } = ctx;
-  const known = await loadOrRecoverEntries(ctx), unchanged = await findUnchangedManifests(ctx, items, known);
+  const known = await loadOrRecoverEntries(ctx);
+  const unchanged = await findUnchangedManifests(ctx, items, known);
   const { entries, stale } = planInventory(renderRef, items, known);
   const marked = entries.map((entry) => ({
     ...entry,

@@ -43,11 +43,13 @@ export function rolloutEntries(
   inventory: ReleaseInventory | undefined,
   renderRef: string,
 ): RolloutEntry[] {
-  const { status, applyCache: { results } } = ctx, recorded = inventory?.inventory ?? [];
+  const { status, applyCache: { results } } = ctx;
+  const recorded = inventory?.inventory ?? [];
   const unusable = findUnusableHealth(ctx, recorded, renderRef);
   const degraded = new Set(status.degradedBeforeRollout);
   const entries = items.map((item) => {
-    const result = results.get(item.id), applied = result?.state === "accepted";
+    const result = results.get(item.id);
+    const applied = result?.state === "accepted";
     const degradedBeforeRollout = degraded.has(item.id) && !(applied && result.modified);
     return { ...entryKey(item), wave: item.wave, applied, degradedBeforeRollout };
   });
@@ -69,7 +71,8 @@ export function toRolloutResult(
   >,
   { hooks, pruning, isTransient, ...result }: Observations,
 ): RolloutResult {
-  const { release: { spec }, status, now, applyCache: { results } } = ctx, { applied, entries } = result;
+  const { release: { spec }, status, now, applyCache: { results } } = ctx;
+  const { applied, entries } = result;
   const hasStarted = (wave: number) => entries.some((entry) => entry.wave === wave && results.has(entryId(entry)));
   const waves = computeWaves(entries, status.waves ?? [], now, hasStarted);
   const isRunning = rolloutStatus(status) === "Unknown";

@@ -51,14 +51,15 @@ export async function reconcileRollout(ctx: RolloutContext, desired: DesiredStat
   if (blocked) return blocked;
   const missingCrds = plan.scope !== "Drifted" && cache.results.size === 0 ? await installCrds(ctx) : undefined;
   if (missingCrds) return missingCrds;
-  const withHooks = { ...ctx, ...rolloutHookContext(ctx) },
-    conflict = await checkOwnershipBeforeHooks(withHooks, items);
+  const withHooks = { ...ctx, ...rolloutHookContext(ctx) };
+  const conflict = await checkOwnershipBeforeHooks(withHooks, items);
   if (conflict) return conflict;
 
   const countAccepted = () => items.filter((item) => cache.isAccepted(item.id)).length;
   const acceptedBefore = countAccepted();
   const correction = corrects ? await correctDrift(ctx, items) : undefined;
-  const execution = await executePlan(withHooks, items, stale), { next, hooks, pruned } = execution;
+  const execution = await executePlan(withHooks, items, stale);
+  const { next, hooks, pruned } = execution;
   const summary = summarizeApply(items, cache.results, revision, describeWait(next));
 
   const hasFailures = cache.results.size > countAccepted();

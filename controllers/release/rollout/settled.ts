@@ -13,7 +13,9 @@ export function evaluateSettled(
   { settledRef: renderRef, source }: SettledState,
   isFallback: boolean,
 ): RolloutResult {
-  const { release, peers, driftCache } = ctx, { digest, revision } = source, inventory = ctx.inventory();
+  const { release, peers, driftCache } = ctx;
+  const { digest, revision } = source;
+  const inventory = ctx.inventory();
   if (digest !== undefined && !isFallback) {
     peers.recordRender(keyOf(release), { generation: release.metadata.generation, digest, revision, renderRef });
   }

@@ -68,7 +68,8 @@ export function statusEvents({ status: before = {}, spec }: Release, after: Rele
 }
 
 function findChangedCondition(type: string, before: ReleaseStatus | undefined, after: ReleaseStatus) {
-  const a = findCondition(before?.conditions, type), b = findCondition(after.conditions, type);
+  const a = findCondition(before?.conditions, type);
+  const b = findCondition(after.conditions, type);
   // A result that was hidden while a Render waited for a sync is not new.
   if (a?.reason === "WaitingForSync" && b?.reason === "Succeeded" && before?.renderRef === after.renderRef) return;
   return b && (a?.status !== b.status || a.reason !== b.reason) ? b : undefined;

@@ -10,7 +10,8 @@ import type { StatusBuilder } from "./builder.ts";
 export function migrateStatus({ release, status, wallTime }: StatusBuilder): void {
   const active = activeRender(status);
   if (!active || status.appliedOverrides !== undefined) return;
-  const applied = findCondition(status.conditions, "Applied"), { reason = "" } = applied ?? {};
+  const applied = findCondition(status.conditions, "Applied");
+  const { reason = "" } = applied ?? {};
   const request = release.metadata.annotations?.[SYNC_REQUESTED_AT];
   // Version 0.1.0 recorded no handled sync requests and never requested a fetch, so only one with a fetch is new.
   if (!pendingFetchRequest(release)) status.handledSyncRequest = request;

@@ -26,7 +26,9 @@ const MAX_MESSAGE = 1024;
 
 /** Starts over if a user asks for another attempt. After a rollback, the record stays until that attempt starts. */
 export function recordAttemptRequest(builder: StatusBuilder): void {
-  const { release, status, wallTime } = builder, { remediation } = status, policy = release.spec.remediation;
+  const { release, status, wallTime } = builder;
+  const { remediation } = status;
+  const policy = release.spec.remediation;
   recordLastSuccess(builder);
   if (!remediation || status.observedSince) return void delete status.remediation;
   const isRequested = isExplicitSync(builder) || remediation.settings !== rolloutSettingsDigest(release) ||
@@ -59,7 +61,9 @@ export function recordRemediation(
   verdict: RolloutVerdict | undefined,
   isHealthStale: boolean,
 ): number | undefined {
-  const { release, status, now, wallTime } = builder, { spec } = release, reason = outcome.blocked?.reason ?? "";
+  const { release, status, now, wallTime } = builder;
+  const { spec } = release;
+  const reason = outcome.blocked?.reason ?? "";
   if (status.observedSince || (getRestoreState(release) && !outcome.rollout)) {
     return undefined;
   }
@@ -81,9 +85,10 @@ export function recordRemediation(
   cancelSchedule(status);
   if (result !== "False") return undefined;
 
-  const remediation = status.remediation = describeFailure(builder, outcome, verdict),
-    { retries = 0 } = spec.remediation!;
-  const isRetry = retries < 0 || remediation.retries < retries, target = findRollbackTarget(status);
+  const remediation = status.remediation = describeFailure(builder, outcome, verdict);
+  const { retries = 0 } = spec.remediation!;
+  const isRetry = retries < 0 || remediation.retries < retries;
+  const target = findRollbackTarget(status);
   if (!isRetry && !target) return undefined;
   // The delay before a rollback lets a briefly degraded object recover.
   const dueAt = wasDue ?? rfc3339(now + backoffDelay(isRetry ? remediation.retries : 0, BACKOFF));
@@ -122,7 +127,8 @@ function describeFailure(
   { blocked, inputs, attemptedRevision }: Outcome,
   verdict: RolloutVerdict | undefined,
 ): Remediation {
-  const { release, status, now } = builder, last = status.history!.at(-1)!;
+  const { release, status, now } = builder;
+  const last = status.history!.at(-1)!;
   const { renderRef, revision } = last;
   const { reason, message = "" } = verdict ?? { reason: last.result, message: last.message };
   const before = status.remediation?.renderRef === renderRef ? status.remediation : undefined;
@@ -154,7 +160,8 @@ function findRollbackTarget(status: ReleaseStatus): Remediation["rollback"] {
 
 /** Reports the failed revision and the state of the rollback in `Applied`, unless its reason concerns something else. */
 function reportRollback(builder: StatusBuilder, { rollout }: Outcome): void {
-  const { reason, message } = describeRollback(builder.status)!, applied = builder.condition("Applied");
+  const { reason, message } = describeRollback(builder.status)!;
+  const applied = builder.condition("Applied");
   if (!isRollbackReason(applied?.reason)) return;
   const progress = rollout && reason !== "RollbackFailed" ? `. Rollback: ${rollout.verdict.message}` : "";
   builder.setApplied(reason, message + progress);
@@ -162,7 +169,8 @@ function reportRollback(builder: StatusBuilder, { rollout }: Outcome): void {
 
 /** Tracks the Render to return to, because the history is short and replaces the entry of a repeated rollout. */
 function recordLastSuccess({ release, status }: StatusBuilder): void {
-  const { history = [], lastSuccessfulRenderRef: recorded } = status, last = history.at(-1);
+  const { history = [], lastSuccessfulRenderRef: recorded } = status;
+  const last = history.at(-1);
   // What succeeded before the latest installation is not on this cluster.
   const installedAt = history.findLastIndex((row) => row.action === "Install" || row.clusterReplaced);
   const isValid = last?.result !== "Succeeded" && (installedAt < history.length - 1 || recorded === last?.renderRef);

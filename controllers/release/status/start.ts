@@ -83,7 +83,8 @@ function openRollout(
   { plan, rendered, items, action }: DesiredState,
   clusterReplaced: boolean,
 ): void {
-  const { status } = builder, { revision, valuesRevision, renderRef, pinnedBy: by } = rendered;
+  const { status } = builder;
+  const { revision, valuesRevision, renderRef, pinnedBy: by } = rendered;
   const reopened = plan.rollout === "Reevaluate" ? status.history?.at(-1) : undefined;
   const completesInstall = action !== "Install" && isPostInstallPending(status, renderRef, inventory());
   const artifact = release.spec.source.git && repositories.get(sourceObjectKey(release))?.status?.artifact;

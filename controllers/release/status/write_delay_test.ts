@@ -35,7 +35,8 @@ const writeDelay = (throttle: WriteThrottle, written: Release, next: ReleaseStat
   throttle.delay("a", selectControllerDelay(written.status ?? {}, next), now);
 
 Deno.test("the controller's write delay: a change of counts is delayed for at most five seconds", () => {
-  const throttle = new WriteThrottle(), written = release(APPLIED);
+  const throttle = new WriteThrottle();
+  const written = release(APPLIED);
   const counted = withChanges({
     waves: wave(3),
     conditions: [APPLIED.conditions![0]!, condition("RolloutSucceeded", "Unknown", "Progressing", "3 of 4")],

@@ -9,7 +9,9 @@ import { enqueueOnDependencyChange } from "./dependents.ts";
 
 Deno.test("a status write enqueues the dependents, but never its own Release, also in a cycle", async () => {
   await using system = await startSystem({ clusters: [], flags: { role: ["apiserver"] } });
-  const abort = new AbortController(), { client } = system, enqueued: string[] = [];
+  const abort = new AbortController();
+  const { client } = system;
+  const enqueued: string[] = [];
   const a = await system.addRelease("a", { spec: { dependsOn: [{ name: "a" }, { name: "b" }] } });
   await system.addRelease("b", { spec: { dependsOn: [{ name: "a" }] } });
   await system.addRelease("unrelated");
@@ -19,7 +21,8 @@ Deno.test("a status write enqueues the dependents, but never its own Release, al
   try {
     await releases.whenSynced();
     enqueueOnDependencyChange(releases, (key) => enqueued.push(key));
-    const status = { source: { revision: "main@sha1:0002" } }, options = { subresource: "status" };
+    const status = { source: { revision: "main@sha1:0002" } };
+    const options = { subresource: "status" };
     enqueued.length = 0;
     await client.update<Release>(RELEASES, { ...a, status }, options);
     await eventually(() => releases.get("default/a")?.status?.source && enqueued.length > 0, { timeout: 60_000 });

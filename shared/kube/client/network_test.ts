@@ -57,7 +57,8 @@ Deno.test("P14 a kubeconfig uses its proxy-url, or else HTTPS_PROXY", async () =
   await using server = await listenOnLoopback(http2.createSecureServer(tls, (_, response) => response.end("ok")));
   await using company = await startProxy("http");
   await using own = await startProxy("socks5");
-  const address = `api.localhost:${server.port}`, options = { label: "x", env: { HTTPS_PROXY: company.url } };
+  const address = `api.localhost:${server.port}`;
+  const options = { label: "x", env: { HTTPS_PROXY: company.url } };
   const cluster = { server: `https://${address}`, "certificate-authority-data": btoa(authority.ca) };
   assert.equal(await getText(kubeconfigTransport(kubeconfig(cluster), options)), "ok");
   assert.equal(await getText(kubeconfigTransport(kubeconfig({ ...cluster, "proxy-url": own.url }), options)), "ok");
@@ -87,8 +88,10 @@ Deno.test("P11 an exec plugin receives the cluster's exec extension as spec.clus
   await using server = await listenOnLoopback(http.createServer((request, response) => {
     response.end(atob(request.headers.authorization!.slice("Bearer ".length)));
   }));
-  const apiVersion = "client.authentication.k8s.io/v1", config = { audience: "prod", regions: ["a"], debug: true };
-  const status = '{"token":"%s"}', token = `"$(printf %s "$KUBERNETES_EXEC_INFO" | base64 | tr -d '\\n')"`;
+  const apiVersion = "client.authentication.k8s.io/v1";
+  const config = { audience: "prod", regions: ["a"], debug: true };
+  const status = '{"token":"%s"}';
+  const token = `"$(printf %s "$KUBERNETES_EXEC_INFO" | base64 | tr -d '\\n')"`;
   const script = `printf '{"apiVersion":"${apiVersion}","kind":"ExecCredential","status":${status}}' ${token}`;
   const url = `http://127.0.0.1:${server.port}`;
   const extensions = [{ name: "other", extension: {} }, {
@@ -134,7 +137,8 @@ const LIMITS = { objectBytes: 2 ** 17, pageBytes: 2 ** 18, values: 1000, listByt
 
 for (const protocol of ["h2", "http"] as const) {
   Deno.test(`P4 an endless response over ${protocol} fails with the server and the limit`, async () => {
-    let status = 200, open = 0;
+    let status = 200;
+    let open = 0;
     const handler: http.RequestListener = (_, response) => {
       open++;
       response.on("close", () => open--).writeHead(status, { "retry-after": "0" });
@@ -171,7 +175,8 @@ Deno.test("P4 the number of JSON values is limited, and text in strings does not
 });
 
 Deno.test("P4 a list of large objects is read in smaller pages, up to a total size and count", async () => {
-  let item = { metadata: { name: "x".repeat(30_000) } }, isEmpty = false;
+  let item = { metadata: { name: "x".repeat(30_000) } };
+  let isEmpty = false;
   const handler: http.RequestListener = (request, response) => {
     const query = new URL(request.url!, "http://localhost").searchParams;
     if (query.has("watch")) return writeEndlessly(response, `${JSON.stringify({ type: "ADDED", object: item })}\n`);
@@ -202,7 +207,8 @@ Deno.test("P4 events after the initial ones do not count toward the limits of a 
 });
 
 Deno.test("P19 the client waits until the date in Retry-After", async () => {
-  const clock = new FakeClock(), delays: number[] = [];
+  const clock = new FakeClock();
+  const delays: number[] = [];
   const handler: http.RequestListener = (_, response) => {
     const headers = { date: "Fri, 01 Jan 2027 00:00:00 GMT", "retry-after": "Fri, 01 Jan 2027 00:00:07 GMT" };
     response.writeHead(delays.includes(7000) ? 200 : 429, headers).end("{}");

@@ -105,7 +105,8 @@ export class TargetReader {
   }
 
   async #fetch({ client }: ReadableTarget, resource: Resource, request: ReadRequest): Promise<JsonObject> {
-    const { apiVersion, kind, name, ...selection } = request, options = impersonation(this.release);
+    const { apiVersion, kind, name, ...selection } = request;
+    const options = impersonation(this.release);
     if (request.isProbe) {
       const live = await client.get<Unstructured>(resource, { namespace: request.namespace, name });
       // Omit resourceVersion and managedFields, which change with every status update.

@@ -248,9 +248,10 @@ const scenarios: Record<string, (s: Scenario) => Promise<void>> = {
       manifest("ConfigMap", "hook", {}, { annotations: { "argocd.argoproj.io/hook": "PreSync" } }),
     ]);
     await settle(async () => assert.match(await s.kubectl("get endpoints/web --show-labels"), /release-uid/));
-    const release = await s.system.release(s.id),
-      deleted = { ...release, metadata: { namespace: NS, name: "deleted", uid: "1" } };
-    const inNamespace = { namespace: s.id }, accounts = targetResource("", "v1", "serviceaccounts", "ServiceAccount");
+    const release = await s.system.release(s.id);
+    const deleted = { ...release, metadata: { namespace: NS, name: "deleted", uid: "1" } };
+    const inNamespace = { namespace: s.id };
+    const accounts = targetResource("", "v1", "serviceaccounts", "ServiceAccount");
     await s.real.client.create(CONFIG_MAPS, withOwnerLabel(manifest("ConfigMap", "copy", {}, inNamespace), release), {
       fieldManager: "kubectl-create",
     });

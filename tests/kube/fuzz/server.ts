@@ -75,7 +75,8 @@ export async function startFuzzTarget(plant?: string): Promise<FuzzTarget> {
     stdout: "piped",
     stderr: "piped",
   }).spawn();
-  let log = "", logOffset = 0;
+  let log = "";
+  let logOffset = 0;
   let end: string | undefined;
   const ready = Promise.withResolvers<boolean>();
   const read = async (stream: ReadableStream<Uint8Array<ArrayBuffer>>) => {
@@ -99,7 +100,8 @@ export async function startFuzzTarget(plant?: string): Promise<FuzzTarget> {
     await stop();
     throw new Error(`Cannot start the server under test:\n${log}`);
   }
-  const admin = await readCredentials(join(dir, "kubeconfig")), view = await readCredentials(join(dir, "view"));
+  const admin = await readCredentials(join(dir, "kubeconfig"));
+  const view = await readCredentials(join(dir, "view"));
   const proc = `/proc/${child.pid}`;
   const client = new HttpClient(admin, () => port, undefined, 30_000);
   return {

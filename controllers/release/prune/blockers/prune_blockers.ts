@@ -36,8 +36,10 @@ export async function pruneBlockers(
   const { release, pruneCache, applyCache } = ctx;
   const entries = stale.entries.filter((entry) => !stale.handoverErrors.has(entryId(entry)));
   if (entries.length === 0 || !release.spec.prune || !canCheckPeers(ctx.rendered)) return undefined;
-  const ids = new Set(awaited.map(entryId)), reader = new ClusterReader(ctx.target, ctx.signal);
-  const blocked = new Map<ApplyItem, ManagedEntry[]>(), workloads = entries.filter(isWorkload);
+  const ids = new Set(awaited.map(entryId));
+  const reader = new ClusterReader(ctx.target, ctx.signal);
+  const blocked = new Map<ApplyItem, ManagedEntry[]>();
+  const workloads = entries.filter(isWorkload);
   let requeueAfter: number | undefined;
   for (const item of items.filter(({ id, resource }) => resource && ids.has(id))) {
     const isStarting = applyCache.isAccepted(item.id) && isWorkload(item) && workloads.length > 0;
@@ -65,7 +67,8 @@ async function findApplyBlockers(
   stale: readonly ManagedEntry[],
   reader: ClusterReader,
 ): Promise<ManagedEntry[]> {
-  const { release, target, signal, applyCache } = ctx, result = applyCache.results.get(item.id);
+  const { release, target, signal, applyCache } = ctx;
+  const result = applyCache.results.get(item.id);
   const entries = stale.filter(({ group, kind }) => group === item.group && kind === item.kind);
   if (result?.state !== "failed" || entries.length === 0) return [];
   const successor = desiredObject(item.object, release, item.resource!);
@@ -75,7 +78,8 @@ async function findApplyBlockers(
   // The cached message may be masked or shortened, but a dry run does not allocate cluster IPs.
   const message = await dryRun(successor) ?? result.detail;
   if (!isConflictMessage(message)) return [];
-  const live = await readLive(ctx, entries, reader), candidates = [...live.keys()];
+  const live = await readLive(ctx, entries, reader);
+  const candidates = [...live.keys()];
   const holders = await findValueHolders(successor, message, candidates, dryRun);
   if (holders.length > 0) return holders.map((object) => live.get(object)!);
   if (live.size < entries.length && applyCache.retry.attempts < MAX_SETTLING_ATTEMPTS) {
@@ -121,7 +125,8 @@ async function removeBlockers(
   stale: readonly ManagedEntry[],
   blocked: ReadonlyMap<ApplyItem, ManagedEntry[]>,
 ): Promise<{ notes: string[]; limit?: PruneResult }> {
-  const { release, client, events, rendered, applyCache } = ctx, notes: string[] = [];
+  const { release, client, events, rendered, applyCache } = ctx;
+  const notes: string[] = [];
   const options: RemoveOptions = {
     cause: "prune",
     manifests: await loadLastManifests(stale, release, client),
@@ -131,7 +136,8 @@ async function removeBlockers(
   const limit = await checkPruneLimit(ctx, stale.filter((entry) => !decisions.has(entryId(entry))), options);
   if (limit) return { notes, limit };
   for (const [item, blockers] of blocked) {
-    const names = formatList(blockers.map(formatObjectRef)), conflict = `${names} blocks ${formatObjectRef(item)}`;
+    const names = formatList(blockers.map(formatObjectRef));
+    const conflict = `${names} blocks ${formatObjectRef(item)}`;
     const outcomes = [...(await previewRemoval(ctx, blockers, options)).values()];
     const denials = outcomes.flatMap((outcome) =>
       "reason" in outcome && outcome.kind !== "wait" ? [outcome.reason] : []
