@@ -41,6 +41,7 @@ export const LONG_FILES: readonly string[] = [
   "tests/system/handover_test.ts",
   "tests/system/hooks_edges_test.ts",
   "tests/system/hooks_test.ts",
+  "tests/system/hotfix_test.ts",
   "tests/system/parent_test.ts",
   "tests/system/preview_test.ts",
   "tests/system/referenced_values_test.ts",
