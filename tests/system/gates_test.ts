@@ -147,3 +147,18 @@ Deno.test("rollout settings without effect are reported until they are corrected
   await run(simulation, simulation.applyRelease(SPEC));
   assert.equal(await readWarnings(), undefined);
 });
+
+Deno.test("a rollout that finishes behind a blocked spec does not claim that spec", async () => {
+  await using simulation = await start();
+  await simulation.push({
+    ...commit("3"),
+    "shop/web.yaml": deployment("shop", { image: "img:2", namespace: "default" }),
+  });
+  await simulation.runFor(500);
+  assert.match(await readCondition(simulation, "RolloutSucceeded"), /^Unknown/);
+  await run(simulation, simulation.applyRelease({ ...SPEC, source: { git: { repository: "apps", path: "typo" } } }));
+  const { metadata, status } = await getRelease(simulation);
+  const condition = findCondition(status?.conditions, "RolloutSucceeded")!;
+  assert.equal(condition.status, "True");
+  assert.ok(condition.observedGeneration! < metadata.generation!);
+});

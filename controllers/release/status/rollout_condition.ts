@@ -35,6 +35,7 @@ export function deriveRolloutSucceeded(
   } else if (verdict?.status === "True" && isFallback) {
     // `kubectl wait` ignores a condition of an earlier generation, so a blocked spec does not count as rolled out.
     const message = `${verdict.message} at ${revision}; the newer desired state is not rolled out`;
-    builder.set("RolloutSucceeded", "True", verdict.reason, message, stored?.observedGeneration);
+    const generation = stored?.status === "True" ? stored.observedGeneration : (release.metadata.generation ?? 1) - 1;
+    builder.set("RolloutSucceeded", "True", verdict.reason, message, generation);
   } else if (verdict) builder.set("RolloutSucceeded", verdict.status, verdict.reason, verdict.message);
 }
