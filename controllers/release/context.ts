@@ -45,7 +45,7 @@ export interface ReconcilerDeps {
   peers: PeerReleases;
   renderer: Renderer;
   references: ReferenceWatches;
-  referenceOwners: ReferenceOwners;
+  referenceOwners: Pick<ReferenceOwners, "listManaged">;
   missingDependencies: MissingDependencyCache;
   releases: Informer<Release>;
   inventories: Informer<ReleaseInventory>;

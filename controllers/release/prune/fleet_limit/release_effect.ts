@@ -105,7 +105,14 @@ async function explainEmptyRender(ctx: CandidateContext, changed: Release): Prom
   // The renderer caches by UID, and must keep the Release's own result. With its owner, it would wait for this apply.
   const release = { ...changed, metadata: { name, namespace, uid: `${uid}-preview`, generation: generation + 1 } };
   const rendered = await catchTargetErrors(release, async () => {
-    const preview = { ...ctx, release, status: release.status ?? {}, waitingForCharts: new Set<string>() };
+    const preview = {
+      ...ctx,
+      release,
+      status: release.status ?? {},
+      waitingForCharts: new Set<string>(),
+      // This apply changes none of the referenced values, and their owner may be the Release that is applying it.
+      referenceOwners: { listManaged: () => Promise.resolve([]) },
+    };
     const candidate = await sourceCandidate(preview, false);
     return candidate instanceof Blocked ? candidate : await candidate.load();
   });
