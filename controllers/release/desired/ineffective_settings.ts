@@ -1,18 +1,25 @@
-/** Finds the rollout settings in a spec that have no effect on its Render. @module */
-import type { Release } from "../../../shared/api/mod.ts";
-import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+/** Adds the rollout settings that have no effect to the warnings of a Render. @module */
+import type { Uses } from "../context.ts";
 import { findWaveAnnotation } from "../../common/mod.ts";
+import type { DesiredState } from "./select_render.ts";
 
-/** Returns a warning for each. @param objects including hooks, which can have a wave of their own */
-export function describeIneffectiveSettings({ spec }: Release, objects: readonly Unstructured[]): string[] {
-  const waves = new Set(
-    spec.waves?.length ? objects.map((object) => Number(findWaveAnnotation(object)?.value ?? 0)) : [],
+const WAVES = "spec.waves has no effect";
+const MAX_PRUNE = "spec.maxPrune has no effect";
+
+/** Returns the value for `status.warnings`. After a restart, those of the render itself are known only from the status. */
+export function listWarnings(
+  { release: { spec }, status }: Uses<"release" | "status">,
+  { rendered, objects }: DesiredState,
+): string[] {
+  const notes = rendered.notes ??
+    (status.warnings ?? []).filter((text) => !text.startsWith(WAVES) && !text.startsWith(MAX_PRUNE));
+  // Hooks can have a wave of their own.
+  const unused = (spec.waves ?? []).filter(({ wave }) =>
+    !objects.some((object) => Number(findWaveAnnotation(object)?.value ?? 0) === wave)
   );
-  const unused = (spec.waves ?? []).filter(({ wave }) => !waves.has(wave));
   return [
-    ...unused.map(({ wave }) =>
-      `spec.waves has no effect for wave ${wave}, because no object is in it; correct or remove the entry`
-    ),
-    ...spec.maxPrune !== undefined && !spec.prune ? ["spec.maxPrune has no effect, because spec.prune is false"] : [],
+    ...notes,
+    ...unused.map(({ wave }) => `${WAVES} for wave ${wave}, because no object is in it; correct or remove the entry`),
+    ...spec.maxPrune !== undefined && !spec.prune ? [`${MAX_PRUNE}, because spec.prune is false`] : [],
   ];
 }
