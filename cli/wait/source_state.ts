@@ -82,6 +82,8 @@ async function readSetRevision(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const name = labels?.[RELEASE_SET];
+  // A pinned Render of the same files can predate the template that the commit brought.
+  if (spec.pin) return undefined;
   // A set does not compare values files outside the Release's path.
   if (!name || spec.render.helm?.valuesFiles?.some((file) => file.includes(".."))) return undefined;
   const { status } = await ifReadable(client.get<ReleaseSet>(RELEASE_SETS, { namespace, name }, { signal })) ?? {};

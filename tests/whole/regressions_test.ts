@@ -4,6 +4,8 @@ import { runScript } from "./run.ts";
 import { parseScript } from "./script.ts";
 
 const SCRIPTS = {
+  "a wait does not accept a commit for a set's Release that was rolled back to an earlier template":
+    "app b set child; sleep 18; option b; sleep 40; rollback b-c2; sleep 18; wait b-c2",
   "a wait does not accept a commit whose change to a child set is still blocked":
     "app a set child; sleep 18; remove a; wait a-c1",
   "a sync after a restore approves the waiting Render":
