@@ -60,9 +60,12 @@ async function readShop(system: System): Promise<string> {
 const untilShop = (system: System, data: string) =>
   eventually(async () => await readShop(system) === data, { on: `shop to have ${data}`, timeout: 60_000 });
 
-/** Waits until `shop` has decided about the commit, and returns its `Applied` condition. */
+/** Waits until `shop` has decided about the commit as its parent has rendered it, and returns its `Applied` condition. */
 async function untilDecided(system: System, head: string): Promise<string> {
-  const release = await system.until("shop", (r) => r.status?.attemptedRevision?.endsWith(head) === true, head);
+  const isDecided = (release: Release) =>
+    release.status?.attemptedRevision?.endsWith(head) === true &&
+    !condition(release, "Applied")?.message.includes("has not rendered");
+  const release = await system.until("shop", isDecided, head);
   return `${condition(release, "Applied")?.reason}: ${condition(release, "Applied")?.message}`;
 }
 

@@ -45,7 +45,9 @@ export class FakeApi {
   }
 
   putSecret(name: string, values: Record<string, string>): void {
-    const data = Object.fromEntries(Object.entries(values).map(([k, v]) => [k, btoa(v)]));
+    const data = Object.fromEntries(
+      Object.entries(values).map(([k, v]) => [k, new TextEncoder().encode(v).toBase64()]),
+    );
     this.secrets.set(`t/${name}`, { apiVersion: "v1", kind: "Secret", metadata: { name, namespace: "t" }, data });
   }
 
