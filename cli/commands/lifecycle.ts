@@ -14,7 +14,7 @@ import { addTargetArguments, parseSelection, type SelectOptions, type Target } f
 import { parseTimeout, poll, type Progress, ReleaseDeletedError, rereadRelease } from "../wait/poll.ts";
 import { createWaveReporter } from "../wait/waves.ts";
 import { printRollbackPreview } from "./preview/preview_request.ts";
-import { warnIfInactive, warnIfRestored } from "./requests.ts";
+import { warnIfInactive, warnIfRestored, warnIfUnfinished } from "./requests.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 
 const ACTIONS = {
@@ -132,7 +132,7 @@ async function runAction(action: Action, args: string[], options: Options, io: C
         if (requested.spec.suspend) {
           io.printError(`warning: the Release is paused, so nothing changes until "convoy unpause ${name}"`);
         } else if (action === "Rollback") warnIfInactive(requested, io);
-        else warnIfRestored(requested, io);
+        else if (!warnIfRestored(requested, io) && action === "Suspend") warnIfUnfinished(requested, io);
         if (options.dryRun && format === "name") await printRollbackPreview(api, requested, io);
         return requested;
       },

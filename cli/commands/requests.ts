@@ -46,3 +46,12 @@ export function warnIfRestored(release: Release, { printError }: CommandIo): boo
   );
   return true;
 }
+
+/** Warns that a suspension cannot reach the workloads that the active rollout has not reached. */
+export function warnIfUnfinished({ metadata: { name }, status }: Release, { printError }: CommandIo): void {
+  if (status?.renderRef === undefined || !status.waves?.some(({ applied, objects }) => applied < objects)) return;
+  printError(
+    `warning: the rollout of release "${name}" is not fully applied, so workloads that wait for a hook or an earlier ` +
+      `wave keep running. To stop them now, also run "convoy rollback ${name}"`,
+  );
+}

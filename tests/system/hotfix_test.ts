@@ -144,3 +144,17 @@ spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
     assert.match(err, /warning: .* not pruned: PersistentVolumeClaim apps\/data\. /);
   }
 });
+
+Deno.test("suspend warns that a failed hook keeps workloads running, and a rollback stops them", async () => {
+  await using system = await startSystem();
+  const convoy = await install(system);
+  await system.repository.commit({ "web/hook.yaml": hook(PRE_APPLY, "img:broken"), "web/web.yaml": web("nginx:2") });
+  await system.until("web", (r) => condition(r, "Applied")?.reason === "HookFailed", "the hook to fail");
+  assert.match((await convoy("suspend", "web")).err, /keep running.*"convoy rollback web"/);
+  const rollback = await convoy("rollback", "web", "--wait", "--timeout", "20");
+  assert.equal(rollback.code, 0, rollback.err);
+  const client = await system.cluster().client();
+  const live = await client.get<Unstructured>(DEPLOYMENTS, { namespace: "apps", name: "web" });
+  client.close();
+  assert.equal(Object(live.spec).replicas, 0);
+});

@@ -233,6 +233,9 @@ export const REQUESTS: Record<string, Action> = {
       }, {
         description: "the Deployment is scaled to zero",
         isMet: () => release.live.replicas === 0 || !release.live.objects["web"] || release.hasOrphans,
+        // Nothing of a Render is applied past its failed hook. The command warns about that.
+        isDue: () =>
+          !release.app.has("hook") || isSteady(world, release) && !release.app.head.value.defect?.match(/hook/),
       }),
   }),
 
