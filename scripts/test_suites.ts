@@ -77,8 +77,8 @@ export const SUITES: Record<string, Suite> = {
     environments: [{ CONVOY_LONG: "1" }],
   },
   restarts: {
-    // The import runs in the CLI, so a restart of the controller does not affect it.
-    includes: (file) => inFolder("system")(file) && !file.startsWith("tests/system/import_"),
+    // Imports and previews run in the CLI, so a restart of the controller does not affect them.
+    includes: (file) => inFolder("system")(file) && !/^tests\/system\/(import|preview)_/.test(file),
     parallel: true,
     environments: [{ CONVOY_RESTART: "before" }, { CONVOY_RESTART: "down" }],
   },

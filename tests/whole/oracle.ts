@@ -81,6 +81,7 @@ export class Oracle {
     if (!release.isBeingDeleted) {
       world.report({ rule: "hold/deletion", message: `Convoy deleted the Release ${release.name}`, release });
     }
+    release.hasOrphans ||= release.app.has("orphan");
     this.#claims.push({
       claims: [{ reporter: "deletion", release, revision: undefined, says: ["uninstalled"] }],
       madeAt: world.now,

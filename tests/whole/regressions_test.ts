@@ -4,6 +4,8 @@ import { runScript } from "./run.ts";
 import { parseScript } from "./script.ts";
 
 const SCRIPTS = {
+  "a cluster wave does not wait for a child that its parent is about to prune":
+    "app a child; app c wave child; remove a",
   "a wait does not accept a commit for a set's Release that was rolled back to an earlier template":
     "app b set child; sleep 18; option b; sleep 40; rollback b-c2; sleep 18; wait b-c2",
   "a wait does not accept a commit whose change to a child set is still blocked":

@@ -1,7 +1,9 @@
 /** Holds a rollout back until its lower cluster waves and its dependencies are ready. @module */
-import type { Release } from "../../../shared/api/mod.ts";
+import { GROUP, type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import { describeNotReady, readReleaseState } from "../../../shared/api/state/mod.ts";
-import { keyOf } from "../../../shared/kube/client/mod.ts";
+import { getOwner } from "../../../shared/cluster/target/mod.ts";
+import { ignoreNotFound, keyOf } from "../../../shared/kube/client/mod.ts";
+import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { formatList } from "../common/format.ts";
 import { releasesOfTenant } from "../common/indexes.ts";
@@ -17,7 +19,17 @@ import { checkCycle, checkDependencies, listHealthDependencies } from "./depende
 const HEARTBEAT_POLL_MS = 1_000;
 
 type PredecessorContext = Uses<
-  "release" | "status" | "releases" | "foreign" | "peers" | "heartbeats" | "wallTime" | "signal"
+  | "release"
+  | "status"
+  | "releases"
+  | "foreign"
+  | "peers"
+  | "heartbeats"
+  | "wallTime"
+  | "signal"
+  | "inventories"
+  | "client"
+  | "shard"
 >;
 
 /** Returns `Blocked` if the Release waits for itself. The active Render is maintained even then. */
@@ -45,10 +57,31 @@ export async function checkPredecessors(ctx: PredecessorContext, desired: Desire
       (!other.spec.observeOnly && peers.isBehind(other, release, rendered, wallTime)
         ? "it has not applied this revision yet"
         : undefined);
-  const others = release.spec.clusterWave > 0 ? releasesOfTenant(releases, release) : [];
+  const others = release.spec.clusterWave > 0 ? await omitRemoved(ctx, releasesOfTenant(releases, release)) : [];
   return checkDependencies(releases, release, describeUnready) ?? checkLowerWaves(release, others, describeUnready) ??
     confirmHealth(ctx, listLowerWaves(release, others), listHealthDependencies(releases, release)) ??
     await ctx.foreign?.confirmDependencies(release, ctx.signal);
+}
+
+/** Omits the Releases that wait for their parent to prune them. The parent first waits for its other children. */
+async function omitRemoved(ctx: PredecessorContext, releases: readonly Release[]): Promise<Release[]> {
+  const { inventories, client, shard, signal } = ctx;
+  const remaining: Release[] = [];
+  for (const other of releases) {
+    const isWaiting = findCondition(other.status?.conditions, "Applied")?.reason === "WaitingForDependency";
+    const parent = isWaiting && other.spec.clusterWave < ctx.release.spec.clusterWave && getOwner(other)?.release;
+    const [namespace = "", name = ""] = parent ? parent.split("/") : [];
+    const inventory = !parent
+      ? undefined
+      : inventories.get(parent) ?? (shard && name
+        ? await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, { namespace, name }, { signal }))
+        : undefined);
+    const isRemoved = inventory?.inventory?.some((entry) =>
+      entry.stale && entry.group === GROUP && entry.kind === "Release" && keyOf({ metadata: entry }) === keyOf(other)
+    );
+    if (!isRemoved) remaining.push(other);
+  }
+  return remaining;
 }
 
 /** Whether a pin selects the Render of an installed application. A new installation still needs its dependencies. */
