@@ -72,7 +72,8 @@ export function withStaleColumns(kind: KindDefinition, heartbeats: HeartbeatMoni
   };
   const replace = (column: PrinterColumn): PrinterColumn => {
     const cell = cells[`${kind.kind} ${column.name}`];
-    return cell ? { ...column, cell } : column;
+    // The bookmark of a watch has only metadata.
+    return cell ? { ...column, cell: (object, ...rest) => object["spec"] ? cell(object, ...rest) : null } : column;
   };
   return { ...kind, versions: kind.versions.map((v) => v.columns ? { ...v, columns: v.columns.map(replace) } : v) };
 }

@@ -73,7 +73,8 @@ const releaseMessage: PrinterColumn = {
 const releaseState: PrinterColumn = {
   ...column("State", ""),
   description: "The overall state, followed by flags such as Stopped, Pinned or Behind. It is computed on read.",
-  cell: (object) => formatState(readReleaseState(object as unknown as Release)),
+  // The bookmark of a watch has only metadata.
+  cell: (object) => object["spec"] ? formatState(readReleaseState(object as unknown as Release)) : null,
 };
 
 const registryColumns = sourceColumns.filter((c) => c.name !== "Revision");

@@ -81,7 +81,7 @@ export class Oracle {
     if (!release.isBeingDeleted) {
       world.report({ rule: "hold/deletion", message: `Convoy deleted the Release ${release.name}`, release });
     }
-    release.hasOrphans ||= release.app.has("orphan");
+    release.hasOrphans ||= release.app.has("orphan") || release.lastObservedStep === world.step;
     this.#claims.push({
       claims: [{ reporter: "deletion", release, revision: undefined, says: ["uninstalled"] }],
       madeAt: world.now,

@@ -21,6 +21,9 @@ function findProblem(world: World, release: ReleaseModel): string | undefined {
   if (requests.deleted !== undefined || isRemoved && !app.has("set") || release.isUnmatched) {
     return stored && "the Release still exists";
   }
+  // The dependency's set has left the second cluster, so the Release there waits until a user edits spec.dependsOn.
+  const lacksDependency = app.has("set") && app.dependency?.currentSettings.isNarrowed === true;
+  if (lacksDependency && release.cluster === "c2") return undefined;
   const newest = world.findNewest(app);
   if (!newest) return "its newest revision does not render";
   if (!isContained(newest, live.objects)) return `the cluster does not have ${formatObjects(newest.objects)}`;
@@ -31,7 +34,9 @@ function findProblem(world: World, release: ReleaseModel): string | undefined {
   const missing = ["Applied", "InSync", "Healthy", "RolloutSucceeded"].filter((type) => !current.includes(type));
   if (missing.length > 0) return `${missing} is not True`;
   const set = world.readSet(app);
-  if (set && !listTrueConditions(set).includes("RolloutSucceeded")) return "its ReleaseSet has not succeeded";
+  if (set && !lacksDependency && !listTrueConditions(set).includes("RolloutSucceeded")) {
+    return "its ReleaseSet has not succeeded";
+  }
   const isLeftOver = (name: string): boolean => !(name in newest.objects) && (name !== "extra" || !app.has("keep"));
   return !release.hasOrphans && Object.keys(live.objects).some(isLeftOver) ? NOT_PRUNED : undefined;
 }

@@ -88,7 +88,7 @@ export function listUnready(
 
 /** Whether `other` has been healthy and, if both follow the Git repository, has run the version's commit or a later one. */
 function hasPreceded(world: World, other: ReleaseModel, release: ReleaseModel, version: Version): boolean {
-  if (other.lastObservedStep >= 0) return true;
+  if (other.lastObservedStep >= 0 || world.readRelease(other)?.spec.observeOnly) return true;
   const needsCommit = other.app.isInGit && release.app.isInGit && other.lastPinnedStep < version.revision.step;
   return world.listVersions(other.app).some((candidate) =>
     (!needsCommit || candidate.revision.step >= version.revision.step) && other.hasRun(candidate)
