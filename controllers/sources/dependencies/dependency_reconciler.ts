@@ -91,7 +91,7 @@ export class DependencyReconciler {
       const origin = this.deps.findOrigin(source, items[0]!.dependency);
       const due = items.filter((item) =>
         item.dueAt <= now || (isRequested && item.entry.reason !== undefined) ||
-        (!source.spec.suspend && item.originId !== undefined && item.originId !== origin.id)
+        (item.originId !== undefined && item.originId !== getRequiredOriginId(source, origin, item))
       );
       if (due.length === 0) continue;
       cache.busy.add(repository);
@@ -113,10 +113,9 @@ export class DependencyReconciler {
     try {
       release = await this.#semaphore.acquire(signal);
       for (const item of items) {
-        // A suspended source ignores changes to the origin until it is resumed.
-        if (await this.#reuseStored(item, source.spec.suspend ? item.originId ?? origin.id : origin.id)) continue;
-        // A suspended origin still provides the versions that were fetched from it before.
-        const isRestore = isFetched(item.entry) && !item.isStale && (item.originId ?? origin.id) === origin.id;
+        const id = getRequiredOriginId(source, origin, item);
+        if (await this.#reuseStored(item, id)) continue;
+        const isRestore = isFetched(item.entry) && !item.isStale && (item.originId ?? id) === id;
         if (origin.failure && !isRestore) this.#recordFailure(source, origin, item, origin.failure);
         else pending.push(item);
       }
@@ -169,9 +168,10 @@ export class DependencyReconciler {
       const download = (limited: AbortSignal) => session.fetch(item.dependency, previous, limited);
       const found = await withTimeLimit(origin.timeoutMs, clock, signal, download);
       item.isStale = false;
+      item.originId = origin.id;
       // A lost artifact that was fetched again is not a new one.
       if (found.digest === digest && found.revision === revision && await this.#reuseStored(item, origin.id)) return;
-      if (source.spec.suspend) return this.#recordFailure(source, origin, item, undefined);
+      if (source.spec.suspend || origin.isSuspended) return this.#recordFailure(source, origin, item, origin.failure);
       item.entry = {
         ...toDependency(item.dependency),
         ...toStatusFields(found, artifactUrl),
@@ -214,6 +214,15 @@ export class DependencyReconciler {
 /** Returns the dependencies to fetch. A suspended source only restores those that it has fetched before. */
 function fetchableItems(source: Source, cache: DependencyCache): DependencyItem[] {
   return [...cache.items.values()].filter((item) => !source.spec.suspend || isFetched(item.entry));
+}
+
+/**
+ * Returns the ID of the origin that a dependency must have been fetched from. While the source or the origin is
+ * suspended, a fetched dependency is retained, and changes to the origin take effect only after resuming.
+ */
+function getRequiredOriginId(source: Source, origin: Origin, item: DependencyItem): string {
+  const isRetained = (source.spec.suspend || origin.isSuspended) && isFetched(item.entry);
+  return isRetained ? item.originId ?? origin.id : origin.id;
 }
 
 function isFetched({ digest, reason }: Dependency): boolean {

@@ -39,7 +39,7 @@ class Harness {
   #loop: DependencyReconciler;
   #status!: SourceStatusWriter<GitRepository>;
 
-  constructor(readonly folder: string, readonly store: DiskArtifactStore) {
+  constructor(readonly folder: string, public store: DiskArtifactStore) {
     const metadata = { name: "apps", namespace: "t", uid: "u", generation: 1 };
     const spec = { url: "https://git.example/a", suspend: false };
     this.server.objects.set(
@@ -97,6 +97,11 @@ class Harness {
 
   restart(): void {
     this.#loop = this.#start();
+  }
+  /** Restarts with an empty artifact store. */
+  failOver(): void {
+    this.store = new DiskArtifactStore(join(this.folder, crypto.randomUUID()));
+    this.restart();
   }
   /** Also writes the report, as the source's main loop does. */
   async reconcileOnce() {
@@ -339,4 +344,50 @@ test("a file gets the credentials of a source above it, and a web page is not ac
   await env.clock.advance(10_000);
   await env.reconcile();
   assert.match(env.source.status!.dependencies![0]!.revision!, /^sha256:/);
+});
+
+test(
+  "suspending an origin retains what was fetched from it, also for a source that is suspended next",
+  async (env, charts) => {
+    await using servers = await RemoteServers.start();
+    await servers.repository.commit({ "a.yaml": "1" });
+    await charts.add("redis", "17.3.1");
+    env.registries = [registry(charts.url)];
+    env.repositories = [gitRepository(servers.gitUrl)];
+    env.needs = [base(servers.gitUrl, "main"), need(charts, "redis", "17.x", "A")];
+    await env.reconcile();
+    const before = env.source.status!.dependencies!;
+    const events = [...env.events];
+    await servers.repository.commit({ "a.yaml": "2" });
+    await charts.add("redis", "17.4.0");
+    env.registries = [registry(charts.url, { suspend: true }, 2)];
+    env.repositories = [gitRepository(servers.gitUrl, { suspend: true })];
+    assert.equal(await env.reconcile(), 600_000);
+    assert.deepEqual(env.source.status!.dependencies, before);
+
+    for (const suspend of [false, true]) {
+      env.source.spec.suspend = suspend;
+      env.failOver();
+      await env.reconcile();
+      assert.deepEqual(env.source.status!.dependencies, before);
+      for (const { digest } of before) assert.ok(await env.store.has(digest!));
+    }
+    assert.deepEqual(env.events, events);
+  },
+);
+
+test("a lost file is not replaced with newer content from a suspended origin", async (env, charts) => {
+  const serve = (text: string) => charts.files.set("/stable/a.yaml", new TextEncoder().encode(text));
+  serve("kind: A");
+  env.registries = [registry(charts.url)];
+  env.needs = [{ type: "File", name: "a.yaml", repository: `${charts.url}/a.yaml`, reference: "", content: "A" }];
+  await env.reconcile();
+  const [before] = env.source.status!.dependencies!;
+  serve("kind: B");
+  env.registries = [registry(charts.url, { suspend: true }, 2)];
+  env.failOver();
+  await env.reconcile();
+  const [after] = env.source.status!.dependencies!;
+  assert.equal(after!.digest, before!.digest);
+  assert.match(after!.message!, /HelmRegistry t\/stable is suspended/);
 });

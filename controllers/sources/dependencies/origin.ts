@@ -24,6 +24,8 @@ export interface Origin {
   id: string;
   /** Set if nothing new may be fetched. */
   failure?: SourceFailure | undefined;
+  /** Whether the matching source is suspended. It still provides the versions that were fetched from it before. */
+  isSuspended: boolean;
   timeoutMs: number;
   /** Returns the message of a failed fetch. Failures mention spec fields, so it states whose fields those are. */
   explain(failure: SourceFailure): string;
@@ -50,6 +52,7 @@ function findChartOrigin({ repository }: MissingDependency, sources: NamespaceSo
   return {
     id,
     failure,
+    isSuspended: registry?.spec.suspend ?? false,
     timeoutMs: durationMs(registry?.spec.timeout ?? DEFAULT_TIMEOUT),
     explain: (cause) => explain(cause, "HelmRegistry", id ? registry : undefined, sources),
     async open(dependencies, signal) {
@@ -103,6 +106,7 @@ function findRemoteOrigin(
         `Cannot fetch: ${kind} ${keyOf(owner)} is suspended; set its spec.suspend to false`,
       )
       : undefined,
+    isSuspended: owner?.spec.suspend ?? false,
     timeoutMs: durationMs(owner?.spec.timeout ?? DEFAULT_TIMEOUT),
     explain: (cause) => explain(cause, kind, owner, sources),
     open: () => Promise.resolve({ fetch, close() {} }),
