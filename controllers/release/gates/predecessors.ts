@@ -4,9 +4,12 @@ import { describeNotReady, readReleaseState } from "../../../shared/api/state/mo
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
+import { managedEntries } from "../../../shared/status/inventory/mod.ts";
+import { getRelease } from "../../common/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { formatList } from "../common/format.ts";
 import { releasesOfTenant } from "../common/indexes.ts";
+import { toObjectKey } from "../common/object_key.ts";
 import { activePin } from "../common/queries.ts";
 import { FAST_POLL_MS } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
@@ -57,31 +60,29 @@ export async function checkPredecessors(ctx: PredecessorContext, desired: Desire
       (!other.spec.observeOnly && peers.isBehind(other, release, rendered, wallTime)
         ? "it has not applied this revision yet"
         : undefined);
-  const others = release.spec.clusterWave > 0 ? await omitRemoved(ctx, releasesOfTenant(releases, release)) : [];
-  return checkDependencies(releases, release, describeUnready) ?? checkLowerWaves(release, others, describeUnready) ??
-    confirmHealth(ctx, listLowerWaves(release, others), listHealthDependencies(releases, release)) ??
+  const others = release.spec.clusterWave > 0 ? releasesOfTenant(releases, release) : [];
+  const lower: Release[] = [];
+  for (const other of listLowerWaves(release, others)) {
+    if (!await awaitsPrune(ctx, other)) lower.push(other);
+  }
+  return checkDependencies(releases, release, describeUnready) ?? checkLowerWaves(release, lower, describeUnready) ??
+    confirmHealth(ctx, lower, listHealthDependencies(releases, release)) ??
     await ctx.foreign?.confirmDependencies(release, ctx.signal);
 }
 
-/** Omits the Releases that wait for their parent to prune them. The parent first waits for its other children. */
-async function omitRemoved(ctx: PredecessorContext, releases: readonly Release[]): Promise<Release[]> {
+/** Whether the child only waits for its parent to prune it. The parent first waits for its other children. */
+async function awaitsPrune(ctx: PredecessorContext, child: Release): Promise<boolean> {
   const { inventories, client, shard, signal } = ctx;
-  const remaining: Release[] = [];
-  for (const other of releases) {
-    const isWaiting = findCondition(other.status?.conditions, "Applied")?.reason === "WaitingForDependency";
-    const parent = isWaiting && other.spec.clusterWave < ctx.release.spec.clusterWave && getOwner(other)?.release;
-    const [namespace = "", name = ""] = parent ? parent.split("/") : [];
-    const inventory = !parent
-      ? undefined
-      : inventories.get(parent) ?? (shard && name
-        ? await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, { namespace, name }, { signal }))
-        : undefined);
-    const isRemoved = inventory?.inventory?.some((entry) =>
-      entry.stale && entry.group === GROUP && entry.kind === "Release" && keyOf({ metadata: entry }) === keyOf(other)
-    );
-    if (!isRemoved) remaining.push(other);
-  }
-  return remaining;
+  if (findCondition(child.status?.conditions, "Applied")?.reason !== "WaitingForDependency") return false;
+  const owner = getOwner(child);
+  const parent = owner && await getRelease(ctx, owner.release, signal);
+  if (!parent?.spec.prune) return false;
+  // A shard caches only its own inventories.
+  const inventory = inventories.get(keyOf(parent)) ?? (shard &&
+    await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, toObjectKey(parent.metadata), { signal })));
+  return managedEntries(inventory).some((entry) =>
+    entry.stale && entry.group === GROUP && entry.kind === "Release" && keyOf({ metadata: entry }) === keyOf(child)
+  );
 }
 
 /** Whether a pin selects the Render of an installed application. A new installation still needs its dependencies. */
