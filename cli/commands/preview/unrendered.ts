@@ -1,5 +1,6 @@
 /** Finds changes that a Release has not rolled out, so that an empty diff does not hide them. @module */
 import {
+  activeRender,
   getSourceRef,
   type Release,
   RELEASE_SET,
@@ -34,6 +35,8 @@ export async function describeUnrendered(client: KubeClient, release: Release): 
   const applied = status.conditions?.find(({ type }) => type === "Applied");
   if (!isCurrent(status, { metadata: { generation } })) return "its newest spec has not been rendered yet. Try again";
   const isFailed = applied?.reason === "RenderFailed" || applied?.reason === "SourceFailed";
-  const isBehind = applied?.status !== "True" && (status.attemptedRevision ?? deployed) !== deployed;
+  // The latest Render is newer than the deployed one if its apply has failed or is still running.
+  const rendered = [deployed, activeRender(status)?.revision];
+  const isBehind = applied?.status !== "True" && !rendered.includes(status.attemptedRevision ?? deployed);
   return isFailed || isBehind ? `its newest revision has no Render: ${applied?.message}. ${hint}` : undefined;
 }
