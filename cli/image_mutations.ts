@@ -5,6 +5,7 @@ import { isObject, type JsonObject } from "../shared/base/json/mod.ts";
 import { field } from "../shared/cluster/deletion/mod.ts";
 import type { Unstructured } from "../shared/kube/client/mod.ts";
 import { getGroupVersionKind, selectManagedObjects } from "../shared/render/pipeline/mod.ts";
+import { formatList } from "./explain/objects.ts";
 import { UsageError } from "./output.ts";
 
 type Mutation = NonNullable<Release["spec"]["mutations"]>[number];
@@ -87,7 +88,7 @@ function repository(image: string): string {
 
 function formatContainers(containers: readonly Container[]): string {
   const names = containers.map(({ object, name }) => `${name} in ${object.kind}/${object.metadata.name}`);
-  return names.slice(0, MAX_LISTED).join(", ") + (names.length > MAX_LISTED ? " and more" : "");
+  return formatList(names, MAX_LISTED);
 }
 
 function createMutation({ object, path, name: container }: Container, image: string): Mutation {

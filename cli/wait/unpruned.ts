@@ -2,6 +2,7 @@
 import { type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../shared/api/mod.ts";
 import { hasReason, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { formatObjectRef, managedEntries } from "../../shared/status/inventory/mod.ts";
+import { formatList } from "../explain/objects.ts";
 
 const MAX_LISTED = 5;
 
@@ -25,7 +26,6 @@ export async function describeUnpruned(
   if (entries.some((entry) => !entry.stale && entry.renderRef !== status?.renderRef)) return undefined;
   const names = entries.filter((entry) => entry.stale).map(formatObjectRef);
   if (names.length === 0) return undefined;
-  const more = names.length > MAX_LISTED ? ` and ${names.length - MAX_LISTED} more` : "";
-  return `objects that were removed from the Render are not pruned: ${names.slice(0, MAX_LISTED).join(", ")}${more}. ` +
+  return `objects that were removed from the Render are not pruned: ${formatList(names, MAX_LISTED)}. ` +
     `"convoy status ${metadata.name}" shows why`;
 }

@@ -97,3 +97,9 @@ export function findWaveAnnotation(
   const name = WAVE_ANNOTATIONS.find((candidate) => metadata.annotations?.[candidate] !== undefined);
   return name === undefined ? undefined : { name, value: metadata.annotations![name]! };
 }
+
+/** Returns an object's wave. An annotation that is not an integer counts as 0, because only the apply rejects it. */
+export function getWave(object: Pick<Unstructured, "metadata">): number {
+  const wave = Number(findWaveAnnotation(object)?.value);
+  return Number.isInteger(wave) ? wave : 0;
+}

@@ -13,6 +13,7 @@ export { type RoleControllerOptions, runRoleController } from "./role_controller
 export {
   createManifestFinder,
   findWaveAnnotation,
+  getWave,
   isKnownApplied,
   type LastManifests,
   loadLastManifests,

@@ -12,7 +12,7 @@ import {
 import { equalJson, isObject } from "../../../shared/base/json/mod.ts";
 import { ignoreNotFound, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
-import { createManifestFinder, findWaveAnnotation, loadStoredObjects } from "../manifests.ts";
+import { createManifestFinder, getWave, loadStoredObjects } from "../manifests.ts";
 import type { Child, ParentDeps } from "./types.ts";
 
 type Finder = ReturnType<typeof createManifestFinder>;
@@ -49,7 +49,7 @@ export async function describeUnapplied(deps: ParentDeps, child: Child, parent: 
   if (before.every(isSame) || (hasSpec && hasChangedFields(kind, child, desired, before))) return undefined;
   // Another tool applies the objects of an observed parent, and nothing records when.
   if (!hasSpec && parent.spec.observeOnly) return undefined;
-  const wave = waves?.find((candidate) => candidate.wave === Number(findWaveAnnotation(desired)?.value ?? 0));
+  const wave = waves?.find((candidate) => candidate.wave === getWave(desired));
   const isApplied = isSame(before.at(-1)) && wave !== undefined && wave.applied === wave.objects;
   if (isApplied && (!hasSpec || await isNewest(deps, kind, child))) return undefined;
   return `has not applied its ${hasSpec ? "spec" : "data"} of ${revision}`;

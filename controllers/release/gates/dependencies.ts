@@ -2,7 +2,7 @@
 import { FINALIZER, type Release } from "../../../shared/api/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
-import { findWaveAnnotation } from "../../common/mod.ts";
+import { getWave } from "../../common/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { formatList } from "../common/format.ts";
 import { dependencyKey, releasesDependingOn, releasesOfTenant } from "../common/indexes.ts";
@@ -51,7 +51,6 @@ function describeUnmet(
 function describeInvertedWaves(release: Release, other: Release | undefined): string {
   const parent = getOwner(release)?.release;
   if (!other || !parent || getOwner(other)?.release !== parent) return "";
-  const getWave = (child: Release): number => Number(findWaveAnnotation(child)?.value ?? 0);
   return getWave(other) > getWave(release)
     ? `; Release ${parent} applies it only after this Release is healthy, so move it to the same wave or an earlier one`
     : "";

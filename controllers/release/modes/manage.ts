@@ -3,7 +3,7 @@ import { putRender } from "../../../shared/render/pipeline/mod.ts";
 import { Blocked, catchTargetErrors } from "../common/blocked.ts";
 import { formatList } from "../common/format.ts";
 import type { ReconcileContext } from "../context.ts";
-import { listWarnings } from "../desired/ineffective_settings.ts";
+import { computeWarnings } from "../desired/ineffective_settings.ts";
 import { selectBlocked } from "../desired/rollback.ts";
 import { type DesiredState, isSettled, selectRender, type SettledState } from "../desired/select_render.ts";
 import type { Gate } from "../gates/gate.ts";
@@ -90,7 +90,7 @@ async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Bl
     blocked,
     started: recordStart(ctx, desired, stored),
     ...blocked ? {} : {
-      notes: listWarnings(ctx, desired),
+      notes: computeWarnings(ctx, desired),
       sourceRender: describeSourceRender(desired.source, rendered.renderRef),
     },
   };

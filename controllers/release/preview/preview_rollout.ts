@@ -80,7 +80,6 @@ export interface RolloutPreview {
   /** Objects that the target rejects, or that could not be read. */
   unknown: ReportEntry[];
   addedFields: AddedFields[];
-
   notes: ObjectNote[];
 }
 

@@ -14,7 +14,7 @@ import {
 } from "../../../shared/status/inventory/mod.ts";
 import { formatList } from "../common/format.ts";
 import type { Uses } from "../context.ts";
-import { formatCount, listLabeled } from "../../common/mod.ts";
+import { formatCount, getWave, listLabeled } from "../../common/mod.ts";
 
 export interface Recovery {
   entries: ManagedEntry[];
@@ -27,7 +27,8 @@ export interface Recovery {
 export async function loadOrRecoverEntries(
   ctx: Uses<"release" | "status" | "target" | "signal" | "events" | "inventory">,
 ): Promise<ManagedEntry[]> {
-  const { release, target, signal, events, status } = ctx, inventory = ctx.inventory();
+  const { release, target, signal, events, status } = ctx;
+  const inventory = ctx.inventory();
   if (inventory || status.renderRef === undefined) return managedEntries(inventory);
   const found = await findByOwnerLabel(release, target, signal, false);
   events.event(release, "Warning", "InventoryLost", describeRecovery(found));
@@ -78,7 +79,6 @@ export async function findByOwnerLabel(
 }
 
 function toEntry({ metadata }: Unstructured, { group, version, kind }: Resource, renderRef: string): ManagedEntry {
-  const { name, namespace = "", annotations } = metadata;
-  const wave = Number(annotations?.["convoy.kumodo.io/wave"] ?? annotations?.["argocd.argoproj.io/sync-wave"] ?? 0);
-  return { group, version, kind, namespace, name, renderRef, wave: Number.isInteger(wave) ? wave : 0 };
+  const { name, namespace = "" } = metadata;
+  return { group, version, kind, namespace, name, renderRef, wave: getWave({ metadata }) };
 }

@@ -18,7 +18,7 @@ export interface RolloutOptions {
   releases?: number;
   /** Number of simulated clusters. */
   clusters: number;
-  /** The target cluster of `commits`. */
+  /** Whether the part "commits" deploys to a real control plane or to a simulated cluster. */
   target: "real" | "simulated";
   /** Number of commits that change one application, and of comparisons with and without unreachable clusters. */
   rounds: number;

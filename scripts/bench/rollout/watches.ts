@@ -4,7 +4,7 @@ import { createInformer, type KubeClient, type KubeObject, type Resource } from 
 
 const STUCK_MS = 300_000;
 
-/** The objects of some resources in one namespace. */
+/** Watches the given resources in one namespace, and waits for their objects to reach a state. */
 export class Watches<T extends KubeObject> {
   readonly #stop = new AbortController();
   readonly #informers;
