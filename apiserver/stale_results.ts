@@ -7,7 +7,7 @@ import {
   RELEASES,
   type ReleaseSet,
 } from "../shared/api/mod.ts";
-import { formatState, readReleaseState, readStaleness } from "../shared/api/state/mod.ts";
+import { formatState, listConditions, readReleaseState, readStaleness } from "../shared/api/state/mod.ts";
 import { type JsonObject, parseJson } from "../shared/base/json/mod.ts";
 import { createKubeClient, type ObjectKey } from "../shared/kube/client/mod.ts";
 import { findCondition, type Lease, LEASES } from "../shared/kube/controller/mod.ts";
@@ -53,7 +53,7 @@ export function withStaleColumns(kind: KindDefinition, heartbeats: HeartbeatMoni
   const conditionCell = (loop: LoopName) => (object: JsonObject) => {
     const release = object as unknown as Release;
     if (describeStale(heartbeats, loop, release)) return STALE;
-    return findCondition(release.status?.conditions, LOOP_CONDITIONS[loop])?.status ?? null;
+    return findCondition(listConditions(release), LOOP_CONDITIONS[loop])?.status ?? null;
   };
   const stateCell = (object: JsonObject) => {
     const release = object as unknown as Release;

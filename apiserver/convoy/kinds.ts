@@ -29,7 +29,7 @@ import {
   toOpenApi,
   VERSION,
 } from "../../shared/api/mod.ts";
-import { findMainCondition, formatState, readReleaseState } from "../../shared/api/state/mod.ts";
+import { findMainCondition, formatState, listConditions, readReleaseState } from "../../shared/api/state/mod.ts";
 import { parseBucketFilter } from "./bucket_filter.ts";
 
 interface KindEntry {
@@ -64,10 +64,19 @@ const sourceColumns = [
 const releaseMessage: PrinterColumn = {
   ...column("Message", '.status.conditions[?(@.status=="False")].message', "string", 1),
   cell(object) {
-    const conditions = (object as unknown as Release).status?.conditions;
+    const conditions = object["spec"] ? listConditions(object as unknown as Release) : undefined;
     return (findMainCondition(conditions) ?? conditions?.find(({ type }) => type === "Applied"))?.message ?? null;
   },
 };
+
+/** Shows a result for another Render as Unknown. A CustomResourceDefinition has only the path. */
+function loopStatus(type: "InSync" | "Healthy"): PrinterColumn {
+  return {
+    ...conditionStatus(type),
+    cell: (object) =>
+      object["spec"] ? listConditions(object as unknown as Release).find((c) => c.type === type)?.status ?? null : null,
+  };
+}
 
 /** It follows Age, so that scripts find the default columns in place. No path can compute it, so a CustomResourceDefinition lacks it. */
 const releaseState: PrinterColumn = {
@@ -91,8 +100,8 @@ const entries: KindEntry[] = [
     columns: [
       column("Cluster", ".spec.cluster.name"),
       conditionStatus("Applied"),
-      conditionStatus("InSync"),
-      conditionStatus("Healthy"),
+      loopStatus("InSync"),
+      loopStatus("Healthy"),
       conditionStatus("RolloutSucceeded", "Rollout"),
       column("Revision", ".status.source.revision"),
       age,

@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import { MIN_HASH_LENGTH, type Release, RELEASES } from "../../shared/api/mod.ts";
+import { listConditions } from "../../shared/api/state/mod.ts";
 import { type ConnectOptions, withConnection } from "../connect.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
 import { parseFormat, UsageError } from "../output.ts";
@@ -67,8 +68,8 @@ export function addWait(program: Command, io: CommandIo): void {
 }
 
 /** A rollout stays successful when its objects are later changed or become unhealthy. */
-function listCurrentProblems({ status }: Release): string[] {
-  return (status?.conditions ?? [])
+function listCurrentProblems(release: Release): string[] {
+  return listConditions(release)
     .filter(({ type, status }) => ["InSync", "Healthy"].includes(type) && status === "False")
     .map(({ type, message }) => `the rollout succeeded, but ${type} is False: ${message}`);
 }

@@ -4,7 +4,13 @@
  * @module
  */
 import type { Release } from "../../shared/api/mod.ts";
-import { listStateWords, readReleaseState, readStaleness, summarizeRelease } from "../../shared/api/state/mod.ts";
+import {
+  listConditions,
+  listStateWords,
+  readReleaseState,
+  readStaleness,
+  summarizeRelease,
+} from "../../shared/api/state/mod.ts";
 import type { Metrics } from "../../shared/base/runtime/mod.ts";
 import type { Condition, Informer, KubeObject } from "../../shared/kube/client/mod.ts";
 import type { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
@@ -31,7 +37,8 @@ export function exportReleaseConditions(
   const collect = () => {
     const stopConditions = gauge.collect(() => informer.list(), (release) => {
       const stale = getStaleness(release);
-      return conditionLabels(release, releaseLabels(release)).map((labels) =>
+      const shown = { ...release, status: { conditions: listConditions(release) } };
+      return conditionLabels(shown, releaseLabels(release)).map((labels) =>
         stale[labels.type!] ? { ...labels, status: "Unknown", reason: "Stale" } : labels
       );
     });

@@ -5,6 +5,7 @@ import { type CheckedEntry, driftWriter, entryId, type ManagedEntry } from "../.
 import { type ConditionResult, writeInSync } from "../../shared/status/release/mod.ts";
 import {
   attachRelease,
+  findMonitoredRender,
   isRollingOut,
   type Observer,
   type ObserverContext,
@@ -54,7 +55,9 @@ export class DriftObserver implements Observer<DriftCache, DriftResults> {
 
   report({ key, release, cache }: ObserverContext<DriftCache>, { checked, ...results }: DriftResults): Report {
     const { writer, clock, events } = this.deps;
-    const condition = computeInSyncCondition(release, checked, clock.now());
+    const verdict = computeInSyncCondition(release, checked, clock.now());
+    const monitored = findMonitoredRender(release, checked.map(({ entry }) => entry));
+    const condition = { ...verdict, renderRef: verdict.status === "Unknown" ? undefined : monitored };
     return {
       ...results,
       condition,

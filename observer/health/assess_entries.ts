@@ -32,7 +32,7 @@ import type { EntryHealth } from "./condition.ts";
 /** The polling interval for an object that is not in the watch cache, and may therefore change without an event. */
 const UNWATCHED_POLL_MS = 30_000;
 
-interface EntryResult extends EntryHealth, Pick<ManagedEntry, "cause" | "lastHealthy"> {
+interface EntryResult extends EntryHealth, Pick<ManagedEntry, "cause" | "lastHealthy" | "hasOutdatedPods"> {
   assessedRenderRef: string | undefined;
   /** Names the rule that assessed the object, if one did. */
   ruleSuffix?: string | undefined;
@@ -71,6 +71,7 @@ export async function assessEntries(
       state: entry.state,
       message: entry.message ?? "",
       assessedRenderRef: entry.assessedRenderRef,
+      hasOutdatedPods: entry.hasOutdatedPods,
     };
     if (!isCurrent && entry.assessedRenderRef === undefined && !isUnwatchable(release, entry, view)) {
       // The entry has not been applied yet, so an existing object with its name may not belong to this Release.
@@ -116,6 +117,7 @@ export async function assessEntries(
       state: assessment.state,
       message: assessment.message,
       isUnverified: assessment.isUnverified,
+      hasOutdatedPods: assessment.hasOutdatedPods,
       ruleSuffix: object && observed.kind !== "unwatchable" ? getRuleSuffix(assessment.message) : undefined,
       current: isCurrent || observed.kind === "unwatchable",
       assessedRenderRef: isCurrent ? entry.renderRef : entry.assessedRenderRef,
@@ -203,6 +205,7 @@ export async function markExcluded(
       state: "Healthy",
       message,
       isUnverified: undefined,
+      hasOutdatedPods: undefined,
       ruleSuffix: "",
       current: true,
       assessedRenderRef: entry.renderRef,

@@ -1,11 +1,12 @@
 /** Computes the `Healthy` condition and `healthSummary` from per-object health states. @module */
 import { omitBuiltInRule } from "../../shared/cluster/health/mod.ts";
 import type { HealthState, Release } from "../../shared/api/mod.ts";
-import type { ManagedEntry } from "../../shared/status/inventory/mod.ts";
+import { type ManagedEntry, toRenderName } from "../../shared/status/inventory/mod.ts";
 import type { ConditionResult, HealthSummary } from "../../shared/status/release/mod.ts";
 import {
   describeEmptyRelease,
   describeEmptyRender,
+  findMonitoredRender,
   formatList,
   formatObjectCount,
   formatObjectRef,
@@ -39,7 +40,7 @@ export function computeHealthyCondition(release: Release, entries: readonly Entr
     if (message) return { status: "True", reason: "Healthy", message };
     return unknownCondition("NotAssessed", describeEmptyRelease("assess", release));
   }
-  const degraded = entries.filter((health) => health.state === "Degraded" || health.state === "Missing");
+  const degraded = entries.filter(isDegraded);
   if (degraded.length > 0) {
     return { status: "False", reason: "Degraded", message: describeEntries(degraded, entries.length) };
   }
@@ -57,6 +58,23 @@ export function computeHealthyCondition(release: Release, entries: readonly Entr
     return unknownCondition("NotAssessed", `${fraction} not assessed yet; see the Applied condition`);
   }
   return { status: "True", reason: "Healthy", message: describeHealthyEntries(entries) };
+}
+
+/** Returns the Render that `Healthy` describes. That is an earlier one while its status rests on earlier results. */
+export function findAssessedRender(
+  release: Release,
+  entries: readonly (EntryHealth & { assessedRenderRef: string | undefined })[],
+  status: ConditionResult["status"],
+): string | undefined {
+  if (status === "Unknown") return undefined;
+  const evidence = status === "True" ? entries : entries.filter(isDegraded);
+  const isCurrent = status === "True" ? evidence.every((one) => one.current) : evidence.some((one) => one.current);
+  const earlier = isCurrent ? undefined : evidence.find((one) => !one.current)?.assessedRenderRef;
+  return earlier ? toRenderName(earlier) : findMonitoredRender(release, entries.map(({ entry }) => entry));
+}
+
+function isDegraded({ state }: EntryHealth): boolean {
+  return state === "Degraded" || state === "Missing";
 }
 
 function describeHealthyEntries(entries: readonly EntryHealth[]): string {

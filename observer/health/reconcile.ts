@@ -30,7 +30,7 @@ import { confirmWatched } from "./confirm_watched.ts";
 import { confirmEntries, findUnconfirmedEntries } from "./observe.ts";
 import { createHealthRedactor, redactResults } from "./redact_results.ts";
 import { StorageClasses } from "./storage_classes.ts";
-import { computeHealthyCondition, summarizeHealth } from "./condition.ts";
+import { computeHealthyCondition, findAssessedRender, summarizeHealth } from "./condition.ts";
 
 type HealthDeps = ObserverDeps & { healthRules: Informer<HealthRuleObject> };
 type HealthResults = InventoryHealth & { hooks: HookHealth[]; target?: Target };
@@ -88,7 +88,8 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
     await redactResults(results, inventory, redact);
     const settleMs = settleDelay(results.entries, cache, clock.monotonic());
     if (settleMs > 0) return settleMs;
-    const condition = computeHealthyCondition(release, results.entries);
+    const verdict = computeHealthyCondition(release, results.entries);
+    const condition = { ...verdict, renderRef: findAssessedRender(release, results.entries, verdict.status) };
     return {
       condition,
       after: results.after,
@@ -163,12 +164,12 @@ function settleDelay(entries: InventoryHealth["entries"], cache: HealthCache, no
 /** Converts results to inventory entries, omitting objects that have never been assessed. */
 function toInventoryEntries(entries: InventoryHealth["entries"]): AssessedEntry[] {
   return entries.flatMap((assessed) => {
-    const { entry, assessedRenderRef, cause, lastHealthy = entry.lastHealthy } = assessed;
+    const { entry, assessedRenderRef, cause, hasOutdatedPods, lastHealthy = entry.lastHealthy } = assessed;
     // After a Job's TTL has expired, the inventory is the only record of its completion. An outage must not erase it.
     const { state, message } = assessed.state === "Unknown" && isCompletedJob(entry) ? entry : assessed;
     if (state === undefined || assessedRenderRef === undefined) return [];
     const detail = message ? { message: endWithRule(message, assessed.ruleSuffix) } : {};
-    return [{ ...entryKey(entry), state, ...detail, cause, lastHealthy, assessedRenderRef }];
+    return [{ ...entryKey(entry), state, ...detail, cause, lastHealthy, hasOutdatedPods, assessedRenderRef }];
   });
 }
 

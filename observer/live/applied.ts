@@ -1,7 +1,7 @@
 /** Determines from a Release's status which inventory entries have been applied. @module */
 import { activeRender, appliedRender, type Release, type ReleaseInventory } from "../../shared/api/mod.ts";
 import { isCurrent, selectMode } from "../../shared/api/state/mod.ts";
-import { isObserved, type ManagedEntry, monitoredEntries } from "../../shared/status/inventory/mod.ts";
+import { isObserved, type ManagedEntry, monitoredEntries, toRenderName } from "../../shared/status/inventory/mod.ts";
 import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 
@@ -88,6 +88,15 @@ export function activeEntries(release: Release, entries: readonly ManagedEntry[]
   if (current === undefined || !entries.some((entry) => entry.renderRef === current)) return [...entries];
   // The inventory can be newer than the cached status, so also keep entries whose Render has not been observed yet.
   return entries.filter((entry) => entry.renderRef === current || !(entry.stale || wasObserved(entry)));
+}
+
+/** Returns the name of the Render that the entries belong to. The inventory can be older or newer than the status. */
+export function findMonitoredRender(release: Release, entries: readonly ManagedEntry[]): string | undefined {
+  const current = currentRender(release);
+  const listed = entries.filter(({ stale }) => !stale);
+  // Earlier versions did not mark stale entries, so the entries can belong to several Renders.
+  if (entries.length === 0 || listed.some(({ renderRef }) => renderRef === current)) return current;
+  return toRenderName((listed[0] ?? entries[0]!).renderRef);
 }
 
 /** Reports whether either loop has observed the entry at its `renderRef`, which shows that the Render was applied. */

@@ -28,6 +28,9 @@ const entry = z.object({
   state: z.enum(healthStates).optional().describe("Health of the object."),
   message: z.string().optional().describe("Explanation of the health state."),
   cause: z.string().optional().describe("Why the Pods of an unhealthy workload are failing. The message includes it."),
+  hasOutdatedPods: z.boolean().optional().describe(
+    "Whether a healthy workload has Pods that keep an earlier template until a user acts. The rollout waits for them.",
+  ),
   lastHealthy: z.object({
     uid: z.string().describe("UID of the object."),
     generation: z.number().describe("Generation of the object."),

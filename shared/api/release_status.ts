@@ -199,6 +199,8 @@ export const releaseStatus = z.object({
   ),
   warnings: atomicList(z.string()).optional().describe("Input of the deployed Render that has no effect."),
   healthSummary: healthSummary.optional(),
+  assessedRenderRef: z.string().optional().describe("The Render that Healthy describes while it is True or False."),
+  checkedRenderRef: z.string().optional().describe("The Render that InSync describes while it is True or False."),
 }).describe("Observed state of the Release. Written by Convoy.");
 
 export type ReleaseStatus = z.output<typeof releaseStatus>;

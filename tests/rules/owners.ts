@@ -40,8 +40,13 @@ const CONTROLLER_FIELD =
 /** Returns the expected field manager of a Release status path, or undefined if the path is unknown. */
 export function statusOwner(path: string): string | undefined {
   if (CONTROLLER_CONDITION.test(path) || CONTROLLER_FIELD.test(path)) return "convoy-release-controller";
-  if (path.startsWith('.status.conditions[{"type":"InSync"}]')) return "convoy-drift";
-  if (path.startsWith('.status.conditions[{"type":"Healthy"}]') || path.startsWith(".status.healthSummary")) {
+  if (path.startsWith('.status.conditions[{"type":"InSync"}]') || path === ".status.checkedRenderRef") {
+    return "convoy-drift";
+  }
+  if (
+    path.startsWith('.status.conditions[{"type":"Healthy"}]') ||
+    /^\.status\.(healthSummary|assessedRenderRef)\b/.test(path)
+  ) {
     return "convoy-health";
   }
   return undefined;
@@ -58,7 +63,9 @@ export function inventoryOwners(path: string): string[] | undefined {
     if (/^\.(version|renderRef|observedRenderRef|wave|unchanged|stale)$/.test(field)) {
       return ["convoy-release-inventory"];
     }
-    if (/^\.(state|message|cause|lastHealthy(\.\w+)?|assessedRenderRef)$/.test(field)) return ["convoy-health"];
+    if (/^\.(state|message|cause|hasOutdatedPods|lastHealthy(\.\w+)?|assessedRenderRef)$/.test(field)) {
+      return ["convoy-health"];
+    }
     if (/^\.drift\b/.test(field)) return ["convoy-drift"];
     return undefined;
   }

@@ -123,6 +123,7 @@ function readDecisions(release: Release, heartbeats: HeartbeatMonitor, revision:
 
 const EMPTY = { spec: { allowEmpty: true }, status: { waves: [] } };
 const OBSERVED = { Applied: "Unknown ObserveOnly", RolloutSucceeded: "Unknown ObserveOnly" };
+const resultsFor = (renderRef: string): object => ({ checkedRenderRef: renderRef, assessedRenderRef: renderRef });
 const pending = (conditions: Record<string, string>, status: object = {}): Changes => ({
   conditions,
   status: { attemptedRevision: NEW, ...status },
@@ -250,6 +251,21 @@ const STATES: Record<string, [Changes, string, string]> = {
     { conditions: OBSERVED, spec: { observeOnly: true } },
     "Paused,Observed,Matching",
     "RolledOut None none failed Healthy",
+  ],
+  "observed, with results for the previous commit": [
+    { conditions: OBSERVED, spec: { observeOnly: true }, status: { next: NEXT, ...resultsFor("r1") } },
+    "Paused,Observed",
+    "waits None none failed Progressing",
+  ],
+  "observed, with results for the newest commit": [
+    { conditions: OBSERVED, spec: { observeOnly: true }, status: { next: NEXT, ...resultsFor("r2") } },
+    "Paused,Observed,Matching",
+    "RolledOut None none failed Healthy",
+  ],
+  "rolled out, with results for the previous Render": [
+    { conditions: { InSync: "False Drifted" }, status: resultsFor("r0") },
+    "Waiting",
+    "Applied Progressing+ Pending done Healthy",
   ],
   "observed and differing": [
     { conditions: { ...OBSERVED, InSync: "False Drifted" }, spec: { observeOnly: true } },

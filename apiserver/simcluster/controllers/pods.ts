@@ -79,6 +79,7 @@ async function enqueueBudgets(pod: JsonObject, ctx: SimContext): Promise<void> {
 
 const OWNERS: Record<string, typeof RESOURCES[keyof typeof RESOURCES] | undefined> = {
   ReplicaSet: RESOURCES.ReplicaSet,
+  ReplicationController: RESOURCES.ReplicationController,
   StatefulSet: RESOURCES.StatefulSet,
   DaemonSet: RESOURCES.DaemonSet,
   Job: RESOURCES.Job,

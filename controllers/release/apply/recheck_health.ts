@@ -29,13 +29,15 @@ export async function recheckHealth(
   ctx: Uses<"release" | "status" | "clock" | "target" | "signal" | "inventory" | "applyCache" | "healthRules">,
   items: readonly ApplyItem[],
 ): Promise<number | undefined> {
-  const { status, target, signal, applyCache: cache } = ctx, stale = cache.staleHealth;
+  const { status, target, signal, applyCache: cache } = ctx;
+  const stale = cache.staleHealth;
   // Once the rollout and the lifecycle action have finished, no decision depends on health.
   if (hasSucceeded(status) && !isActionRunning(status)) stale.clear();
   if (stale.size === 0) return undefined;
   const assessed = managedEntries(ctx.inventory()).filter((entry) => entry.assessedRenderRef === entry.renderRef);
   const recorded = new Map(assessed.map((entry) => [entryId(entry), entry.state]));
-  const health = createHealthContext(ctx), before = stale.size;
+  const health = createHealthContext(ctx);
+  const before = stale.size;
   const isConfirmed = async (item: ApplyItem): Promise<boolean> => {
     const { id, resource } = item;
     // A claim's health depends on its StorageClass, which only the health loop reads.
@@ -43,7 +45,8 @@ export async function recheckHealth(
     const live = await getLive(target, resource, toObjectKey(item), signal);
     // Only the health loop knows whether a deleted Job had completed.
     if (!live && runsToCompletion(item)) return true;
-    const { state } = await assessOnTarget(target, live, health);
+    const { state, hasOutdatedPods } = await assessOnTarget(target, live, health);
+    if (hasOutdatedPods) return assessed.some((entry) => entry.hasOutdatedPods && entryId(entry) === id);
     if (state === "Progressing") return recorded.get(id) === "Progressing";
     // Without a recorded result, one from before the apply may still arrive.
     return (state !== "Degraded" && state !== "Missing") || recorded.has(id) && !isHealthyOrSuspended(recorded.get(id));

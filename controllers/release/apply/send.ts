@@ -70,8 +70,10 @@ export async function sendObjects(
         // The health loop may be assessing an unchanged entry right now, from a read before this apply.
         if (!isAssessed && !entry?.unchanged) return;
         // An earlier process may have made the change, and the health loop may not have seen it yet.
+        let needsPods = false;
+        const { state, hasOutdatedPods } = assess(outcome.object, { ...health, onPodsNeeded: () => needsPods = true });
         const isWorse = (!isAssessed || isHealthyOrSuspended(entry.state)) &&
-          !isHealthyOrSuspended(assess(outcome.object, health).state);
+          (!isHealthyOrSuspended(state) || hasOutdatedPods || needsPods);
         if (isModified(outcome) || isWorse) staleHealth.add(item.id);
       },
     }, isStrict);

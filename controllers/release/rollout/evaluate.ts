@@ -25,13 +25,18 @@ export interface RolloutEntry extends EntryKey {
   state?: HealthState;
   message?: string;
   cause?: string;
+  /** Whether the workload is healthy only with Pods of an earlier template. It finishes its wave, but not the rollout. */
+  hasOutdatedPods?: boolean;
   /** Whether the object was already degraded and is unchanged. It then fails the rollout only at the timeout. */
   degradedBeforeRollout?: boolean;
 }
 
 export function addHealthStates(
   entries: readonly (EntryKey & { wave: number; applied: boolean; degradedBeforeRollout?: boolean })[],
-  states: readonly Pick<InventoryEntry, keyof EntryKey | "state" | "message" | "cause" | "assessedRenderRef">[],
+  states: readonly Pick<
+    InventoryEntry,
+    keyof EntryKey | "state" | "message" | "cause" | "hasOutdatedPods" | "assessedRenderRef"
+  >[],
   renderRef: string,
 ): RolloutEntry[] {
   const byId = new Map(states.filter((s) => s.assessedRenderRef === renderRef).map((s) => [entryId(s), s]));
@@ -42,6 +47,7 @@ export function addHealthStates(
       ...(s?.state === undefined ? {} : { state: s.state }),
       ...(s?.message === undefined ? {} : { message: s.message }),
       ...(s?.cause === undefined ? {} : { cause: s.cause }),
+      ...(s?.hasOutdatedPods ? { hasOutdatedPods: true } : {}),
     };
   });
 }
@@ -148,10 +154,12 @@ export interface RolloutVerdict {
  * Deployment's Progressing condition.
  */
 export function evaluateRollout(input: RolloutInput): RolloutVerdict {
-  const total = formatCount(input.entries.length, "object"), { pending = [], held = [] } = input.pruning ?? {};
+  const total = formatCount(input.entries.length, "object");
+  const { pending = [], held = [] } = input.pruning ?? {};
   const healthyCount = input.entries.filter((entry) => isHealthyOrSuspended(entry.state)).length;
   const isHealthy = input.applied.status === "True" && healthyCount === input.entries.length;
-  if (input.succeeded || (isHealthy && !input.hooks && pending.length === 0)) {
+  const outdated = input.entries.filter((entry) => entry.hasOutdatedPods);
+  if (input.succeeded || (isHealthy && !input.hooks && pending.length === 0 && outdated.length === 0)) {
     const notPruned = held.length > 0 ? `; not pruned: ${formatList(held)}` : "";
     return { status: "True", reason: "Succeeded", message: `${total} applied and healthy${notPruned}` };
   }
@@ -176,7 +184,9 @@ export function evaluateRollout(input: RolloutInput): RolloutVerdict {
   const waiting = input.applied.status !== "True"
     ? input.applied.message
     : isHealthy
-    ? input.hooks?.upcoming ?? `Waiting for pruning: ${formatList(pending)}`
+    ? input.hooks?.upcoming ?? (outdated.length > 0
+      ? `Waiting for Pods to be replaced: ${describeHealth(outdated)}`
+      : `Waiting for pruning: ${formatList(pending)}`)
     : `${healthyCount} of ${total} healthy; waiting for ${
       describeHealth(input.entries.filter((entry) => !isHealthyOrSuspended(entry.state)))
     }`;

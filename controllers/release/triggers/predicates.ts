@@ -44,13 +44,14 @@ export function applyChanged(old: Release, release: Release): boolean {
   return !equalJson(summarize(old), summarize(release));
 }
 
-/** Whether the entries, or an entry's `state` or `assessedRenderRef`, changed. The controller's own fields do not count. */
+/** Whether the entries, or an entry's `state`, `hasOutdatedPods` or `assessedRenderRef`, changed. The controller's own fields do not count. */
 export function healthChanged(old: ReleaseInventory, inventory: ReleaseInventory): boolean {
   if ((old.inventory?.length ?? 0) !== (inventory.inventory?.length ?? 0)) return true;
   const before = new Map(old.inventory?.map((entry) => [entryId(entry), entry]));
   return (inventory.inventory ?? []).some((entry) => {
     const previous = before.get(entryId(entry));
-    return !previous || previous.state !== entry.state || previous.assessedRenderRef !== entry.assessedRenderRef;
+    return !previous || previous.state !== entry.state || previous.assessedRenderRef !== entry.assessedRenderRef ||
+      previous.hasOutdatedPods !== entry.hasOutdatedPods;
   });
 }
 
@@ -69,11 +70,13 @@ export function driftChanged(old: ReleaseInventory, inventory: ReleaseInventory)
   return (inventory.inventory ?? []).some((entry) => !equalJson(before.get(entryId(entry)), entry.drift));
 }
 
-/** Whether the `message` or `cause` of an entry or hook that is not healthy changed. */
+/** Whether the `message` or `cause` of an entry or hook that is not healthy, or has outdated Pods, changed. */
 export function healthMessagesChanged(old: ReleaseInventory, inventory: ReleaseInventory): boolean {
   const summarize = (one: ReleaseInventory): string =>
     [...one.inventory ?? [], ...one.hooks ?? []]
-      .flatMap(({ state, message, cause }) => state && state !== "Healthy" ? [message, cause] : []).join("\n");
+      .flatMap((item) =>
+        item.state && item.state !== "Healthy" || "hasOutdatedPods" in item ? [item.message, item.cause] : []
+      ).join("\n");
   return summarize(old) !== summarize(inventory);
 }
 

@@ -1,6 +1,13 @@
 /** Reads a workload's Pods and Events to find out why it is unhealthy. @module */
-import { isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
-import { getField, getItems, getNumber, getString, matchCondition } from "../../../shared/cluster/health/mod.ts";
+import type { JsonObject } from "../../../shared/base/json/mod.ts";
+import {
+  formatSelector,
+  getItems,
+  getNumber,
+  getString,
+  matchCondition,
+  PODS,
+} from "../../../shared/cluster/health/mod.ts";
 import {
   hasReason,
   type KubeClient,
@@ -16,7 +23,6 @@ import { describeOutdatedPod } from "./outdated_pod.ts";
 /** A live object whose fields can be read as JSON. */
 export type LiveObject = Unstructured & JsonObject;
 
-const PODS: Resource = { group: "", version: "v1", plural: "pods", kind: "Pod", namespaced: true };
 const EVENTS: Resource = { ...PODS, plural: "events", kind: "Event" };
 const CLAIMS: Resource = { ...PODS, plural: "persistentvolumeclaims", kind: "PersistentVolumeClaim" };
 const REPLICA_SETS: Resource = { ...PODS, group: "apps", plural: "replicasets", kind: "ReplicaSet" };
@@ -175,18 +181,6 @@ function lacksPods(owner: LiveObject): boolean {
 
 function isOwnedBy(object: LiveObject, owner: LiveObject): boolean {
   return object.metadata.ownerReferences?.some(({ uid }) => uid === owner.metadata.uid) ?? false;
-}
-
-function formatSelector(owner: LiveObject): string {
-  const selector = getField(owner, "spec", "selector");
-  const labels = owner.kind === "ReplicationController" ? selector : getField(selector, "matchLabels");
-  const terms = Object.entries(isObject(labels) ? labels : {}).map(([key, value]) => `${key}=${value}`);
-  for (const { key, operator, values } of getItems(selector, "matchExpressions")) {
-    if (operator === "In" || operator === "NotIn") terms.push(`${key} ${operator.toLowerCase()} (${values})`);
-    else terms.push(`${operator === "Exists" ? "" : "!"}${key}`);
-  }
-  // A Rollout with a workloadRef has its selector only in the status.
-  return terms.join(",") || getString(owner, "status", "selector");
 }
 
 function ignoreUnreadable(error: unknown): undefined {

@@ -3,7 +3,15 @@ import { RELEASE_SET } from "../metadata_keys.ts";
 import type { Release } from "../types.ts";
 import { reasonHas } from "./applied_reasons.ts";
 import { describeUnhealthy, hasNothingToCheck } from "./questions.ts";
-import { type ConditionState, findPendingRevision, type Hold, HOLDS, type ReleaseState } from "./release_state.ts";
+import {
+  type ConditionState,
+  findPendingRevision,
+  type Hold,
+  HOLDS,
+  readReleaseState,
+  type ReleaseState,
+  type StoredCondition,
+} from "./release_state.ts";
 
 /** The most urgent first. `Paused` is a state that a user requested. */
 export const OVERALL_STATES = ["Failing", "Stale", "Waiting", "Paused", "Ready"] as const;
@@ -37,6 +45,12 @@ export interface HoldExplanation {
   end?: { command: string; purpose: string } | undefined;
 }
 
+const AWAITED_RESULT = {
+  status: "Unknown",
+  reason: "Pending",
+  message: "Not reported for the new Render yet",
+} as const;
+
 /** A failed apply explains a failed rollout, whose message includes the cause of an unhealthy object. */
 const PRIORITY = ["Applied", "RolloutSucceeded", "Healthy", "LifecycleSucceeded", "InSync"];
 
@@ -54,11 +68,20 @@ export function showConditions({ conditions }: ReleaseState): ShownCondition[] {
     .map(showCondition);
 }
 
+/** Returns the stored conditions, for readers that show them one by one. A result for another Render becomes Unknown. */
+export function listConditions(release: Release): StoredCondition[] {
+  const states: Partial<Record<string, ConditionState>> = readReleaseState(release).conditions;
+  return (release.status?.conditions ?? []).map((condition) =>
+    states[condition.type]?.freshness === "OtherRender" ? { ...condition, ...AWAITED_RESULT } : condition
+  );
+}
+
 function showCondition({ type, freshness, stored, staleCause }: ConditionState): ShownCondition {
   if (staleCause !== undefined) return { type, status: "Stale", reason: "Stale", message: staleCause };
   if (!stored) return { type, status: "Unknown", reason: "Pending", message: "Not reported yet" };
   const { status, reason, message } = stored;
   if (freshness === "Current") return { type, status, reason, message };
+  if (freshness === "OtherRender") return { type, ...AWAITED_RESULT };
   const outdated = `The spec has changed since the last result (${reason}: ${message})`;
   return { type, status: "Stale", reason: "Outdated", message: outdated };
 }

@@ -15,15 +15,15 @@ export function hasNothingToCheck({ isEmpty, conditions }: ReleaseState, type: "
 /** Returns why the objects of the active Render are not known to be healthy, or undefined if they are. */
 export function describeUnhealthy(state: ReleaseState): string | undefined {
   if (hasNothingToCheck(state, "Healthy")) return undefined;
-  const { stored, current, staleCause } = state.conditions.Healthy;
+  const { stored, current, staleCause, freshness } = state.conditions.Healthy;
   if (staleCause) return `Healthy is stale: ${staleCause}`;
   if (stored?.status !== "True") return describeCondition("Healthy", stored);
-  // The condition names no Render, so it may describe the previous one. status.waves counts only the active one.
+  // A condition of an earlier version names no Render. status.waves counts only the active one.
   const wave = state.mode === "Observe"
     ? undefined
     : state.release.status?.waves?.find(({ healthy, objects }) => healthy < objects);
   if (wave) return `${wave.healthy} of ${wave.objects} objects assessed as healthy`;
-  return current ? undefined : "its new spec is not assessed yet";
+  return current ? undefined : `its new ${freshness === "OtherRender" ? "Render" : "spec"} is not assessed yet`;
 }
 
 /**

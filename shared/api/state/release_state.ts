@@ -1,5 +1,5 @@
 /** Reads the state of a Release from its spec and status. @module */
-import { appliedRender } from "../active_render.ts";
+import { activeRender, appliedRender } from "../active_render.ts";
 import { RESTORED } from "../metadata_keys.ts";
 import type { Release } from "../types.ts";
 import { isCurrent } from "./is_current.ts";
@@ -19,8 +19,11 @@ export function readStaleness(describeStale: (loop: "drift" | "health") => strin
 
 export interface ConditionState {
   type: ConditionType;
-  /** `Outdated` describes an earlier spec. `Stale` comes from a loop that is down or behind. */
-  freshness: "Current" | "Outdated" | "Stale" | "Absent";
+  /**
+   * `Outdated` describes an earlier spec, and `OtherRender` a Render that is not the monitored one. `Stale` comes from a loop
+   * that is down or behind.
+   */
+  freshness: "Current" | "Outdated" | "OtherRender" | "Stale" | "Absent";
   /** The condition as stored, whatever its freshness. */
   stored: StoredCondition | undefined;
   /** The stored condition, if it is current. */
@@ -52,6 +55,13 @@ export function readReleaseState(release: Release, staleness: Staleness = {}): R
   // A success in a restored Release describes the time of the backup.
   const isFromBackup = applied?.status === "True" && metadata.annotations?.[RESTORED] !== undefined;
   const isReconciled = isCurrent(applied, release) && !isFromBackup;
+  const isEmpty = isReconciled && applied?.status === "True" && !status?.waves?.length &&
+    (spec.allowEmpty === true || appliedRender(status) !== undefined);
+  const monitored = monitoredRenderRef(release);
+  const described: Partial<Record<ConditionType, string | undefined>> = {
+    InSync: status?.checkedRenderRef,
+    Healthy: status?.assessedRenderRef,
+  };
   const read = (type: ConditionType): ConditionState => {
     const stored = find(type);
     const staleCause = staleness[type];
@@ -59,6 +69,10 @@ export function readReleaseState(release: Release, staleness: Staleness = {}): R
     if (!stored) return { type, freshness: "Absent", stored, current: undefined };
     // The result of a rollout or an action stands if the controller has seen the new spec and started no other.
     const isValid = type === "InSync" || type === "Healthy" || !applied ? isCurrent(stored, release) : isReconciled;
+    // Earlier versions named no Render. The loops have nothing to report for a new Render without objects.
+    if (isValid && !isEmpty && (described[type] ?? monitored) !== monitored) {
+      return { type, freshness: "OtherRender", stored, current: undefined };
+    }
     return { type, freshness: isValid ? "Current" : "Outdated", stored, current: isValid ? stored : undefined };
   };
   const mode = selectMode(release);
@@ -82,9 +96,14 @@ export function readReleaseState(release: Release, staleness: Staleness = {}): R
       RolloutSucceeded: read("RolloutSucceeded"),
       LifecycleSucceeded: read("LifecycleSucceeded"),
     },
-    isEmpty: isReconciled && applied?.status === "True" && !status?.waves?.length &&
-      (spec.allowEmpty === true || appliedRender(status) !== undefined),
+    isEmpty,
   };
+}
+
+/** Returns the Render that the drift and health loops must report on: the observed one, or else the active one. */
+function monitoredRenderRef({ spec, status }: Release): string | undefined {
+  const observed = spec.observeOnly || status?.observedSince ? status?.next : undefined;
+  return (observed ?? activeRender(status))?.renderRef ?? status?.renderRef;
 }
 
 /** Returns the revision that a deployed Release has read from its source, and that is held back or has failed. */

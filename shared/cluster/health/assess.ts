@@ -14,6 +14,7 @@ import {
   assessOtherBuiltIn,
   assessPodDisruptionBudget,
 } from "./platform.ts";
+import { lacksUpdateStatus, markOutdatedPods } from "./outdated_pods.ts";
 import { assessCronJob, assessJob, assessPod } from "./pods.ts";
 import { checkStaleStatus, getField, getString, healthy, progressing, unknown } from "./helpers.ts";
 import {
@@ -101,9 +102,13 @@ function evaluateRules(object: JsonObject, ctx: HealthContext): Assessment {
   const stale = checkStaleStatus(object, false);
   const result = !stale && ctx.rules?.covers(group, kind) ? ctx.rules.apply(group, kind, object) : undefined;
   if (result) return result;
-  if (builtIn) return stale ?? builtIn(object, ctx);
+  if (builtIn) {
+    const assessment = stale ?? builtIn(object, ctx);
+    if (assessment.state === "Healthy" && lacksUpdateStatus(object)) ctx.onPodsNeeded?.();
+    return markOutdatedPods(object, assessment);
+  }
   if (stale && !(project?.staleWhilePaused && findPauseMarker(object, project))) return nameRule(stale, "generic");
-  return nameRule(assessCustom(object, groupKind, project, ctx), project?.name ?? "generic");
+  return nameRule(markOutdatedPods(object, assessCustom(object, groupKind, project, ctx)), project?.name ?? "generic");
 }
 
 function nameRule(result: Assessment, rule: string): Assessment {

@@ -199,7 +199,7 @@ testHealth("objects that may wait indefinitely", [
       updatedReplicas: 0,
     }),
     "Healthy",
-    "0 of 3 updated (partition 9)",
+    "0 of 3 updated (partition 9); lower the partition so that a Pod runs the new template",
   ],
   [
     "an OnDelete DaemonSet",
@@ -214,7 +214,7 @@ testHealth("objects that may wait indefinitely", [
       },
     }, { generation: 1 }),
     "Healthy",
-    "0 of 3 updated (OnDelete)",
+    "0 of 3 updated (OnDelete); delete the outdated Pods to finish the rollout",
   ],
   [
     "an Ingress without address",

@@ -1,13 +1,18 @@
-/** Assesses live objects, reading from their cluster whether their kind gets a status. @module */
+/** Assesses live objects, reading their CRD or their Pods from the cluster if the result depends on it. @module */
 import { LRUCache } from "lru-cache";
+import type { JsonObject } from "../../base/json/mod.ts";
 import { DiscoveryError, parseApiVersion, StatusError, type Unstructured } from "../../kube/client/mod.ts";
 import { type Target, unconfined } from "../target/mod.ts";
 import { assess } from "./assess.ts";
 import { crdExpectsStatus } from "./expected_status.ts";
+import { getNumber } from "./helpers.ts";
+import { comparePods } from "./outdated_pods.ts";
+import { formatSelector, PODS } from "./pod_selector.ts";
 import type { Assessment, HealthContext } from "./types.ts";
 
 const CRDS_PATH = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const CACHE_TTL_MS = 30_000;
+const POD_POLL_MS = 15_000;
 
 interface Lookup {
   startedAt: number;
@@ -16,9 +21,10 @@ interface Lookup {
 }
 
 const lookups = new WeakMap<Target, LRUCache<string, Lookup>>();
+const updatedWorkloads = new WeakMap<Target, LRUCache<string, true>>();
 
 /**
- * Like {@link assess}, but reads the CRD if the result depends on it. An object whose lookup fails is Progressing.
+ * Like {@link assess}, but reads the CRD or the Pods if the result depends on them. An object whose CRD lookup fails is Progressing.
  * @param wasJustApplied rejects lookups from before `ctx.now`, because the same rollout may have changed the CRD
  * @throws TargetError if the cluster is unreachable
  */
@@ -29,6 +35,7 @@ export async function assessOnTarget(
   wasJustApplied = false,
 ): Promise<Assessment> {
   let isPartial: boolean | undefined;
+  let needsPods = false;
   // Grace periods and deadlines count from timestamps that the target has written.
   const now = unconfined(target).serverTime?.() ?? ctx.now;
   const waiting = assess(live, {
@@ -38,7 +45,9 @@ export async function assessOnTarget(
       isPartial = partial;
       return true;
     },
+    onPodsNeeded: () => needsPods = true,
   });
+  if (needsPods) return await assessPods(target, live as Unstructured & JsonObject, waiting);
   if (!live || isPartial === undefined) return waiting;
   const result = await lookUpKind(unconfined(target), live, isPartial, ctx.now, wasJustApplied);
   if (result === false) return assess(live, { ...ctx, now, expectsStatus: () => false });
@@ -46,6 +55,32 @@ export async function assessOnTarget(
     ? waiting.message
     : `cannot determine whether the kind ${live.kind} gets a status: ${result} (rule: generic)`;
   return { ...waiting, message, after: Math.min(waiting.after ?? Infinity, CACHE_TTL_MS) };
+}
+
+/** Lists the Pods until they all run the template of this generation. Any later Pod is created from that template. */
+async function assessPods(target: Target, owner: Unstructured & JsonObject, result: Assessment): Promise<Assessment> {
+  const { uid, generation, namespace = "" } = owner.metadata;
+  const updated = updatedWorkloads.get(unconfined(target)) ?? new LRUCache<string, true>({ max: 1000 });
+  updatedWorkloads.set(unconfined(target), updated);
+  const key = `${uid}/${generation}`;
+  if (updated.get(key) || getNumber(owner, "spec", "replicas") === 0) return result;
+  try {
+    const { items } = await target.client.list<Unstructured & JsonObject>(PODS, {
+      namespace,
+      labelSelector: formatSelector(owner),
+    });
+    const compared = comparePods(owner, items, result);
+    if (compared !== result) return { ...compared, after: POD_POLL_MS };
+    updated.set(key, true);
+    return result;
+  } catch (error) {
+    if (!(error instanceof StatusError)) throw error;
+    // The template has never changed.
+    if (generation === 1) return result;
+    const advice = error.code === 403 ? "allow Convoy to list pods" : `listing pods failed with ${error.code}`;
+    const message = `${result.message}; cannot determine whether the Pods run the current template: ${advice}`;
+    return { ...result, message, hasOutdatedPods: true, after: POD_POLL_MS };
+  }
 }
 
 function lookUpKind(

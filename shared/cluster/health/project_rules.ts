@@ -372,6 +372,12 @@ export const PROJECT_RULES: readonly ProjectRule[] = [
     name: "Convoy",
     kinds: ["convoy.kumodo.io/Release"],
     checks: [
+      {
+        field: "status.assessedRenderRef",
+        differsFrom: "status.next.renderRef",
+        when: { field: "spec.observeOnly", is: /true/ },
+        state: "Progressing",
+      },
       { condition: "Healthy=False", state: "Degraded", graceMs: 0 },
       { condition: "RolloutSucceeded=False", state: "Degraded", graceMs: 0 },
       { condition: "Applied=False", state: "Degraded" },

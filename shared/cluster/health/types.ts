@@ -9,6 +9,8 @@ export interface Assessment {
   after?: number;
   /** Set if the object is Healthy only because no rule recognizes its status. */
   isUnverified?: true;
+  /** Set if a Healthy or Suspended workload has Pods that keep an earlier template until a user acts. */
+  hasOutdatedPods?: true;
 }
 
 export interface CompiledHealthRules {
@@ -37,6 +39,8 @@ export interface HealthContext {
    * change is Degraded rather than Progressing.
    */
   healthyGeneration?: number;
+  /** Called if the built-in rule reports Healthy, but only the workload's Pods show which template they run. */
+  onPodsNeeded?(): void;
   /** Returns the result of `crdExpectsStatus` for a custom object, or undefined if its CRD is unknown. */
   expectsStatus?(object: JsonObject, isPartial: boolean): boolean | undefined;
 }

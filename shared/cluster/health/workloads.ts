@@ -107,7 +107,8 @@ export function assessStatefulSet(object: JsonObject, ctx: HealthContext): Asses
   }
   const current = getString(object, "status", "currentRevision");
   const next = getString(object, "status", "updateRevision");
-  const rolling = next !== "" && next !== current;
+  // After a revert both revisions are the same again, while some Pods still run the reverted one.
+  const rolling = next !== "" && (next !== current || updated < desired);
   if (getString(object, "spec", "updateStrategy", "type") === "OnDelete") {
     return healthy(
       rolling || updated < desired

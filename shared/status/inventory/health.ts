@@ -1,6 +1,6 @@
 /**
- * The only writer of the inventory's health fields: `state`, `message` and `cause`, an entry's `lastHealthy` and
- * `assessedRenderRef`, and a hook's `assessedRun` and `finishedAt`. The health loop calls it.
+ * The only writer of the inventory's health fields: `state`, `message` and `cause`, an entry's `lastHealthy`,
+ * `hasOutdatedPods` and `assessedRenderRef`, and a hook's `assessedRun` and `finishedAt`. The health loop calls it.
  * @module
  */
 import {
@@ -16,7 +16,7 @@ import { entryId, type EntryKey, entryKey, hookId, type HookKey, monitoredEntrie
 
 const MANAGER = "convoy-health";
 
-export interface AssessedEntry extends EntryKey, Pick<InventoryEntry, "cause" | "lastHealthy"> {
+export interface AssessedEntry extends EntryKey, Pick<InventoryEntry, "cause" | "lastHealthy" | "hasOutdatedPods"> {
   state: HealthState;
   message?: string;
   /** The Render that had been applied when the object was assessed. */
@@ -66,7 +66,7 @@ export async function run({ writer, inventory: cached, ...results }: Context): P
 
 type HealthFields =
   & EntryKey
-  & Pick<InventoryEntry, "state" | "message" | "cause" | "lastHealthy" | "assessedRenderRef">;
+  & Pick<InventoryEntry, "state" | "message" | "cause" | "lastHealthy" | "hasOutdatedPods" | "assessedRenderRef">;
 
 function hasHealth(entry: HealthFields): boolean {
   return entry.state !== undefined || entry.message !== undefined || entry.assessedRenderRef !== undefined;
@@ -75,7 +75,7 @@ function hasHealth(entry: HealthFields): boolean {
 function ownedEntryFields(entry: HealthFields): HealthFields {
   return {
     ...entryKey(entry),
-    ...pickDefined(entry, ["state", "message", "cause", "lastHealthy", "assessedRenderRef"]),
+    ...pickDefined(entry, ["state", "message", "cause", "lastHealthy", "hasOutdatedPods", "assessedRenderRef"]),
   };
 }
 

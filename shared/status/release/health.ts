@@ -1,4 +1,4 @@
-/** The only writer of a Release's `Healthy` condition and `healthSummary`. The health loop calls it. @module */
+/** The only writer of a Release's `Healthy` condition, `healthSummary` and `assessedRenderRef`. The health loop calls it. @module */
 import { type Release, RELEASES, type ReleaseStatus } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import type { Condition } from "../../kube/client/mod.ts";
@@ -11,14 +11,14 @@ const MANAGER = "convoy-health";
 export type HealthSummary = NonNullable<ReleaseStatus["healthSummary"]>;
 
 /**
- * Writes `Healthy` and `healthSummary` if either has changed.
+ * Writes `Healthy` and `healthSummary` if either, or the Render that they describe, has changed.
  * @param cached The Release from the informer cache. Its generation becomes the observed generation.
  * @param now The current time in milliseconds.
  */
 export async function writeHealth(
   deps: WriterDeps,
   cached: Release,
-  condition: ConditionResult,
+  { renderRef, ...condition }: ConditionResult,
   healthSummary: HealthSummary,
   now: number,
 ): Promise<WriteResult> {
@@ -26,10 +26,15 @@ export async function writeHealth(
   const previous = release.status?.conditions as Condition[] | undefined;
   const next = { type: "Healthy", ...condition, observedGeneration: cached.metadata.generation! };
   const conditions = setCondition(previous, next, now);
-  if (conditions === previous && equalJson(release.status?.healthSummary, healthSummary)) {
+  const isSameRender = release.status?.assessedRenderRef === renderRef;
+  if (conditions === previous && isSameRender && equalJson(release.status?.healthSummary, healthSummary)) {
     return skipWrite(deps, MANAGER);
   }
-  const status = { conditions: [findCondition(conditions, "Healthy")], healthSummary };
+  const status = {
+    conditions: [findCondition(conditions, "Healthy")],
+    healthSummary,
+    ...renderRef && { assessedRenderRef: renderRef },
+  };
   const body = { ...patchHeader(RELEASES, release.metadata), status };
   return await sendOwned(deps, { manager: MANAGER, resource: RELEASES, subresource: "status", body });
 }

@@ -1,4 +1,4 @@
-/** The only writer of a Release's `InSync` condition. The drift loop calls it. @module */
+/** The only writer of a Release's `InSync` condition and `checkedRenderRef`. The drift loop calls it. @module */
 import { type Release, RELEASES } from "../../api/mod.ts";
 import type { Condition } from "../../kube/client/mod.ts";
 import { findCondition, setCondition } from "../../kube/controller/mod.ts";
@@ -7,25 +7,28 @@ import { patchHeader, sendOwned, skipWrite, type WriterDeps, type WriteResult } 
 const MANAGER = "convoy-drift";
 
 /** The fields of a condition that the drift or health loop computes. The writer adds the remaining fields. */
-export type ConditionResult = Pick<Condition, "status" | "reason" | "message">;
+export type ConditionResult = Pick<Condition, "status" | "reason" | "message"> & {
+  /** The Render that a True or False result describes. */
+  renderRef?: string | undefined;
+};
 
 /**
- * Writes `InSync` if its status, reason, message or observed generation has changed.
+ * Writes `InSync` if its status, reason, message, observed generation or Render has changed.
  * @param cached The Release from the informer cache. Its generation becomes the observed generation.
  * @param now The current time in milliseconds.
  */
 export async function writeInSync(
   deps: WriterDeps,
   cached: Release,
-  condition: ConditionResult,
+  { renderRef, ...condition }: ConditionResult,
   now: number,
 ): Promise<WriteResult> {
   const release = deps.writeCache.newest(cached);
   const previous = release.status?.conditions as Condition[] | undefined;
   const next = { type: "InSync", ...condition, observedGeneration: cached.metadata.generation! };
   const conditions = setCondition(previous, next, now);
-  if (conditions === previous) return skipWrite(deps, MANAGER);
-  const status = { conditions: [findCondition(conditions, "InSync")] };
+  if (conditions === previous && release.status?.checkedRenderRef === renderRef) return skipWrite(deps, MANAGER);
+  const status = { conditions: [findCondition(conditions, "InSync")], ...renderRef && { checkedRenderRef: renderRef } };
   const body = { ...patchHeader(RELEASES, release.metadata), status };
   return await sendOwned(deps, { manager: MANAGER, resource: RELEASES, subresource: "status", body });
 }

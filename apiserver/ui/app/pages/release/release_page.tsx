@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { isHubOnly, monitoredEntries } from "../../../../../shared/api/browser/mod.ts";
 import type { Release, ReleaseInventory } from "../../../../../shared/api/mod.ts";
-import { explainHolds, listWarnings, readReleaseState } from "../../../../../shared/api/state/mod.ts";
+import { explainHolds, listConditions, listWarnings, readReleaseState } from "../../../../../shared/api/state/mod.ts";
 import { type Loaded, useObject, useStale } from "../../api/hooks.ts";
 import { CLUSTERS, GROUP, RELEASE_INVENTORIES, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 import { SignalBadge, SIGNALS } from "../../components/badge.tsx";
@@ -38,6 +38,10 @@ function useInventory({ namespace, name }: ObjectKey): Loaded<Inventory> {
   return { data: inventory, error };
 }
 
+function withShownConditions(release: Release): Release {
+  return { ...release, status: { ...release.status, conditions: listConditions(release) } };
+}
+
 export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
   const value = useObject<Release>(RELEASES, namespace, name);
   const inventory = useInventory({ namespace, name });
@@ -57,14 +61,18 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
             {SIGNALS.map((type) => (
               <li key={type}>
                 <span class="muted">{SIGNAL_TITLES[type] ?? type}</span>
-                <SignalBadge type={type} condition={findCondition(release, type)} stale={stale[type]} />
+                <SignalBadge
+                  type={type}
+                  condition={findCondition(withShownConditions(release), type)}
+                  stale={stale[type]}
+                />
               </li>
             ))}
           </ul>
           <Holds release={release} />
           <Tabs
             tabs={{
-              "Overview": () => <Overview release={release} inventory={inventory} stale={stale} />,
+              "Overview": () => <Overview release={withShownConditions(release)} inventory={inventory} stale={stale} />,
               "Objects": () => (
                 <Await value={inventory}>
                   {({ entries }) => <Objects release={release} entries={entries} stale={stale} />}

@@ -1,0 +1,26 @@
+/** Tests that the results of the drift and health loops count only for the Render that they describe. */
+import assert from "node:assert/strict";
+import { formatState, readReleaseState } from "../../shared/api/state/mod.ts";
+import { configMap } from "../support/system/manifests.ts";
+import { files, getRelease, MINUTE, SPEC, startWithRelease } from "../support/system/simulated_release.ts";
+
+for (const observeOnly of [true, false]) {
+  Deno.test(`results for the previous commit are not current, with observeOnly: ${observeOnly}`, async () => {
+    await using simulation = await startWithRelease({ settings: configMap("settings", { a: "1" }) });
+    await simulation.applyRelease({ ...SPEC, observeOnly });
+    const read = async (): Promise<string> => {
+      await simulation.runUntilIdle(MINUTE / 2);
+      const state = readReleaseState(await getRelease(simulation));
+      const { InSync, Healthy } = state.conditions;
+      return `${formatState(state)} ${InSync.current?.status} ${Healthy.current?.status}`;
+    };
+    assert.equal(await read(), observeOnly ? "Paused,Observed,Matching True True" : "Ready True True");
+
+    simulation.kill("observer", Infinity);
+    await simulation.push(files({ settings: configMap("settings", { a: "2" }) }));
+    assert.equal(await read(), `${observeOnly ? "Paused,Observed" : "Waiting"} undefined undefined`);
+
+    simulation.restartProcess("observer");
+    assert.equal(await read(), observeOnly ? "Paused,Observed,Differing False True" : "Ready True True");
+  });
+}
