@@ -25,7 +25,7 @@ import { WriteThroughCache } from "../../shared/status/release/mod.ts";
 import { addIndexes, findOwningSets, listInNamespace } from "./indexes.ts";
 import { owningSetKey, SNAPSHOT_OWNER } from "./names.ts";
 import { ReleaseSetReconciler } from "./reconcile.ts";
-import type { Registries } from "./resolve_sources.ts";
+import type { Registries } from "./sources/resolve_sources.ts";
 import { exportConditions, pruneDownloads, runRoleController } from "../common/mod.ts";
 
 /** Delay that combines a burst of events, such as the initial list of Clusters, into one reconcile. */

@@ -1,7 +1,7 @@
 /** Makes a change to what expressions read, such as a Cluster's label, start a new rollout. @module */
 import type { ReleaseSetStatus } from "../../shared/api/mod.ts";
 import { sha256 } from "../common/mod.ts";
-import type { ObservedCluster } from "./cluster_state.ts";
+import type { ObservedCluster } from "./observe/cluster_state.ts";
 
 type Inputs = NonNullable<ReleaseSetStatus["inputs"]>;
 

@@ -21,26 +21,26 @@ import { nextOpening, usesExpressions, validateWindow } from "../../shared/api/r
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
 import type { WriteThroughCache } from "../../shared/status/release/mod.ts";
-import { deleteAbandonedSnapshots } from "./abandoned_snapshots.ts";
-import { CommitResolver, unusedSnapshots } from "./commits.ts";
+import { deleteAbandonedSnapshots } from "./sources/abandoned_snapshots.ts";
+import { CommitResolver, unusedSnapshots } from "./sources/commits.ts";
 import { checkClusterGrant, listUsableClusters } from "./granted.ts";
 import { listRepositoryReleases, listSetReleases, listSharedSnapshots, listSnapshots } from "./indexes.ts";
 import { deleteIfUnchanged, recordUpdate, writeRelease } from "./members.ts";
 import { findParentWait } from "../common/parent/mod.ts";
 import { getSourceArtifact } from "../common/source_use/mod.ts";
-import { describeChild } from "./parent.ts";
-import { planRollout } from "./plan.ts";
-import { planRemoval } from "./removal.ts";
-import { type ItemRemovalPlan, REMOVED, RemovedItems } from "./removed_items.ts";
-import { type Registries, resolveSources } from "./resolve_sources.ts";
-import { isFullyClaimed } from "./successors.ts";
+import { describeChild } from "./sources/parent.ts";
+import { planRollout } from "./plan/plan.ts";
+import { planRemoval } from "./removal/removal.ts";
+import { type ItemRemovalPlan, REMOVED, RemovedItems } from "./removal/removed_items.ts";
+import { type Registries, resolveSources } from "./sources/resolve_sources.ts";
+import { isFullyClaimed } from "./removal/successors.ts";
 import { nextStatus, waitingStatus } from "./status.ts";
-import { groupByCluster } from "./cluster_state.ts";
+import { groupByCluster } from "./observe/cluster_state.ts";
 import { InputRevision } from "./input_revision.ts";
 import { type Item, ItemLister, ResolvedReleaseSet } from "../common/release_set/mod.ts";
-import { type ObservedMember, observeMembers, type RecentWrite, type RejectedWrite } from "./observe.ts";
-import { awaitsHeartbeat, getObservedSince, recordOutage } from "./observed_health.ts";
-import { awaitsRestore } from "./restore.ts";
+import { type ObservedMember, observeMembers, type RecentWrite, type RejectedWrite } from "./observe/members.ts";
+import { awaitsHeartbeat, getObservedSince, recordOutage } from "./observe/observed_health.ts";
+import { awaitsRestore } from "./sources/restore.ts";
 import { setLabel } from "./names.ts";
 import {
   formatCount,

@@ -1,10 +1,10 @@
 /** Checks the status size and the caching of a ReleaseSet with 1,000 clusters. */
 import assert from "node:assert/strict";
 import { type Cluster, type Release, RELEASE_SET, type ReleaseSet, SET_REVISION } from "../../shared/api/mod.ts";
-import { planRollout } from "./plan.ts";
+import { planRollout } from "./plan/plan.ts";
 import { nextStatus } from "./status.ts";
-import { observeMembers } from "./observe.ts";
-import { groupByCluster } from "./cluster_state.ts";
+import { observeMembers } from "./observe/members.ts";
+import { groupByCluster } from "./observe/cluster_state.ts";
 import { type DesiredRelease, ResolvedReleaseSet } from "../common/release_set/mod.ts";
 
 const NOW = Date.UTC(2026, 0, 1);

@@ -2,11 +2,11 @@
 import type { ReleaseSet, ReleaseSetStatus } from "../../shared/api/mod.ts";
 import { findCondition, setCondition } from "../../shared/kube/controller/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
-import type { ClusterState, Plan } from "./plan.ts";
-import type { Removal } from "./removal.ts";
-import type { ItemRemovalPlan } from "./removed_items.ts";
-import type { ResolvedSources } from "./source_pins.ts";
-import type { ObservedCluster } from "./cluster_state.ts";
+import type { ClusterState, Plan } from "./plan/plan.ts";
+import type { Removal } from "./removal/removal.ts";
+import type { ItemRemovalPlan } from "./removal/removed_items.ts";
+import type { ResolvedSources } from "../common/release_set/mod.ts";
+import type { ObservedCluster } from "./observe/cluster_state.ts";
 
 const MAX_PROBLEMS = 20;
 

@@ -2,3 +2,4 @@
 export { type DesiredRelease, ResolvedReleaseSet } from "./desired.ts";
 export { type Item, ItemLister } from "./items.ts";
 export { findUsableSource } from "./usable_source.ts";
+export * from "./source_pins.ts";

@@ -10,15 +10,15 @@ import {
   type ReleaseSet,
   SET_REVISION,
   SET_UPDATED_AT,
-} from "../../shared/api/mod.ts";
-import { selectsCluster } from "../../shared/api/releaseset/mod.ts";
-import { rfc3339 } from "../../shared/base/runtime/mod.ts";
-import type { Informer } from "../../shared/kube/client/mod.ts";
-import { formatNames } from "../common/mod.ts";
-import type { ObservedCluster } from "./cluster_state.ts";
-import { readReachability } from "./member_state.ts";
-import { releaseName } from "./names.ts";
-import type { Plan } from "./plan.ts";
+} from "../../../shared/api/mod.ts";
+import { selectsCluster } from "../../../shared/api/releaseset/mod.ts";
+import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import type { Informer } from "../../../shared/kube/client/mod.ts";
+import { formatNames } from "../../common/mod.ts";
+import type { ObservedCluster } from "../observe/cluster_state.ts";
+import { readReachability } from "../observe/member_state.ts";
+import { releaseName } from "../names.ts";
+import type { Plan } from "../plan/plan.ts";
 import type { Removal } from "./removal.ts";
 import { checkSuccessor } from "./successors.ts";
 

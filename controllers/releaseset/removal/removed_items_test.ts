@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { API_VERSION, type Release, RELEASE_INVENTORIES, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
-import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { ReleaseSetFixture } from "../../tests/support/release/release_set_fixture.ts";
+import { API_VERSION, type Release, RELEASE_INVENTORIES, RELEASE_SETS, RELEASES } from "../../../shared/api/mod.ts";
+import { findCondition } from "../../../shared/kube/controller/mod.ts";
+import { ReleaseSetFixture } from "../../../tests/support/release/release_set_fixture.ts";
 
 const NS = "default";
 const APPROVAL = { steps: [{ upTo: 1 }, { approval: "Required" }] };

@@ -4,10 +4,10 @@
  *
  * @module
  */
-import { followedArtifact, type Release, type ReleaseSetStatus } from "../../shared/api/mod.ts";
-import type { ReleaseContent } from "../../shared/api/releaseset/mod.ts";
-import { listValuesPaths } from "../../shared/render/pipeline/mod.ts";
-import { sha256, sortByKey } from "../common/mod.ts";
+import { followedArtifact, type Release, type ReleaseSetStatus } from "../../../shared/api/mod.ts";
+import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
+import { listValuesPaths } from "../../../shared/render/pipeline/mod.ts";
+import { sha256, sortByKey } from "../keys.ts";
 
 /** The current revision of a source. */
 export interface SourcePin {

@@ -7,9 +7,9 @@ import {
   RELEASE_SETS,
   RELEASES,
   sourceObjectKey,
-} from "../../shared/api/mod.ts";
-import { ignoreNotFound, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { deleteIfUnchanged } from "./members.ts";
+} from "../../../shared/api/mod.ts";
+import { ignoreNotFound, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { deleteIfUnchanged } from "../members.ts";
 
 /** Deletes those that no Release references. Reads from the API server, because a cache may lag after a restore. */
 export async function deleteAbandonedSnapshots(

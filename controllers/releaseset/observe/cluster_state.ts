@@ -1,6 +1,6 @@
 /** Combines the Releases of one cluster, which a rollout updates and evaluates together. @module */
-import type { ObservedMember } from "./observe.ts";
-import type { ClusterState } from "./plan.ts";
+import type { ObservedMember } from "./members.ts";
+import type { ClusterState } from "../plan/plan.ts";
 
 /** A cluster of the set, with its Releases. */
 export interface ObservedCluster extends ClusterState {

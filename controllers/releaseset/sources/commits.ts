@@ -12,31 +12,31 @@ import {
   type GrantLister,
   ORIGINAL_REPOSITORY_ANNOTATION,
   type ReleaseSet,
-} from "../../shared/api/mod.ts";
-import { ArtifactError } from "../../shared/render/artifact/mod.ts";
+} from "../../../shared/api/mod.ts";
+import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
 import {
   digestSourceInputs,
   digestValuesInputs,
   type InputStore,
   selectFileSettings,
-} from "../../shared/render/pipeline/mod.ts";
-import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { canonicalJson, equalJson } from "../../shared/base/json/mod.ts";
-import { type Condition, hasReason, type Informer, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
-import type { ReleaseContent } from "../../shared/api/releaseset/mod.ts";
-import { findUsableSource } from "../common/release_set/mod.ts";
-import { listSnapshots } from "./indexes.ts";
-import { SNAPSHOT_OWNER, truncateName } from "./names.ts";
+} from "../../../shared/render/pipeline/mod.ts";
+import { findCondition } from "../../../shared/kube/controller/mod.ts";
+import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
+import { type Condition, hasReason, type Informer, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import {
+  findUsableSource,
   pinKey,
   type ResolvedSources,
   type SourcePin,
   type SourcePins,
   type SourceProblem,
   valuesPinKey,
-} from "./source_pins.ts";
-import { applySetObject } from "./members.ts";
-import { sha256, sortByKey } from "../common/mod.ts";
+} from "../../common/release_set/mod.ts";
+import { listSnapshots } from "../indexes.ts";
+import { SNAPSHOT_OWNER, truncateName } from "../names.ts";
+import { applySetObject } from "../members.ts";
+import { sha256, sortByKey } from "../../common/mod.ts";
 
 /**
  * Annotation of a snapshot: the followed commit when this annotation was first written. Version 0.1.0 skipped commits that

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { type ClusterState, type Plan, planRollout } from "./plan.ts";
-import { runs } from "../../tests/support/base/long.ts";
+import { runs } from "../../../tests/support/base/long.ts";
 
 const MIN = 60_000, SOAK = 5, TIMEOUT = 10;
 

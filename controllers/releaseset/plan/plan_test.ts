@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { ReleaseSetSpec } from "../../shared/api/mod.ts";
+import type { ReleaseSetSpec } from "../../../shared/api/mod.ts";
 import { type ClusterState, type Plan, type PlanInput, planRollout } from "./plan.ts";
 
 const MIN = 60_000, NOW = Date.UTC(2026, 0, 1, 12);

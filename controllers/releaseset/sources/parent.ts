@@ -1,9 +1,9 @@
 /** Keeps a set from starting the rollout of a commit before the Release that manages it has applied that commit's spec. @module */
-import { listSourceUses, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
-import { getOwner } from "../../shared/cluster/target/mod.ts";
-import type { Child } from "../common/parent/mod.ts";
-import type { DesiredRelease } from "../common/release_set/mod.ts";
-import { getSourceArtifact, type SourceDeps, sourceKey } from "../common/source_use/mod.ts";
+import { listSourceUses, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
+import { getOwner } from "../../../shared/cluster/target/mod.ts";
+import type { Child } from "../../common/parent/mod.ts";
+import type { DesiredRelease } from "../../common/release_set/mod.ts";
+import { getSourceArtifact, type SourceDeps, sourceKey } from "../../common/source_use/mod.ts";
 
 /** Returns the set with the current revisions of its sources, or undefined if no Release manages it. */
 export function describeChild(

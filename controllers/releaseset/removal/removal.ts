@@ -5,10 +5,10 @@ import {
   type ReleaseSetSpec,
   type ReleaseSetStatus,
   SET_REVISION,
-} from "../../shared/api/mod.ts";
-import { rfc3339 } from "../../shared/base/runtime/mod.ts";
-import { resolveCount } from "./plan.ts";
-import { formatCount, sha256 } from "../common/mod.ts";
+} from "../../../shared/api/mod.ts";
+import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import { resolveCount } from "../plan/plan.ts";
+import { formatCount, sha256 } from "../../common/mod.ts";
 
 const MAX_LISTED_RELEASES = 20;
 

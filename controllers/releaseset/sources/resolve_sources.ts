@@ -5,13 +5,20 @@ import {
   type OCIRegistry,
   type RequestedArtifact,
   sourceObjectKey,
-} from "../../shared/api/mod.ts";
-import type { Informer } from "../../shared/kube/client/mod.ts";
+} from "../../../shared/api/mod.ts";
+import type { Informer } from "../../../shared/kube/client/mod.ts";
 import { type CommitDeps, type CommitResolver, listValuesContents, verifiesTag } from "./commits.ts";
-import { type DesiredRelease, findUsableSource, type ResolvedReleaseSet } from "../common/release_set/mod.ts";
-import { findPin, pinKey, type ResolvedSources, setRevision } from "./source_pins.ts";
+import {
+  type DesiredRelease,
+  findPin,
+  findUsableSource,
+  pinKey,
+  type ResolvedReleaseSet,
+  type ResolvedSources,
+  setRevision,
+} from "../../common/release_set/mod.ts";
 import { resolveVersions } from "./versions.ts";
-import { sortByKey } from "../common/mod.ts";
+import { sortByKey } from "../../common/mod.ts";
 
 export type Registries = Readonly<Record<RequestedArtifact["kind"], Informer<HelmRegistry | OCIRegistry>>>;
 

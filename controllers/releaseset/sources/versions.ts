@@ -10,10 +10,10 @@ import {
   type OCIRegistry,
   type RequestedArtifact,
   resolvedReference,
-} from "../../shared/api/mod.ts";
-import type { ReleaseContent } from "../../shared/api/releaseset/mod.ts";
-import { parseVersion } from "../../shared/base/semver/mod.ts";
-import type { ResolvedSources, SourcePin, SourceProblem } from "./source_pins.ts";
+} from "../../../shared/api/mod.ts";
+import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
+import { parseVersion } from "../../../shared/base/semver/mod.ts";
+import type { ResolvedSources, SourcePin, SourceProblem } from "../../common/release_set/mod.ts";
 
 /** Resolves the moving registry sources among `contents`, which are keyed by `pinKey`. */
 export function resolveVersions(

@@ -1,15 +1,15 @@
 /** Reads the state of a Release and its Cluster for the rollout planner. @module */
-import { type Cluster, type Release, SET_UPDATED_AT } from "../../shared/api/mod.ts";
+import { type Cluster, type Release, SET_UPDATED_AT } from "../../../shared/api/mod.ts";
 import {
   findRolloutResult,
   hadRolledOut,
   hasSucceeded,
   isHeldFromSet,
   readReleaseState,
-} from "../../shared/api/state/mod.ts";
-import { findCondition } from "../../shared/kube/controller/mod.ts";
-import type { Condition } from "../../shared/kube/client/mod.ts";
-import type { ClusterState } from "./plan.ts";
+} from "../../../shared/api/state/mod.ts";
+import { findCondition } from "../../../shared/kube/controller/mod.ts";
+import type { Condition } from "../../../shared/kube/client/mod.ts";
+import type { ClusterState } from "../plan/plan.ts";
 
 /** The rollout state of a Release at its current generation. */
 export interface MemberState extends Pick<ClusterState, "health" | "rolledOutAt" | "isUnconfirmed" | "awaitsSync"> {

@@ -8,13 +8,13 @@ import {
   type ReleaseInventory,
   SET_REVISION,
   sourceObjectKey,
-} from "../../shared/api/mod.ts";
-import { isCurrent } from "../../shared/api/state/mod.ts";
-import type { Informer, KubeClient } from "../../shared/kube/client/mod.ts";
-import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { entryId, managedEntries } from "../../shared/status/inventory/mod.ts";
-import { ignoreNotFound } from "../common/mod.ts";
-import type { ObservedMember } from "./observe.ts";
+} from "../../../shared/api/mod.ts";
+import { isCurrent } from "../../../shared/api/state/mod.ts";
+import type { Informer, KubeClient } from "../../../shared/kube/client/mod.ts";
+import { findCondition } from "../../../shared/kube/controller/mod.ts";
+import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
+import { ignoreNotFound } from "../../common/mod.ts";
+import type { ObservedMember } from "../observe/members.ts";
 
 /**
  * Returns why an uninstall could not hand objects over to the Release, or undefined if it could. That requires the

@@ -1,10 +1,10 @@
 /** Keeps a ReleaseSet from advancing on health that no running health loop stands behind. @module */
-import type { ReleaseSet, ReleaseSetStatus } from "../../shared/api/mod.ts";
-import { keyOf } from "../../shared/kube/client/mod.ts";
-import { findCondition, setCondition } from "../../shared/kube/controller/mod.ts";
-import type { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
-import type { ObservedMember } from "./observe.ts";
-import type { Plan } from "./plan.ts";
+import type { ReleaseSet, ReleaseSetStatus } from "../../../shared/api/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
+import { findCondition, setCondition } from "../../../shared/kube/controller/mod.ts";
+import type { HeartbeatMonitor } from "../../../shared/status/heartbeat/mod.ts";
+import type { ObservedMember } from "./members.ts";
+import type { Plan } from "../plan/plan.ts";
 
 /** The condition that records an outage of the health loop, until the rollout has finished. */
 const HEALTH_OBSERVED = "HealthObserved";

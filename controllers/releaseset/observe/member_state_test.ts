@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type Cluster, type Release, SET_UPDATED_AT } from "../../shared/api/mod.ts";
+import { type Cluster, type Release, SET_UPDATED_AT } from "../../../shared/api/mod.ts";
 import { readMemberState, readReachability } from "./member_state.ts";
 
 const AT = "2026-01-01T10:00:00Z";

@@ -3,8 +3,8 @@
  * carry over between reconciles, so a crash or a stale cache can delay a step but never skip one.
  * @module
  */
-import { durationMs, type ReleaseSetSpec, type ReleaseSetStatus } from "../../shared/api/mod.ts";
-import { formatCount, formatNames } from "../common/mod.ts";
+import { durationMs, type ReleaseSetSpec, type ReleaseSetStatus } from "../../../shared/api/mod.ts";
+import { formatCount, formatNames } from "../../common/mod.ts";
 
 type Strategy = Omit<ReleaseSetSpec["strategy"], "commits" | "windows">;
 type Step = NonNullable<Strategy["steps"]>[number];

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type Release, SET_REVISION } from "../../shared/api/mod.ts";
+import { type Release, SET_REVISION } from "../../../shared/api/mod.ts";
 import { planRemoval, type RemovalInput } from "./removal.ts";
 
 const NOW = Date.UTC(2026, 0, 1), MIN = 60_000;

@@ -1,14 +1,13 @@
 /** Compares each Release of a set with its desired state, as input for the rollout planner. @module */
-import { type Release, RELEASE_SET, type ReleaseSet, SET_ITEM, SET_REVISION } from "../../shared/api/mod.ts";
-import { isOlder } from "../../shared/kube/client/mod.ts";
-import { type ReleaseContent, specContains } from "../../shared/api/releaseset/mod.ts";
-import type { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
+import { type Release, RELEASE_SET, type ReleaseSet, SET_ITEM, SET_REVISION } from "../../../shared/api/mod.ts";
+import { isOlder } from "../../../shared/kube/client/mod.ts";
+import { type ReleaseContent, specContains } from "../../../shared/api/releaseset/mod.ts";
+import type { HeartbeatMonitor } from "../../../shared/status/heartbeat/mod.ts";
 import { type MemberState, readMemberState, readReachability } from "./member_state.ts";
-import { memberKey, releaseName, setLabel } from "./names.ts";
-import type { ClusterState } from "./plan.ts";
-import { findPin, isAtPin, pinContent, type SourcePins } from "./source_pins.ts";
-import type { DesiredRelease } from "../common/release_set/mod.ts";
-import { formatNames } from "../common/mod.ts";
+import { memberKey, releaseName, setLabel } from "../names.ts";
+import type { ClusterState } from "../plan/plan.ts";
+import { type DesiredRelease, findPin, isAtPin, pinContent, type SourcePins } from "../../common/release_set/mod.ts";
+import { formatNames } from "../../common/mod.ts";
 
 /** The desired and the live state of one Release of the set. */
 export interface ObservedMember extends ClusterState {
