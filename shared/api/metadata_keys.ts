@@ -16,3 +16,7 @@ export const ORIGINAL_REPOSITORY_ANNOTATION = "convoy.kumodo.io/of-repository";
 export const SET_REVISION = "convoy.kumodo.io/release-set-revision";
 /** Release annotation with the time when its ReleaseSet last updated it. */
 export const SET_UPDATED_AT = "convoy.kumodo.io/release-set-updated-at";
+/** Release annotation `REVISION/STEP`: the revision of its ReleaseSet and the step that last updated it. */
+export const SET_ROLLOUT = "convoy.kumodo.io/release-set-rollout";
+/** Release annotation `REVISION/STEP`: the revision of its ReleaseSet that it waits for, and the step that will bring it. */
+export const SET_NEXT = "convoy.kumodo.io/release-set-next";

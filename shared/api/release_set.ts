@@ -1,18 +1,10 @@
-/** Schema of the ReleaseSet kind, which rolls out a Release template to many clusters in steps. @module */
+/** Schema of the spec of a ReleaseSet, which rolls out a Release template to many clusters in steps. @module */
 import * as z from "zod";
-import {
-  anyObject,
-  atomicList,
-  conditions,
-  int,
-  numberOrPercent,
-  observedGeneration,
-  set,
-  time,
-} from "./common_schemas.ts";
+import { anyObject, atomicList, boundedListMap, int, numberOrPercent, set, time } from "./common_schemas.ts";
 import { allowExpressions } from "./expression_schema.ts";
 import { labelSelector, SELECTOR_OR_NAMES } from "./label_selector.ts";
 import { releaseSpec } from "./release.ts";
+import { check } from "./release_set_check.ts";
 import { duration, forbidPattern, label, labelValue, objectName, oneOf, text, withRules } from "./rules.ts";
 
 const selector = labelSelector;
@@ -108,11 +100,12 @@ const step = z.object({
     "Number or percentage of the selected clusters that are updated when the step ends, including those of earlier steps.",
   ),
   soak: duration().optional().describe(
-    "How long the step's clusters must remain successfully rolled out before the next step starts.",
+    "How long the step's clusters must run the revision, healthy and in sync, before the next step starts.",
   ),
   approval: z.enum(["None", "Required"]).default("None").describe(
     "If Required, the step starts only after it is approved with POST …/approve.",
   ),
+  checks: atomicList(check, 10).optional().describe("Queries that must pass before the step or during its soak."),
 });
 
 const window = z.object({
@@ -131,6 +124,19 @@ const approval = {
   reason: text(1024).optional().describe("Free-text reason for the approval."),
 };
 
+/** The number after the last step stands for the remaining clusters. */
+const stepNumber = (description: string) => int(1, 21).describe(description);
+
+const pin = z.object({
+  step: stepNumber("Number of the pinned step, starting at 1."),
+  revision: text(64).describe("A revision listed in status.revisions."),
+  reason: text(1024).optional().describe("Free-text reason for the pin."),
+  expiresAt: time().optional().describe("Expiry time. By default there is none."),
+  overrideFreeze: z.boolean().optional().describe("Whether frozen Clusters get the revision too."),
+  by: text(1024).optional().describe("The user who made the request."),
+  at: time().optional().describe("Time of the request."),
+});
+
 const strategy = z.object({
   steps: atomicList(step, 20).optional().describe(
     "Rollout steps, run in order. Any remaining clusters are updated after the last step.",
@@ -138,11 +144,14 @@ const strategy = z.object({
   maxUnavailable: numberOrPercent(1).default("25%").describe(
     "Maximum number or percentage of clusters with an unfinished update. Percentages are rounded up.",
   ),
-  onFailure: z.enum(["Stop", "Continue"]).default("Stop").describe(
-    "Whether to update more clusters while an updated one has failed. A failed cluster always counts toward maxUnavailable.",
+  onChange: z.enum(["Restart", "Queue"]).optional().describe(
+    "With Restart (the default), a new revision stops the rollout of older ones. With Queue, each step first finishes its revision.",
+  ),
+  onFailure: z.enum(["Stop", "Continue", "Rollback"]).default("Stop").describe(
+    "Whether a step with a failed cluster stops, continues, or returns to the revision that passed it last. A failed cluster counts toward maxUnavailable.",
   ),
   unreachableTimeout: duration().default("10m").describe(
-    "How long a step waits if an updated cluster becomes unreachable, or if none of its clusters is reachable.",
+    "How long a step waits for a cluster that became unreachable after it was updated.",
   ),
   commits: z.enum(["Step", "Follow"]).default("Step").describe(
     "Step rolls out new commits, chart versions and OCI artifacts through the steps. Follow updates all clusters at the same time.",
@@ -202,88 +211,32 @@ export const releaseSetSpec = z.object({
       step: int(1, 20).describe("Number of the approved step, starting at 1. The approval includes earlier steps."),
       ...approval,
     }).optional().describe("The last step that was approved."),
+    steps: boundedListMap(
+      z.object({
+        step: stepNumber("Number of the approved step, starting at 1."),
+        revision: text(64).describe("The approved revision."),
+        ...approval,
+      }),
+      21,
+      "step",
+    ).optional().describe("The last approval of each step."),
+    skips: atomicList(
+      z.object({
+        step: stepNumber("Number of the step, starting at 1."),
+        revision: text(64).describe("The revision that needs no evidence."),
+        check: text(63).optional().describe("Name of the check that is waived. By default the whole step is skipped."),
+        ...approval,
+      }),
+      250,
+    ).optional().describe("The last skip of each step, and the last waiver of each check."),
     deletion: z.object({
       id: text(64).describe("The approved status.unmatched.id."),
       ...approval,
     }).optional().describe("The last deletions that were approved."),
   }).optional().describe("Recorded approvals. Set by POST …/approve."),
+  pins: boundedListMap(pin, 21, "step").optional().describe(
+    "Holds steps at a revision, for a rollback or a hotfix. Set by PUT …/pin.",
+  ),
 }).describe("Desired state of the ReleaseSet.");
 
-const count = (qualifier: string) => int(0).describe(`Number of clusters ${qualifier}.`);
-
-const stepStates = ["Pending", "WaitingForApproval", "Progressing", "Soaking", "Done"] as const;
-
-/** The ReleaseSet controller is the only writer of this status. */
-export const releaseSetStatus = z.object({
-  observedGeneration: observedGeneration(),
-  conditions: conditions().optional(),
-  restoreRevision: z.number().optional().describe(
-    "Storage revision of a restore after which the set has not planned yet.",
-  ),
-  revision: z.string().optional().describe(
-    "Identifies the template, overrides, source revisions and steps that are being rolled out.",
-  ),
-  inputs: z.object({
-    digest: z.string().describe("Digest of all desired Releases."),
-    revision: z.string().describe("The digest when the desired Releases of an already selected cluster last changed."),
-  }).optional().describe("Tracks the results of expressions, so that a change to them starts a new rollout."),
-  sources: atomicList(
-    z.object({
-      kind: z.enum(["GitRepository", "HelmRegistry", "OCIRegistry"]).describe("Kind of the source."),
-      name: z.string().describe("Name of the source."),
-      namespace: z.string().optional().describe("Namespace of the source, if the template sets one."),
-      artifact: z.string().optional().describe("Name of the chart, or path of the OCI repository."),
-      reference: z.string().optional().describe("Chart version range, or tag:T or semver:R for an OCI artifact."),
-      revision: z.string().optional().describe("Newest revision, which the set rolls out."),
-    }),
-  ).optional().describe("The branches, tags and version ranges that the set follows."),
-  startedAt: time().optional().describe("Time when the controller first saw this revision."),
-  finishedAt: time().optional().describe("Time when all reachable clusters last finished rolling out this revision."),
-  clusters: z.object({
-    total: count("selected: the sum of succeeded, progressing, pending, failed, unreachable and held"),
-    updated: count("whose Release matches the template and overrides"),
-    succeeded: count("whose Release is applied, rolled out and currently healthy"),
-    progressing: count("whose update is in progress"),
-    pending: count("that are waiting to be updated or synced"),
-    failed: count("whose rollout failed or whose Release cannot be updated"),
-    unreachable: count("that cannot be reached or are suspended"),
-    held: count("whose Release is suspended, pinned, observe-only or being deleted"),
-  }).optional().describe("Cluster counts by rollout state."),
-  releases: z.object({
-    total: int(0).describe("Number of desired Releases."),
-    succeeded: int(0).describe("Number of Releases that are updated, rolled out and currently healthy."),
-  }).optional().describe("Release counts, if spec.items is set."),
-  steps: atomicList(
-    z.object({
-      step: int(1).describe("Number of the step."),
-      name: z.string().optional().describe("Display name of the step."),
-      clusters: count("that must be updated when the step ends"),
-      updated: count("selected by the step that are updated"),
-      state: z.enum(stepStates).describe("State of the step."),
-      soakEndsAt: time().optional().describe("Time when the soak period ends. Set while the step is soaking."),
-      finishedAt: time().optional().describe("Time when the step finished."),
-      approvedBy: z.string().optional().describe("The user who approved the step."),
-      approvedAt: time().optional().describe("Time of the approval."),
-    }),
-  ).optional().describe("Progress of each step in spec.strategy."),
-  problems: atomicList(
-    z.object({
-      cluster: z.string().describe("Name of the cluster."),
-      item: z.string().optional().describe("Name of the item, if spec.items is set."),
-      reason: z.string().describe("Machine-readable reason for the problem."),
-      message: z.string().describe("Human-readable details of the problem."),
-    }),
-  ).optional().describe("The first 20 problems of clusters or their Releases."),
-  unmatched: z.object({
-    afterRestore: z.boolean().optional().describe(
-      "Whether Releases were unmatched after a restore. Deletion then requires approval.",
-    ),
-    count: int(0).describe("Number of unmatched Releases."),
-    releases: atomicList(z.string()).describe("Names of the first 20 unmatched Releases."),
-    since: time().describe("Time when the list of unmatched Releases last changed."),
-    id: z.string().describe("Identifies this list of Releases in a deletion approval."),
-  }).optional().describe("Releases whose clusters or items are no longer selected."),
-}).describe("Observed state of the ReleaseSet. Written by Convoy.");
-
 export type ReleaseSetSpec = z.output<typeof releaseSetSpec>;
-export type ReleaseSetStatus = z.output<typeof releaseSetStatus>;

@@ -4,7 +4,8 @@ import type { ClusterSpec, ClusterStatus } from "./cluster.ts";
 import type { ReleaseSpec } from "./release.ts";
 import type { ReleaseStatus } from "./release_status.ts";
 import type { HookRecord, InventoryEntry } from "./release_inventory.ts";
-import type { ReleaseSetSpec, ReleaseSetStatus } from "./release_set.ts";
+import type { ReleaseSetSpec } from "./release_set.ts";
+import type { ReleaseSetStatus } from "./release_set_status.ts";
 import type { RenderSpec } from "./render.ts";
 import type { GitRepositorySpec, HelmRegistrySpec, OCIRegistrySpec, RegistryStatus, SourceStatus } from "./sources.ts";
 

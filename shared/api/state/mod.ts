@@ -7,5 +7,6 @@ export * from "./applied_reasons.ts";
 export * from "./is_current.ts";
 export * from "./mode.ts";
 export * from "./overview.ts";
+export * from "./promotion.ts";
 export * from "./questions.ts";
 export * from "./release_state.ts";
