@@ -3,17 +3,20 @@ import {
   activeRender,
   API_VERSION,
   FETCH_REQUESTED_AT,
+  type ReleaseSpec,
   type ReleaseStatus,
   RESTORE_CONFIRMED,
   RESTORED,
   type RestoreState,
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
-import { equalJson, isObject } from "../../shared/base/json/mod.ts";
+import { equalJson, isObject, stringifyJson } from "../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
 
 const SERVER_MANAGERS = ["convoy-apiserver", "clusterrole-aggregation-controller"];
 const SOURCE_KINDS = ["GitRepository", "HelmRegistry", "OCIRegistry"];
+/** All annotations of an object must fit in 256 KiB. */
+const MAX_RECORDED_MUTATIONS_BYTES = 64 * 1024;
 
 /** Whether running processes authenticate with this object, so that an existing one must be preserved. */
 export function isProcessCredential(key: string): boolean {
@@ -51,10 +54,11 @@ export function markRestored(object: Unstructured, revision: number, aggregated:
       revision,
       renderRef,
       syncRequest,
+      requests: listRequests(object.spec as ReleaseSpec),
       ...(metadata.deletionTimestamp && { deleting: true }),
     };
     const { [RESTORE_CONFIRMED]: _, ...annotations } = metadata.annotations ?? {};
-    metadata.annotations = { ...annotations, [RESTORED]: JSON.stringify(state) };
+    metadata.annotations = { ...annotations, [RESTORED]: stringifyJson(state) };
   } else if (kind === "ReleaseSet") {
     object.status = { ...(isObject(object.status) && object.status), restoreRevision: revision };
   } else if (kind === "Notification") {
@@ -65,6 +69,11 @@ export function markRestored(object: Unstructured, revision: number, aggregated:
     delete object.status;
     metadata.annotations = { ...metadata.annotations, [FETCH_REQUESTED_AT]: `restore-${revision}` };
   }
+}
+
+function listRequests({ pin, mutations = [], lifecycle, desiredState }: ReleaseSpec): RestoreState["requests"] {
+  const fits = new TextEncoder().encode(stringifyJson(mutations)).length <= MAX_RECORDED_MUTATIONS_BYTES;
+  return { pin, lifecycle, desiredState, ...(fits && { mutations }) };
 }
 
 /** Suspends a ReleaseSet that replaces another spec. It would otherwise revert its Releases that are not in the backup. */

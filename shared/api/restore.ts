@@ -1,6 +1,8 @@
 /** How `convoy restore` reports to the Release controller that a Release may be outdated. @module */
 import { z } from "zod";
+import { parseJson } from "../base/json/mod.ts";
 import type { KubeObject } from "../kube/client/mod.ts";
+import { releaseSpec } from "./release.ts";
 import { RESTORED } from "./resources.ts";
 
 /** Setting this Release annotation to "true" accepts the changes that `RestoreBlocked` reports. */
@@ -13,6 +15,8 @@ const restoreState = z.object({
   renderRef: z.string().optional(),
   /** The last sync request in the backup. */
   syncRequest: z.string().optional(),
+  /** What users had requested in the backup. If it is absent, every request counts as one from the backup. */
+  requests: releaseSpec.pick({ pin: true, mutations: true, lifecycle: true, desiredState: true }).optional(),
   /** The Release was terminating when it was backed up. */
   deleting: z.boolean().optional(),
   /** The controller has compared the Release with its cluster, and may change the cluster. */
@@ -26,7 +30,7 @@ export type RestoreState = z.infer<typeof restoreState>;
 export function getRestoreState({ metadata }: Pick<KubeObject, "metadata">): RestoreState | undefined {
   const text = metadata.annotations?.[RESTORED];
   try {
-    return text === undefined ? undefined : restoreState.parse(JSON.parse(text));
+    return text === undefined ? undefined : restoreState.parse(parseJson(text));
   } catch {
     return { revision: 0 };
   }

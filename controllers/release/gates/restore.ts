@@ -7,6 +7,7 @@ import {
   RESTORED,
   type RestoreState,
 } from "../../../shared/api/mod.ts";
+import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import { dataLossWarning } from "../../../shared/cluster/deletion/mod.ts";
 import { entryKey, managedEntries, membershipWriter, toMembershipEntry } from "../../../shared/status/inventory/mod.ts";
 import { createManifestFinder, formatCount, haveRelisted } from "../../common/mod.ts";
@@ -58,7 +59,10 @@ export async function checkRollout(reconcile: ReconcileContext, desired: Desired
   const { release, status, wallTime } = ctx;
   if (!isUnchecked(release)) return undefined;
   if (!isConfirmed(release)) {
-    const risk: Risk | undefined = isActionRunning(status)
+    const requests = getRestoreState(release)?.requests;
+    const isNewAction = requests !== undefined && requests.lifecycle?.id !== status.lifecycle?.id &&
+      status.lifecycle?.id === release.spec.lifecycle?.id;
+    const risk: Risk | undefined = isActionRunning(status) && !isNewAction
       ? { effect: `run the unfinished ${status.lifecycle?.action} action` }
       : await describeReverts(ctx, desired);
     if (risk) return needsConfirmation(release, risk.effect, risk.remedy);
@@ -89,7 +93,7 @@ export function needsFullApply(release: Release, { plan }: DesiredState): boolea
   return getRestoreState(release)?.confirmed === true && plan.scope === "Drifted";
 }
 
-/** Blocks a retirement that still has objects to delete, because the Release may have been resumed after the backup. */
+/** Blocks a retirement from the backup that has objects to delete, because the Release may have been resumed since. */
 export async function checkRetirement(
   ctx: ReconcileContext,
   { target }: ConnectedCluster,
@@ -97,7 +101,8 @@ export async function checkRetirement(
   if (!isUnchecked(ctx.release)) return undefined;
   const untracked = await findUntracked({ ...ctx, target });
   const count = untracked.entries.length + managedEntries(ctx.inventory()).length;
-  if (count > 0 && !isConfirmed(ctx.release)) {
+  const isFromBackup = (getRestoreState(ctx.release)?.requests?.desiredState ?? "Retired") === "Retired";
+  if (count > 0 && isFromBackup && !isConfirmed(ctx.release)) {
     return needsConfirmation(ctx.release, "uninstall the retired application");
   }
   await accept(ctx, untracked);
@@ -152,7 +157,7 @@ async function writeState(
   { release, client, writer, signal }: ReconcileContext,
   state: RestoreState | undefined,
 ): Promise<void> {
-  const annotations = { [RESTORED]: state ? JSON.stringify(state) : null, [RESTORE_CONFIRMED]: null };
+  const annotations = { [RESTORED]: state ? stringifyJson(state) : null, [RESTORE_CONFIRMED]: null };
   const patch = { type: "merge", body: { metadata: { annotations } } } as const;
   writer.writeCache.record(await client.patch<Release>(RELEASES, toObjectKey(release.metadata), patch, { signal }));
 }

@@ -5,20 +5,26 @@ import {
   checkOwnership,
   desiredObject,
   dryRunApply,
+  findSkip,
   impersonation,
   isApplyNoOp,
   isOwnEntry,
 } from "../../../shared/cluster/apply/mod.ts";
-import { StatusError } from "../../../shared/kube/client/mod.ts";
+import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { isSyncHook } from "../../../shared/render/pipeline/mod.ts";
+import { hasTtl } from "../apply/finished_jobs.ts";
 import { Blocked } from "../common/blocked.ts";
 import { forEachLimit } from "../common/concurrency.ts";
 import { formatList, formatObjectRef } from "../common/format.ts";
 import { activePin } from "../common/queries.ts";
 import type { Uses } from "../context.ts";
+import type { ApplyItem } from "../desired/items.ts";
 import { applyOverrides } from "../desired/overrides.ts";
 import type { DesiredState } from "../desired/select_render.ts";
 import { findLive, isTransient } from "../hooks/live.ts";
 import { createManifestFinder, loadStoredObjects } from "../../common/mod.ts";
+
+type RevertContext = Uses<"release" | "status" | "wallTime" | "client" | "target" | "signal">;
 
 /** What continuing would do, and how to avoid it if applying the current spec does not. */
 export interface Risk {
@@ -28,28 +34,26 @@ export interface Risk {
 
 /**
  * Describes the objects that would return to their state in the backup. A field that Convoy still manages has the value
- * that Convoy last applied, so this needs no clock and ignores drift.
+ * that Convoy last applied, so this needs no clock and ignores edits by others. A missing object always counts, because
+ * nothing shows who deleted it.
  */
 export async function describeReverts(
-  ctx: Uses<"release" | "status" | "wallTime" | "client" | "target" | "signal">,
-  { items, objects, rendered }: DesiredState,
+  ctx: RevertContext,
+  state: DesiredState,
 ): Promise<Risk | undefined> {
-  const { release, status, wallTime, target, signal } = ctx;
-  const active = getRestoreState(release)?.renderRef;
-  // A pin does not follow the source, so all of its Render comes from the backup.
-  const stored = active && !activePin(release, wallTime) && await loadStoredObjects(active, release, ctx.client);
-  const overridden = stored && applyOverrides(stored, release, wallTime);
-  const findOld = createManifestFinder(
-    !overridden || overridden instanceof Blocked ? objects : overridden.objects,
-    release,
-  );
+  const { release, status, target, signal } = ctx;
+  const { items, rendered } = state;
+  const findOld = createManifestFinder(await loadBackupObjects(ctx, state), release);
   const reverted: string[] = [];
-  let missing = 0;
+  const missing: ApplyItem[] = [];
+  const moved: ApplyItem[] = [];
+  const unreadable: ApplyItem[] = [];
   await forEachLimit(items, async (item) => {
     const found = await findLive(ctx, item, item.version).catch(ignoreRejection);
+    if (!found) return void (found === null ? unreadable : missing).push(item);
+    if (checkOwnership(found.live, release) === "other") return void moved.push(item);
     const old = findOld(item);
-    if (found === undefined) missing++;
-    if (!found || !old || checkOwnership(found.live, release) === "other") return;
+    if (!old) return;
     const { live, resource } = found;
     const desired = desiredObject(item.object, release, resource);
     if (isApplyNoOp(live, desired, release, target)) return;
@@ -63,14 +67,51 @@ export async function describeReverts(
   });
   if (reverted.length > 0) return { effect: `revert ${formatList(reverted.sort())} to the values in the backup` };
   // Deletion and retirement preserve objects such as namespaces and volumes.
-  if (!status.renderRef || missing === 0) return undefined;
   const removable = items.filter(({ kind }) => !/^(Namespace|PersistentVolume.*|CustomResourceDefinition)$/.test(kind));
-  const wasRemoved = missing >= removable.length && removable.some(findOld);
-  if (!wasRemoved) return undefined;
-  return {
-    effect: "install the application again, although its objects were removed",
-    remedy: "Delete or retire the Release if the removal was intended",
+  if (status.renderRef && missing.length >= removable.length && removable.some(findOld)) {
+    return {
+      effect: "install the application again, although its objects were removed",
+      remedy: "Delete or retire the Release if the removal was intended",
+    };
+  }
+  const nameApplied = (found: readonly ApplyItem[]): string | undefined => {
+    const names = found.filter((item) => isReportedAsApplied(ctx, state, item)).map(formatObjectRef);
+    return names.length > 0 ? formatList(names.sort()) : undefined;
   };
+  const deleted = nameApplied(missing.filter((item) => !hasTtl(item)));
+  if (deleted) return { effect: `create ${deleted} again, which may have been pruned after the backup` };
+  // A complete apply reports these itself.
+  if (state.plan.scope === "All") return undefined;
+  const foreign = nameApplied(moved);
+  if (foreign) return { effect: `claim ${foreign}, which another Release now owns` };
+  const unknown = nameApplied(unreadable);
+  if (!unknown) return undefined;
+  return {
+    effect: `apply ${unknown}, which Convoy cannot read to compare`,
+    remedy: "Correct the permissions on the cluster and sync the Release",
+  };
+}
+
+/** Returns the objects that the backup would apply. Requests that were made after the restore do not change them. */
+async function loadBackupObjects(
+  { release, wallTime, client }: RevertContext,
+  { objects, rendered }: DesiredState,
+): Promise<readonly Unstructured[]> {
+  const { renderRef, requests } = getRestoreState(release) ?? {};
+  // A pin does not follow the source, so all of its Render comes from the backup.
+  const isOldPin = activePin(release, wallTime) && (!requests || equalJson(requests.pin, release.spec.pin));
+  const stored = renderRef && !isOldPin ? await loadStoredObjects(renderRef, release, client) : undefined;
+  const spec = { ...release.spec, ...requests };
+  const overridden = applyOverrides(stored ?? rendered.objects, { spec }, wallTime);
+  return overridden instanceof Blocked ? objects : overridden.objects;
+}
+
+/** Whether the restored status says that the object of this Render is on the cluster. */
+function isReportedAsApplied({ release, status }: RevertContext, { rendered }: DesiredState, item: ApplyItem): boolean {
+  if (rendered.renderRef !== getRestoreState(release)?.renderRef) return false;
+  if (findSkip(item.object) || isSyncHook(item.object)) return false;
+  const wave = status.waves?.find(({ wave }) => wave === item.wave);
+  return wave ? wave.applied === wave.objects : status.renderRef === rendered.renderRef;
 }
 
 /** A rejected request is left for the apply to report. */
