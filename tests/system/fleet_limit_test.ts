@@ -215,3 +215,47 @@ Deno.test("a Grant that would deselect the Releases of a set outside the directo
   await fleet.assertHeld({ "hub/grant.yaml": null }, /team\/web-c1 \(is no longer selected/);
   await fleet.assertApplied(grant(["c1", "c2"]));
 });
+
+Deno.test("a commit that loosens a deletion guard of a child or of a set's Releases is held", async () => {
+  const guards = { maxPrune: 1, deletionPolicy: "Orphan" };
+  const guardedSet = (spec: object, rest: object = {}): Files =>
+    set({ clusters: { names: ["c1"] }, template: { spec: { ...source("member"), ...spec } }, ...rest });
+  const annotated = (annotations: object): Files => ({
+    "hub/kept.yaml": manifest("Release", "kept", { cluster: { name: "c1" }, ...source("kept"), prune: false }, {
+      annotations,
+    }),
+  });
+  await using fleet = await Fleet.start(() => ({
+    ...app("web"),
+    ...app("kept"),
+    ...app("member"),
+    ...child("web", guards),
+    ...annotated({ "convoy.kumodo.io/deletion-policy": "Orphan" }),
+    ...guardedSet({ maxPrune: 0 }),
+  }), ["web", "kept", "member"]);
+  const raised = /default\/web \(may prune more/;
+  await fleet.assertHeld(child("web", { ...guards, maxPrune: 2 }), raised);
+  await fleet.assertHeld(child("web", { ...guards, maxPrune: "1%" }), raised);
+  await fleet.assertHeld(child("web", { deletionPolicy: "Orphan" }), raised);
+  await fleet.assertHeld(child("web", { maxPrune: 1 }), /web \(loses deletionPolicy: Orphan/);
+  await fleet.assertHeld(child("web", { ...guards, pruneHandover: "None" }), /web \(gets pruneHandover: None/);
+  await fleet.assertHeld(child("kept"), /kept \(may prune more/);
+  await fleet.assertHeld(annotated({}), /kept \(loses deletionPolicy: Orphan/);
+  const member = /set-c1 \(may prune more/;
+  await fleet.assertHeld(guardedSet({ maxPrune: 0 }, { overrides: [{ spec: { maxPrune: 5 } }] }), member);
+  const items = { git: { repository: "missing", directories: ["*"] } };
+  await fleet.assertHeld(guardedSet({}, { items }), member);
+  const replaced = { "member/config.yaml": configMap("other", {}, "default") };
+  await fleet.assertHeld({ ...guardedSet({}), ...replaced }, member);
+  await fleet.convoy("sync", "fleet", "--confirm-prune");
+  await eventually(async () => !(await fleet.listInstalled()).includes("member"), { timeout: 60_000, on: "the prune" });
+  await fleet.assertApplied({ ...child("web", { ...guards, maxPrune: "0%" }), ...guardedSet({ maxPrune: 3 }) });
+});
+
+Deno.test("a commit that loosens a set's own deletion guards is held", async () => {
+  const base = { clusters: { names: ["c1"] }, template: { spec: source("web") }, onUnmatch: "Delete", maxDelete: 2 };
+  await using fleet = await Fleet.start(() => ({ ...app("web"), ...set(base) }), ["web"]);
+  await fleet.assertHeld(set({ ...base, deletionDelay: "1s" }), /set \(may delete/);
+  await fleet.assertHeld(set({ ...base, maxDelete: 3 }), /set \(may delete/);
+  await fleet.assertApplied(set({ ...base, maxDelete: 1, deletionDelay: "1h" }));
+});

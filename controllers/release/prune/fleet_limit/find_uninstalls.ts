@@ -3,10 +3,19 @@ import { type Release, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../../
 import { specContains } from "../../../../shared/api/releaseset/mod.ts";
 import { isObject } from "../../../../shared/base/json/mod.ts";
 import { keyOf } from "../../../../shared/kube/client/mod.ts";
+import { DELETION_POLICY_ANNOTATION } from "../../common/queries.ts";
 import type { ApplyItem } from "../../desired/items.ts";
+import { explainLoosenedGuard, GUARD_FIELDS, hasGuard, toGuarded } from "./guards.ts";
 import { type ChangeContext, HubChanges, listHubItems, listRemovals, predictChange, readLive } from "./hub_changes.ts";
 import { explainUninstall } from "./release_effect.ts";
-import { canUninstall, findSetUninstalls, mightRead, type SetContext, type Uninstall } from "./set_effect.ts";
+import {
+  canAffectGuards,
+  canUninstall,
+  findSetUninstalls,
+  mightRead,
+  type SetContext,
+  type Uninstall,
+} from "./set_effect.ts";
 
 export type UninstallContext = ChangeContext & SetContext;
 
@@ -21,16 +30,20 @@ export async function findUninstalls(
   const { changes, releases, sets } = await predictChanges(ctx, items);
   const uninstalls: Uninstall[] = [];
   const members: Release[] = [];
+  const compared = new Set<string>();
   for (const { before, after } of sets) {
     const found = await findSetUninstalls(ctx, changes, before, after);
     uninstalls.push(...found.uninstalls);
-    members.push(...found.members);
+    for (const member of found.members) compared.add(keyOf(member));
+    // A harmless edit of a large set must not raise a limit that is a percentage.
+    if (canUninstall(after) || found.uninstalls.length > 0) members.push(...found.members);
   }
-  const compared = new Set(members.map(keyOf));
   for (const live of releases) {
     const change = changes.get<Release>("Release", keyOf(live));
     if (!change && compared.has(keyOf(live))) continue;
-    const cause = await explainUninstall(ctx, changes, live, live.spec, (change?.after ?? live).spec);
+    const after = change?.after ?? live;
+    const cause = await explainUninstall(ctx, changes, live, live.spec, after.spec) ??
+      explainLoosenedGuard(toGuarded(live), toGuarded(after));
     if (cause) uninstalls.push({ object: live, cause });
   }
   return { uninstalls, members };
@@ -47,11 +60,16 @@ async function predictChanges(ctx: UninstallContext, items: readonly ApplyItem[]
   const hubItems = await listHubItems(ctx, items);
   for (const { item, isEdited } of hubItems.filter(({ item }) => isSubject(item))) {
     const isSet = item.kind === "ReleaseSet";
-    if (!isEdited && !isSet && !isAtRisk(item.object.spec)) continue;
+    const { spec, metadata } = item.object;
+    const isRelevant = isAtRisk(spec) || (isObject(spec) && GUARD_FIELDS.some((field) => field in spec)) ||
+      metadata.annotations?.[DELETION_POLICY_ANNOTATION] !== undefined;
+    if (!isEdited && !isSet && !isRelevant) continue;
     const live = await readLive(ctx, item);
     // An unchanged manifest has an effect only if a user has changed one of its fields on the live object.
-    if (!isEdited && specContains(live?.spec, item.object.spec)) continue;
-    if (isSet || (live && (isAtRisk(live.spec) || isAtRisk(item.object.spec)))) {
+    const policy = metadata.annotations?.[DELETION_POLICY_ANNOTATION];
+    const hasPolicy = policy === undefined || policy === live?.metadata.annotations?.[DELETION_POLICY_ANNOTATION];
+    if (!isEdited && hasPolicy && specContains(live?.spec, spec)) continue;
+    if (isSet || (live && (isRelevant || isAtRisk(live.spec) || hasGuard(toGuarded(live as unknown as Release))))) {
       changes.add(await predictChange(ctx, item, live));
     }
   }
@@ -72,7 +90,9 @@ async function predictChanges(ctx: UninstallContext, items: readonly ApplyItem[]
       if (!sets.has(keyOf(set))) sets.set(keyOf(set), { before: set, after: set });
     }
   }
-  const atRisk = [...sets.values()].filter(({ after }) => canUninstall(after));
+  const atRisk = [...sets.values()].filter(({ before, after }) =>
+    before !== after || canUninstall(after) || canAffectGuards(after)
+  );
   if (releases.size + atRisk.length > 0) {
     for (const item of inputs) changes.add(await predictChange(ctx, item, await readLive(ctx, item)));
     for (const removal of removals) changes.add(removal);
@@ -82,7 +102,7 @@ async function predictChanges(ctx: UninstallContext, items: readonly ApplyItem[]
     : { changes, releases: [...releases.values()], sets: atRisk.filter(({ after }) => mightRead(after, changes)) };
 }
 
-/** Whether a spec has one of the fields without which no change uninstalls a Release. */
+/** Whether a spec has one of the fields without which no change empties or retires a Release. */
 function isAtRisk(spec: unknown): boolean {
-  return isObject(spec) && (spec["desiredState"] === "Retired" || spec["allowEmpty"] === true || "hub" in spec);
+  return isObject(spec) && (spec["desiredState"] === "Retired" || spec["allowEmpty"] === true);
 }

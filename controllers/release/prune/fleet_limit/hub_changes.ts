@@ -6,8 +6,10 @@ import { getOwner } from "../../../../shared/cluster/target/mod.ts";
 import { keyOf, type KubeObject, StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey, managedEntries } from "../../../../shared/status/inventory/mod.ts";
 import { getRelease } from "../../../common/mod.ts";
+import { DELETION_POLICY_ANNOTATION } from "../../common/queries.ts";
 import type { Uses } from "../../context.ts";
 import type { ApplyItem } from "../../desired/items.ts";
+import { GUARD_FIELDS } from "./guards.ts";
 
 export type ChangeContext = Uses<
   "release" | "status" | "renderer" | "releases" | "client" | "shard" | "target" | "inventory" | "signal"
@@ -94,7 +96,12 @@ export async function predictChange(
   if (live && owner?.release !== keyOf(ctx.release) && owner?.uid !== ctx.release.metadata.uid) return undefined;
   const after = await predictObject(ctx, item, live);
   const content = ({ spec, data, metadata }: Unstructured): unknown =>
-    [spec, data, ...item.kind === "Cluster" ? [metadata.labels, metadata.annotations] : []].map((part) => part ?? null);
+    [
+      spec,
+      data,
+      metadata.annotations?.[DELETION_POLICY_ANNOTATION],
+      ...item.kind === "Cluster" ? [metadata.labels, metadata.annotations] : [],
+    ].map((part) => part ?? null);
   if (!after || (live && equalJson(content(live), content(after)))) return undefined;
   return { kind: item.kind, key: keyOf({ metadata: item }), before: live, after };
 }
@@ -118,7 +125,9 @@ async function predictObject(
   const base = predicted ?? { ...live, ...manifest };
   const schema = { Release: releaseSpec, ReleaseSet: releaseSetSpec, Grant: grantSpec }[item.kind];
   if (!schema) return base;
-  const spec = schema.safeParse(Object.assign({}, ...[live?.spec, object.spec].filter(isObject))).data;
+  // It is unknown which live fields remain, so those that limit deletions are assumed not to.
+  const kept = Object.entries(isObject(live?.spec) ? live.spec : {}).filter(([field]) => !GUARD_FIELDS.includes(field));
+  const spec = schema.safeParse({ ...Object.fromEntries(kept), ...(isObject(object.spec) && object.spec) }).data;
   // An invalid spec is never stored.
-  return spec ? { ...base, spec: spec as JsonObject } : live;
+  return spec ? { ...base, metadata: manifest.metadata, spec: spec as JsonObject } : live;
 }

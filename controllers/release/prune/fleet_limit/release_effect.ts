@@ -39,7 +39,6 @@ export async function explainUninstall(
   after: Spec,
 ): Promise<string | undefined> {
   if (after.desiredState === "Retired") return before.desiredState === "Retired" ? undefined : "is retired";
-  if (before.hub && !after.hub) return "loses spec.hub";
   if (!after.allowEmpty) return undefined;
   if (!before.allowEmpty) return "gets allowEmpty";
   if (isEmpty(ctx, live)) return undefined;

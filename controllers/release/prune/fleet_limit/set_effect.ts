@@ -18,6 +18,7 @@ import { ignoreNotFound } from "../../../../shared/kube/client/mod.ts";
 import { setLabel } from "../../../common/mod.ts";
 import { type DesiredRelease, ItemLister, ResolvedReleaseSet } from "../../../common/release_set/mod.ts";
 import type { Uses } from "../../context.ts";
+import { explainLoosenedGuard, GUARD_FIELDS, type Guarded, loosensSetDeletion, toGuarded } from "./guards.ts";
 import { HubChanges } from "./hub_changes.ts";
 import { changesFiles, type EffectContext, explainUninstall } from "./release_effect.ts";
 
@@ -33,6 +34,11 @@ export interface Uninstall {
 export function canUninstall({ spec }: ReleaseSet): boolean {
   return spec.onUnmatch === "Delete" || spec.template.spec.allowEmpty ||
     (spec.overrides ?? []).some(({ spec, configMap }) => spec?.["allowEmpty"] || configMap?.as === "Spec");
+}
+
+/** Whether an override can give a Release other guards when the set's inputs change. Expressions cannot set guards. */
+export function canAffectGuards({ spec }: ReleaseSet): boolean {
+  return (spec.overrides ?? []).some(({ spec = {} }) => GUARD_FIELDS.some((field) => field in spec));
 }
 
 /** Whether the set might read a changed object. Its overrides can name a source in any namespace. */
@@ -54,7 +60,9 @@ export async function findSetUninstalls(
   const members = (await ctx.client.list<Release>(RELEASES, options)).items
     .filter(({ metadata }) => !metadata.deletionTimestamp);
   const uninstalls: Uninstall[] = [];
-  if (before && loosensDeletion(before, after)) uninstalls.push({ object: after, cause: "may delete more Releases" });
+  if (before && loosensSetDeletion(before, after)) {
+    uninstalls.push({ object: after, cause: "may delete more Releases, or sooner" });
+  }
   if (members.length === 0) return { members, uninstalls };
 
   const inputs = await readInputs(ctx, before ?? after, after);
@@ -62,31 +70,53 @@ export async function findSetUninstalls(
   const desired = await resolve(ctx, after, inputs, changes);
   // The set is waiting for something else, and the apply changes nothing that selects its Releases.
   const changesClusters = changes.applyTo("Cluster", after.spec.clusters.namespace ?? namespace, []).length > 0;
-  if (!old && !desired && before === after && !changesClusters) return { members, uninstalls };
+  const changesOverrides = (after.spec.overrides ?? [])
+    .some(({ configMap }) => configMap && changes.get("ConfigMap", `${namespace}/${configMap.name}`));
+  if (!old && !desired && before === after && !changesClusters && !changesOverrides) return { members, uninstalls };
+  const keepsGuards = before && !changesClusters && !changesOverrides &&
+    equalJson(before.spec.overrides, after.spec.overrides) &&
+    !explainLoosenedGuard(getTemplate(before), getTemplate(after));
+  const compareLater = (member: Release) => keepsGuards ? undefined : explainUnresolved(member, after);
   for (const member of members) {
     const key = identify(member.spec.cluster.name, member.metadata.labels?.[SET_ITEM]);
     const previous = old?.get(key);
     const next = desired?.get(key);
     let cause: string | undefined;
     if (!desired) {
-      cause = `belongs to ReleaseSet ${name}, whose new items are not known yet`;
+      cause = canUninstall(after)
+        ? `belongs to ReleaseSet ${name}, whose new items are not known yet`
+        : compareLater(member);
     } else if (!next) {
       // A Release that was unmatched before is deleted already, or waits for the set's own approval.
       const isDeleted = after.spec.onUnmatch === "Delete" && (!old || previous || before!.spec.onUnmatch !== "Delete");
-      cause = isDeleted ? `is no longer selected by ReleaseSet ${name}` : undefined;
+      // A later commit can select a kept Release again without changing the set.
+      const mayReturn = before !== after && after.spec.items?.git !== undefined;
+      if (isDeleted) cause = `is no longer selected by ReleaseSet ${name}`;
+      else if (mayReturn) cause = compareLater(member);
     } else if ("spec" in next) {
-      const current = previous && "spec" in previous ? previous.spec : member.spec;
-      cause = await explainUninstall(ctx, changes, member, current, next.spec);
+      const current = previous && "spec" in previous ? previous : { ...member.metadata, spec: member.spec };
+      cause = await explainUninstall(ctx, changes, member, current.spec, next.spec) ??
+        explainLoosenedGuard(current, next);
+    } else if (before !== after) {
+      cause = compareLater(member);
     }
     if (cause) uninstalls.push({ object: member, cause });
   }
   return { members, uninstalls };
 }
 
-function loosensDeletion({ spec: old }: ReleaseSet, { spec }: ReleaseSet): boolean {
-  return spec.onUnmatch === "Delete" &&
-    (old.onUnmatch !== "Delete" || old.maxDelete !== spec.maxDelete ||
-      !equalJson(old.approvals?.deletion, spec.approvals?.deletion));
+function getTemplate({ spec: { template } }: ReleaseSet): Guarded {
+  return { spec: template.spec, annotations: template.metadata?.annotations };
+}
+
+/** Compares the guards of a Release that the set cannot resolve now, but updates as soon as it can. */
+function explainUnresolved(member: Release, set: ReleaseSet): string | undefined {
+  const guarded = toGuarded(member);
+  const template = getTemplate(set);
+  const overrides = (set.spec.overrides ?? []).map(({ spec, configMap }) =>
+    configMap?.as === "Spec" ? { spec: {} } : { ...template, spec: { ...template.spec, ...spec } }
+  );
+  return [template, ...overrides].map((next) => explainLoosenedGuard(guarded, next)).find(Boolean);
 }
 
 function identify(cluster: string, item = ""): string {
