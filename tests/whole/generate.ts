@@ -2,6 +2,7 @@
 import type { Random } from "../history/random.ts";
 import { ACTIONS } from "./actions/mod.ts";
 import type { Trait } from "./model/app.ts";
+import type { ReleaseModel } from "./model/release.ts";
 import type { Script } from "./script.ts";
 import type { World } from "./world.ts";
 
@@ -9,7 +10,9 @@ const SLEEP_SECONDS = [0, 0, 0, 1, 1, 3, 3, 8, 18, 18, 40];
 /** The probability of each independent trait. */
 const CHANCES: Partial<Record<Trait, number>> = {
   configmap: 0.3,
+  sibling: 0.12,
   secret: 0.3,
+  unverified: 0.15,
   hook: 0.35,
   keep: 0.1,
   orphan: 0.1,
@@ -45,6 +48,15 @@ export function generateApps(random: Random): Script {
   ]);
 }
 
+/** Returns the Releases whose name, application or cluster is among the arguments, or else all. */
+function listConcerned({ releases }: World, args: readonly string[]): ReleaseModel[] {
+  const words = args.map((word) => word.split(":")[0]);
+  const named = releases.filter(({ name, app, cluster }) =>
+    [name, app.name, cluster].some((word) => words.includes(word))
+  );
+  return named.length > 0 ? named : releases;
+}
+
 /** Each choice depends on the state that the previous steps have produced. */
 export function* generateSteps(
   world: World,
@@ -57,15 +69,17 @@ export function* generateSteps(
     .flatMap(([name, { weight }]) => Array<string>(weight).fill(name));
   if (random.chance(0.9)) yield ["sleep", "18"];
   let follower: string | undefined;
+  let focus = world.releases;
   for (let done = 0; done < actions;) {
     const name = follower ?? random.pick(names);
     const { choose, followers } = ACTIONS[name]!;
-    const args = choose(world, random);
-    follower = args && followers && random.chance(0.5) ? random.pick(followers) : undefined;
+    const args = choose(world, random, focus);
+    follower = args && followers && random.chance(0.6) ? random.pick(followers) : undefined;
+    focus = follower ? listConcerned(world, args!) : world.releases;
     if (!args) continue;
     done++;
     yield [name, ...args];
-    if (world.expectations.length > 0 && random.chance(0.7)) yield ["await"];
+    if (!follower && world.expectations.length > 0 && random.chance(0.7)) yield ["await"];
     const seconds = Math.min(random.pick(follower ? SLEEP_SECONDS.slice(0, -3) : SLEEP_SECONDS), maxSleepSeconds);
     if (seconds > 0) yield ["sleep", String(seconds)];
   }

@@ -1,5 +1,7 @@
 /** Deliberate bugs that the whole-system test must detect, at least one for each check. @module */
+import { type ReleaseStatus, SYNC_APPROVES } from "../../shared/api/mod.ts";
 import { type Transport, TransportError, type TransportRequest } from "../../shared/kube/client/mod.ts";
+import { parseApiPath } from "../../shared/kube/client/paths.ts";
 import type { Tamper } from "./platform/installation.ts";
 
 interface InjectedBug {
@@ -26,18 +28,42 @@ function dropWrites(matches: (request: TransportRequest) => boolean): Tamper {
 
 /** The manager reads Releases with this text replaced. */
 function misread(text: string, replacement: string): Tamper {
+  return editReads((json) => json.replaceAll(text, replacement));
+}
+
+function widenApproval(_key: string, value: ReleaseStatus | null): unknown {
+  if (!value?.approval?.renderRef || !value.next) return value;
+  return { ...value, approval: { ...value.approval, renderRef: value.next.renderRef } };
+}
+
+function editReads(edit: (json: string) => string): Tamper {
   return (inner, process, side) =>
     withRequest(inner, async (request) => {
       const response = await inner.request(request);
       if (process !== "manager" || side !== "hub") return response;
       return {
         ...response,
-        text: async () => (await response.text()).replaceAll(text, replacement),
+        text: async () => edit(await response.text()),
         async *lines() {
-          for await (const line of response.lines()) yield line.replaceAll(text, replacement);
+          for await (const line of response.lines()) yield edit(line);
         },
       };
     });
+}
+
+/** A proxy's 404 counts as a missing object, or as a collection without objects. */
+function trustProxy(inner: Transport): Transport {
+  return withRequest(inner, async (request) => {
+    const response = await inner.request(request);
+    const { plural, name } = parseApiPath(request.path) ?? {};
+    const isFromProxy = response.status === 404 && !response.headers["content-type"]?.includes("json");
+    if (!isFromProxy || !plural || request.path.includes("watch=")) return response;
+    const body = name
+      ? { kind: "Status", status: "Failure", code: 404, reason: "NotFound", message: "not found", details: { name } }
+      : { kind: "List", metadata: { resourceVersion: "1" }, items: [] };
+    const text = async (): Promise<string> => JSON.stringify({ apiVersion: "v1", ...body });
+    return { ...response, status: name ? 404 : 200, headers: { "content-type": "application/json" }, text };
+  });
 }
 
 export const INJECTED_BUGS: Record<string, InjectedBug> = {
@@ -81,6 +107,53 @@ export const INJECTED_BUGS: Record<string, InjectedBug> = {
     },
     script: "app a secret; sleep 18",
     rule: /^secret\/events$/,
+  },
+  "proxy-404": {
+    description: "a proxy's own 404 counts as proof that an object is absent",
+    tamper: trustProxy,
+    script: "app a; sleep 18; network c1 flaky 20; delete a; sleep 18",
+    rule: /^claim\/deletion\/uninstalled$/,
+  },
+  "early-sync": {
+    description: "a sync request from before the switch to manual sync approves a Render",
+    tamper: misread(SYNC_APPROVES, "example.com/unused"),
+    script: "app a; sleep 18; kill manager 5; sync a; manual a; commit a:own; sleep 18",
+    rule: /^hold\/manualSync$/,
+  },
+  "wide-approval": {
+    description: "an approval that cannot be used yet also covers a later Render",
+    tamper: editReads((json) => json.includes('"approval"') ? JSON.stringify(JSON.parse(json, widenApproval)) : json),
+    script: "app a manual; sleep 3; pause a; sync a; commit a:own; unpause a; sleep 3",
+    rule: /^hold\/manualSync$/,
+  },
+  "endless-mutation": {
+    description: "a mutation does not expire",
+    tamper: misread('"expiresAt":"2026', '"expiresAt":"2036'),
+    script: "app a; sleep 18; mutate a image 10; sleep 18",
+    rule: /^claim\//,
+  },
+  "hidden-unverified": {
+    description: "Healthy does not count an unverified object",
+    tamper: (inner) =>
+      withRequest(
+        inner,
+        (request) =>
+          inner.request(
+            request.body ? { ...request, body: String(request.body).replaceAll("1 unverified", "") } : request,
+          ),
+      ),
+    script: "app a unverified; sleep 30",
+    rule: /^claim\/Healthy\/verified$/,
+  },
+  "wrong-preview": {
+    description: "an apply differs from its preview",
+    tamper: (inner, _process, side) =>
+      side === "hub" ? inner : withRequest(inner, (request) =>
+        inner.request(
+          request.body ? { ...request, body: String(request.body).replace('"hotfix":', '"other":"v9",$&') } : request,
+        )),
+    script: "app a; sleep 18; preview a config",
+    rule: /^command\/preview$/,
   },
   "stuck-connection": {
     description: "the manager's connection to a cluster does not recover from an outage",

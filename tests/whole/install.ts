@@ -51,14 +51,15 @@ export async function install(world: World): Promise<void> {
   const initial = (app: App): Content => ({
     own: "v0",
     lib: "v0",
+    ...app.has("sibling") && { setting: "v0" },
     hasExtra: true,
     directory: app.name,
     ...app.has("child") && { settings: app.currentSettings },
   });
   await world.publish(new Map(apps.map((app) => [app, initial(app)])), true);
 
-  for (const name of Object.keys(clusters)) {
-    await createSecret(name, { kubeconfig: name });
+  for (const [name, { kubeconfig }] of Object.entries(clusters)) {
+    await createSecret(name, { kubeconfig });
     await create(CLUSTERS, name, { kubeconfigSecretRef: { name } });
   }
   await create(GIT_REPOSITORIES, SOURCE, sources.specs.git);
@@ -101,6 +102,10 @@ export async function install(world: World): Promise<void> {
       "--no-wait",
     ]);
     if (code !== 0) throw new Error(err);
+  }
+  for (const { name } of apps.filter((app) => app.has("sibling"))) {
+    const source = { git: { repository: SOURCE, path: `inputs/${name}` } };
+    await create(RELEASES, `${name}-inputs`, { cluster: { name: "convoy-hub" }, source, hub: {} });
   }
   world.updateSteps();
   for (const name of PROCESSES) world.convoy.startProcess(name);

@@ -74,6 +74,16 @@ export const KNOWN_FAILURES: Record<string, KnownFailure> = {
       rule === "convergence/prune" &&
       JSON.stringify(world.readRelease(release)?.status?.conditions).includes("its source is at another revision"),
   },
+  "outrun sibling": {
+    description: "a set's Release waits indefinitely once the sibling that applies its values has a newer commit",
+    script: "app a approval sibling; app b; sleep 18; commit b:own; sleep 3; approve a; sleep 18",
+    matches: ({ rule, world, release }) =>
+      rule.startsWith("convergence") &&
+      world.releases.some((other) =>
+        other.app.has("set") && other.app.has("sibling") && other.app.clusterWave <= release.app.clusterWave &&
+        JSON.stringify(world.readRelease(other)?.status?.conditions ?? []).includes("-input and has not rendered")
+      ),
+  },
   C65: {
     description: "renaming the directory of a chart item uninstalls the chart",
     script: "app a item; sleep 30; commit a:rename; sleep 60",
@@ -91,7 +101,9 @@ export const KNOWN_FAILURES: Record<string, KnownFailure> = {
 export function findKnownFailure({ rule, release, versions = [] }: Violation, world: World): string | undefined {
   if (!release || !world.apps.some((app) => app.has("set"))) return undefined;
   // Only the rules between Releases can fail because of another application's set.
-  if (!release.app.has("set") && !["convergence/prune", "hold/clusterWave"].includes(rule)) return undefined;
+  if (!release.app.has("set") && !["convergence", "convergence/prune", "hold/clusterWave"].includes(rule)) {
+    return undefined;
+  }
   const violation = { rule, world, release, versions, canary: world.listReleases(release.app)[0]! };
   return Object.keys(KNOWN_FAILURES).find((name) => KNOWN_FAILURES[name]!.matches(violation));
 }

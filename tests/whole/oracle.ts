@@ -5,6 +5,7 @@ import { checkExpectations } from "./checks/expectations.ts";
 import { checkChanges } from "./checks/holds.ts";
 import { checkStored, checkSubresources, checkText } from "./checks/secrets.ts";
 import { watchCluster } from "./model/cluster_reader.ts";
+import { updateExpiry } from "./model/expiry.ts";
 import type { ReleaseModel } from "./model/release.ts";
 import { probeFleet, probeRelease, readConditions, readNotification } from "./reporters.ts";
 import type { World } from "./world.ts";
@@ -27,6 +28,7 @@ export class Oracle {
     for (const [name, { client }] of Object.entries(clusters)) {
       await watchCluster(name, client, { clock, signal }, (change) => {
         noteActivity();
+        world.writes++;
         world.changes.push(change);
       });
     }
@@ -36,6 +38,7 @@ export class Oracle {
     const { world } = this;
     const [, , plural, , name] = event.key.split("/");
     if (plural === "leases") return;
+    world.writes++;
     this.#writes.push(event);
     if (plural !== "releases" && plural !== "releasesets") return;
     const object = JSON.parse(event.value);
@@ -49,6 +52,7 @@ export class Oracle {
     const { world } = this;
     const { receiver, lagMs } = world.platform;
     const hasNews = world.changes.length > 0 || this.#writes.length > 0;
+    for (const release of world.releases) updateExpiry(world, release);
     checkChanges(world);
     for (const event of this.#writes.splice(0)) {
       await checkStored(world, event);

@@ -39,6 +39,10 @@ export function readConditions(world: World): Claim[] {
     const revision = stored?.status?.source?.revision;
     const claims = (isOutdated ? [] : listTrueConditions(stored)).filter((type) => type in CONDITIONS)
       .map((type): Claim => ({ reporter: type, release, revision, says: CONDITIONS[type]!, isStored: true }));
+    const health = stored?.status?.conditions?.find(({ type }) => type === "Healthy");
+    if (claims.some(({ reporter }) => reporter === "Healthy") && !health!.message.includes("1 unverified")) {
+      claims.push({ reporter: "Healthy", release, revision, says: ["verified"], isStored: true });
+    }
     const setRevision = set?.status?.sources?.find(({ kind }) => release.app.isInGit || kind !== "GitRepository")
       ?.revision;
     if (setRevision && listTrueConditions(set).includes("RolloutSucceeded")) {
@@ -60,11 +64,18 @@ export function readWait(reporter: string, release: ReleaseModel, result: Comman
 }
 
 /** Reads an overall state, followed by its flags. */
-function readState(reporter: string, release: ReleaseModel, revision: string, words: readonly string[]): Claim[] {
+function readState(
+  reporter: string,
+  release: ReleaseModel,
+  revision: string,
+  words: readonly string[],
+  unverified?: number,
+): Claim[] {
   if (words[0] !== "Ready") return [];
   const says = [...READY];
   if (!words.includes("Pinned")) says.push("unpinned");
   if (!words.includes("Mutated")) says.push("unmutated");
+  if (unverified === 0) says.push("verified");
   return [{ reporter, release, revision, says }];
 }
 
@@ -77,8 +88,8 @@ export async function probeRelease(world: World, release: ReleaseModel): Promise
     world.cli(args).then((result) => void claims.push(...read(result)));
   const commands = [
     start(["status", ...target, "-o", "json"], ({ code, out }) => {
-      const { state, flags = [], revision } = JSON.parse(code === 0 ? out : "{}");
-      return readState("status", release, revision, [state, ...flags]);
+      const { state, flags = [], revision, unverified = 0 } = JSON.parse(code === 0 ? out : "{}");
+      return readState("status", release, revision, [state, ...flags], unverified);
     }),
   ];
   const timeout = ["--timeout", world.platform.lagMs > 0 ? "0.5" : "0.2"];

@@ -38,6 +38,10 @@ export class World {
   step = 0;
   /** The last step whose requests the controllers must have seen. */
   seenStep = 0;
+  /** The last step whose requests the controller manager knows before its next write. */
+  knownStep = 0;
+  /** The number of writes to Convoy's API server and to the clusters. */
+  writes = 0;
   /** The last step during which a fault was active. */
   lastFaultStep = -1;
   /** The step that revoked the tenants' Grant. */
@@ -85,7 +89,7 @@ export class World {
   }
 
   get hasRoot(): boolean {
-    return this.apps.some((app) => app.has("child"));
+    return this.apps.some((app) => app.has("child") || app.has("sibling"));
   }
 
   /** Returns a value that has not been used in this run. */
@@ -125,13 +129,21 @@ export class World {
 
   /** Whether the controller can fetch and render for the Release immediately. An outage of a cluster does not prevent that. */
   isResponsive(release: ReleaseModel): boolean {
-    return this.platform.lagMs === 0 && this.isGranted(release) && this.restoredStep < 0 &&
-      this.now - this.#delayedAt >= CATCH_UP_MS && this.#delays.size === 0;
+    return this.platform.lagMs === 0 && this.isGranted(release) && this.restoredStep < 0 && this.#isPrompt;
+  }
+
+  get #isPrompt(): boolean {
+    return this.now - this.#delayedAt >= CATCH_UP_MS && this.#delays.size === 0;
   }
 
   /** Whether a request of this step exists, and the controllers must have seen it. */
   isSeen(step: number | undefined): boolean {
     return step !== undefined && step <= this.seenStep;
+  }
+
+  /** Whether a request of this step exists, and the controller manager cannot write without knowing it. */
+  isKnown(step: number | undefined): boolean {
+    return step !== undefined && step <= Math.max(this.seenStep, this.knownStep);
   }
 
   isGranted({ app }: ReleaseModel): boolean {
@@ -148,11 +160,13 @@ export class World {
   updateSteps(): void {
     if (!this.isCalm(CATCH_UP_MS)) this.lastFaultStep = this.step;
     else if (this.now - this.#stepStartedAt >= 3 * this.platform.lagMs) this.seenStep = this.step;
+    // A process lists everything when it starts.
+    if (this.platform.lagMs === 0 && (this.faults.has("manager") || this.#isPrompt)) this.knownStep = this.step;
     for (const release of this.releases) {
       if (release.isHeld || !this.isGranted(release)) release.lastHeldStep = this.step;
       if (release.requests.pin) release.lastPinnedStep = this.step;
       const stored = this.readRelease(release);
-      if (!this.isSeen(release.app.findStart("isManual"))) {
+      if (!this.isKnown(release.app.findStart("isManual"))) {
         release.automatic = {
           revision: release.app.findRevision(stored?.status?.history?.at(-1)?.revision),
           step: this.step,
@@ -208,7 +222,8 @@ export class World {
     await this.runUntil(() => result !== undefined, 600_000);
     const { code, out, err } = await running;
     this.hooks.trace?.(`convoy ${args.join(" ")}: exit ${code}: ${out} ${err}`);
-    if (code === 2) throw new Error(`convoy ${args.join(" ")}: ${err}`);
+    // A diff exits with 2 if it cannot compare.
+    if (code === 2 && args[0] !== "diff") throw new Error(`convoy ${args.join(" ")}: ${err}`);
     return { code, out, err };
   }
 

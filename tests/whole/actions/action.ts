@@ -13,8 +13,11 @@ export interface Action {
   group?: string;
   /** Actions that are likely to interact with this one. One of them often follows it, whatever its group. */
   followers?: readonly string[];
-  /** Returns random arguments, or undefined if the action makes no sense now. */
-  choose(world: World, random: Random): string[] | undefined;
+  /**
+   * Returns random arguments, or undefined if the action makes no sense now.
+   * @param focus the Releases that the previous action concerned if this one is its follower, and otherwise all
+   */
+  choose(world: World, random: Random, focus: readonly ReleaseModel[]): string[] | undefined;
   /** Performs the action and records it in the model. It must accept any state, because shrinking removes steps. */
   run(world: World, args: readonly string[]): Promise<void>;
   /** Returns the steps with which a user would end the action's effects, so that everything can converge. */
@@ -32,8 +35,11 @@ interface TargetAction<T> extends Omit<Action, "choose" | "run"> {
 function onTarget<T extends { name: string }>(list: (world: World) => readonly T[], action: TargetAction<T>): Action {
   return {
     ...action,
-    choose(world, random) {
-      const target = random.pick(list(world).filter((target) => action.suits?.(target, world) ?? true));
+    choose(world, random, focus) {
+      const names = focus.flatMap(({ name, app }) => [name, app.name]);
+      const target = random.pick(
+        list(world).filter((target) => names.includes(target.name) && (action.suits?.(target, world) ?? true)),
+      );
       return target && [target.name, ...action.vary?.(random, target) ?? []];
     },
     async run(world, [name, ...args]) {
@@ -69,6 +75,11 @@ export function finishEach(
     listExisting(world).filter((release) => needs(release, world)).map((release) => [name, release.name]);
 }
 
+/** Returns the number of seconds after which a pin or a mutation expires, if it does. */
+export function maybeExpire(random: Random): string[] {
+  return random.chance(0.4) ? [random.pick(["10", "25", "60"])] : [];
+}
+
 export function maybeWait(random: Random): string[] {
   return random.chance(0.3) ? ["--wait"] : [];
 }
@@ -94,6 +105,30 @@ export function request(
     release.lastRequestStep = world.step;
     record();
   }, () => read() !== before);
+}
+
+/** Requires the result when a command with `--wait` has succeeded, and otherwise soon. */
+export async function expectResult(
+  world: World,
+  release: ReleaseModel,
+  [command, ...flags]: readonly string[],
+  record: () => void,
+  result: { description: string; isMet(): boolean; isDue?(): boolean },
+): Promise<void> {
+  const { code } = await request(world, release, [command!, ...flags], () => {
+    record();
+    if (isWritable(world, release) && (result.isDue?.() ?? true)) {
+      world.expect(release, command!, result.description, result.isMet);
+    }
+  });
+  if (code !== 0 || !flags.includes("--wait") || await world.runUntil(result.isMet, 2 * world.platform.lagMs)) return;
+  const message = `convoy ${command} ${release.name} --wait succeeded, but it is not true that ${result.description}`;
+  world.report({ rule: `command/${command}/wait`, message, release });
+}
+
+/** Whether the Release has finished a rollout, and has not started another. */
+export function isSteady(world: World, release: ReleaseModel): boolean {
+  return world.readRelease(release)?.status?.history?.at(-1)?.result === "Succeeded" && "web" in release.live.objects;
 }
 
 /** Whether nothing but the ordering between Releases could hold back a request. */

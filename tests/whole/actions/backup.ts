@@ -100,7 +100,9 @@ export const BACKUP: Record<string, Action> = {
 };
 
 function listBlocked(world: World): { namespace?: string; name: string }[] {
-  return [...world.releases, { name: "root" }].map((release) => world.readRelease(release))
+  return [...world.stored.values()].filter(({ kind }) => kind === "Release").map(({ metadata }) =>
+    world.readRelease(metadata)
+  )
     .filter((stored) => readAppliedReason(stored) === "RestoreBlocked").map((stored) => stored!.metadata);
 }
 

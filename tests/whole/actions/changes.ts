@@ -27,6 +27,7 @@ function edit(world: World, app: App, content: Content, word: string): Content {
   const defect = DEFECTS.find((defect) => defect === word && canHave(app, defect));
   if (defect || word === "own") return { ...content, own: token, defect };
   if (word === "lib") return { ...content, lib: token };
+  if (word === "setting" && content.setting) return { ...content, setting: token };
   if (word === "extra") return { ...content, hasExtra: !content.hasExtra };
   if (word === "override" && (app.has("helm") || app.has("jsonnet"))) {
     return { ...content, override: content.override ? undefined : token };
@@ -85,6 +86,10 @@ export async function applyInputs(world: World, app: App): Promise<void> {
   if (app.has("secret")) await world.apply(SECRETS, { ...head, kind: "Secret", stringData });
 }
 
+function isSiblingPaused(world: World, { name }: App): boolean {
+  return world.readRelease({ name: `${name}-inputs` })?.spec.suspend === true;
+}
+
 function changeInput(trait: "configmap" | "secret", history: "configMap" | "secret"): Action {
   return onApp({
     weight: 3,
@@ -102,14 +107,15 @@ export const CHANGES: Record<string, Action> = {
   /** `commit APP:EDIT...` publishes one revision with all the edits. With the word `polled`, no webhook announces it. */
   commit: {
     weight: 24,
-    followers: ["rollback", "wait", "commit", "sync"],
-    choose(world, random) {
-      const apps = random.chance(0.3) ? world.apps : [random.pick(world.apps)];
+    followers: ["rollback", "wait", "commit", "sync", "review"],
+    choose(world, random, focus) {
+      const apps = random.chance(0.3) ? world.apps : [random.pick(focus).app];
       const edits = apps.flatMap((app) => {
         const defects = DEFECTS.filter((defect) => canHave(app, defect));
         const word = random.pick(["own", "own", "own", "lib", "lib", "override", "extra", "extra", "revert"]);
         const words = [random.chance(0.25) ? random.pick(defects) : word];
         if (app.has("child") && random.chance(0.4)) words.push("option");
+        if (app.has("sibling") && random.chance(0.6)) words.push("setting");
         if (app.has("item") && random.chance(0.15)) words.push("rename");
         return words.map((word) => `${app.name}:${word}`);
       });
@@ -141,6 +147,19 @@ export const CHANGES: Record<string, Action> = {
       app.values.push({ value: world.createToken(), step: world.step });
       await world.publish(new Map(), true);
     },
+  }),
+
+  /** Pauses or unpauses the sibling that applies the application's ConfigMap. */
+  sibling: onApp({
+    weight: 6,
+    followers: ["commit"],
+    suits: (app) => app.has("sibling"),
+    async run(world, app) {
+      if (app.has("sibling")) {
+        await world.run([isSiblingPaused(world, app) ? "unpause" : "pause", `${app.name}-inputs`]);
+      }
+    },
+    finish: (world) => world.apps.filter((app) => isSiblingPaused(world, app)).map(({ name }) => ["sibling", name]),
   }),
 
   configmap: changeInput("configmap", "configMap"),

@@ -43,12 +43,12 @@ export const FAULTS: Record<string, Action> = {
   network: {
     weight: 7,
     group: "network",
-    followers: ["delete", "retire", "commit", "sync", "sync"],
+    followers: ["delete", "delete", "retire", "commit", "sync", "sync"],
     choose(world, random) {
       const side = random.pick(["hub", ...world.releases.flatMap(({ cluster }) => [cluster, cluster])]);
       return [
         side,
-        random.pick(side === "hub" ? ["down", "slow", "502"] : [...LINK_FAULTS, "flaky", "flaky"]),
+        random.pick(side === "hub" ? ["down", "slow", "502"] : [...LINK_FAULTS, "404", "flaky", "flaky"]),
         chooseSeconds(random),
       ];
     },

@@ -4,6 +4,16 @@ import { BACKUP } from "./backup.ts";
 import { CHANGES } from "./changes.ts";
 import { FAULTS } from "./faults.ts";
 import { FLEET } from "./fleet.ts";
+import { MUTATIONS } from "./mutations.ts";
+import { REVIEWS } from "./reviews.ts";
 import { REQUESTS } from "./requests.ts";
 
-export const ACTIONS: Readonly<Record<string, Action>> = { ...BACKUP, ...FLEET, ...CHANGES, ...REQUESTS, ...FAULTS };
+export const ACTIONS: Readonly<Record<string, Action>> = {
+  ...BACKUP,
+  ...FLEET,
+  ...CHANGES,
+  ...REQUESTS,
+  ...MUTATIONS,
+  ...REVIEWS,
+  ...FAULTS,
+};

@@ -1,40 +1,30 @@
 /** The commands that hold, release or deploy one Release, each with the result that its help promises. @module */
-import { join } from "node:path";
 import { checkClaims } from "../checks/claims.ts";
 import { isContained } from "../model/expected.ts";
+import { findExpiry, needsRemoval } from "../model/expiry.ts";
 import type { ReleaseModel } from "../model/release.ts";
 import { readAppliedReason, readWait } from "../reporters.ts";
 import type { World } from "../world.ts";
-import { type Action, finishEach, isWritable, maybeWait, onRelease, request } from "./action.ts";
-
-/** Requires the result when a command with `--wait` has succeeded, and otherwise soon. */
-async function expectResult(
-  world: World,
-  release: ReleaseModel,
-  [command, ...flags]: readonly string[],
-  record: () => void,
-  result: { description: string; isMet(): boolean; isDue?(): boolean },
-): Promise<void> {
-  const { code } = await request(world, release, [command!, ...flags], () => {
-    record();
-    if (isWritable(world, release) && (result.isDue?.() ?? true)) {
-      world.expect(release, command!, result.description, result.isMet);
-    }
-  });
-  if (code !== 0 || !flags.includes("--wait") || await world.runUntil(result.isMet, 2 * world.platform.lagMs)) return;
-  const message = `convoy ${command} ${release.name} --wait succeeded, but it is not true that ${result.description}`;
-  world.report({ rule: `command/${command}/wait`, message, release });
-}
+import {
+  type Action,
+  expectResult,
+  finishEach,
+  isSteady,
+  maybeExpire,
+  maybeWait,
+  onRelease,
+  request,
+} from "./action.ts";
 
 /** Records the pin that the API server has stored for the request. */
-function recordPin(world: World, release: ReleaseModel): void {
+function recordPin(world: World, release: ReleaseModel, seconds?: string): void {
   const { spec: { pin }, status } = world.readRelease(release)!;
   const text = pin?.revision ?? status?.renders?.find(({ renderRef }) => renderRef === pin?.renderRef)?.revision;
   const revision = release.app.findRevision(text);
   if (!revision) {
     return world.report({ rule: "command/pin", message: `${release.name} is pinned to "${text}"`, release });
   }
-  release.requests.pin = { revision, step: world.step };
+  release.setRequests({ pin: { revision, step: world.step, expiresAt: findExpiry(world, seconds) } });
   release.pinned.add(revision);
 }
 
@@ -51,12 +41,7 @@ function canComplete(world: World, release: ReleaseModel): boolean {
   return !release.requests.pin?.revision.value.defect && !world.crashing.has(release);
 }
 
-/** Whether the Release has finished a rollout, and has not started another. */
-function isSteady(world: World, release: ReleaseModel): boolean {
-  return world.readRelease(release)?.status?.history?.at(-1)?.result === "Succeeded" && "web" in release.live.objects;
-}
-
-async function sync(world: World, release: ReleaseModel, flags: readonly string[]): Promise<void> {
+export async function sync(world: World, release: ReleaseModel, flags: readonly string[]): Promise<void> {
   const { app } = release;
   const { head } = app;
   const { status } = world.readRelease(release)!;
@@ -71,7 +56,7 @@ async function sync(world: World, release: ReleaseModel, flags: readonly string[
       release.approvedStep = args.includes("--revision") || world.isResponsive(release) ? world.step : Infinity;
     }
     const newest = world.findNewest(app);
-    const isOrdered = app.dependency || app.clusterWave > 0 || app.has("child");
+    const isOrdered = app.dependency || app.clusterWave > 0 || app.has("child") || app.has("sibling");
     if (!fetches || !newest || head.value.defect || release.isHeld || isOrdered || !canComplete(world, release)) return;
     const isMet = (): boolean => isContained(newest, release.live.objects) && !release.live.isDrifted;
     world.expect(release, "sync", "the newest revision is applied", isMet);
@@ -88,7 +73,7 @@ export const REQUESTS: Record<string, Action> = {
   pause: onRelease({
     weight: 4,
     group: "pause",
-    followers: ["sync", "commit"],
+    followers: ["sync", "sync", "commit"],
     run: async (world, release) =>
       void await request(world, release, ["pause"], () => release.requests.paused ??= world.step),
   }),
@@ -101,17 +86,24 @@ export const REQUESTS: Record<string, Action> = {
     finish: finishEach("unpause", ({ requests }) => requests.paused !== undefined),
   }),
 
-  /** `pin RELEASE applied|previous|latest` */
+  /** `pin RELEASE applied|previous|latest [SECONDS]` */
   pin: onRelease({
     weight: 3,
     group: "pin",
-    vary: (random) => [random.pick(["applied", "previous", "latest"])],
-    run: (world, release, [render = "applied"]) =>
-      expectResult(world, release, ["pin", "--render", render], () => recordPin(world, release), {
-        description: "the pinned revision is applied",
-        isMet: () => isAtPin(world, release, false),
-        isDue: () => canComplete(world, release),
-      }),
+    followers: ["commit"],
+    vary: (random) => [random.pick(["applied", "previous", "latest"]), ...maybeExpire(random)],
+    run: (world, release, [render = "applied", seconds]) =>
+      expectResult(
+        world,
+        release,
+        ["pin", "--render", render, ...seconds ? ["--for", `${seconds}s`] : []],
+        () => recordPin(world, release, seconds),
+        {
+          description: "the pinned revision is applied",
+          isMet: () => isAtPin(world, release, false) || (release.requests.pin?.hasExpired ?? !release.requests.pin),
+          isDue: () => canComplete(world, release),
+        },
+      ),
   }),
 
   rollback: onRelease({
@@ -131,36 +123,8 @@ export const REQUESTS: Record<string, Action> = {
     weight: 4,
     suits: ({ requests }) => requests.pin !== undefined,
     run: async (world, release) =>
-      void await request(world, release, ["unpin"], () => release.requests.pin = undefined),
-    finish: finishEach("unpin", ({ requests }) => requests.pin),
-  }),
-
-  mutate: onRelease({
-    weight: 4,
-    group: "mutate",
-    async run(world, release) {
-      const hotfix = world.createToken();
-      const file = join(world.platform.dir, "hotfix.json");
-      const target = { kind: "ConfigMap", name: `${release.app.name}-config` };
-      await Deno.writeTextFile(
-        file,
-        JSON.stringify({ mutations: [{ name: "hotfix", target, mergePatch: { data: { hotfix } } }] }),
-      );
-      const isDue = isSteady(world, release);
-      await expectResult(world, release, ["mutate", "-f", file], () => release.requests.hotfix = hotfix, {
-        description: "the ConfigMap is patched",
-        isMet: () => release.live.hotfix === hotfix,
-        isDue: () => isDue && !release.app.head.value.defect?.match(/hook/),
-      });
-    },
-  }),
-
-  unmutate: onRelease({
-    weight: 2,
-    suits: ({ requests }) => requests.hotfix !== undefined,
-    run: async (world, release) =>
-      void await request(world, release, ["mutate", "--clear"], () => release.requests.hotfix = undefined),
-    finish: finishEach("unmutate", ({ requests }) => requests.hotfix),
+      void await request(world, release, ["unpin"], () => release.setRequests({ pin: undefined })),
+    finish: finishEach("unpin", ({ requests }, world) => needsRemoval(world, requests.pin)),
   }),
 
   /** `sync RELEASE [--no-fetch|pending|deployed] [--wait]`. The two words pass the name of that Render. */
@@ -170,7 +134,7 @@ export const REQUESTS: Record<string, Action> = {
       ...random.pick([[], [], ["--no-fetch"], ...app.currentSettings.isManual ? [["pending"], ["deployed"]] : []]),
       ...maybeWait(random),
     ],
-    followers: ["manual", "option", "commit"],
+    followers: ["manual", "manual", "option", "commit"],
     run: sync,
     finish: finishEach("sync", (release, world) =>
       readAppliedReason(world.readRelease(release)) === "WaitingForSync" ||

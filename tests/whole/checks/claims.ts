@@ -1,6 +1,6 @@
 /** Check 1: whatever reports a success is true of the cluster. @module */
 import { formatObjects, isContained, type Version } from "../model/expected.ts";
-import type { ReleaseModel, Snapshot } from "../model/release.ts";
+import { isMutated, PATCH_NAMES, type ReleaseModel, type Snapshot } from "../model/release.ts";
 import type { World } from "../world.ts";
 
 /** The manual allows a status to be 10 seconds behind the cluster. */
@@ -38,8 +38,10 @@ const STATEMENTS = {
   /** The objects also reflect the current spec, mutations and referenced inputs. */
   current({ world, release, deployed, snapshots }) {
     const { app, requests } = release;
-    if (!snapshots.some(({ hotfix, objects }) => hotfix === requests.hotfix || !objects["config"])) {
-      return `the mutation is ${requests.hotfix}`;
+    if (!snapshots.some((snapshot) => release.hasPatches(snapshot))) {
+      return `the mutations are ${JSON.stringify(PATCH_NAMES.map((name) => requests[name]))}, not ${
+        PATCH_NAMES.map((name) => release.live[name])
+      }`;
     }
     // A pin names a stored Render, and a set decides when its Releases get a change.
     if (requests.pin || app.has("set")) return false;
@@ -68,13 +70,20 @@ const STATEMENTS = {
   running: ({ snapshots }) =>
     snapshots.every(({ replicas, objects }) => replicas === 0 && objects["web"]) && "it is scaled to zero",
 
-  unpinned: ({ release }) => release.requests.pin !== undefined && "it does not show the pin",
+  unpinned: ({ release }) =>
+    release.requests.pin !== undefined && !release.requests.pin.hasExpired && "it does not show the pin",
 
-  unmutated: ({ snapshots }) => snapshots.every(({ hotfix }) => hotfix) && "it does not show the mutation",
+  unmutated: ({ snapshots }) => snapshots.every(isMutated) && "it does not show the mutation",
 
   healthy: (subject) =>
     isNeverObserved(subject, ({ unhealthy }) => unhealthy.length === 0) &&
     `${subject.release.live.unhealthy} is unhealthy`,
+
+  /** A report that counts no unverified object. */
+  verified: (subject) =>
+    subject.deployed.length > 0 && !subject.release.hasOrphans && isNeverObserved(subject, ({ objects }) =>
+      !objects["lamp"]) &&
+    "nothing shows that its lamp works",
 
   inSync: (subject) => isNeverObserved(subject, ({ isDrifted }) => !isDrifted) && "its ConfigMap has drifted",
 
@@ -112,6 +121,7 @@ export type Statement =
   | "unpinned"
   | "unmutated"
   | "healthy"
+  | "verified"
   | "inSync"
   | "hasRun"
   | "hasRunUnlessExcluded"

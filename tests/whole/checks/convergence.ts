@@ -2,7 +2,7 @@
 import { ACTIONS } from "../actions/mod.ts";
 import { findKnownFailure } from "../known_failures.ts";
 import { formatObjects, isContained } from "../model/expected.ts";
-import type { ReleaseModel } from "../model/release.ts";
+import { isMutated, type ReleaseModel } from "../model/release.ts";
 import { listTrueConditions } from "../reporters.ts";
 import type { Violation } from "../violation.ts";
 import type { World } from "../world.ts";
@@ -27,7 +27,7 @@ function findProblem(world: World, release: ReleaseModel): string | undefined {
   const newest = world.findNewest(app);
   if (!newest) return "its newest revision does not render";
   if (!isContained(newest, live.objects)) return `the cluster does not have ${formatObjects(newest.objects)}`;
-  if (live.isDrifted || live.hotfix || live.unhealthy.length > 0 || live.objects["web"] && live.replicas !== 1) {
+  if (live.isDrifted || isMutated(live) || live.unhealthy.length > 0 || live.objects["web"] && live.replicas !== 1) {
     return `its objects are ${JSON.stringify(live)}`;
   }
   const current = listTrueConditions(stored);

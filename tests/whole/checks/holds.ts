@@ -1,7 +1,7 @@
 /** Check 2: nothing is deployed past a hold, and nothing is deleted without a rule that allows it. @module */
 import type { Change } from "../model/cluster_reader.ts";
 import { formatObjects, isContained, type Version } from "../model/expected.ts";
-import type { ReleaseModel, Snapshot } from "../model/release.ts";
+import { PATCH_NAMES, PATCHES, type ReleaseModel, type Snapshot } from "../model/release.ts";
 import type { World } from "../world.ts";
 
 interface Write {
@@ -12,14 +12,14 @@ interface Write {
 
 /** Holds that forbid every write. Each returns true if it is active. */
 const FREEZES: Record<string, (write: Write) => boolean> = {
-  paused: ({ world, release }) => world.isSeen(release.requests.paused) && !release.isBeingDeleted,
-  grant: ({ world, release }) => release.app.has("tenant") && world.isSeen(world.revokedStep),
+  paused: ({ world, release }) => world.isKnown(release.requests.paused) && !release.isBeingDeleted,
+  grant: ({ world, release }) => release.app.has("tenant") && world.isKnown(world.revokedStep),
   observeOnly({ world, release: { app } }) {
     // A set or a root passes the setting on later, so their Releases are checked by version.
     if (app.has("set") || app.has("child")) return false;
-    return world.isSeen(app.findStart("observeOnly"));
+    return world.isKnown(app.findStart("observeOnly"));
   },
-  retired: ({ world, release, change }) => world.isSeen(release.requests.retired) && change.fields !== undefined,
+  retired: ({ world, release, change }) => world.isKnown(release.requests.retired) && change.fields !== undefined,
 };
 
 /** Each gate returns whether the version may be deployed now. */
@@ -28,7 +28,7 @@ const GATES: Record<string, (version: Version, write: Write) => boolean> = {
 
   pin(version, { world, release }) {
     const { pin } = release.requests;
-    return !pin || !world.isSeen(pin.step) ||
+    return !pin || pin.hasExpired || !world.isKnown(pin.step) ||
       release.app.isAt(version.revision, pin.revision) && version.step <= pin.step;
   },
 
@@ -40,7 +40,7 @@ const GATES: Record<string, (version: Version, write: Write) => boolean> = {
   manualSync(version, { world, release }) {
     const { approvedStep, automatic } = release;
     const hasStarted = version.revision === automatic?.revision && version.step <= automatic.step;
-    return !world.isSeen(release.app.findStart("isManual")) || version.step <= approvedStep || hasStarted ||
+    return !world.isKnown(release.app.findStart("isManual")) || version.step <= approvedStep || hasStarted ||
       isExempt(version, release);
   },
 
@@ -128,12 +128,13 @@ function checkObject(write: Write): void {
   else if (!details.isDrifted) objects[suffix] = fields;
   const unhealthy = before.unhealthy.filter((name) => name !== suffix).concat(isHealthy ? [] : [suffix]);
   const after: Snapshot = { ...before, ...details, at, objects, unhealthy };
-  if (fields === undefined && suffix === "config") Object.assign(after, { isDrifted: false, hotfix: undefined });
+  if (fields === undefined && suffix === "config") after.isDrifted = false;
+  for (const name of PATCH_NAMES) if (!objects[PATCHES[name]]) after[name] = undefined;
   release.snapshots.push(after);
   world.hooks.trace?.(`cluster: ${release.name} ${suffix}: ${fields} ${JSON.stringify({ isHealthy, ...details })}`);
 
   const isChanged = before.objects[suffix] !== objects[suffix];
-  const isPatched = (["hotfix", "replicas", "podAnnotations"] as const).some((key) => before[key] !== after[key]);
+  const isPatched = ([...PATCH_NAMES, "replicas", "podAnnotations"] as const).some((key) => before[key] !== after[key]);
   if (isChanged || isPatched || before.isDrifted && !after.isDrifted) checkFreezes(write);
   if (!isChanged) return;
   release.prunedAfterBackup = {};
@@ -165,7 +166,9 @@ function checkGates(write: Write, candidates: readonly Version[]): void {
   const { pin } = release.requests;
   if (!versions.some((version) => release.isPinTarget(version)) && !pin) release.pinned.clear();
   // After a pin has replaced the approved Render, returning to that Render needs a new sync.
-  if (pin && write.world.isSeen(pin.step) && release.approvedStep < pin.step) release.approvedStep = -1;
+  if (pin && !pin.hasExpired && write.world.isKnown(pin.step) && release.approvedStep < pin.step) {
+    release.approvedStep = -1;
+  }
 }
 
 function report({ world, release, change }: Write, rule: string, versions: readonly Version[]): void {

@@ -9,8 +9,10 @@ export const TRAITS = {
   jsonnet: "imports a Jsonnet library outside its path",
   values: "is a chart in a HelmRegistry whose values files are in Git",
   configmap: "reads a value from a ConfigMap",
+  sibling: "reads a value from a ConfigMap that another Release applies from the same commit",
   secret: "reads a value from a Secret",
   hook: "has a PreApply Job",
+  unverified: "has an object whose status no health rule recognizes",
   keep: "has a keep marker on its optional object",
   orphan: "has the deletion policy Orphan",
   manual: "starts with manual sync",
@@ -53,6 +55,8 @@ export interface Content {
   lib: string;
   /** The value in an optional file that takes precedence over `lib`. */
   override?: string | undefined;
+  /** The value in the ConfigMap that a sibling applies. */
+  setting?: string | undefined;
   hasExtra: boolean;
   defect?: Defect | undefined;
   /** The name of the application's directory. */
@@ -96,6 +100,8 @@ export class App {
     exclude("parallel", "approval");
     exclude("item", "values", "chart", "oci", "child", "depends", "tenant");
     exclude("child", "values", "chart", "oci", "tenant");
+    exclude("item", "sibling");
+    exclude("sibling", "values", "chart", "oci", "tenant", "configmap");
     if (traits.has("values")) traits.add("chart");
     if (traits.has("chart") || traits.has("item")) traits.add("helm");
     exclude("chart", "oci");

@@ -5,7 +5,13 @@ import type { KubeClient, KubeObject, Resource } from "../../../shared/kube/clie
 import { TARGET_NAMESPACE, WIDGETS } from "./fixtures.ts";
 import type { Snapshot } from "./release.ts";
 
-const DEPLOYMENTS = { group: "apps", version: "v1", plural: "deployments", kind: "Deployment", namespaced: true };
+export const DEPLOYMENTS = {
+  group: "apps",
+  version: "v1",
+  plural: "deployments",
+  kind: "Deployment",
+  namespaced: true,
+};
 const JOBS = { group: "batch", version: "v1", plural: "jobs", kind: "Job", namespaced: true };
 /** The value with which another client overwrites a field of the ConfigMap. */
 export const DRIFTED = "drifted";
@@ -15,7 +21,10 @@ interface LiveObject extends KubeObject {
   data: Record<string, string>;
   spec: {
     replicas: number;
-    template: { metadata: { annotations: { own: string } }; spec: { containers: { image: string }[] } };
+    template: {
+      metadata: { annotations: { own: string } };
+      spec: { containers: { image: string; env?: { value: string }[] }[] };
+    };
     url: string;
     own: string;
     fails: boolean;
@@ -50,14 +59,15 @@ export async function watchCluster(
     (async () => {
       for await (const { type, object } of events) {
         if (type !== "ADDED" && type !== "MODIFIED" && type !== "DELETED") continue;
-        const [, app, suffix] = /^(\w+)-(config|web|extra|secret|widget|migrate)$/.exec(object.metadata.name) ?? [];
+        const [, app, suffix] = /^(\w+)-(config|web|extra|secret|widget|lamp|migrate)$/.exec(object.metadata.name) ??
+          [];
         if (!app || !suffix) continue;
         const resourceVersion = Number(object.metadata.resourceVersion);
         const state = type === "DELETED"
           ? { fields: undefined, isHealthy: true, details: {} }
           : describe(suffix, object);
         onChange({ cluster, app, suffix, at: clock.monotonic(), resourceVersion, ...state });
-        if (suffix === "widget" && type !== "DELETED") operateWidget(client, object);
+        if (resource === WIDGETS && type !== "DELETED") operateWidget(client, object);
       }
     })().catch((error) => {
       if (!signal.aborted) throw error;
@@ -73,19 +83,27 @@ function describe(
   const isObserved = status.observedGeneration === metadata.generation;
   if (suffix === "config") {
     const fields = [data["own"], data["lib"], data["option"], data["setting"]].join(" ");
-    return { fields, isHealthy: true, details: { hotfix: data["hotfix"], isDrifted: data["own"] === DRIFTED } };
+    return { fields, isHealthy: true, details: { configPatch: data["hotfix"], isDrifted: data["own"] === DRIFTED } };
   }
   if (suffix === "extra") return { fields: data["own"], isHealthy: true, details: {} };
+  if (suffix === "lamp") return { fields: spec.own, isHealthy: true, details: {} };
   if (suffix === "secret") return { fields: atob(data["password"]!), isHealthy: true, details: {} };
   if (suffix === "widget") {
     return { fields: `${spec.url} ${spec.own}`, isHealthy: isObserved && !spec.fails, details: {} };
   }
   const { annotations } = spec.template.metadata;
-  const fields = `${spec.template.spec.containers[0]!.image} ${annotations.own}`;
+  const [main, side, ...added] = spec.template.spec.containers;
+  const fields = [main!.image, annotations.own, ...added.map(({ image }) => image)].join(" ");
   if (suffix === "migrate") return { fields, isHealthy: status.succeeded === 1, details: {} };
   const counts = [status.replicas, status.updatedReplicas, status.availableReplicas];
   const isHealthy = isObserved && counts.every((count = 0) => count === spec.replicas);
-  return { fields, isHealthy, details: { replicas: spec.replicas, podAnnotations: JSON.stringify(annotations) } };
+  const details = {
+    replicas: spec.replicas,
+    podAnnotations: JSON.stringify(annotations),
+    imagePatch: side?.image === "side:v0" ? undefined : String(side?.image).replace("side:", ""),
+    envPatch: side?.env?.[0]?.value,
+  };
+  return { fields, isHealthy, details };
 }
 
 function operateWidget(client: KubeClient, widget: LiveObject): void {
@@ -94,7 +112,8 @@ function operateWidget(client: KubeClient, widget: LiveObject): void {
   const ready = spec.fails
     ? { type: "Ready", status: "False", reason: "ConnectionFailed", message: `cannot connect to ${spec.url}` }
     : { type: "Ready", status: "True", reason: "Connected", message: "" };
-  const updated = { ...widget, status: { observedGeneration, conditions: [ready] } };
+  const report = widget.metadata.name.endsWith("-lamp") ? { glow: "dim" } : { conditions: [ready] };
+  const updated = { ...widget, status: { observedGeneration, ...report } };
   // After a conflict, the watch delivers the newer object.
   client.update(WIDGETS, updated, { subresource: "status" }).catch(() => {});
 }

@@ -58,14 +58,15 @@ function render(
   inputs: Record<"configMap" | "secret" | "values", Entry<string>>,
   hasCurrentInputs: boolean,
 ): Version {
-  const { own, lib, override, hasExtra, defect } = revision.value;
+  const { own, lib, override, setting, hasExtra, defect } = revision.value;
   const shared = app.has("values") ? inputs.values.value : override ?? lib;
   const password = formatPassword(inputs.secret.value);
   const objects: Record<string, string> = {
-    config: [own, shared, settings.option, inputs.configMap.value].join(" "),
+    config: [own, shared, settings.option, setting ?? inputs.configMap.value].join(" "),
     web: `web:${settings.imageTag ?? (defect === "image" ? "broken" : own)} ${own}`,
   };
   if (hasExtra) objects["extra"] = own;
+  if (app.has("unverified")) objects["lamp"] = own;
   if (app.has("secret")) objects["secret"] = password;
   // The cluster rejects the label, so this object is never as expected.
   if (app.has("secret")) objects["widget"] = defect === "label" ? "rejected" : `${password} ${own}`;

@@ -38,6 +38,8 @@ const json = JSON.stringify;
 /** Returns a pod template. With the tag `broken`, a simulated cluster cannot pull it and a real one cannot schedule it. */
 function buildPod(name: string, own: string, isBroken: boolean, labels: object, spec: object = {}): object {
   const containers = [{ name, image: `${name}:${isBroken ? "broken" : own}` }];
+  // Mutations change only this container, so the other one still shows the revision.
+  if (name === "web") containers.push({ name: "side", image: "side:v0" });
   return {
     metadata: { labels, annotations: { own } },
     spec: { containers, ...spec, ...isBroken && { nodeSelector: { missing: "true" } } },
@@ -56,7 +58,7 @@ function buildManifests(app: App, { own, lib, hasExtra, defect }: Content): obje
     own,
     lib: isChart ? input("lib") : app.has("jsonnet") || app.has("kustomize") ? "LIB" : lib,
     option: input("option"),
-    setting: app.has("configmap") ? input("setting") : "v0",
+    setting: app.has("configmap") || app.has("sibling") ? input("setting") : "v0",
   };
   const labels = { app: app.name };
   const template = buildPod("web", own, defect === "image", labels);
@@ -71,6 +73,7 @@ function buildManifests(app: App, { own, lib, hasExtra, defect }: Content): obje
     };
     manifests.push(object("v1", "ConfigMap", "extra", { data: { own } }, { annotations }));
   }
+  if (app.has("unverified")) manifests.push(object("demo.example/v1", "Widget", "lamp", { spec: { own } }));
   if (app.has("hook")) {
     const spec = { template: buildPod("migrate", own, defect === "hook", {}, { restartPolicy: "Never" }) };
     const annotations = { "convoy.kumodo.io/hook": "PreApply" };
@@ -136,7 +139,9 @@ export function buildRepository(apps: readonly App[], contents: ReadonlyMap<App,
     const content = contents.get(app);
     if (!content) continue;
     Object.assign(files, buildFiles(app, content));
-    const { settings } = content;
+    const { settings, setting } = content;
+    const input = { apiVersion: "v1", kind: "ConfigMap", metadata: { name: `${app.name}-input` }, data: { setting } };
+    if (setting) files[`inputs/${app.name}/input.yaml`] = json(input);
     if (settings && (!settings.isRemoved || app.has("set"))) {
       files[`hub/${app.name}.yaml`] = json(buildOwner(app, settings));
     }
@@ -146,7 +151,9 @@ export function buildRepository(apps: readonly App[], contents: ReadonlyMap<App,
 
 function buildRender(app: App, { option, imageTag }: Settings): object {
   const references = [
-    ...app.has("configmap") ? [{ kind: "ConfigMap", name: `${app.name}-input`, key: "setting" }] : [],
+    ...app.has("configmap") || app.has("sibling")
+      ? [{ kind: "ConfigMap", name: `${app.name}-input`, key: "setting" }]
+      : [],
     ...app.has("secret") ? [{ kind: "Secret", name: `${app.name}-input`, key: "password" }] : [],
   ];
   const shared = `lib/${app.name}`;

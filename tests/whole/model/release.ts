@@ -2,19 +2,35 @@
 import type { App, Revision } from "./app.ts";
 import { isContained, type Objects, type Version } from "./expected.ts";
 
+/** The mutations that a Release can have together, each with the object that it patches. */
+export const PATCHES = { configPatch: "config", imagePatch: "web", envPatch: "web" } as const;
+export type Patch = keyof typeof PATCHES;
+export const PATCH_NAMES = Object.keys(PATCHES) as Patch[];
+
+export interface Expiring {
+  /** The time on Convoy's wall clock, in milliseconds. */
+  expiresAt?: number | undefined;
+  /** Whether that time has been reached. Convoy may not have acted on it yet. */
+  hasExpired?: boolean;
+}
+
+/** The requests that can expire. */
+export interface TemporaryRequests extends Partial<Record<Patch, Expiring & { token: string } | undefined>> {
+  pin?: Expiring & { revision: Revision; step: number } | undefined;
+}
+
 /** The requests that are stored in a Release. Each number is the step of the request. */
-export interface Requests {
+export interface Requests extends TemporaryRequests {
   paused?: number | undefined;
   suspended?: number | undefined;
   retired?: number | undefined;
   deleted?: number | undefined;
-  pin?: { revision: Revision; step: number } | undefined;
-  /** The token that a mutation adds to the ConfigMap. */
-  hotfix?: string | undefined;
+  /** Requests whose expiry must have taken effect. They are still stored, so setting the clock back revives them. */
+  expired?: TemporaryRequests;
 }
 
-/** The application's objects on the cluster from a point in time. */
-export interface Snapshot {
+/** The application's objects on the cluster from a point in time, with the token of each mutation. */
+export interface Snapshot extends Partial<Record<Patch, string | undefined>> {
   /** Monotonic time in milliseconds. */
   at: number;
   /** The objects as Convoy last wrote them. */
@@ -22,7 +38,6 @@ export interface Snapshot {
   unhealthy: readonly string[];
   /** Whether another client has since changed the ConfigMap. */
   isDrifted: boolean;
-  hotfix: string | undefined;
   replicas: number | undefined;
   /** The annotations of the pod template, which a restart changes. */
   podAnnotations: string | undefined;
@@ -33,10 +48,13 @@ const EMPTY: Snapshot = {
   objects: {},
   unhealthy: [],
   isDrifted: false,
-  hotfix: undefined,
   replicas: undefined,
   podAnnotations: undefined,
 };
+
+export function isMutated(snapshot: Snapshot): boolean {
+  return PATCH_NAMES.some((name) => snapshot[name]);
+}
 
 export class ReleaseModel {
   readonly name: string;
@@ -97,6 +115,21 @@ export class ReleaseModel {
     const { observeOnly, isRemoved } = this.app.currentSettings;
     return (paused ?? suspended ?? retired ?? deleted ?? pin) !== undefined || observeOnly || isRemoved === true ||
       this.isUnmatched;
+  }
+
+  /** Whether the snapshot has the requested mutations and no others. */
+  hasPatches(snapshot: Snapshot): boolean {
+    return PATCH_NAMES.every((name) => {
+      const request = this.requests[name];
+      return !snapshot.objects[PATCHES[name]] || snapshot[name] === request?.token ||
+        request?.hasExpired && !snapshot[name];
+    });
+  }
+
+  /** Replaces or removes requests, including their expired predecessors. */
+  setRequests(changes: TemporaryRequests): void {
+    const cleared = Object.fromEntries(Object.keys(changes).map((name) => [name, undefined]));
+    this.requests = { ...this.requests, ...changes, expired: { ...this.requests.expired, ...cleared } };
   }
 
   isPinTarget({ revision }: Version): boolean {

@@ -92,7 +92,10 @@ export class Installation implements AsyncDisposable {
       heartbeatNamespace: SYSTEM_NAMESPACE,
       roleOptions: { dataDir, notificationHosts: new HostAllowlist([receiver.url]), allowFileProtocol: true },
       connect: () => connect("hub", this.#connect(name === "manager" ? "controller-manager" : "observer")),
-      connectTarget: (cluster) => connect(cluster, clusters[cluster]!.connect()),
+      connectTarget(text) {
+        const [side, cluster] = Object.entries(clusters).find(([, { kubeconfig }]) => kubeconfig === text)!;
+        return connect(side, cluster.connect());
+      },
       onKilled: () => life.dead = true,
     });
     this.#processes.set(name, process);

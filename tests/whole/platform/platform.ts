@@ -10,6 +10,8 @@ export interface TargetCluster {
   /** A client that no fault affects. */
   client: KubeClient;
   connect(): Transport;
+  /** The content of the Cluster's Secret, with which commands read the cluster. */
+  kubeconfig: string;
   /** Makes the pods of these Deployments crash. Only a simulated cluster can. */
   crash?(names: readonly string[]): void;
 }

@@ -32,8 +32,13 @@ export async function startRealPlatform(real: { client: KubeClient; kubeconfigTe
     lagMs: LAG_MS,
     dir,
     clusters: {
-      c1: { client: real.client, connect: () => kubeconfigTransport(real.kubeconfigText, { label: "c1" }) },
-      c2: await startSimulatedCluster("c2", systemClock, stack),
+      c1: {
+        client: real.client,
+        connect: () => kubeconfigTransport(real.kubeconfigText, { label: "c1" }),
+        kubeconfig: real.kubeconfigText,
+      },
+      // It has no address, so commands cannot read it.
+      c2: { ...await startSimulatedCluster("c2", systemClock, stack), kubeconfig: "c2" },
     },
     sources: {
       roles: [gitRepositoryRole, helmRegistryRole, ociRegistryRole],

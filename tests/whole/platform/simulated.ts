@@ -13,12 +13,16 @@ import type { Platform, TargetCluster } from "./platform.ts";
 import { VirtualTime } from "./virtual_time.ts";
 
 const ADMIN = { name: "admin", groups: ["system:masters", "system:authenticated"] };
-const KUBECONFIG = JSON.stringify({
-  "current-context": "hub",
-  contexts: [{ name: "hub", context: { cluster: "hub", user: "hub" } }],
-  clusters: [{ name: "hub", cluster: { server: "http://hub.invalid" } }],
-  users: [{ name: "hub", user: {} }],
-});
+
+/** The path selects the server, and no request leaves the process. */
+function formatKubeconfig(name: string): string {
+  return JSON.stringify({
+    "current-context": name,
+    contexts: [{ name, context: { cluster: name, user: name } }],
+    clusters: [{ name, cluster: { server: `http://servers.invalid/${name}` } }],
+    users: [{ name, user: {} }],
+  });
+}
 
 export async function startSimulatedCluster(
   name: string,
@@ -38,12 +42,13 @@ export async function startSimulatedCluster(
   return {
     client: await cluster.client(),
     connect: () => inProcessTransport(cluster, ADMIN),
+    kubeconfig: formatKubeconfig(name),
     crash: (names) => cluster.faults.set({ crash: names.map((name) => ({ name })) }),
   };
 }
 
 /** Replaces global functions until it is disposed, so only one can exist at a time. */
-export async function startSimulatedPlatform(clusters: readonly string[], usesRegistries: boolean): Promise<Platform> {
+export async function startSimulatedPlatform(names: readonly string[], usesRegistries: boolean): Promise<Platform> {
   const stack = new AsyncDisposableStack();
   // The artifact store syncs every file, which is slow on a disk.
   const dir = await Deno.makeTempDir({ prefix: "convoy-whole-", ...existsSync("/dev/shm") && { dir: "/dev/shm" } });
@@ -55,25 +60,24 @@ export async function startSimulatedPlatform(clusters: readonly string[], usesRe
     receiver.requests.push({ path: url.pathname, text: String(request?.body) });
     return new Response(null, { status: 204 });
   }));
-  const started = clusters.map(async (name) => [name, await startSimulatedCluster(name, time.clock, stack)]);
+  const started = names.map(async (name) => [name, await startSimulatedCluster(name, time.clock, stack)] as const);
+  const clusters = Object.fromEntries(await Promise.all(started));
   return {
     clock: time.hostClock,
     lagMs: 0,
     dir,
-    clusters: Object.fromEntries(await Promise.all(started)),
+    clusters,
     sources: new MemorySources(usesRegistries),
     receiver,
     async connectCli(server) {
       const file = join(dir, "kubeconfig");
-      await Deno.writeTextFile(file, KUBECONFIG);
-      const transport = inProcessTransport(server.handler, ADMIN);
-      stack.use(
-        patch(
-          Http1Agent.prototype,
-          "request",
-          () => (request) => time.sendForCommand(() => transport.request(request)),
-        ),
-      );
+      await Deno.writeTextFile(file, formatKubeconfig("hub"));
+      const hub = inProcessTransport(server.handler, ADMIN);
+      stack.use(patch(Http1Agent.prototype, "request", () => (request) => {
+        const [, name, path] = /^\/(\w+)(.*)$/.exec(request.path)!;
+        const transport = name === "hub" ? hub : clusters[name!]!.connect();
+        return time.sendForCommand(() => transport.request({ ...request, path: path! }));
+      }));
       return (args) => time.runCommand(() => runConvoy(file, ...args));
     },
     settle: () => time.settle(),

@@ -1,0 +1,44 @@
+/** A preview, followed by the request that it describes. @module */
+import { checkPreview, runPreview } from "../checks/previews.ts";
+import { readAppliedReason } from "../reporters.ts";
+import { type Action, onRelease, request } from "./action.ts";
+import { chooseMutation, mutate, prepareMutation } from "./mutations.ts";
+import { sync } from "./requests.ts";
+
+export const REVIEWS: Record<string, Action> = {
+  /** `preview RELEASE [config|image|env [SECONDS]]` runs `convoy mutate` with `--dry-run`, and then without. */
+  preview: onRelease({
+    weight: 3,
+    group: "mutate",
+    vary: chooseMutation,
+    async run(world, release, args) {
+      const mutation = await prepareMutation(world, release, args);
+      const renderRef = world.readRelease(release)!.status?.history?.at(-1)?.renderRef;
+      const preview = await runPreview(world, release, ["mutate", "--dry-run", ...mutation.flags]);
+      await mutate(world, release, mutation);
+      await checkPreview(world, release, preview, renderRef);
+    },
+  }),
+
+  /** Runs `convoy diff`, and then deploys the Render that waits for a sync, the end of a pause or the end of a pin. */
+  review: onRelease({
+    weight: 6,
+    suits: (release, world) => world.readRelease(release)!.status?.next !== undefined,
+    async run(world, release) {
+      const stored = world.readRelease(release)!;
+      const renderRef = stored.status?.next?.renderRef;
+      const awaitsSync = readAppliedReason(stored) === "WaitingForSync";
+      const preview = await runPreview(world, release, [
+        "diff",
+        ...awaitsSync ? [] : ["--from", "live", "--to", "next"],
+      ]);
+      if (awaitsSync) await sync(world, release, ["pending"]);
+      else if (release.requests.paused !== undefined) {
+        await request(world, release, ["unpause"], () => release.requests.paused = undefined);
+      } else if (release.requests.pin) {
+        await request(world, release, ["unpin"], () => release.setRequests({ pin: undefined }));
+      }
+      await checkPreview(world, release, preview, renderRef);
+    },
+  }),
+};

@@ -1,0 +1,34 @@
+/** The expiry of pins and mutations, which follows the wall clock of Convoy's machine. @module */
+import type { World } from "../world.ts";
+import { type Expiring, PATCH_NAMES, type ReleaseModel } from "./release.ts";
+
+/** The time within which a controller that is not disturbed must act on an expiry. */
+const GRACE_MS = 3_000;
+/** The time after a fault for which retries may back off. */
+const RECOVERY_MS = 120_000;
+
+export function findExpiry(world: World, seconds: string | undefined): number | undefined {
+  return seconds ? world.platform.clock.now() + Number(seconds) * 1000 : undefined;
+}
+
+/** Whether the request exists, and does not expire soon. */
+export function needsRemoval(world: World, request: Expiring | undefined): boolean {
+  return request !== undefined && (request.expiresAt ?? Infinity) > world.platform.clock.now() + 60_000;
+}
+
+/** Either result is right between the expiry of a request and the time by which Convoy must have acted on it. */
+export function updateExpiry(world: World, release: ReleaseModel): void {
+  const { clock, lagMs } = world.platform;
+  const canAct = world.isCalm(RECOVERY_MS) && world.isGranted(release) && release.requests.paused === undefined;
+  for (const name of ["pin", ...PATCH_NAMES] as const) {
+    const { requests } = release;
+    const request = requests[name] ?? requests.expired?.[name];
+    // Timestamps have whole seconds.
+    const elapsed = clock.now() - (request?.expiresAt ?? Infinity);
+    if (!request || !request.hasExpired && elapsed < -1_000 - lagMs) continue;
+    const expired = { ...request, hasExpired: true };
+    const isOver = elapsed >= GRACE_MS + 2 * lagMs && (canAct || !requests[name]);
+    release.setRequests({ [name]: isOver ? undefined : expired });
+    if (isOver) release.requests.expired = { ...release.requests.expired, [name]: expired };
+  }
+}
