@@ -2,6 +2,7 @@
 import * as z from "zod";
 import { atomicList, conditions, int, observedGeneration, time } from "./common_schemas.ts";
 import { ignoreRule } from "./ignore_rule.ts";
+import { freeze } from "./release_requests.ts";
 import { dataKey, objectName, withRules } from "./rules.ts";
 
 export const clusterSpec = withRules(
@@ -23,6 +24,9 @@ export const clusterSpec = withRules(
       "Maximum number of requests in a burst before the qps limit applies. 100 if only qps is set.",
     ),
     suspend: z.boolean().default(false).describe("Stops all requests to this cluster."),
+    freeze: freeze.optional().describe(
+      "Holds back rollouts and uninstalls on this cluster until an end time. Drift and health checks continue.",
+    ),
     drift: z.object({
       ignore: atomicList(ignoreRule, 100).optional().describe("Ignore rules that are added to those of each Release."),
     }).optional().describe("Drift settings for all Releases that reference this Cluster."),

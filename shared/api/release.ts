@@ -6,7 +6,7 @@ import { hub } from "./hub.ts";
 import { ignoreRule } from "./ignore_rule.ts";
 import { render } from "./release_render.ts";
 import { source } from "./release_source.ts";
-import { lifecycle, mutation, pin } from "./release_requests.ts";
+import { freezeOverride, lifecycle, mutation, pin } from "./release_requests.ts";
 import { retention } from "./release_status.ts";
 import { duration, label, labelValue, objectName, text, withRules } from "./rules.ts";
 
@@ -119,6 +119,9 @@ export const releaseSpec = z.object({
     "Patches applied to the rendered objects without changing the source. Set by PUT …/mutations.",
   ),
   lifecycle: lifecycle.optional().describe("The most recently requested lifecycle action. Set by POST …/lifecycle."),
+  freezeOverride: freezeOverride.optional().describe(
+    "Lets the change that is written with it pass a freeze of the Cluster. Setting it needs the permission to use clusters/freeze-override.",
+  ),
 }).describe("Desired state of the Release.");
 
 export type ReleaseSpec = z.output<typeof releaseSpec>;

@@ -1,0 +1,19 @@
+/** Reads the freeze of a Cluster. @module */
+import type { Cluster } from "../types.ts";
+
+export type Freeze = NonNullable<Cluster["spec"]["freeze"]>;
+
+/**
+ * Returns the Cluster's freeze unless it has ended. Nothing writes to the Cluster at the end time, so a caller that waits
+ * must requeue itself for `expiresAt`.
+ * @param now ms since the epoch
+ */
+export function readFreeze(cluster: Pick<Cluster, "spec"> | undefined, now: number): Freeze | undefined {
+  const freeze = cluster?.spec?.freeze;
+  return freeze && Date.parse(freeze.expiresAt) <= now ? undefined : freeze;
+}
+
+/** Returns a sentence such as `Cluster prod is frozen until 2026-01-31T15:04:05Z by ann (sale)`. */
+export function describeFreeze(clusterName: string, { expiresAt, by, reason }: Freeze): string {
+  return `Cluster ${clusterName} is frozen until ${expiresAt}${by ? ` by ${by}` : ""} (${reason})`;
+}
