@@ -50,6 +50,11 @@ export function valuesPinKey({ spec: { source, render: { helm } } }: ReleaseCont
   return ["$values", source.namespace ?? "", helm.valuesRepository, ...listValuesPaths(helm)].join("\n");
 }
 
+/** Lists every key that {@link findPin} looks up for the content. */
+export function listPinKeys(content: ReleaseContent): string[] {
+  return [pinKey(content), valuesPinKey(content)].filter((key) => key !== undefined);
+}
+
 /** The pins of one Release. A source that does not move has none. */
 export interface ContentPin {
   source: SourcePin | undefined;
