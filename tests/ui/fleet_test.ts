@@ -98,7 +98,7 @@ Deno.test("watches recover from an outage and from 410, and work in more than si
       close: () => real.close(),
       async request(request) {
         outage.signal.throwIfAborted();
-        if (request.path.includes("watch=") && expired++ === 0) {
+        if (request.path.includes("/releases?watch=") && expired++ === 0) {
           await putRelease(admin, "api", "east");
           const lines = ['{"type":"ERROR","object":{"metadata":{},"code":410,"message":"too old"}}'];
           return { status: 200, headers: {}, text: async () => "", lines: () => ReadableStream.from(lines) };
@@ -120,7 +120,8 @@ Deno.test("watches recover from an outage and from 410, and work in more than si
       await putRelease(admin, "cart", "east");
       outage = new AbortController();
       await cell(page, "cart-east:").waitFor();
-      assert.equal(await page.getByRole("alert").count(), 0);
+      // The page's lists reconnect independently.
+      await page.getByRole("alert").waitFor({ state: "detached" });
 
       // The new tabs get the token from the first one.
       for (let i = 0; i < 6; i++) await (await page.context().newPage()).goto(page.url());

@@ -13,7 +13,9 @@ import { release, withServer } from "../support/apiserver/server.ts";
 import { checkAccessibility, startBrowser } from "../support/ui/browser.ts";
 import { preview, see } from "../support/ui/pages.ts";
 
-const RBAC = "rbac.authorization.k8s.io", TIME = "2026-01-01T00:00:00Z", renderRef = "sha256-1111";
+const RBAC = "rbac.authorization.k8s.io";
+const TIME = "2026-01-01T00:00:00Z";
+const renderRef = "sha256-1111";
 const rbac = (plural: string, kind: string): Resource => ({
   group: RBAC,
   version: "v1",
@@ -24,7 +26,8 @@ const rbac = (plural: string, kind: string): Resource => ({
 
 Deno.test("a user of one namespace gets only the permitted actions, and a page for each state", () =>
   withServer({}, async (server, as) => {
-    const admin = await as("admin", "system:masters"), metadata = { name: "shop", namespace: "default" };
+    const admin = await as("admin", "system:masters");
+    const metadata = { name: "shop", namespace: "default" };
     const create = (resource: Resource, fields: object, apiVersion = `${RBAC}/v1`) =>
       admin.create(resource, { apiVersion, kind: resource.kind, metadata, ...fields } as KubeObject);
     await create(rbac("roles", "Role"), {
@@ -75,13 +78,26 @@ Deno.test("a user of one namespace gets only the permitted actions, and a page f
     await page.keyboard.press("Escape");
     assert.equal(await page.locator(":focus").textContent(), "Sync");
 
+    // The browser reports a closed dialog in a later task, which must not close the next dialog.
+    await preview(page, "Sync", "Fetch the source first");
+    await page.evaluate(`(async () => {
+      const dialog = document.querySelector("dialog");
+      const closed = new Promise((resolve) => dialog.addEventListener("close", resolve));
+      dialog.querySelector(".modal-footer button").click();
+      await null;
+      document.querySelector("[aria-haspopup=dialog]").click();
+      await closed;
+    })()`);
+    await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).click();
+
     await admin.delete(RELEASES, metadata);
     await page.getByText(/Not found|being deleted/).first().waitFor();
   }));
 
 Deno.test("Unpin and Unpause name the drift that they revert, and a source revision that has no Render", () =>
   withServer({}, async (server, as) => {
-    const admin = await as("admin", "system:masters"), metadata = { name: "shop", namespace: "default" };
+    const admin = await as("admin", "system:masters");
+    const metadata = { name: "shop", namespace: "default" };
     const create = (resource: Resource, fields: object) =>
       admin.create(resource, { apiVersion: API_VERSION, kind: resource.kind, metadata, ...fields } as KubeObject);
     const patch = (resource: Resource, body: object) =>

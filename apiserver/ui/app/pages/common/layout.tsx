@@ -59,7 +59,8 @@ export function Banner({ tone, children }: { tone: Tone; children: ComponentChil
 
 /** Shows the tab that the `tab` query parameter names, or else the first. */
 export function Tabs({ tabs }: { tabs: Record<string, () => ComponentChildren> }): JSX.Element {
-  const [query] = useQuery("tab"), titles = Object.keys(tabs);
+  const [query] = useQuery("tab");
+  const titles = Object.keys(tabs);
   const toId = (title: string) => title.toLowerCase().replace(" ", "-");
   const selected = titles.find((title) => toId(title) === query) ?? titles[0]!;
   return (
@@ -91,16 +92,23 @@ export function Bar({ total, parts }: { total: number; parts: [Tone, number][] }
 export function Dialog(
   { title, onClose, children }: { title: string; onClose(): void; children: (close: () => void) => ComponentChildren },
 ): JSX.Element {
-  const ref = useRef<HTMLDialogElement>(null), id = useId();
+  const ref = useRef<HTMLDialogElement>(null);
+  const id = useId();
   useLayoutEffect(() => {
     ref.current!.showModal();
     // Starting on the title keeps a repeated Enter from confirming an action.
     ref.current!.querySelector("h2")!.focus();
   }, []);
+  // The browser sends the close event later, when the user may have opened the next dialog.
+  function close(): void {
+    if (!ref.current) return;
+    ref.current.close();
+    onClose();
+  }
   return (
-    <dialog class="modal" ref={ref} aria-labelledby={id} onClose={onClose}>
+    <dialog class="modal" ref={ref} aria-labelledby={id} onCancel={close} onClose={close}>
       <h2 id={id} tabIndex={-1}>{title}</h2>
-      {children(() => ref.current?.close())}
+      {children(close)}
     </dialog>
   );
 }
