@@ -9,14 +9,21 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { Option } from "commander";
-import { createCommand } from "./command.ts";
+import { createCommand, integerAtLeast } from "./command.ts";
 import { findFiles, ROOT } from "./repository.ts";
-import { groupTestFiles, type Suite, SUITES } from "./test_suites.ts";
+import { groupTestFiles, selectPart, type Suite, SUITES } from "./test_suites.ts";
 
 export interface Counts {
   passed: number;
   failed: number;
   skipped: number;
+}
+
+interface Options {
+  suite: string;
+  part: number;
+  parts: number;
+  countsTo?: string;
 }
 
 /** Concurrent processes: two per core, because system tests spend much of their time waiting. */
@@ -34,13 +41,16 @@ export function parseSummary(text: string): Counts | undefined {
 }
 
 /** Runs a suite, or only the files and directories named in `extra`, and returns the counts. */
-async function runSuite(suite: Suite, extra: readonly string[]): Promise<Counts> {
+async function runSuite(suite: Suite, extra: readonly string[], { part, parts }: Options): Promise<Counts> {
   const all = findFiles(/_test\.tsx?$/);
   const select = (path: string) => /\.tsx?$/.test(path) ? [path] : all.filter((f) => f.startsWith(join(path, "/")));
   const isPath = (text: string) => text.endsWith(".ts") || existsSync(join(ROOT, text));
   const named = extra.filter((a, i) => !a.startsWith("-") && extra[i - 1] !== "--filter" && isPath(a));
   const flags = extra.filter((a) => !named.includes(a));
-  const files = named.length > 0 ? named.flatMap(select) : all.filter(suite.includes);
+  const candidates = named.length > 0 ? named.flatMap(select) : all.filter(suite.includes);
+  const files = selectPart(candidates, part, parts);
+  const omitted = candidates.filter((file) => !files.includes(file));
+  if (omitted.length > 0) console.log(`omitting ${omitted.length} files of other parts: ${omitted.join(" ")}`);
   // A report file would be overwritten by each group.
   const grouped = (suite.parallel || suite.jobs) && named.length === 0 &&
     !flags.some((flag) => flag.startsWith("--junit-path"));
@@ -138,13 +148,15 @@ if (import.meta.main) {
     "Run one test suite. Other arguments, such as file names or --filter TEXT, are passed to `deno test`.",
   )
     .addOption(new Option("--suite <NAME>", "suite to run").choices(Object.keys(SUITES)).default("unit"))
+    .option("--parts <N>", "number of parts into which the files are divided; only one part runs", integerAtLeast(1), 1)
+    .option("--part <P>", "index of the part to run, modulo --parts", integerAtLeast(0), 0)
     .option("--counts-to <FILE>", "file that receives the counts of passed, failed and skipped tests as JSON")
     .argument("[ARGUMENTS...]")
     .allowUnknownOption()
     .parse(Deno.args, { from: "user" });
-  const { suite, countsTo } = program.opts<{ suite: string; countsTo?: string }>();
-  const counts = await runSuite(SUITES[suite]!, program.args);
-  if (countsTo) await Deno.writeTextFile(countsTo, JSON.stringify(counts));
+  const options = program.opts<Options>();
+  const counts = await runSuite(SUITES[options.suite]!, program.args, options);
+  if (options.countsTo) await Deno.writeTextFile(options.countsTo, JSON.stringify(counts));
   console.log(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`);
   Deno.exit(counts.failed === 0 && counts.passed > 0 ? 0 : 1);
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parseSummary } from "./test.ts";
 import { findFiles } from "./repository.ts";
-import { groupTestFiles, LONG_FILES, SUITES } from "./test_suites.ts";
+import { groupTestFiles, LONG_FILES, selectPart, SUITES } from "./test_suites.ts";
 
 Deno.test("parseSummary() reads passed, failed and ignored, with and without steps", () => {
   assert.deepEqual(parseSummary("x\nok | 12 passed | 0 failed (3s)\n"), { passed: 12, failed: 0, skipped: 0 });
@@ -18,6 +18,12 @@ Deno.test("every test file is in a suite and in exactly one group", () => {
   assert.deepEqual(LONG_FILES.filter((file) => !files.includes(file)), []);
   assert.deepEqual(files.filter((file) => !Object.values(SUITES).some((suite) => suite.includes(file))), []);
   assert.deepEqual(groupTestFiles(files, 5).flat().sort(), files);
+});
+
+Deno.test("consecutive parts run each file of a suite exactly once", () => {
+  const files = findFiles(/_test\.tsx?$/).filter(SUITES["restarts"]!.includes);
+  assert.deepEqual([1273, 1274, 1275, 1276].flatMap((index) => selectPart(files, index, 4)).sort(), files);
+  assert.deepEqual(selectPart(files, 0, 1), files);
 });
 
 Deno.test("a file with test hooks does not share its isolate", () => {

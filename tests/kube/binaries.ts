@@ -30,6 +30,13 @@ const PACKAGES: Record<string, string> = {
   kustomize: "sigs.k8s.io/kustomize/kustomize/v5",
 };
 
+/**
+ * Compiler flags for `CONVOY_QUICK_BUILD=1`. Without inlining and debug information, a build takes about a third less
+ * CPU time. The programs are slower, so benchmarks must not use them. All programs get the same flags, because Go
+ * shares a compiled package only between such builds.
+ */
+const QUICK_FLAGS = ["-gcflags=all=-dwarf=false -l", "-gcflags=std=-dwarf=false"];
+
 /** Returns the cache directory: `$CONVOY_CACHE`, or `~/.cache/convoy` by default. */
 export function cacheDir(): string {
   return Deno.env.get("CONVOY_CACHE") ?? join(Deno.env.get("HOME") ?? "/tmp", ".cache", "convoy");
@@ -47,7 +54,9 @@ export async function goProgram(
   const files: string[] = [];
   for await (const { name } of Deno.readDir(source)) if (/\.go$|^go\.(mod|sum)$/.test(name)) files.push(name);
   for (const file of files.sort()) hash.update(await Deno.readFile(join(source, file)));
-  const path = join(cacheDir(), `${name}-${hash.digest("hex").slice(0, 16)}`);
+  const optimized = join(cacheDir(), `${name}-${hash.digest("hex").slice(0, 16)}`);
+  const isQuick = Deno.env.get("CONVOY_QUICK_BUILD") === "1" && !existsSync(optimized);
+  const path = isQuick ? `${optimized}-quick` : optimized;
   if (existsSync(path)) return path;
   await Deno.mkdir(dirname(path), { recursive: true });
   // The programs share most of their packages, which concurrent builds would each compile.
@@ -56,8 +65,9 @@ export async function goProgram(
   if (existsSync(path)) return path;
   console.error(`building ${name} (once; minutes when Go's build cache is cold) …`);
   const partial = `${path}.${Deno.pid}`;
+  const flags = [...isQuick ? QUICK_FLAGS : [], "-ldflags", `-s -w ${FLAGS[name]}`];
   const { code, stderr } = await new Deno.Command("go", {
-    args: ["build", "-ldflags", `-s -w ${FLAGS[name]}`, "-o", partial, PACKAGES[name] ?? "."],
+    args: ["build", ...flags, "-o", partial, PACKAGES[name] ?? "."],
     cwd: source,
     // The compiler runs faster with less garbage collection.
     env: { GOGC: "300" },
@@ -80,7 +90,7 @@ export async function kubectl(): Promise<string> {
 
 if (import.meta.main) {
   // Build the programs in the order in which CI needs them.
-  for (const name of ["controlplane", "clientgo", "h2spec", "kubectl", "kwok", "helm", "kustomize"] as const) {
+  for (const name of ["controlplane", "helm", "kubectl", "clientgo", "h2spec", "kwok", "kustomize"] as const) {
     await goProgram(name);
   }
 }
