@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { API_VERSION, type Release, RELEASE_SETS, RELEASES, type ReleaseSet, RENDERS } from "../../shared/api/mod.ts";
 import { readReleaseState } from "../../shared/api/state/mod.ts";
+import { OWNER_ANNOTATION, OWNER_LABEL } from "../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { getRender } from "../../shared/render/pipeline/mod.ts";
 import { eventually } from "../support/base/mod.ts";
@@ -184,6 +185,32 @@ Deno.test("C64 a Release waits for another one that applies its variables from t
   assert.match(await untilDecided(system, await system.repository.commit(commit("3"))), /Release default\/vars/);
   await convoy(system, "unpause", "vars");
   await untilShop(system, "v3 v3");
+  await assertNoMixedRender(system);
+});
+
+Deno.test("C64 variables can come from a Release whose Cluster is the hub, and from a copy of its labels", async () => {
+  await using system = await startSystem();
+  const variablesFrom = ["shop", "copy"].map((name) => ({ kind: "ConfigMap", name }));
+  const commit = (version: string) =>
+    system.repository.commit({
+      "shop/config.yaml": configMap("shop", { files: version, spec: "${SPEC}" }, NS),
+      "vars/variables.yaml": configMap("shop", { SPEC: version }, NS),
+      ...first("img:1"),
+    });
+  await commit("v1");
+  await system.addRepository();
+  await system.addCluster("self", await Deno.readTextFile(system.ready.kubeconfig!));
+  await system.addRelease("vars", { cluster: "self" });
+  // An operator can copy the labels and annotations of its custom object to the Secret or ConfigMap that it creates.
+  const { uid } = (await system.addRelease("first")).metadata;
+  const owner = { labels: { [OWNER_LABEL]: uid! }, annotations: { [OWNER_ANNOTATION]: `${NS}/first` } };
+  const metadata = { namespace: NS, name: "copy", ...owner };
+  await system.apply(CONFIG_MAPS, { apiVersion: "v1", kind: "ConfigMap", metadata });
+  await system.until("vars", (release) => condition(release, "Applied")?.status === "True", "the variables");
+  await system.addRelease("shop", { spec: { render: { substitute: { variablesFrom } } } });
+  await untilShop(system, "v1 v1");
+  await commit("v2");
+  await untilShop(system, "v2 v2");
   await assertNoMixedRender(system);
 });
 

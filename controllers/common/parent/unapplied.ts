@@ -39,7 +39,9 @@ export async function describeUnapplied(deps: ParentDeps, child: Child, parent: 
   const hasSpec = kind === "Release" || kind === "ReleaseSet";
   const key = { group: hasSpec ? GROUP : "", kind, namespace, name };
   const desired = findDesired(key);
-  if (!desired) return hasSpec && await isListed(deps, parent, key) ? `removes it at ${revision}` : undefined;
+  if (!desired) {
+    return hasSpec && parent.spec.prune && await isListed(deps, parent, key) ? `removes it at ${revision}` : undefined;
+  }
 
   // Any Render since the last complete apply may have been applied in part.
   const rows = renders.slice(Math.max(0, renders.findIndex((row) => row.renderRef === renderRef)));
@@ -80,12 +82,17 @@ async function loadFinder({ client }: ParentDeps, parent: Release, renderRef: st
   return objects && finders.get(objects);
 }
 
-/** Whether the parent's inventory still has the entry, so that the parent is going to prune it. */
-async function isListed({ client, signal }: ParentDeps, { metadata, spec }: Release, key: EntryKey): Promise<boolean> {
-  if (!spec.prune) return false;
+/** Whether the parent's inventory has the entry. Returns undefined if there is no inventory. */
+export async function isListed(
+  { client, signal }: ParentDeps,
+  { metadata }: Release,
+  key: EntryKey,
+): Promise<boolean | undefined> {
   const { namespace = "", name } = metadata;
-  const read = client.get<ReleaseInventory>(RELEASE_INVENTORIES, { namespace, name }, { signal });
-  return managedEntries(await ignoreNotFound(read)).some((entry) => entryId(entry) === entryId(key));
+  const inventory = await ignoreNotFound(
+    client.get<ReleaseInventory>(RELEASE_INVENTORIES, { namespace, name }, { signal }),
+  );
+  return inventory && managedEntries(inventory).some((entry) => entryId(entry) === entryId(key));
 }
 
 /** Whether the cached child has its newest spec. The parent's status may have been read later. */

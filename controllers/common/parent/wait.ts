@@ -7,7 +7,7 @@ import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { getRelease } from "../get_release.ts";
 import { isSameRevision, sourceOverlap } from "../source_use/mod.ts";
 import type { Child, ParentDeps } from "./types.ts";
-import { describeUnapplied } from "./unapplied.ts";
+import { describeUnapplied, isListed } from "./unapplied.ts";
 
 /** Limits the search for Releases that manage each other. */
 const MAX_DEPTH = 10;
@@ -37,7 +37,7 @@ export async function findParentWait(deps: ParentDeps, child: Child): Promise<Pa
 
   const unrendered = shared.find(({ isRendered }) => !isRendered);
   const cause = unrendered ? `has not rendered ${unrendered.revision}` : await describeUnapplied(deps, child, parent);
-  if (!cause) return undefined;
+  if (!cause || await hasCopiedOwner(deps, child, parent)) return undefined;
   const applied = findCondition(conditions, "Applied");
   const state = applied && applied.status !== "True" ? ` (Applied is ${applied.status}, ${applied.reason})` : "";
   const isReader = child.readerUid === child.object.metadata.uid;
@@ -48,6 +48,13 @@ export async function findParentWait(deps: ParentDeps, child: Child): Promise<Pa
     isBrief: unrendered?.overlap === "object" && applied?.status === "True" && !pin &&
       attemptedRevision !== unrendered.revision,
   };
+}
+
+/** An operator can copy the owner label of its custom object to a ConfigMap or Secret, which no Release then applies. */
+async function hasCopiedOwner(deps: ParentDeps, { kind, object }: Child, parent: Release): Promise<boolean> {
+  if (kind !== "ConfigMap" && kind !== "Secret") return false;
+  const { namespace = "", name } = object.metadata;
+  return await isListed(deps, parent, { group: "", kind, namespace, name }) === false;
 }
 
 /** Returns the Release that applies the object. There is none if the reader manages it, even through others. */

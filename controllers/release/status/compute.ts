@@ -92,10 +92,13 @@ function recordSource(
   if (attemptedRevision !== undefined && !checkpoint) status.attemptedRevision = attemptedRevision;
 }
 
-/** Whether the Release manages Releases or ReleaseSets, or may manage ConfigMaps and Secrets that they read. */
+/**
+ * Whether the Release manages Releases or ReleaseSets, or may manage ConfigMaps and Secrets that they read. Any Cluster can
+ * be the one that hosts the hub.
+ */
 export function hasChildren(release: Release, inventory: ReleaseInventory | undefined): boolean {
   const isChild = ({ group, kind }: InventoryEntry): boolean =>
-    group === GROUP && ["Release", "ReleaseSet"].includes(kind);
+    group === GROUP ? ["Release", "ReleaseSet"].includes(kind) : !group && ["ConfigMap", "Secret"].includes(kind);
   return isHubOnly(release) || (inventory?.inventory?.some(isChild) ?? false);
 }
 
