@@ -90,6 +90,11 @@ Deno.test("input without effect", async (t) => {
     }
   });
 
+  await t.step("a file pattern that matches nothing causes a warning", async () => {
+    const files = { ...PLAIN, "tests/job.yaml": "invalid" };
+    await check(files, { include: ["*.yaml", "*.yml"], exclude: ["test/", "tests/"] }, ["include[1]", "exclude[0]"]);
+  });
+
   await t.step("Jsonnet code is decoded, and text that it would misread causes a warning", async () => {
     const main = "{apiVersion: 'v1', kind: 'ConfigMap', metadata: {name: 'a'}, data: {v: import 'v.libsonnet'}}";
     for (const encoding of ["utf8", "utf16le"] as const) {

@@ -7,6 +7,7 @@ import type { FileSettings } from "./file_settings.ts";
 import { isManifest, type ManifestFile } from "./documents.ts";
 import type { EngineFile, JsonnetJob, KustomizeJob } from "./engine/contract.ts";
 import { createFileError, createProblem, RenderError, type RenderProblem } from "./error.ts";
+import { findUnmatchedPatterns } from "./ignored_settings.ts";
 import { createJsonnetJob } from "./jsonnet.ts";
 import { KUSTOMIZATION_NAMES, parseText } from "./kustomization_file.ts";
 import { createPostRenderJob, hasChanges } from "./overlay.ts";
@@ -48,6 +49,7 @@ export async function readPlainFolder(
     notes.push(...programs.map((file) => createProblem(file.path, 0, message)));
     if (notes.length > 0 && manifests.length + bases.size === 0) throw new RenderError(notes);
   }
+  notes.push(...findUnmatchedPatterns(settings, source.listFiles(path).map((file) => toRelative(file, path))));
   const usesOverlay = !ignoresOverlay || bases.size > 0;
   if (!usesOverlay && hasChanges(settings.kustomize)) {
     const message = "render.kustomize is ignored, as it was before Convoy was upgraded. The next change of the spec " +
@@ -73,14 +75,17 @@ function selectFiles(files: SourceFiles, path: string, { include, exclude = [], 
   const prefix = path ? `${path}/` : "";
   // Like `kubectl apply -R`, skip directory symlinks, because following them would duplicate objects.
   const isLinked = ({ linkedAt = "" }: ManifestFile) => linkedAt.startsWith(prefix) && linkedAt !== "";
-  // If the source path is a file, the patterns are matched against its name.
-  const toRelative = (file: string) => file.slice(file === path ? file.lastIndexOf("/") + 1 : prefix.length);
   try {
     const isSelected = compileGlobs("spec.render", include, recurse === false ? [...exclude, "/*/"] : exclude);
-    return files.listFiles(path).filter((f) => !isLinked(f) && isSelected(toRelative(f.path)));
+    return files.listFiles(path).filter((f) => !isLinked(f) && isSelected(toRelative(f, path)));
   } catch (error) {
     throw error instanceof GlobError ? createFileError(path || ".", error.message) : error;
   }
+}
+
+/** Returns the path that the patterns are matched against. If the source path is the file itself, that is its name. */
+function toRelative({ path }: ManifestFile, root: string): string {
+  return path === root ? posix.basename(path) : path.slice(root ? root.length + 1 : 0);
 }
 
 /** Returns the outermost subdirectories that contain a kustomization. */
