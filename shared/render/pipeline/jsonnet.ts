@@ -11,6 +11,9 @@ import { rejectLfsPointers } from "./lfs_pointers.ts";
 import { readFiles, type SourceFiles } from "./source_files.ts";
 import { findEncodingProblems } from "./text_encoding.ts";
 
+/** A position such as `a.jsonnet:1:5-8` or `a.jsonnet:(1:5)-(2:3)`. The standard library's have no file. */
+const LOCATION = /^(?!<)([^\t\n:]+):\(?\d+:\d+[\d():-]*/;
+
 /**
  * Returns undefined if there is nothing to evaluate. Warnings are added to `notes`.
  * @throws RenderError if a library is outside the source
@@ -51,6 +54,20 @@ export async function createJsonnetJob(
   }
   const paths = programs.map(({ path }) => path);
   return { ...settings, libraries, paths, files: rejectLfsPointers([...files.values()]) };
+}
+
+/** Replaces the stack trace or the quoted code in an engine error with its location, and that in the outermost file. */
+export function shortenJsonnetError(text: string): string {
+  const lines = text.trimEnd().split("\n");
+  const traceAt = lines.findLastIndex((line) => !line.startsWith("\t")) + 1;
+  const message = lines.slice(0, traceAt).join("\n").replace(/^RUNTIME ERROR: /, "");
+  const frames = lines.slice(traceAt).map((line) => LOCATION.exec(line.slice(1))).filter((match) => match !== null);
+  // A syntax error has its own location, and quotes the code after an empty line.
+  if (LOCATION.test(message)) return message.split("\n\n")[0]!;
+  const [inner] = frames;
+  const outer = frames.at(-1);
+  if (!inner || !outer) return message;
+  return `${inner[0]} ${message}${outer[1] === inner[1] ? "" : ` (called from ${outer[0]})`}`;
 }
 
 function resolveLibrary(source: SourceFiles, library: string): string {

@@ -129,6 +129,20 @@ const steps: Record<string, (render: Render) => Promise<void>> = {
     assert.match(notes(await render({ ...files, "apps/a.yaml": configMap("a") })), message);
   },
 
+  "a Jsonnet error has its location instead of a stack trace": async (render) => {
+    const library = { "apps/k.libsonnet": "{f(x):: std.map(function(y) y.z, [x])}" };
+    for (
+      const [text, message] of [
+        ["{a: }", /: apps\/app.jsonnet:1:5-6 Unexpected: "}" while parsing terminal$/],
+        ["local f(x) = f(x) + 1; f(0)", /: apps\/app.jsonnet:1:14-18 max stack frames exceeded\.$/],
+        [
+          "(import 'k.libsonnet').f({})[0].name",
+          /: apps\/k.libsonnet:1:29-32 Field does not exist: z \(called from apps\/app.jsonnet:1:1-32\)$/,
+        ],
+      ] as const
+    ) await assert.rejects(render({ ...library, "apps/app.jsonnet": text }, { jsonnet: {} }), message);
+  },
+
   "invalid Jsonnet fails only its own render": async (render) => {
     for (
       const [text, message] of [

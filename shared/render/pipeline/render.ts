@@ -10,6 +10,7 @@ import { EngineError, EngineFailure, type EngineFile, type HelmOutput, type Kust
 import { createFileError, createProblem, MAX_PROBLEMS, RenderError, type RenderProblem } from "./error.ts";
 import { findUnmatchedEntries } from "./ignored_settings.ts";
 import type { ChartJob, RenderJob } from "./job.ts";
+import { shortenJsonnetError } from "./jsonnet.ts";
 import { createCounterpartFinder, type EarlierObject, keepGenerated, type Sample } from "./keep_generated.ts";
 import { isChartFile, selectDocuments } from "./kustomize_charts.ts";
 import { finishObjects, type RenderResult } from "./manifests.ts";
@@ -114,7 +115,9 @@ async function renderPlainFolder(job: RenderJob & { type: "Manifests" }, tools: 
   const { jsonnet } = job;
   const files = job.files.map(({ path, data }) => ({ path, read: () => Promise.resolve(data) }));
   const objects = await readObjects(files, problems, notes);
-  const evaluated = jsonnet ? await runEngine(job.folder, [], () => tools.engines.jsonnet(jsonnet, tools.limits)) : [];
+  const evaluated = jsonnet
+    ? await runEngine(job.folder, [], () => tools.engines.jsonnet(jsonnet, tools.limits), shortenJsonnetError)
+    : [];
   for (const { path, data } of evaluated) {
     const result = parseJson(new TextDecoder().decode(data));
     for (const value of Array.isArray(result) ? result : [result]) {
