@@ -5,7 +5,7 @@
 import { LRUCache } from "lru-cache";
 import { isObject, type JsonValue } from "../../shared/base/json/mod.ts";
 import { type Resource, StatusError, type Unstructured } from "../../shared/kube/client/mod.ts";
-import type { Clock } from "../../shared/base/runtime/mod.ts";
+import { cacheClock, type Clock } from "../../shared/base/runtime/mod.ts";
 import type { Target } from "../../shared/cluster/target/mod.ts";
 
 const CRDS: Resource = {
@@ -24,7 +24,7 @@ export class CrdSchemas {
     this.#cache = new LRUCache({
       max: 20,
       ttl: CACHE_TTL_MS,
-      perf: { now: () => clock.monotonic() },
+      perf: cacheClock(clock),
       ttlResolution: 0,
     });
   }

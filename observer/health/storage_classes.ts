@@ -2,7 +2,7 @@
 import { LRUCache } from "lru-cache";
 import type { StorageClassInfo } from "../../shared/cluster/health/mod.ts";
 import { hasReason, type Resource, type Unstructured } from "../../shared/kube/client/mod.ts";
-import type { Clock } from "../../shared/base/runtime/mod.ts";
+import { cacheClock, type Clock } from "../../shared/base/runtime/mod.ts";
 import type { Target } from "../../shared/cluster/target/mod.ts";
 
 const RESOURCE: Resource = {
@@ -21,7 +21,7 @@ export class StorageClasses {
   readonly #cache: LRUCache<string, { info: StorageClassInfo | undefined }>;
 
   constructor(readonly target: Target, clock: Clock) {
-    this.#cache = new LRUCache({ max: 200, perf: { now: () => clock.monotonic() }, ttlResolution: 0 });
+    this.#cache = new LRUCache({ max: 200, perf: cacheClock(clock), ttlResolution: 0 });
   }
 
   /** Returns a StorageClass that {@link load} has cached. An undefined name selects the default class. */

@@ -11,8 +11,7 @@ export function overlayIgnoredGeneration({ metadata, spec, status = {} }: Releas
   const { type = "Auto", kustomize } = spec.render;
   if (type !== "Auto" || kustomize?.patches !== undefined || !hasChanges(kustomize)) return undefined;
   // This version writes the field together with the first generation that it observes.
-  const generation = status.overlayIgnoredGeneration ??
-    status.observedGeneration ?? 0;
+  const generation = status.overlayIgnoredGeneration ?? status.observedGeneration ?? 0;
   return generation === metadata.generation ? generation : 0;
 }
 
