@@ -1,8 +1,8 @@
 /** Schema of the Cluster kind, which describes a target cluster. @module */
 import * as z from "zod";
 import { atomicList, conditions, int, observedGeneration, time } from "./common_schemas.ts";
+import { freeze } from "./freeze.ts";
 import { ignoreRule } from "./ignore_rule.ts";
-import { freeze } from "./release_requests.ts";
 import { dataKey, objectName, withRules } from "./rules.ts";
 
 export const clusterSpec = withRules(

@@ -1,12 +1,13 @@
 /** Schema of the Release kind, which deploys one application to one cluster. @module */
 import * as z from "zod";
 import { atomicList, boundedListMap, int, numberOrPercent, set } from "./common_schemas.ts";
+import { freezeOverride } from "./freeze.ts";
 import { healthRuleSpec } from "./health_rule.ts";
 import { hub } from "./hub.ts";
 import { ignoreRule } from "./ignore_rule.ts";
 import { render } from "./release_render.ts";
 import { source } from "./release_source.ts";
-import { freezeOverride, lifecycle, mutation, pin } from "./release_requests.ts";
+import { lifecycle, mutation, pin } from "./release_requests.ts";
 import { retention } from "./release_status.ts";
 import { duration, label, labelValue, objectName, text, withRules } from "./rules.ts";
 

@@ -1,6 +1,6 @@
-/** Schemas of the spec fields that record a user's request, such as a pin or a freeze. @module */
+/** Schemas of the Release spec fields that the /pin, /mutations and /lifecycle subresources write. @module */
 import * as z from "zod";
-import { anyObject, anyValue, atomicList, int, time } from "./common_schemas.ts";
+import { anyObject, anyValue, atomicList, time } from "./common_schemas.ts";
 import { forbidPattern, groupName, jsonPointer, kindName, oneOf, pattern, text, withRules } from "./rules.ts";
 
 const reason = () => text(1024).optional().describe("Free-text reason for the request.");
@@ -75,26 +75,6 @@ export const lifecycle = z.object({
   action: z.enum(["Restart", "Suspend", "Resume", "Rollback", "Retire"]).describe("The requested action."),
   id: z.string().min(1).max(128).describe("Unique ID of the request. Each ID runs once."),
   reason: reason(),
-  by: by(),
-  at: at(),
-});
-
-const requiredText = (max: number) => text(max, forbidPattern("^$", "must not be empty"));
-
-export const freeze = z.object({
-  reason: requiredText(1024).describe("Reason for the freeze."),
-  expiresAt: time().describe("Time when the freeze ends."),
-  by: by(),
-  at: at(),
-});
-
-export const freezeOverride = z.object({
-  id: requiredText(128).describe("Unique ID of the request. Each ID covers one change."),
-  reason: requiredText(2048).describe("Reason for the override."),
-  revision: requiredText(1024).optional().describe(
-    "The source revision or Render that may be deployed. Defaults to the first one that the controller selects.",
-  ),
-  generation: int(1).optional().describe("The only generation of the Release that is covered. Set by the API server."),
   by: by(),
   at: at(),
 });

@@ -1,6 +1,9 @@
 /** Reads the freeze of a Cluster. @module */
 import type { Cluster } from "../types.ts";
 
+/** The query parameter of `/sync`, `/pin`, `/mutations` and `/lifecycle` with the reason for overriding a freeze. */
+export const OVERRIDE_FREEZE = "overrideFreeze";
+
 export type Freeze = NonNullable<Cluster["spec"]["freeze"]>;
 
 /**
