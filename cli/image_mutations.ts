@@ -5,8 +5,7 @@ import { isObject, type JsonObject } from "../shared/base/json/mod.ts";
 import { field } from "../shared/cluster/deletion/mod.ts";
 import type { Unstructured } from "../shared/kube/client/mod.ts";
 import { getGroupVersionKind, selectManagedObjects } from "../shared/render/pipeline/mod.ts";
-import { formatList } from "./explain/objects.ts";
-import { UsageError } from "./output.ts";
+import { formatList, UsageError } from "./output.ts";
 
 type Mutation = NonNullable<Release["spec"]["mutations"]>[number];
 

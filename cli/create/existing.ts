@@ -8,9 +8,8 @@ import {
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { hasReason } from "../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "../connect.ts";
-import { formatList } from "../explain/objects.ts";
 import { listAll } from "../list_all.ts";
-import { UsageError } from "../output.ts";
+import { formatList, UsageError } from "../output.ts";
 import type { NewSource } from "./objects.ts";
 
 type Source = GitRepository & HelmRegistry;

@@ -1,9 +1,9 @@
 /** Selects the containers whose logs `convoy logs` prints. @module */
 import { type EntryKey, formatObjectRef } from "../../shared/status/inventory/mod.ts";
-import { UsageError } from "../output.ts";
+import { formatList, UsageError } from "../output.ts";
 import { isFailingPod, listContainers, selectContainer } from "../target/pods.ts";
 import { type LiveNode, mayOwnPods, type Workloads } from "../target/workloads.ts";
-import { formatList, isUnhealthy, type ReleaseDetails } from "./objects.ts";
+import { isUnhealthy, type ReleaseDetails } from "./objects.ts";
 
 /** A hook or an object of the Release. */
 export interface PodOwner extends EntryKey {

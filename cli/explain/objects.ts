@@ -15,6 +15,7 @@ import {
   monitoredEntries,
   recordedHooks,
 } from "../../shared/status/inventory/mod.ts";
+import { formatList } from "../output.ts";
 import type { WarnedConnection } from "./connection.ts";
 import { parseStaleWarnings } from "./stale_warnings.ts";
 
@@ -90,8 +91,4 @@ function describeDrift(fields: readonly string[], manager: string | undefined, {
   // The Release has not applied these objects, so the source may have changed instead of the object.
   if (status?.observedSince) return `differs from the Render in ${list}${manager ? ` (managed by ${manager})` : ""}`;
   return `${list} changed${manager ? ` by ${manager}` : ""}`;
-}
-
-export function formatList(names: readonly string[], max: number): string {
-  return names.slice(0, max).join(", ") + (names.length > max ? ` and ${names.length - max} more` : "");
 }
