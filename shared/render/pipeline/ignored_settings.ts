@@ -1,12 +1,10 @@
 /** Finds the fields of `spec.render` that have no effect. They cause warnings, so that existing Releases keep deploying. @module */
 import { type ReleaseSpec, VARIABLE_NAME } from "../../api/mod.ts";
-import { compileGlobs } from "../../base/globs/mod.ts";
 import { isObject, type JsonValue } from "../../base/json/mod.ts";
 import { OWNER_ANNOTATION, OWNER_LABEL } from "../../cluster/apply/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import type { CollectedFiles } from "./collect_files.ts";
 import { createProblem, type RenderProblem } from "./error.ts";
-import type { FileSettings } from "./file_settings.ts";
 import { isChartFile } from "./kustomize_charts.ts";
 import { isInValuesRepository } from "./values_files.ts";
 
@@ -92,19 +90,6 @@ export function findUnmatchedEntries(
     notes.push(createNote(`kustomize.patches[${i}]`, "its target matches no object", "correct or remove it"));
   }
   return notes;
-}
-
-/** Returns a warning for each valid pattern in `include` and `exclude` that matches none of the relative paths. */
-export function findUnmatchedPatterns(
-  settings: Pick<FileSettings, "include" | "exclude">,
-  paths: readonly string[],
-): RenderProblem[] {
-  return (["include", "exclude"] as const).flatMap((field) =>
-    (settings[field] ?? []).flatMap((pattern, i) => {
-      if (paths.some(compileGlobs("spec.render", [pattern]))) return [];
-      return createNote(`${field}[${i}]`, `no file matches "${pattern.slice(0, 100)}"`, "correct or remove it");
-    })
-  );
 }
 
 /** Whether the settings have the switches of both manifests and charts, as an import writes them if it cannot see the files. */

@@ -7,7 +7,6 @@ import type { FileSettings } from "./file_settings.ts";
 import { isManifest, type ManifestFile } from "./documents.ts";
 import type { EngineFile, JsonnetJob, KustomizeJob } from "./engine/contract.ts";
 import { createFileError, createProblem, RenderError, type RenderProblem } from "./error.ts";
-import { findUnmatchedPatterns } from "./ignored_settings.ts";
 import { createJsonnetJob } from "./jsonnet.ts";
 import { KUSTOMIZATION_NAMES, parseText } from "./kustomization_file.ts";
 import { createPostRenderJob, hasChanges } from "./overlay.ts";
@@ -81,6 +80,17 @@ function selectFiles(files: SourceFiles, path: string, { include, exclude = [], 
   } catch (error) {
     throw error instanceof GlobError ? createFileError(path || ".", error.message) : error;
   }
+}
+
+/** Returns a warning for each pattern that matches none of the relative paths. */
+function findUnmatchedPatterns(settings: Settings, paths: readonly string[]): RenderProblem[] {
+  return (["include", "exclude"] as const).flatMap((field) =>
+    (settings[field] ?? []).flatMap((pattern, i) => {
+      if (paths.some(compileGlobs("spec.render", [pattern]))) return [];
+      const cause = `no file matches "${pattern.slice(0, 100)}"`;
+      return createProblem("", 0, `spec.render.${field}[${i}] has no effect, because ${cause}: correct or remove it`);
+    })
+  );
 }
 
 /** Returns the path that the patterns are matched against. If the source path is the file itself, that is its name. */
