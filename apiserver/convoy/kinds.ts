@@ -149,6 +149,7 @@ const entries: KindEntry[] = [
       column("Version", ".status.version"),
       column("Releases", ".status.releases", "integer"),
       age,
+      conditionStatus("Frozen"),
       conditionMessage("Reachable"),
     ],
   },

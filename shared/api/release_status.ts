@@ -1,7 +1,9 @@
 /** Schema of a Release's status. @module */
 import * as z from "zod";
 import { atomicList, commit, conditions, int, listMap, observedGeneration, time } from "./common_schemas.ts";
+import { freezeStatus, recordedOverrides } from "./freeze.ts";
 import { duration } from "./rules.ts";
+import { setPreview } from "./set_preview.ts";
 
 /** The fields of `spec.retentionPolicy` and `status.resolvedRetentionPolicy`. */
 export const retention = {
@@ -106,6 +108,7 @@ export const releaseStatus = z.object({
       clusterReplaced: z.boolean().optional().describe(
         "Whether the rollout started because the target cluster was replaced.",
       ),
+      freezeOverrides: recordedOverrides,
       startedAt: time().describe("Time when the rollout started."),
       finishedAt: time().optional().describe("Time when the rollout finished."),
       result: z.enum(["Progressing", "Succeeded", "Failed", "TimedOut", "HookFailed", "Superseded", "Suspended"])
@@ -187,6 +190,8 @@ export const releaseStatus = z.object({
   next: z.object(retainedRender).optional().describe(
     "The Render that is pending while the Release is suspended, pinned, observe-only or waiting.",
   ),
+  setPreview,
+  freeze: freezeStatus,
   sourceRender: z.object({
     revision: z.string().describe("Revision of the source."),
     valuesRevision,

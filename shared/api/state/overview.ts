@@ -2,6 +2,7 @@
 import { RELEASE_SET } from "../metadata_keys.ts";
 import type { Release } from "../types.ts";
 import { reasonHas } from "./applied_reasons.ts";
+import { describeFreeze } from "./freeze.ts";
 import { describeUnhealthy, hasNothingToCheck } from "./questions.ts";
 import {
   type ConditionState,
@@ -179,6 +180,8 @@ function explainHold(state: ReleaseState, hold: Hold): HoldExplanation {
       );
       return explain(texts.join("; "), `mutate ${name} --clear`, "remove the mutations");
     }
+    case "Frozen":
+      return { hold, message: describeFreeze(state.release.spec.cluster.name, status.freeze!) };
     case "Observed":
       return explainObservation(state);
     case "Behind":

@@ -34,7 +34,7 @@ export interface ConditionState {
 export type StoredCondition = NonNullable<NonNullable<Release["status"]>["conditions"]>[number];
 
 /** What keeps a Release from running the newest revision of its source as it was rendered. */
-export const HOLDS = ["Paused", "Stopped", "Retired", "Observed", "Pinned", "Mutated", "Behind"] as const;
+export const HOLDS = ["Paused", "Stopped", "Retired", "Observed", "Pinned", "Mutated", "Frozen", "Behind"] as const;
 export type Hold = typeof HOLDS[number];
 
 export interface ReleaseState {
@@ -83,6 +83,7 @@ export function readReleaseState(release: Release, staleness: Staleness = {}): R
     Observed: mode === "Observe",
     Pinned: status?.pin,
     Mutated: status?.mutations?.length,
+    Frozen: status?.freeze,
     Behind: mode === "Manage" && findPendingRevision(release) !== undefined,
   };
   return {

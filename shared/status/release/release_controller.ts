@@ -37,6 +37,8 @@ const OWNED_FIELDS = [
   "remediation",
   "lastSuccessfulRenderRef",
   "next",
+  "setPreview",
+  "freeze",
   "pin",
   "lifecycle",
   "mutations",

@@ -19,6 +19,7 @@ export const TONES: Record<StateWord, Tone> = {
   Observed: "paused",
   Pinned: "paused",
   Mutated: "paused",
+  Frozen: "paused",
   Behind: "progress",
   Matching: "ok",
   Differing: "warn",
