@@ -24,6 +24,8 @@ export interface RemovalInput {
   restored?: boolean;
   /** The items may be outdated or have the same name, so nothing is deleted. */
   isOutdated?: boolean | undefined;
+  /** Names the limit of the Release that manages the set, if the deletion exceeds it. */
+  parentLimit?: string | undefined;
   /** The current time in ms since the epoch. */
   now: number;
 }
@@ -67,13 +69,13 @@ export function planRemoval(input: RemovalInput): Removal {
   const limit = resolveCount(spec.maxDelete, matched.length + unmatched.length);
   // Terminating Releases count toward maxDelete, because an unreachable cluster can delay deletion for a long time.
   const terminating = unmatched.filter((r) => r.metadata.deletionTimestamp).length;
-  if (afterRestore || matched.length === 0 || deletable.length + terminating > limit) {
+  if (afterRestore || input.parentLimit || matched.length === 0 || deletable.length + terminating > limit) {
     const allowed = `spec.maxDelete allows ${limit}${terminating > 0 ? `, and ${terminating} are being deleted` : ""}`;
     const cause = afterRestore
       ? "the set was restored from a backup that may be outdated"
       : matched.length === 0
       ? `no ${spec.items ? "Release" : "cluster"} would be left`
-      : allowed;
+      : input.parentLimit ?? allowed;
     const blocked =
       `${formatCount(deletable.length, "Release")} would be deleted, because their clusters${
         spec.items ? " or items" : ""
