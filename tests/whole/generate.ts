@@ -25,6 +25,13 @@ const CHANCES: Partial<Record<Trait, number>> = {
   c2: 0.25,
 };
 
+/** Half of the seeds take most steps from one of these lists, which makes long interactions of few features likely. */
+const THEMES = [
+  ["pause", "kill", "sync", "sync", "manual", "manual", "commit", "option", "unpause", "review"],
+  ["network", "network", "delete", "create", "retire", "resume", "commit", "sync"],
+  ["pin", "rollback", "unpin", "mutate", "preview", "review", "commit", "commit", "clock", "kill"],
+];
+
 export interface Limits {
   /** The number of actions of a seed. @default 14 */
   actions?: number;
@@ -67,11 +74,12 @@ export function* generateSteps(
   const enabled = groups.filter((group) => !group || random.chance(group === "restore" ? 0.15 : 0.35));
   const names = Object.entries(ACTIONS).filter(([, { group }]) => enabled.includes(group))
     .flatMap(([name, { weight }]) => Array<string>(weight).fill(name));
+  const theme = random.chance(0.5) ? random.pick(THEMES) : names;
   if (random.chance(0.9)) yield ["sleep", "18"];
   let follower: string | undefined;
   let focus = world.releases;
   for (let done = 0; done < actions;) {
-    const name = follower ?? random.pick(names);
+    const name = follower ?? random.pick(random.chance(0.6) ? theme : names);
     const { choose, followers } = ACTIONS[name]!;
     const args = choose(world, random, focus);
     follower = args && followers && random.chance(0.6) ? random.pick(followers) : undefined;

@@ -12,15 +12,14 @@ function captureRequests(world: World): () => void {
   const histories = world.apps.flatMap((app) => [app.settings, app.configMap, app.secret] as { step: number }[][]);
   const entries = histories.map((history) => history.at(-1)!);
   const releases = world.releases.filter((release) => world.readRelease(release))
-    .map((release) => ({ release, requests: { ...release.requests }, extra: release.live.objects["extra"] }));
+    .map((release) => ({ release, requests: { ...release.requests } }));
   return () => {
     const { step } = world;
     if (isGranted) world.revokedStep = undefined;
     for (const [index, history] of histories.entries()) {
       if (history.at(-1) !== entries[index]) history.push({ ...entries[index], step });
     }
-    for (const { release, requests, extra } of releases) {
-      if (extra && !release.live.objects["extra"]) release.prunedAfterBackup = { extra };
+    for (const { release, requests } of releases) {
       release.requests = { ...requests };
       release.isRestoreConfirmed = false;
       if (requests.pin) release.pinned.add(requests.pin.revision);

@@ -148,9 +148,7 @@ export function checkClaims(world: World, claims: readonly Claim[], madeAt = wor
     const snapshots = lagMs === 0 ? [release.live] : release.since(madeAt - lagMs);
     const revision = release.app.findRevision(claim.revision);
     const versions = world.listVersions(release.app).filter((version) => release.app.isAt(version.revision, revision));
-    const deployed = versions.filter((version) =>
-      snapshots.some(({ objects }) => isContained(version, { ...release.prunedAfterBackup, ...objects }))
-    );
+    const deployed = versions.filter((version) => snapshots.some(({ objects }) => isContained(version, objects)));
     // The objects that an empty Render has yet to prune are not subject to its health or its mutations.
     const isEmpty = deployed.length > 0 && deployed.every(({ settings }) => settings.isRemoved);
     for (const statement of claim.says.filter((name) => !isEmpty || name === "rolledOut" || name === "uninstalled")) {

@@ -137,7 +137,6 @@ function checkObject(write: Write): void {
   const isPatched = ([...PATCH_NAMES, "replicas", "podAnnotations"] as const).some((key) => before[key] !== after[key]);
   if (isChanged || isPatched || before.isDrifted && !after.isDrifted) checkFreezes(write);
   if (!isChanged) return;
-  release.prunedAfterBackup = {};
   const versions = world.listVersions(release.app);
   if (fields !== undefined) return checkGates(write, versions.filter(({ objects }) => objects[suffix] === fields));
   if (suffix === "extra" && release.app.has("keep")) return report(write, "keepMarker", []);

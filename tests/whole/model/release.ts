@@ -87,8 +87,6 @@ export class ReleaseModel {
   isBeingDeleted = false;
   /** Whether objects may be left from an earlier Release of this name. */
   hasOrphans = false;
-  /** Objects of a restored Render that were pruned after the backup. The manual treats their absence as drift. */
-  prunedAfterBackup: Objects = {};
   /** Whether a user has accepted that a restore reverts the application. */
   isRestoreConfirmed = false;
 
