@@ -84,6 +84,13 @@ export const KNOWN_FAILURES: Record<string, KnownFailure> = {
         JSON.stringify(world.readRelease(other)?.status?.conditions ?? []).includes("-input and has not rendered")
       ),
   },
+  "expired pin": {
+    description: "a set keeps treating a Release as held after its pin has expired",
+    script: "app a set; sleep 18; pin a-c1 applied 10; sleep 18; commit a:own",
+    matches: ({ rule, world }) =>
+      /^(convergence|hold\/(canary|approval)|claim\/ReleaseSet)/.test(rule) &&
+      world.releases.some(({ app, requests }) => app.has("set") && requests.expired?.pin),
+  },
   C65: {
     description: "renaming the directory of a chart item uninstalls the chart",
     script: "app a item; sleep 30; commit a:rename; sleep 60",
