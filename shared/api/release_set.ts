@@ -27,6 +27,7 @@ const templateSpec = releaseSpec.omit({
   pin: true,
   mutations: true,
   lifecycle: true,
+  freezeOverride: true,
 }).extend({
   source: allowExpressions(releaseSpec.shape.source),
   render: allowExpressions(releaseSpec.shape.render),
@@ -127,15 +128,22 @@ const approval = {
 /** The number after the last step stands for the remaining clusters. */
 const stepNumber = (description: string) => int(1, 21).describe(description);
 
-const pin = z.object({
-  step: stepNumber("Number of the pinned step, starting at 1."),
-  revision: text(64).describe("A revision listed in status.revisions."),
-  reason: text(1024).optional().describe("Free-text reason for the pin."),
-  expiresAt: time().optional().describe("Expiry time. By default there is none."),
-  overrideFreeze: z.boolean().optional().describe("Whether frozen Clusters get the revision too."),
-  by: text(1024).optional().describe("The user who made the request."),
-  at: time().optional().describe("Time of the request."),
-});
+const pin = withRules(
+  z.object({
+    step: stepNumber("Number of the pinned step, starting at 1."),
+    revision: text(64).describe("A revision listed in status.revisions."),
+    reason: text(1024).optional().describe("Free-text reason for the pin."),
+    expiresAt: time().optional().describe("Expiry time. By default there is none."),
+    overrideFreeze: z.boolean().optional().describe("Whether frozen Clusters get the revision too."),
+    by: text(1024).optional().describe("The user who made the request."),
+    at: time().optional().describe("Time of the request."),
+  }),
+  {
+    rule: "!has(self.overrideFreeze) || !self.overrideFreeze || has(self.reason)",
+    message: "overrideFreeze needs a reason",
+    ok: (value) => !value.overrideFreeze || value.reason !== undefined,
+  },
+);
 
 const strategy = z.object({
   steps: atomicList(step, 20).optional().describe(

@@ -50,17 +50,20 @@ const step = z.object({
   message: z.string().optional().describe("What the step waits for."),
   revision: z.string().optional().describe("The revision that the step's clusters have, or are being updated to."),
   trigger: trigger.optional().describe("Why the step has that revision."),
+  passed: z.boolean().optional().describe("Whether that revision has passed the step."),
   nextRevision: z.string().optional().describe("A revision that has passed the earlier steps and waits for this one."),
   passedRevision: z.string().optional().describe("The last revision that passed the step and was not withdrawn."),
   previousRevision: z.string().optional().describe("The different revision that passed the step before that."),
   failedRevision: z.string().optional().describe("The revision that was rolled back. Only a sync tries it again."),
+  retrying: z.boolean().optional().describe("Whether a sync has asked to try failedRevision again."),
   approvedRevision: z.string().optional().describe("The last revision that the step started with an approval."),
   failedClusters: atomicList(z.string()).optional().describe(
     "The first 20 clusters on which the revision failed and has not recovered. Holding one does not remove it.",
   ),
   soak: z.object({
-    since: time().describe("Time since which all clusters of the step have been healthy and in sync."),
-    seconds: int(0).describe("How much of that time Convoy has observed. It is updated up to every 30 seconds."),
+    startedAt: time().describe("Time when the soak period started."),
+    steadySince: time().optional().describe("Time when the last cluster of the step became healthy and in sync."),
+    seconds: int(0).describe("How long Convoy has observed the clusters since the start. It lags by up to 30 seconds."),
   }).optional().describe("Progress of the soak period."),
   checks: atomicList(checkStatus).optional().describe("Results of the step's checks."),
   soakEndsAt: time().optional().describe("Time when the soak period ends. Set while the step is soaking."),
@@ -126,6 +129,7 @@ export const releaseSetStatus = z.object({
     "The revisions that a step, a pin or the history names, newest first.",
   ),
   history: atomicList(historyEntry).optional().describe("What each step has deployed, oldest first."),
+  stepLayout: z.string().optional().describe("Digest of the clusters and upTo of the steps. A change restarts them."),
   lastSyncRequest: z.string().optional().describe("The last sync request that the controller has handled."),
   problems: atomicList(
     z.object({

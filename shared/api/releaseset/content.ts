@@ -23,7 +23,7 @@ export interface SpecOverride {
 }
 
 /** A Release spec without the fields that users set on individual Releases. */
-type Spec = Omit<ReleaseSpec, "suspend" | "desiredState" | "pin" | "mutations" | "lifecycle">;
+type Spec = Omit<ReleaseSpec, "suspend" | "desiredState" | "pin" | "mutations" | "lifecycle" | "freezeOverride">;
 
 /** The fields of a Release that its ReleaseSet manages. */
 export interface ReleaseContent {
@@ -35,7 +35,16 @@ export interface ReleaseContent {
 }
 
 /** Spec fields that an override must not set. */
-const PER_RELEASE_FIELDS = ["cluster", "hub", "suspend", "desiredState", "pin", "mutations", "lifecycle"];
+const PER_RELEASE_FIELDS = [
+  "cluster",
+  "hub",
+  "suspend",
+  "desiredState",
+  "pin",
+  "mutations",
+  "lifecycle",
+  "freezeOverride",
+];
 
 const SCHEMA = toOpenApi(releaseSpec);
 const LABEL_VALUE = labelValue();
