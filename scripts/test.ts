@@ -29,6 +29,9 @@ interface Options {
 /** Concurrent processes: two per core, because system tests spend much of their time waiting. */
 const JOBS = Number(Deno.env.get("DENO_JOBS")) || Math.min(2 * availableParallelism(), 6);
 
+/** Optimizes only the hottest functions of the render engines. A test process ends before optimizing more pays off. */
+const V8_FLAGS = "--v8-flags=--wasm-tiering-budget=500000000";
+
 /** Reads the counts from the last summary line of `deno test`; undefined when there is none. */
 export function parseSummary(text: string): Counts | undefined {
   // deno-lint-ignore no-control-regex
@@ -120,6 +123,7 @@ async function runDenoTest(
       "-A",
       "--quiet",
       "--no-check",
+      V8_FLAGS,
       "--config=deno.json",
       "--preload=./tests/support/base/seed.ts",
       ...args,
