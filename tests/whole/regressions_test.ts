@@ -4,6 +4,8 @@ import { runScript } from "./run.ts";
 import { parseScript } from "./script.ts";
 
 const SCRIPTS = {
+  "a restored Release is not Applied without an object that was pruned after the backup":
+    "app b set; sleep 18; backup; commit b:extra; sleep 18; restore",
   "a cluster wave does not wait for a child that its parent is about to prune":
     "app a child; app c wave child; remove a",
   "a wait does not accept a commit for a set's Release that was rolled back to an earlier template":
