@@ -1,20 +1,15 @@
 /** Sends one message or commit status, and classifies the response. @module */
 import { type Notification, type NotificationMessage, type Secret, SECRETS } from "../../shared/api/mod.ts";
-import {
-  type HostAllowlist,
-  type HttpResponse,
-  MAX_RETRY_AFTER_MS,
-  ProxyError,
-  sendRequest,
-} from "../../shared/base/net/mod.ts";
+import { type HostAllowlist, type HttpResponse, MAX_RETRY_AFTER_MS, sendRequest } from "../../shared/base/net/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
-import { ignoreNotFound } from "../common/mod.ts";
+import { describeRequestError, ignoreNotFound } from "../common/mod.ts";
 import type { CommitUpdate } from "./commit_state.ts";
 import { readDestination } from "./destination.ts";
 import { NotificationFailure } from "./failure.ts";
 import { buildCommitRequest, buildMessageRequest } from "./requests.ts";
 
-const TIMEOUT_MS = 15_000, RATE_LIMIT_MS = 60_000;
+const TIMEOUT_MS = 15_000;
+const RATE_LIMIT_MS = 60_000;
 /** Responses that refer to the content, so that sending it again cannot help. */
 const REJECTIONS = [400, 413, 422];
 
@@ -47,7 +42,10 @@ export async function deliver(
     clock,
     signal,
   }).catch((error: unknown) => {
-    throw new NotificationFailure("DeliveryFailed", `Cannot reach the ${type} endpoint: ${describeError(error)}`);
+    throw new NotificationFailure(
+      "DeliveryFailed",
+      `Cannot reach the ${type} endpoint: ${describeRequestError(error)}`,
+    );
   });
   const { status, text } = response;
   if (status < 300) return;
@@ -60,14 +58,6 @@ export async function deliver(
   }
   const delay = getRequestedDelay(response, clock.now());
   throw new NotificationFailure("DeliveryFailed", summary + (delay > 0 ? "" : suggestFix(status)), delay);
-}
-
-/** Error messages can contain the host, so only their code or their class is reported. */
-function describeError(error: unknown): string {
-  const { code, message = "" } = error as { code?: unknown; message?: string };
-  if (error instanceof ProxyError) return "the proxy refused the connection or is unreachable";
-  if (typeof code === "string" && /^[A-Z_]+$/.test(code)) return code;
-  return /timed out/.test(message) ? "the request timed out" : "the connection failed";
 }
 
 function suggestFix(status: number): string {

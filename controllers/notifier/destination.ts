@@ -5,15 +5,6 @@ import type { HostAllowlist } from "../../shared/base/net/mod.ts";
 import { tryDecodeText } from "../../shared/base/text/mod.ts";
 import { NotificationFailure } from "./failure.ts";
 
-/** The public endpoints of Slack, Teams Workflows, GitHub and GitLab. */
-export const DEFAULT_NOTIFICATION_HOSTS: readonly string[] = [
-  "hooks.slack.com",
-  "*.environment.api.powerplatform.com",
-  "*.logic.azure.com",
-  "api.github.com",
-  "gitlab.com",
-];
-
 const API_URLS = { GitHub: "https://api.github.com", GitLab: "https://gitlab.com/api/v4" };
 /** The minimum of the Standard Webhooks specification. */
 const MIN_KEY_BYTES = 24;

@@ -14,15 +14,15 @@ import {
   type ReleaseSet,
   watchGrants,
 } from "../../shared/api/mod.ts";
-import { HostAllowlist } from "../../shared/base/net/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import type { Enqueue } from "../../shared/kube/controller/mod.ts";
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
-import { exportConditions, runRoleController, setLabel } from "../common/mod.ts";
-import { DEFAULT_NOTIFICATION_HOSTS } from "./destination.ts";
+import { exportConditions, getAllowedHosts, runRoleController, setLabel } from "../common/mod.ts";
 import { NotificationReconciler } from "./reconcile.ts";
 
-const BY_NAMESPACE = "notifier-by-namespace", BY_SOURCE = "notifier-by-source", BY_LABEL = "notifier-by-label";
+const BY_NAMESPACE = "notifier-by-namespace";
+const BY_SOURCE = "notifier-by-source";
+const BY_LABEL = "notifier-by-label";
 /** A reconcile reads every Release of the namespace, so changes are collected for this long. */
 const COALESCE_MS = 1_000;
 
@@ -30,9 +30,12 @@ export const notifierRole: Role = { name: "notifier", group: "controller-manager
 
 async function run(ctx: RoleContext): Promise<void> {
   const { informers, heartbeats } = ctx;
-  const notifications = informers.for<Notification>(NOTIFICATIONS), releases = informers.for<Release>(RELEASES);
-  const repositories = informers.for<GitRepository>(GIT_REPOSITORIES), sets = informers.for<ReleaseSet>(RELEASE_SETS);
-  const grants = informers.for<Grant>(GRANTS), watched = [releases, repositories, sets, grants];
+  const notifications = informers.for<Notification>(NOTIFICATIONS);
+  const releases = informers.for<Release>(RELEASES);
+  const repositories = informers.for<GitRepository>(GIT_REPOSITORIES);
+  const sets = informers.for<ReleaseSet>(RELEASE_SETS);
+  const grants = informers.for<Grant>(GRANTS);
+  const watched = [releases, repositories, sets, grants];
   for (const informer of [notifications, releases]) {
     informer.addIndex(BY_NAMESPACE, ({ metadata }: KubeObject) => [metadata.namespace ?? ""]);
   }
@@ -49,7 +52,7 @@ async function run(ctx: RoleContext): Promise<void> {
     findSet: ({ metadata: { namespace, labels } }) =>
       labels?.[RELEASE_SET] ? sets.byIndex(BY_LABEL, `${namespace}/${labels[RELEASE_SET]}`)[0] : undefined,
     heartbeats,
-    hosts: ctx.options.notificationHosts ?? new HostAllowlist(DEFAULT_NOTIFICATION_HOSTS),
+    hosts: getAllowedHosts(ctx.options),
     listGrants: createGrantLister(grants),
     listReleases: (namespace) => releases.byIndex(BY_NAMESPACE, namespace),
     isCacheLost: () => watched.some(({ isLost }) => isLost),
