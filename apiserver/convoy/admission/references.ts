@@ -3,7 +3,8 @@ import { isObject, type JsonObject, type JsonValue, parseJson } from "../../../s
 import { CONFIG_MAPS, GROUP, HUB_CLUSTER, SECRETS } from "../../../shared/api/mod.ts";
 import type { ObjectKey, Resource } from "../../../shared/kube/client/mod.ts";
 import type { Storage } from "../../storage/mod.ts";
-import { asArray } from "../../generic/mod.ts";
+import { asArray, objectField } from "../../generic/mod.ts";
+import { listCheckSecrets } from "./set_checks.ts";
 
 const NAME = /^[a-z0-9][-a-z0-9.]{0,252}$/;
 /** Maximum number of references checked per object. Each one costs a storage read. */
@@ -69,6 +70,9 @@ export function listReferences(kind: string, object: JsonObject): Reference[] {
     addAll(`${spec}.render.helm.valuesFrom`, "values.yaml");
     addAll(`${spec}.render.substitute.variablesFrom`);
     add("Secret", `${spec}.render.decryption.secretRef.name`);
+    for (const { name, field } of listCheckSecrets(objectField(object, "spec"))) {
+      found.push({ field: `${field}.name`, kind: "Secret", name, key: "url" });
+    }
   } else if (kind === "Cluster") {
     const key = getField(object, "spec.kubeconfigSecretRef.key");
     add("Secret", "spec.kubeconfigSecretRef.name", typeof key === "string" ? key : "kubeconfig");

@@ -3,6 +3,7 @@ import { hasExpression } from "../../../shared/api/releaseset/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { objectField, objectItems, stringField } from "../../generic/mod.ts";
 import type { Permission } from "./permissions.ts";
+import { listCheckSecrets } from "./set_checks.ts";
 
 /** The spec fields that determine where the data of a referenced Secret ends up. */
 const ROUTING_FIELDS: Readonly<Record<string, readonly string[]>> = {
@@ -17,11 +18,17 @@ const ROUTING_FIELDS: Readonly<Record<string, readonly string[]>> = {
 
 /** Returns `get` on each referenced Secret, if the write adds the reference or changes where its data ends up. */
 export function listSecretPermissions(kind: string, object: JsonObject, old: JsonObject | undefined): Permission[] {
-  const spec = objectField(object, "spec"), before = objectField(old ?? {}, "spec");
+  const spec = objectField(object, "spec");
+  const before = objectField(old ?? {}, "spec");
   const isRerouted = ROUTING_FIELDS[kind]?.some((field) => !equalJson(spec[field], before[field])) ||
     objectItems(spec["mutations"]).some((m) => !objectItems(before["mutations"]).some((b) => equalJson(m, b)));
-  if (!isRerouted) return [];
-  return [...listSecrets(kind, spec)].map(([name, field]) => ({
+  const secrets = isRerouted ? listSecrets(kind, spec) : new Map<string, string>();
+  // The result of a check reveals something about a response that the Secret gives access to.
+  const known = listCheckSecrets(before);
+  for (const { check, name, field } of listCheckSecrets(spec)) {
+    if (!known.some((old) => equalJson(old.check, check))) secrets.set(name, field);
+  }
+  return [...secrets].map(([name, field]) => ({
     verb: "get",
     group: "",
     resource: "secrets",

@@ -11,6 +11,7 @@ import {
   type Release,
   VARIABLE_NAME,
 } from "../../../shared/api/mod.ts";
+import { validateChecks } from "../../../shared/api/checks/mod.ts";
 import { parsePattern } from "../../../shared/cluster/drift/mod.ts";
 import { healthRuleError } from "../../../shared/cluster/health/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue, stringifyJson } from "../../../shared/base/json/mod.ts";
@@ -55,6 +56,7 @@ const CHECKS: Readonly<Record<string, readonly (readonly [string, Check])[]>> = 
     ["spec.clusters.selector.matchLabels", checkQualifiedKeys],
     ["spec.template.metadata.labels", checkQualifiedKeys],
     ["spec.template.metadata.annotations", checkQualifiedKeys],
+    ["spec.strategy.steps[]", checkStep],
     ["spec.strategy.windows[]", checkWindow],
     ...RELEASE_CHECKS.map(([path, check]) => [path.replace("spec.", "spec.template.spec."), check] as const),
   ],
@@ -80,7 +82,8 @@ function checkOverrides(object: JsonObject): FieldError[] {
 
 /** An observe-only Release cannot carry out a lifecycle request, which would otherwise take effect at the takeover. */
 function checkObserveOnly(object: JsonObject, old: JsonObject | undefined): FieldError[] {
-  const spec = objectField(object, "spec"), before = objectField(old ?? {}, "spec");
+  const spec = objectField(object, "spec");
+  const before = objectField(old ?? {}, "spec");
   if (spec["observeOnly"] !== true || (!old && getRestoreState(object as unknown as Release))) return [];
   const message = "Forbidden: may not be requested while spec.observeOnly is true; remove that field first";
   // A copy of a Release has the record of its last action.
@@ -122,7 +125,8 @@ export function createValidator(
   if (!checks) return undefined;
   return (object, old) => {
     if (old && equalJson(object["spec"], old["spec"])) return [];
-    const errors: FieldError[] = [], spec = objectField(object, "spec");
+    const errors: FieldError[] = [];
+    const spec = objectField(object, "spec");
     const isExpanded = kind === "ReleaseSet" && usesExpressions(spec);
     for (const [path, check] of checks) {
       visitChanged(object, old, path.split("."), "", (value, field) => {
@@ -183,7 +187,8 @@ function checkVersionRange(value: JsonValue, path: string): FieldError[] {
 
 function checkExpression(value: JsonValue, path: string): FieldError[] {
   if (typeof value !== "string" || value === "") return [];
-  const type = path.endsWith(".message") ? "string" : "boolean", cause = healthRuleError(value, type);
+  const type = path.endsWith(".message") ? "string" : "boolean";
+  const cause = healthRuleError(value, type);
   if (cause === undefined) return [];
   return [invalid(path, value, `must be a ${type} CEL expression over object: ${cause.slice(0, MAX_QUOTED_CHARS)}`)];
 }
@@ -198,6 +203,16 @@ function checkIgnorePath(value: JsonValue, path: string): FieldError[] {
     const hint = "must be a path such as /spec/replicas or /spec/containers[name=c]/image, with [key=value] selectors";
     return [invalid(path, value, hint)];
   }
+}
+
+function checkStep(step: JsonValue, path: string): FieldError[] {
+  if (!isObject(step)) return [];
+  const soak = typeof step["soak"] === "string" ? step["soak"] : undefined;
+  return validateChecks(asArray(step["checks"]).slice(0, MAX_ERRORS), soak).map(([field, cause]) => ({
+    field: `${path}.${field}`,
+    type: "FieldValueInvalid",
+    message: `Invalid value: ${cause}`,
+  }));
 }
 
 function checkWindow(value: JsonValue, path: string): FieldError[] {
