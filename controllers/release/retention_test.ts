@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import type { Release, ReleaseInventory, ReleaseStatus, RenderRow } from "../../shared/api/mod.ts";
 import { failure, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { deleteExpiredRenders, deleteRender, protectedRenders, splitRenders } from "./retention.ts";
+import { deleteRender } from "../../shared/render/pipeline/mod.ts";
+import { deleteExpiredRenders, protectedRenders, splitRenders } from "./retention.ts";
 
 const NOW = Date.UTC(2026, 0, 10);
 const row = (renderRef: string, day: number, size = 1) => ({

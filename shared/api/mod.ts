@@ -8,6 +8,7 @@ export type { CheckStatus, StepCheck } from "./release_set_check.ts";
 export * from "./release_set_status.ts";
 export { type HookRecord, type InventoryEntry, releaseInventoryFields } from "./release_inventory.ts";
 export { clusterSpec, type ClusterStatus, clusterStatus, getRateLimit, RATE_LIMIT_FALLBACKS } from "./cluster.ts";
+export type { PinnedArtifact, PinnedInputs } from "./pinned_inputs.ts";
 export { PRUNE_CONFIRMED, pruneToken } from "./prune.ts";
 export * from "./restore.ts";
 export { renderSpec } from "./render.ts";

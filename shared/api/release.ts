@@ -5,6 +5,7 @@ import { freezeOverride } from "./freeze.ts";
 import { healthRuleSpec } from "./health_rule.ts";
 import { hub } from "./hub.ts";
 import { ignoreRule } from "./ignore_rule.ts";
+import { pinnedInputs } from "./pinned_inputs.ts";
 import { render } from "./release_render.ts";
 import { source } from "./release_source.ts";
 import { lifecycle, mutation, pin } from "./release_requests.ts";
@@ -40,6 +41,7 @@ export const releaseSpec = z.object({
   ).optional().describe("Releases that a rollout waits for."),
   source,
   render: render.default({ type: "Auto" }).describe("Settings for rendering the source into objects."),
+  pinnedInputs,
   createNamespace: z.object({
     labels: z.record(z.string(), labelValue()).meta({ maxProperties: 100 }).optional().describe(
       "Labels to set on the namespace.",

@@ -27,6 +27,7 @@ const templateSpec = releaseSpec.omit({
   pin: true,
   mutations: true,
   lifecycle: true,
+  pinnedInputs: true,
   freezeOverride: true,
 }).extend({
   source: allowExpressions(releaseSpec.shape.source),

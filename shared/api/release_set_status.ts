@@ -1,6 +1,7 @@
 /** Schema of the status of a ReleaseSet. @module */
 import * as z from "zod";
 import { atomicList, commit, conditions, int, observedGeneration, time } from "./common_schemas.ts";
+import { pinnedArtifacts } from "./pinned_inputs.ts";
 import { checkStatus } from "./release_set_check.ts";
 
 const count = (qualifier: string) => int(0).describe(`Number of clusters ${qualifier}.`);
@@ -105,6 +106,7 @@ export const releaseSetStatus = z.object({
   sources: atomicList(source).optional().describe(
     "The branches, tags and version ranges that the set follows, with their newest revisions.",
   ),
+  pinnedArtifacts,
   startedAt: time().optional().describe("Time when the controller first saw this revision."),
   finishedAt: time().optional().describe("Time when all reachable clusters last finished rolling out this revision."),
   clusters: z.object({

@@ -1,5 +1,6 @@
 /** Compares the sources of Releases by address, regardless of the names of their source objects. @module */
 import {
+  findArtifactEntry,
   followedArtifact,
   getSourceRef,
   type GitRepository,
@@ -62,8 +63,7 @@ export function getSourceArtifact(
 ): { digest?: string | undefined; revision?: string | undefined } | undefined {
   const requested = requestedArtifact(release.spec);
   if (!requested) return getRepository(release, sources)?.status?.artifact;
-  return sources.registries[requested.kind].get(sourceObjectKey(release))?.status?.artifacts
-    ?.find((a) => a.name === requested.name && a.reference === requested.reference);
+  return findArtifactEntry(sources.registries[requested.kind].get(sourceObjectKey(release))?.status, requested);
 }
 
 /** Whether the artifact of a Release may lack files of its repository. */

@@ -13,16 +13,19 @@ import { ArtifactError, type ArtifactRef, type ArtifactStore, packTarGz } from "
 import {
   cleanPath,
   describeDependency,
-  getDependencyKey,
   ListedFiles,
-  type MissingDependency,
   type MissingDependencyCache,
   parseGitUrl,
   RenderError,
   type SourceFiles,
 } from "../../../shared/render/pipeline/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { sourceKey } from "../../common/source_use/mod.ts";
+import {
+  digestDependencies,
+  findDependencies,
+  type FoundDependencies,
+  sourceKey,
+} from "../../common/source_use/mod.ts";
 import { type AddedChart, describeApplied, type Source, sourceFailed } from "./source.ts";
 
 /** The maximum unpacked size of a chart, which is also Helm's limit. */
@@ -46,29 +49,17 @@ export async function resolveDependencies(
   release: Release,
   ctx: ChartsContext,
 ): Promise<Source | Blocked> {
-  const { artifact, path } = source;
-  const { render } = release.spec;
-  const folder = cleanPath(path);
-  let known: Map<string, Dependency> | undefined;
-  const findEntry = (dependency: MissingDependency) => {
-    known ??= new Map(ctx.getSourceObject()?.status?.dependencies?.map((entry) => [getDependencyKey(entry), entry]));
-    return known.get(getDependencyKey(dependency));
-  };
-  const findFetched = (dependency: MissingDependency): ArtifactRef | undefined => {
-    const { digest, reason, url, revision = "", lastUpdateTime = "" } = findEntry(dependency) ?? {};
-    if (digest === undefined || reason !== undefined) return undefined;
-    return { digest, revision, lastUpdateTime, ...(url === undefined ? {} : { url }) };
-  };
-  let subcharts: readonly MissingDependency[] = [];
-  let referenced: readonly MissingDependency[];
+  const folder = cleanPath(source.path);
+  const listEntries = () => ctx.getSourceObject()?.status?.dependencies;
+  let found: FoundDependencies;
   try {
-    if (render.type === "Auto" || render.type === "Helm") subcharts = await ctx.missingDependencies.get(artifact, path);
-    referenced = await ctx.missingDependencies.getRemotes(artifact, path, render, findFetched);
+    found = await findDependencies(ctx.missingDependencies, source, release.spec.render, listEntries);
   } catch (error) {
     if (error instanceof ArtifactError) return sourceFailed(error);
     if (error instanceof RenderError) return new Blocked("RenderFailed", error.message);
     throw error;
   }
+  const { subcharts, remotes: referenced, findEntry, findFetched } = found;
   const all = [...subcharts, ...referenced];
   if (all.length === 0) return source;
   for (const { type, name, repository } of referenced) {
@@ -86,9 +77,17 @@ export async function resolveDependencies(
     return reportMissingDependency(
       release,
       `${describeDependency(blocking)} for ${user}`,
-      known!.size,
+      listEntries()?.length ?? 0,
       findEntry(blocking),
     );
+  }
+  const pinned = release.spec.pinnedInputs?.dependencies;
+  if (pinned !== undefined && pinned !== digestDependencies(found)) {
+    const problem = `The chart dependencies or remote bases of "${
+      folder || "."
+    }" changed since the ReleaseSet pinned them`;
+    const fix = "the set rolls the new ones out through its steps. To prevent this, use exact versions and commits";
+    return new Blocked("SourceFailed", `${problem}: ${fix}${describeApplied(release)}`);
   }
   const charts = subcharts.map((dependency): AddedChart => {
     const { name, version = dependency.reference } = findEntry(dependency)!;

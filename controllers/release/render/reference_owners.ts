@@ -4,6 +4,7 @@ import { CONFIG_MAPS, type Release, SECRETS } from "../../../shared/api/mod.ts";
 import { cacheClock, type Clock } from "../../../shared/base/runtime/mod.ts";
 import { getOwner, OWNER_ANNOTATION, OWNER_LABEL } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { listHubReferences } from "../../common/source_use/mod.ts";
 import type { Child } from "../../common/parent/mod.ts";
 
 /** The owner of an object rarely changes, and one commit makes all Releases look it up. */
@@ -20,13 +21,10 @@ export class ReferenceOwners {
   }
 
   /** Returns the managed objects with only their name and owner, because other annotations may contain their data. */
-  async listManaged({ metadata: { namespace = "" }, spec: { render } }: Release): Promise<ManagedReference[]> {
-    const references = [...render.helm?.valuesFrom ?? [], ...render.substitute?.variablesFrom ?? []];
-    const found = await Promise.all(
-      references.filter(({ clusterNamespace }) => !clusterNamespace).map(({ kind, name }) =>
-        this.#find(kind, namespace, name)
-      ),
-    );
+  async listManaged({ metadata: { namespace = "" }, spec }: Release): Promise<ManagedReference[]> {
+    // A ReleaseSet pins only data that belongs to the commit.
+    const references = spec.pinnedInputs?.references ? [] : listHubReferences(spec);
+    const found = await Promise.all(references.map(({ kind, name }) => this.#find(kind, namespace, name)));
     return found.filter((reference) => reference !== undefined);
   }
 

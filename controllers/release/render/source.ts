@@ -1,5 +1,6 @@
 /** Finds the artifact of a Release's source. @module */
 import {
+  findArtifactEntry,
   getValuesUse,
   type GitRepository,
   type HelmRegistry,
@@ -108,7 +109,7 @@ function findInRegistry(
     const field = kind === "HelmRegistry" ? "chart" : "oci";
     return new Blocked("SourceFailed", `${title} not found: create it or correct spec.source.${field}.registry`);
   }
-  const entry = found.status?.artifacts?.find((a) => a.name === name && a.reference === reference);
+  const entry = findArtifactEntry(found.status, requested);
   if (entry?.reason !== undefined && isCurrent(found.status, found)) {
     return new Blocked("SourceFailed", `${title}: ${entry.reason}: ${entry.message ?? ""}${describeApplied(release)}`);
   }

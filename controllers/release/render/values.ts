@@ -11,6 +11,7 @@ import {
   type Variable,
 } from "../../../shared/render/pipeline/mod.ts";
 import { AgeIdentities, CREDENTIAL_KEYS, SopsError } from "../../../shared/render/sops/mod.ts";
+import { readPinnedData } from "./pinned_data.ts";
 import type { ReferenceWatches } from "./reference_watches.ts";
 import {
   type ConnectTarget,
@@ -45,7 +46,7 @@ export interface ReferencedValues {
 export class ValuesReader {
   readonly #data: ReferencedData;
 
-  constructor(client: KubeClient, clock: Clock, watches?: ReferenceWatches) {
+  constructor(private readonly client: KubeClient, clock: Clock, watches?: ReferenceWatches) {
     this.#data = new ReferencedData(client, clock, watches);
   }
 
@@ -56,16 +57,22 @@ export class ValuesReader {
    * @throws ValuesError if a required object or key is missing, or if any object cannot be read
    */
   async read(release: Release, refresh: boolean, connect?: ConnectTarget): Promise<ReferencedValues> {
-    const { helm, substitute, decryption } = release.spec.render, clusterSecrets = new SecretTexts();
-    const valuesFrom = helm?.valuesFrom ?? [], variablesFrom = substitute?.variablesFrom ?? [];
+    const { helm, substitute, decryption } = release.spec.render;
+    const clusterSecrets = new SecretTexts();
+    const valuesFrom = helm?.valuesFrom ?? [];
+    const variablesFrom = substitute?.variablesFrom ?? [];
     const keysFrom: Reference[] = decryption?.secretRef ? [{ kind: "Secret", name: decryption.secretRef.name }] : [];
-    const read = await this.#data.open(release, [...valuesFrom, ...variablesFrom, ...keysFrom], refresh, connect);
+    const pinned = await readPinnedData(this.client, release);
+    const live = [...valuesFrom, ...variablesFrom, ...keysFrom].filter((from) => !pinned.has(from));
+    const read = await this.#data.open(release, live, refresh, connect);
     const title = (from: Reference) => describeReference(release, from);
-    const select = async (from: Reference, field: string) => selectEntries(await read(from), from, title(from), field);
+    const select = async (from: Reference, field: string) =>
+      selectEntries(pinned.get(from) ?? await read(from), from, title(from), field);
 
     const values = await Promise.all(valuesFrom.map(async (from) => {
       const found = (await select(from, "helm.valuesFrom")).map(([key, value]): ChartValues => {
-        const name = `the key "${key}" of ${title(from)}`, { targetPath } = from;
+        const name = `the key "${key}" of ${title(from)}`;
+        const { targetPath } = from;
         return { name, text: decode(value, name), isSecret: from.kind === "Secret", ...(targetPath && { targetPath }) };
       });
       if (from.clusterNamespace) clusterSecrets.addValues(found);

@@ -58,9 +58,11 @@ function listReleaseArtifacts(release: Release): LocatedArtifact[] {
   return artifact ? [{ ...artifact, key: sourceObjectKey(release) }] : [];
 }
 
-/** A set needs each range or tag that it follows, and the exact version that it rolls out. */
+/** A set needs each range or tag that it follows, and the exact revisions that it rolls out or retains. */
 function listSetArtifacts({ metadata, status }: ReleaseSet): LocatedArtifact[] {
-  return (status?.sources ?? []).flatMap(({ kind, namespace, name: registry, artifact: name, reference, revision }) => {
+  const pinned = (status?.pinnedArtifacts ?? []).map((entry) => ({ ...entry, revision: undefined }));
+  const all = [...status?.sources ?? [], ...pinned];
+  return all.flatMap(({ kind, namespace, name: registry, artifact: name, reference, revision }) => {
     if (kind === "GitRepository" || !name || !reference) return [];
     const references = revision ? [reference, resolvedReference(kind, revision)] : [reference];
     const key = `${namespace ?? metadata.namespace}/${registry}`;

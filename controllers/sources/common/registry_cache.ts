@@ -1,5 +1,10 @@
 /** In-memory fetch state of the artifacts requested from a registry. @module */
-import type { HelmRegistry, OCIRegistry, RegistryStatus } from "../../../shared/api/mod.ts";
+import {
+  findArtifactEntry,
+  type HelmRegistry,
+  type OCIRegistry,
+  type RegistryStatus,
+} from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import type { SourceFailure } from "./failure.ts";
 import type { SyncRequest } from "./sync_requests.ts";
@@ -54,7 +59,7 @@ export class RegistryCache {
       let item = this.items.get(id);
       if (!item) {
         known ??= new Map((status?.artifacts ?? []).map((entry) => [artifactRequestId(entry), entry]));
-        const entry = known.get(id) ?? { ...request };
+        const entry = known.get(id) ?? { ...findArtifactEntry(status, request), ...request };
         item = { request, entry, dueAt: 0, failures: 0, sameSpec: current && entry.reason === undefined };
         this.items.set(id, item);
       }

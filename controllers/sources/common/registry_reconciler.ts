@@ -166,7 +166,12 @@ export class RegistryReconciler<T extends Registry> {
     try {
       session = await withTimeLimit(timeout, clock, signal, async (limited) => {
         const refresh = items.some((item) => item.dueAt === 0);
-        const opened = await this.deps.open(registry, items.map((item) => item.request), limited, refresh);
+        const opened = await this.deps.open(
+          registry,
+          items.map((item) => this.#withoutDigest(item.request)),
+          limited,
+          refresh,
+        );
         if (items.length === 0) await opened.check(limited).finally(() => opened.close());
         return opened;
       });
@@ -197,7 +202,7 @@ export class RegistryReconciler<T extends Registry> {
     const { revision, digest, version } = item.entry;
     const previous = revision && digest ? { revision, digest, version, sameSpec: item.sameSpec } : undefined;
     try {
-      const fetchArtifact = (limited: AbortSignal) => session.fetch(item.request, previous, limited);
+      const fetchArtifact = (limited: AbortSignal) => this.#fetchExactly(session, item.request, previous, limited);
       const found = await withTimeLimit(durationMs(registry.spec.timeout), this.deps.clock, signal, fetchArtifact);
       item.failures = 0;
       item.sameSpec = true;
@@ -207,6 +212,32 @@ export class RegistryReconciler<T extends Registry> {
     } catch (error) {
       this.#recordFailure(registry, cache, item, toFailureOrThrow(error));
     }
+  }
+
+  /** Fetches an artifact. A chart repository cannot serve a digest, so a stored `VERSION@DIGEST` is kept. */
+  async #fetchExactly(
+    session: RegistrySession,
+    request: ArtifactRequest,
+    previous: PreviousArtifact | undefined,
+    signal: AbortSignal,
+  ): Promise<FetchedArtifact> {
+    const plain = this.#withoutDigest(request);
+    if (plain === request) return await session.fetch(request, previous, signal);
+    if (previous?.sameSpec && await this.deps.artifacts.has(previous.digest)) {
+      return { version: plain.reference, revision: previous.revision, digest: previous.digest };
+    }
+    const found = await session.fetch(plain, previous, signal);
+    if (found.revision === request.reference) return found;
+    throw new SourceFailure(
+      "FetchFailed",
+      `Cannot fetch: ${request.name} ${plain.reference} was republished as ${found.revision}, and the content that a ` +
+        "ReleaseSet pinned is no longer available; roll out the set's newest revision",
+    );
+  }
+
+  #withoutDigest(request: ArtifactRequest): ArtifactRequest {
+    const version = this.deps.resource.kind === "HelmRegistry" && /^(.+)@sha\d+:/.exec(request.reference)?.[1];
+    return version ? { ...request, reference: version } : request;
   }
 
   /** Postpones an item and returns true while Retry-After is active. Only a requested fetch reports the failure. */

@@ -7,7 +7,9 @@ import {
   type HelmRegistry,
   OCI_REGISTRIES,
   type Release,
+  RELEASE_SETS,
   RELEASES,
+  type ReleaseSet,
 } from "../../../shared/api/mod.ts";
 import type { Enqueue, EventRecorder } from "../../../shared/kube/controller/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
@@ -59,13 +61,14 @@ async function fetchDependencies(
   const resource = RESOURCES[kind];
   const sources = ctx.informers.for<Source>(resource);
   const releases = ctx.informers.for<Release>(RELEASES);
+  const sets = ctx.informers.for<ReleaseSet>(RELEASE_SETS);
   const registries = ctx.informers.for<HelmRegistry>(HELM_REGISTRIES);
   const repositories = ctx.informers.for<GitRepository>(GIT_REPOSITORIES);
   for (const informer of [sources, registries, repositories]) {
     informer.addIndex(BY_NAMESPACE, ({ metadata }) => [metadata.namespace ?? ""]);
   }
   const grants = followSourceGrants(ctx, resource);
-  const locations = new ChartLocations(releases, kind, grants.mayUse);
+  const locations = new ChartLocations(releases, kind, grants.mayUse, sets);
   const needs = new MissingDependencyCache(artifacts);
   const workDir = join(options.dataDir, name);
   await cleanWorkDir(workDir);
@@ -112,7 +115,7 @@ async function fetchDependencies(
     await runRoleController({ ...ctx, logger }, {
       name,
       informer: sources,
-      waitForInformers: [releases, registries, repositories, grants.informer],
+      waitForInformers: [releases, sets, registries, repositories, grants.informer],
       reconcile: (key) => reconciler.reconcile(key),
       addHandlers(queue) {
         enqueue = queue;

@@ -3,7 +3,7 @@
  * blocks only the Releases that need it. Each dependency is downloaded once.
  * @module
  */
-import { type Dependency, MAX_DEPENDENCIES } from "../../../shared/api/mod.ts";
+import { type Dependency, MAX_DEPENDENCIES, ORIGINAL_REPOSITORY_ANNOTATION } from "../../../shared/api/mod.ts";
 import type { ArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import type { Action } from "../../../shared/kube/controller/mod.ts";
 import { type Logger, rfc3339, Semaphore } from "../../../shared/base/runtime/mod.ts";
@@ -63,12 +63,19 @@ export class DependencyReconciler {
     if (cache?.uid !== uid) this.#caches.set(key, cache = new DependencyCache(uid));
     const stored = source.status?.dependencies ?? [];
     const needs = source.spec.suspend ? stored.map(toDependency) : await this.deps.listDependencies(source);
-    cache.update(needs.slice(0, MAX_DEPENDENCIES), stored);
+    cache.update(needs.slice(0, MAX_DEPENDENCIES), [...this.#listInherited(source), ...stored]);
     this.#startDueFetches(key, source, cache);
     this.deps.reports.report(source, sortByKey(cache.items).map(([, item]) => item.entry).filter(hasResult));
     const idle = fetchableItems(source, cache).filter((item) => !cache.busy.has(getOriginKey(item)));
     const next = Math.min(...idle.map((item) => item.dueAt));
     return next === Infinity ? { await: "change" } : { after: Math.max(0, next - this.deps.clock.monotonic()) };
+  }
+
+  /** A ReleaseSet's snapshot starts with the results of its original, so that moving a Release to it changes nothing. */
+  #listInherited({ metadata }: Source): Dependency[] {
+    const original = metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
+    const entries = original ? this.deps.get(`${metadata.namespace}/${original}`)?.status?.dependencies : undefined;
+    return entries?.filter(isFetched) ?? [];
   }
 
   /** Resolves when no fetch is in progress. */

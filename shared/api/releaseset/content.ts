@@ -44,6 +44,7 @@ const PER_RELEASE_FIELDS = [
   "mutations",
   "lifecycle",
   "freezeOverride",
+  "pinnedInputs",
 ];
 
 const SCHEMA = toOpenApi(releaseSpec);

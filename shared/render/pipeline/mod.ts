@@ -20,10 +20,12 @@ export { type ReadLog, TargetReader } from "./target_reader.ts";
 export {
   CHUNK_CHARACTERS,
   computeRenderRef,
+  deleteRender,
   evictRender,
   getRender,
   limitRenderCache,
   putRender,
+  putSharedRender,
   RenderStoreError,
   type StoredRender,
 } from "./store.ts";

@@ -7,11 +7,12 @@ import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { LRUCache } from "lru-cache";
-import { API_VERSION, type Release, type Render, RENDERS, rendersSecrets } from "../../api/mod.ts";
+import { API_VERSION, type Release, type Render, type RenderRow, RENDERS, rendersSecrets } from "../../api/mod.ts";
 import { canonicalJson, parseJson } from "../../base/json/mod.ts";
 import {
   deepFreeze,
   hasReason,
+  ignoreNotFound,
   type KubeClient,
   type OwnerReference,
   type Unstructured,
@@ -60,13 +61,13 @@ function computeRefFromJson(release: { namespace: string; name: string }, text: 
 }
 
 /**
- * Stores a Render that the Release owns. An existing Render is not written again.
+ * Stores a Render that the Release, or an object of another `kind`, owns. An existing Render is not written again.
  * @param inputs the digest of the job that produced the objects
  * @returns the Render's name, its uncompressed size in bytes and its number of objects
  */
 export async function putRender(
   client: KubeClient,
-  release: Pick<Release, "metadata"> & Partial<Pick<Release, "spec" | "status">>,
+  release: Pick<Release, "metadata"> & Partial<Pick<Release, "kind" | "spec" | "status">>,
   revision: string,
   objects: readonly Unstructured[],
   inputs?: string,
@@ -78,39 +79,68 @@ export async function putRender(
   const size = Buffer.byteLength(text);
   const result = { renderRef, size, objects: objects.length };
   const owner = createOwnerReference(release);
-  const data = gzipSync(text).toString("base64");
-  const chunks = Math.max(1, Math.ceil(data.length / CHUNK_CHARACTERS));
+  const renders = splitIntoChunks(text, { namespace, ownerReferences: [owner] }, {
+    release: release.metadata.name,
+    revision,
+    ...(inputs === undefined ? {} : { inputs }),
+    ...(release.spec ? { secretInputs: rendersSecrets({ spec: release.spec }) } : {}),
+    digest: renderRef,
+    objects: objects.length,
+    size,
+  });
   // A Render that the status does not list is almost always new. If it has one chunk, the create is the only check needed.
   const isUnlisted = release.status && !release.status.renders?.some((row) => row.renderRef === renderRef);
-  const existing = isUnlisted && chunks === 1 ? undefined : await find(client, namespace, renderRef);
+  const existing = isUnlisted && renders.length === 1 ? undefined : await find(client, namespace, renderRef);
   if (existing) {
     await adopt(client, existing, owner);
     return result;
   }
-  const masked = lookedUpSecrets ? { masked: locateTexts(text, lookedUpSecrets) } : {};
-  for (let chunk = chunks - 1; chunk >= 0; chunk--) {
-    const render: Render = {
-      apiVersion: API_VERSION,
-      kind: "Render",
-      metadata: { name: chunkName(renderRef, chunk), namespace, ownerReferences: [owner] },
-      spec: {
-        release: release.metadata.name,
-        revision,
-        ...(inputs === undefined ? {} : { inputs }),
-        ...(chunk === 0 ? masked : {}),
-        ...(release.spec ? { secretInputs: rendersSecrets({ spec: release.spec }) } : {}),
-        digest: renderRef,
-        encoding: "gzip+base64",
-        objects: objects.length,
-        size,
-        chunk,
-        chunks,
-        data: data.slice(chunk * CHUNK_CHARACTERS, (chunk + 1) * CHUNK_CHARACTERS),
-      },
-    };
-    await createOrAdopt(client, render, owner);
-  }
+  if (lookedUpSecrets) renders[0]!.spec.masked = locateTexts(text, lookedUpSecrets);
+  for (const render of renders.toReversed()) await createOrAdopt(client, render, owner);
   return result;
+}
+
+/**
+ * Stores a Render without an owner, which the caller finds by its labels and deletes. An existing one is not changed.
+ * @returns the names of its chunks
+ */
+export async function putSharedRender(
+  client: KubeClient,
+  holder: { namespace: string; name: string },
+  labels: Record<string, string>,
+  objects: readonly Unstructured[],
+): Promise<string[]> {
+  const text = canonicalJson(objects);
+  const digest = computeRefFromJson(holder, text);
+  const spec = { release: holder.name, revision: "", digest, objects: objects.length, size: Buffer.byteLength(text) };
+  const renders = splitIntoChunks(text, { namespace: holder.namespace, labels }, spec);
+  for (const render of renders.toReversed()) {
+    await client.create(RENDERS, render).catch((error) => {
+      if (!hasReason(error, "AlreadyExists")) throw error;
+    });
+  }
+  return renders.map(({ metadata }) => metadata.name);
+}
+
+function splitIntoChunks(
+  text: string,
+  metadata: Omit<Render["metadata"], "name">,
+  spec: Omit<Render["spec"], "encoding" | "chunk" | "chunks" | "data">,
+): Render[] {
+  const data = gzipSync(text).toString("base64");
+  const chunks = Math.max(1, Math.ceil(data.length / CHUNK_CHARACTERS));
+  return Array.from({ length: chunks }, (_, chunk) => ({
+    apiVersion: API_VERSION,
+    kind: "Render",
+    metadata: { name: chunkName(spec.digest, chunk), ...metadata },
+    spec: {
+      ...spec,
+      encoding: "gzip+base64",
+      chunk,
+      chunks,
+      data: data.slice(chunk * CHUNK_CHARACTERS, (chunk + 1) * CHUNK_CHARACTERS),
+    },
+  }));
 }
 
 /** Stores positions instead of a second copy of the Secret data: `OFFSET:LENGTH` in the JSON text, separated by commas. */
@@ -130,8 +160,10 @@ function chunkName(renderRef: string, chunk: number): string {
   return chunk === 0 ? renderRef : `${renderRef}.${chunk}`;
 }
 
-function createOwnerReference(release: Pick<Release, "metadata">): OwnerReference {
-  return { apiVersion: API_VERSION, kind: "Release", name: release.metadata.name, uid: release.metadata.uid ?? "" };
+function createOwnerReference(
+  { kind = "Release", metadata }: Pick<Release, "metadata"> & { kind?: string },
+): OwnerReference {
+  return { apiVersion: API_VERSION, kind, name: metadata.name, uid: metadata.uid ?? "" };
 }
 
 async function find(client: KubeClient, namespace: string, name: string): Promise<Render | undefined> {
@@ -160,6 +192,24 @@ async function adopt(client: KubeClient, render: Render, owner: OwnerReference, 
   for (let chunk = last; chunk >= (allChunks ? 0 : render.spec.chunk); chunk--) {
     const key = { namespace: render.metadata.namespace ?? "", name: chunkName(render.spec.digest, chunk) };
     await client.patch(RENDERS, key, { type: "merge", body: { metadata: { ownerReferences: [owner] } } });
+  }
+}
+
+/**
+ * Deletes a Render, starting with chunk 0 so that readers never see a partial one.
+ * Also completes a deletion that was interrupted.
+ */
+export async function deleteRender(
+  client: KubeClient,
+  namespace: string,
+  { renderRef, size }: Pick<RenderRow, "renderRef" | "size">,
+): Promise<void> {
+  const first = await ignoreNotFound(client.get<Render>(RENDERS, { namespace, name: renderRef }));
+  // If chunk 0 is already deleted, estimate an upper bound for the chunk count from the size after gzip and base64.
+  const chunks = first ? first.spec.chunks : Math.ceil((size * 1.001 + 100) * 4 / 3 / CHUNK_CHARACTERS);
+  for (let chunk = 0; chunk < chunks; chunk++) {
+    const name = chunk === 0 ? renderRef : `${renderRef}.${chunk}`;
+    await ignoreNotFound(client.delete(RENDERS, { namespace, name }));
   }
 }
 
