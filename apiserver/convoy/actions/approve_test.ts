@@ -8,7 +8,7 @@ const NOW = Date.UTC(2026, 0, 2, 3, 4, 5);
 /** Builds a ReleaseSet whose second step is waiting for approval. */
 const set = (approvals?: JsonObject): JsonObject => ({
   metadata: { name: "web" },
-  spec: approvals ? { approvals } : {},
+  spec: { strategy: { steps: [{}, { approval: "Required" }, {}] }, ...approvals && { approvals } },
   status: {
     revision: "r1",
     steps: [{ step: 1, state: "Done" }, { step: 2, state: "WaitingForApproval" }, { step: 3, state: "Pending" }],
@@ -43,7 +43,8 @@ const errorText = async (promise: Promise<unknown>): Promise<string> => {
 Deno.test("/approve records the user and time for the waiting step, and is idempotent", async () => {
   const at = "2026-01-02T03:04:05Z";
   const once = await run(set(), { reason: "looks good" });
-  assert.deepEqual(once, { step: { revision: "r1", step: 2, by: "ann", at, reason: "looks good" } });
+  const approval = { revision: "r1", step: 2, by: "ann", at, reason: "looks good" };
+  assert.deepEqual(once, { step: approval, steps: [approval] });
   assert.deepEqual(await run(set(once), undefined, "bob"), once);
   assert.deepEqual(await run(set(once), { step: 1 }, "bob"), once);
   assert.deepEqual((await run(set(once), { step: 3 }, "bob"))["step"], { revision: "r1", step: 3, by: "bob", at });

@@ -21,7 +21,9 @@ export function attributeRequests(
 ): Permission[] {
   if (!isObject(object["spec"])) return [];
   // Parts of the object may be shared with a cache, so they are copied instead of changed.
-  const spec = { ...object["spec"] }, before = objectField(old ?? {}, "spec"), permissions: Permission[] = [];
+  const spec = { ...object["spec"] };
+  const before = objectField(old ?? {}, "spec");
+  const permissions: Permission[] = [];
   const need = (field: string, subresource: string, verb: string): void =>
     void permissions.push({ verb, subresource, why: `changing spec.${field} needs the permission of its subresource` });
 
@@ -34,8 +36,20 @@ export function attributeRequests(
     return { ...value, ...author };
   }
 
+  /** Like `attribute`, but also accepts a list with one request for each step, or for each check of a step. */
+  function attributeEach(value: JsonValue, stored: JsonValue | undefined, onChanged: () => void): JsonValue {
+    if (!Array.isArray(value)) return attribute(value, stored, onChanged);
+    return value.map((entry) => {
+      const previous = objectItems(stored).find(({ step, check }) =>
+        isObject(entry) && step === entry["step"] && check === entry["check"]
+      );
+      return attribute(entry, previous, onChanged);
+    });
+  }
+
   if (kind === "Release") {
-    const { pin, lifecycle, mutations } = spec, stored = objectItems(before["mutations"]);
+    const { pin, lifecycle, mutations } = spec;
+    const stored = objectItems(before["mutations"]);
     if (pin) spec["pin"] = attribute(pin, before["pin"], () => need("pin", "pin", "update"));
     else if (before["pin"]) need("pin", "pin", "delete");
     if (lifecycle) {
@@ -49,13 +63,19 @@ export function attributeRequests(
     }
     const names = new Set(objectItems(mutations).map(({ name }) => name));
     if (stored.some(({ name }) => !names.has(name))) need("mutations", "mutations", "delete");
-  } else if (kind === "ReleaseSet" && isObject(spec["approvals"])) {
-    spec["approvals"] = Object.fromEntries(
-      Object.entries(spec["approvals"]).map(([key, approval]) => [
-        key,
-        attribute(approval, objectField(before, "approvals")[key], () => need("approvals", "approve", "create")),
-      ]),
-    );
+  } else if (kind === "ReleaseSet") {
+    const { approvals, pins } = spec;
+    if (isObject(approvals)) {
+      spec["approvals"] = Object.fromEntries(
+        Object.entries(approvals).map(([key, value]) => [
+          key,
+          attributeEach(value, objectField(before, "approvals")[key], () => need("approvals", "approve", "create")),
+        ]),
+      );
+    }
+    if (pins) spec["pins"] = attributeEach(pins, before["pins"], () => need("pins", "pin", "update"));
+    const pinned = new Set(objectItems(pins).map(({ step }) => step));
+    if (objectItems(before["pins"]).some(({ step }) => !pinned.has(step))) need("pins", "pin", "delete");
   } else return [];
   object["spec"] = spec;
   return permissions;

@@ -35,7 +35,7 @@ export function registryRole<T extends Registry>(role: RegistryRoleOptions<T>): 
       const sets = ctx.informers.for<ReleaseSet>(RELEASE_SETS);
       const grants = followSourceGrants(ctx, role.resource);
       const requests = new ArtifactRequests(releases, role.resource.kind, grants.mayUse, sets);
-      const syncRequests = new SyncRequests(releases, role.resource.kind, grants.mayUse);
+      const syncRequests = new SyncRequests(releases, role.resource.kind, grants.mayUse, sets);
       const open = await role.prepare(ctx);
       await runSourceController(ctx, {
         name: role.name,

@@ -1,15 +1,19 @@
-/** Sync requests of Releases that need their source fetched. See `pendingFetchRequest` for the protocol. @module */
+/** Sync requests of Releases and ReleaseSets that need their source fetched. See `pendingFetchRequest` for the protocol. @module */
 import {
   getSourceRef,
   listSourceUses,
   pendingFetchRequest,
   type Release,
+  RELEASE_SET,
+  type ReleaseSet,
   type RequestedArtifact,
   requestedArtifact,
   sourceObjectKey,
 } from "../../../shared/api/mod.ts";
+import { listSetFetches, pendingSetFetch, type SetFetch } from "../../../shared/api/fetch_request.ts";
 import type { Enqueue } from "../../../shared/kube/controller/mod.ts";
 import type { Informer } from "../../../shared/kube/client/mod.ts";
+import { setLabel } from "../../common/mod.ts";
 import type { MayUseSource } from "./source_grants.ts";
 
 export interface SyncRequest {
@@ -17,6 +21,9 @@ export interface SyncRequest {
   /** The registry artifact that the Release uses; undefined for Git. */
   artifact: RequestedArtifact | undefined;
 }
+
+/** The index key of all sets that wait for a fetch. */
+const PENDING = "pending";
 
 /** Indexes pending requests by source, for one kind of source. */
 export class SyncRequests {
@@ -26,32 +33,55 @@ export class SyncRequests {
     private readonly releases: Informer<Release>,
     private readonly kind: string,
     private readonly mayUse: MayUseSource,
+    private readonly sets: Informer<ReleaseSet>,
   ) {
     this.#index = `release-by-sync-request-${kind}`;
     releases.addIndex(this.#index, (release) => this.#sourceKeys(release));
+    sets.addIndex(this.#index, (set) => pendingSetFetch(set) ? [PENDING] : []);
   }
 
   /** Returns the requests for a source in a stable order. @param key `namespace/name` */
   list(key: string): SyncRequest[] {
-    return this.releases.byIndex(this.#index, key).filter((release) => this.mayUse(release, key))
+    const ofReleases = this.releases.byIndex(this.#index, key).filter((release) => this.mayUse(release, key))
       .map((release) => ({
         id: pendingFetchRequest(release)!,
         artifact: this.kind === "GitRepository" ? undefined : requestedArtifact(release.spec),
-      }))
-      .sort((a, b) => a.id < b.id ? -1 : 1);
+      }));
+    const ofSets = this.sets.byIndex(this.#index, PENDING).flatMap((set) => this.#listFetches(set))
+      .filter((fetch) => fetch.key === key).map(({ id, artifact }) => ({ id, artifact }));
+    return [...ofReleases, ...ofSets].sort((a, b) => a.id < b.id ? -1 : 1);
   }
 
-  /** Enqueues a source when it gets a new request. Returns a function that removes the handler. */
+  /** Enqueues a source when it gets a new request. Returns a function that removes the handlers. */
   watch(enqueue: Enqueue): () => void {
     const onAdd = (release: Release) =>
       this.#sourceKeys(release).filter((key) => this.mayUse(release, key)).forEach((key) => enqueue.add(key));
-    return this.releases.addHandler({
-      onAdd,
-      onUpdate(old, release) {
-        const specChanged = old.metadata.generation !== release.metadata.generation;
-        if (specChanged || pendingFetchRequest(old) !== pendingFetchRequest(release)) onAdd(release);
-      },
-    });
+    const addNewFetches = (set: ReleaseSet, old?: ReleaseSet): void => {
+      const known = new Set(old && this.#listFetches(old).map(({ id }) => id));
+      for (const { id, key } of this.#listFetches(set)) if (!known.has(id)) enqueue.add(key);
+    };
+    const removers = [
+      this.releases.addHandler({
+        onAdd,
+        onUpdate(old, release) {
+          const specChanged = old.metadata.generation !== release.metadata.generation;
+          if (specChanged || pendingFetchRequest(old) !== pendingFetchRequest(release)) onAdd(release);
+        },
+      }),
+      this.sets.addHandler({ onAdd: (set) => addNewFetches(set), onUpdate: (old, set) => addNewFetches(set, old) }),
+    ];
+    return () => removers.forEach((remove) => remove());
+  }
+
+  #listFetches(set: ReleaseSet): SetFetch[] {
+    const { namespace, name } = set.metadata;
+    const listMembers = (): Release[] => {
+      const label = setLabel(name);
+      return [...this.releases.list()].filter(({ metadata }) =>
+        metadata.namespace === namespace && metadata.labels?.[RELEASE_SET] === label
+      );
+    };
+    return listSetFetches(set, listMembers).filter(({ kind, key }) => kind === this.kind && this.mayUse(set, key));
   }
 
   #sourceKeys(release: Release): string[] {

@@ -6,6 +6,7 @@ import {
   type Secret,
   type SourceStatus,
 } from "../../../shared/api/mod.ts";
+import { getOwnSyncRequest } from "../../../shared/api/fetch_request.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import type { ArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import { type Action, findCondition } from "../../../shared/kube/controller/mod.ts";
@@ -42,7 +43,7 @@ import { sha256 } from "../../common/mod.ts";
 interface GitSourceDeps extends SourceDeps {
   artifacts: ArtifactStore;
   get(key: string): GitRepository | undefined;
-  /** Returns the pending sync requests of the Releases that use this repository. */
+  /** Returns the pending sync requests of the Releases and ReleaseSets that use this repository. */
   syncRequests?(key: string): SyncRequest[];
   fetch: Omit<FetchContext, "artifacts">;
   /** Reads a repository. @default the function that runs git */
@@ -85,6 +86,8 @@ export class GitSourceReconciler {
     const { interval, timeout } = repository.spec;
     // Read before the fetch: a request that arrives during it may be for a later push.
     const requests = (this.deps.syncRequests?.(key) ?? []).map(({ id }) => id);
+    const ownRequest = getOwnSyncRequest(repository);
+    if (ownRequest) requests.push(ownRequest);
     const handled = stringifyJson([generationKey(repository), requestedAt(repository), requests]);
     // New dependencies are no reason to contact the server.
     if (hasReport && poll?.handled === handled && poll.dueAt > clock.monotonic()) {

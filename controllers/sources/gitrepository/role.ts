@@ -1,6 +1,13 @@
 /** Controller setup for the `gitrepository` role. @module */
 import { join } from "node:path";
-import { GIT_REPOSITORIES, type GitRepository, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import {
+  GIT_REPOSITORIES,
+  type GitRepository,
+  type Release,
+  RELEASE_SETS,
+  RELEASES,
+  type ReleaseSet,
+} from "../../../shared/api/mod.ts";
 import { withDependencies } from "../dependencies/mod.ts";
 import type { Role } from "../../../shared/role/mod.ts";
 import {
@@ -25,7 +32,9 @@ export function createGitRepositoryRole(fetch?: typeof fetchSource): Role {
       const logger = ctx.logger.with({ role: "gitrepository" });
       const repositories = ctx.informers.for<GitRepository>(GIT_REPOSITORIES);
       const grants = followSourceGrants(ctx, GIT_REPOSITORIES);
-      const syncRequests = new SyncRequests(ctx.informers.for<Release>(RELEASES), GIT_REPOSITORIES.kind, grants.mayUse);
+      const releases = ctx.informers.for<Release>(RELEASES);
+      const sets = ctx.informers.for<ReleaseSet>(RELEASE_SETS);
+      const syncRequests = new SyncRequests(releases, GIT_REPOSITORIES.kind, grants.mayUse, sets);
       const workDir = join(options.dataDir, "git");
       await cleanWorkDir(workDir);
       await runSourceController({ ...ctx, logger }, {

@@ -11,3 +11,4 @@ export * from "./overview.ts";
 export * from "./promotion.ts";
 export * from "./questions.ts";
 export * from "./release_state.ts";
+export * from "./set_actions.ts";

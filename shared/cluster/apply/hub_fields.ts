@@ -1,5 +1,5 @@
 /** Removes the fields of a hub object that a manifest must not control. @module */
-import { GROUP, RELEASE_SET } from "../../api/mod.ts";
+import { GROUP, RELEASE_SET, RELEASE_SETS } from "../../api/mod.ts";
 import { isObject } from "../../base/json/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../kube/client/mod.ts";
 
@@ -9,7 +9,7 @@ const REQUEST_ANNOTATION = /^convoy\.kumodo\.io\/.*(request|confirm|approv|resto
 const UNPAUSED: Readonly<Record<string, unknown>> = { suspend: false, paused: false, desiredState: "Running" };
 
 /** Modifies the object. */
-export function removeHubFields({ apiVersion, metadata, spec }: Unstructured): void {
+export function removeHubFields({ apiVersion, kind, metadata, spec }: Unstructured): void {
   // The garbage collector deletes an object whose owner is missing, without any of the checks of a prune.
   delete metadata.ownerReferences;
   if (parseApiVersion(apiVersion).group !== GROUP) return;
@@ -21,4 +21,8 @@ export function removeHubFields({ apiVersion, metadata, spec }: Unstructured): v
   }
   if (!isObject(spec)) return;
   for (const [field, value] of Object.entries(UNPAUSED)) if (spec[field] === value) delete spec[field];
+  if (kind !== RELEASE_SETS.kind) return;
+  // A commit could otherwise approve itself, and applying it again would undo a rollback.
+  delete spec["approvals"];
+  delete spec["pins"];
 }

@@ -1,0 +1,71 @@
+/** The `releasesets/pin` subresource, which holds steps at a revision, for a rollback or a hotfix. @module */
+import type { ReleaseSet } from "../../../shared/api/mod.ts";
+import { getFinalStep, getRevision, type StepPin } from "../../../shared/api/state/mod.ts";
+import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import type { ActionHandler } from "../../generic/mod.ts";
+import { type FieldReader, invalidRequest, readBody } from "./body.ts";
+import { readStep, resolveStep } from "./set_step.ts";
+
+const MAX_LISTED_REVISIONS = 5;
+
+/**
+ * PUT `{revision, step?, reason?, expiresAt?, overrideFreeze?}` pins one step, by default all of them, to a retained
+ * revision. DELETE removes the pin of the step in the query parameter `step`, by default all pins.
+ */
+export const setPin: ActionHandler = {
+  methods: ["PUT", "DELETE"],
+  run(ctx) {
+    if (ctx.method === "DELETE") {
+      return ctx.modify((set) => removePins(set as unknown as ReleaseSet, ctx.query.get("step")));
+    }
+    const { step, ...request } = readBody(ctx, (fields) => readRequest(fields, ctx.now), "ReleaseSet");
+    return ctx.modify((object) => {
+      const set = object as unknown as ReleaseSet;
+      requireRetained(set, request.revision);
+      const steps = step === undefined
+        ? Array.from({ length: getFinalStep(set) }, (_, i) => i + 1)
+        : [resolveStep(set, step)];
+      const others = step === undefined ? [] : set.spec.pins?.filter((pin) => pin.step !== steps[0]) ?? [];
+      const added = steps.map((step) => ({ step, ...request, by: ctx.user.name, at: rfc3339(ctx.now) }));
+      set.spec.pins = [...others, ...added].sort((a, b) => a.step - b.step);
+    });
+  },
+};
+
+function readRequest(fields: FieldReader, now: number): Omit<StepPin, "step"> & { step: number | string | undefined } {
+  const step = readStep(fields);
+  const revision = fields.text("revision", { required: true, max: 64 })!;
+  const reason = fields.text("reason");
+  const expiresAt = fields.futureTime("expiresAt", now);
+  const overrideFreeze = fields.boolean("overrideFreeze");
+  if (overrideFreeze && !reason?.trim()) {
+    fields.fail("reason", "FieldValueRequired", "Required value: overrideFreeze needs a reason");
+  }
+  return {
+    step,
+    revision,
+    ...reason && { reason },
+    ...expiresAt && { expiresAt },
+    ...overrideFreeze && { overrideFreeze },
+  };
+}
+
+function removePins(set: ReleaseSet, step: string | null): void {
+  const { pins = [] } = set.spec;
+  // A pin outlives the removal of its step from the spec.
+  const number = step === null ? undefined : pins.find((pin) => `${pin.step}` === step)?.step ?? resolveStep(set, step);
+  const rest = pins.filter((pin) => number !== undefined && pin.step !== number);
+  if (rest.length > 0) set.spec.pins = rest;
+  else delete set.spec.pins;
+}
+
+/** @throws StatusError 422 if the inputs of the revision are not stored */
+function requireRetained(set: ReleaseSet, revision: string): void {
+  if (getRevision(set, revision)?.renderRef) return;
+  const retained = (set.status?.revisions ?? []).filter(({ renderRef }) => renderRef).slice(0, MAX_LISTED_REVISIONS);
+  const advice = retained.length === 0
+    ? "nothing has been rolled out yet"
+    : `retained revisions include ${retained.map(({ revision }) => revision).join(", ")} (see status.revisions)`;
+  const message = `Invalid value: ${JSON.stringify(revision)}: no retained revision matches; ${advice}`;
+  throw invalidRequest(set.metadata.name, [{ field: "revision", type: "FieldValueInvalid", message }], "ReleaseSet");
+}

@@ -1,0 +1,134 @@
+/** Decides what an approval, a rollback or the removal of a pin means for the steps of a ReleaseSet. @module */
+import type { SetRevisionStatus, StepStatus } from "../release_set_status.ts";
+import { MIN_HASH_LENGTH } from "../revision.ts";
+import type { ReleaseSet } from "../types.ts";
+import { listActivePins, listSteps } from "./promotion.ts";
+
+type SetState = Pick<ReleaseSet, "spec" | "status">;
+
+/** Selects the implicit step for the remaining clusters, unless a step has this name. */
+export const FINAL_STEP_NAME = "final";
+
+/** Returns the number of the implicit step for the remaining clusters. */
+export function getFinalStep({ spec }: Pick<ReleaseSet, "spec">): number {
+  return (spec.strategy.steps?.length ?? 0) + 1;
+}
+
+/** Returns the number of a step, which is given by its number or name. A string explains why there is none. */
+export function findStep(set: Pick<ReleaseSet, "spec">, step: number | string): number | string {
+  const { steps = [] } = set.spec.strategy;
+  if (typeof step === "number" || /^\d+$/.test(step)) {
+    if (Number(step) >= 1 && Number(step) <= getFinalStep(set)) return Number(step);
+    return `has only ${steps.length} steps, so step ${step} does not exist`;
+  }
+  const found = steps.flatMap(({ name }, i) => name === step ? i + 1 : []);
+  if (found.length > 1) return `has several steps named "${step}": use one of the numbers ${found.join(", ")}`;
+  if (found.length === 0 && step === FINAL_STEP_NAME) return getFinalStep(set);
+  const names = [...steps.map(({ name }, i) => name ?? i + 1), FINAL_STEP_NAME];
+  return found[0] ?? `has no step "${step}": use one of ${names.join(", ")}`;
+}
+
+/** Returns a text such as `step 2 (prod)`. */
+export function describeStep(set: Pick<ReleaseSet, "spec">, step: number): string {
+  const name = step === getFinalStep(set) ? FINAL_STEP_NAME : set.spec.strategy.steps?.[step - 1]?.name;
+  return `step ${step}${name === undefined ? "" : ` (${name})`}`;
+}
+
+export function getRevision(
+  { status }: Pick<ReleaseSet, "status">,
+  id: string | undefined,
+): SetRevisionStatus | undefined {
+  return status?.revisions?.find(({ revision }) => revision === id);
+}
+
+/** Whether the set saw the first revision after the second one. One that it no longer lists is the oldest. */
+export function isNewerRevision(
+  { status }: Pick<ReleaseSet, "status">,
+  id: string | undefined,
+  other: string | undefined,
+): boolean {
+  return id !== other && id !== undefined &&
+    status?.revisions?.find(({ revision }) => revision === id || revision === other)?.revision === id;
+}
+
+/** The parts of a revision that identify it to a user. They are empty if it has no source that moves. */
+export interface RevisionSummary {
+  /** The abbreviated commit or the version of each source. */
+  version: string;
+  subject: string;
+  author: string;
+}
+
+export function summarizeRevision(set: Pick<ReleaseSet, "status">, id: string | undefined): RevisionSummary {
+  const { sources = [] } = getRevision(set, id) ?? {};
+  const versions = sources.flatMap(({ kind, revision }) => {
+    const [, name, hash] = /^(?:(.*)@)?sha\d+:([0-9a-f]+)$/.exec(revision ?? "") ?? [];
+    return (kind === "HelmRegistry" ? name : hash?.slice(0, MIN_HASH_LENGTH)) ?? revision ?? [];
+  });
+  const { subject = "", author = "" } = sources.find(({ commit }) => commit)?.commit ?? {};
+  return { version: [...new Set(versions)].join(", "), subject, author };
+}
+
+/** Returns a text such as `3c1f0a9b2d4e (4f2a9c1 "Fix the cart" by Ann)`. */
+export function describeRevision(set: Pick<ReleaseSet, "status">, id: string): string {
+  const { version, subject, author } = summarizeRevision(set, id);
+  const details = [version, subject && `"${subject}"`, author && `by ${author}`].filter(Boolean).join(" ");
+  return details ? `${id} (${details})` : id;
+}
+
+/** Whether the step runs the revision or can still get it without a pin, so that an approval or skip can take effect. */
+export function canReachStep(set: SetState, id: string, step: number): boolean {
+  const steps = listSteps(set);
+  if (id === set.status?.revision || id === steps[step - 1]?.nextRevision) return true;
+  const revision = getRevision(set, id);
+  if (set.spec.strategy.onChange !== "Queue" || !revision?.renderRef) return false;
+  return steps.slice(Math.min(revision.passedSteps, step - 1), step).every((status) => {
+    if (id === status.failedRevision) return status.retrying === true;
+    const last = status.trigger === "Pin" ? status.passedRevision : status.failedRevision ?? status.revision;
+    return !isNewerRevision(set, last, id);
+  });
+}
+
+/**
+ * Returns the revision that a rollback pins: the last one that passed before the one that runs, so that repeating the
+ * rollback goes further back. After an automatic rollback, it is the revision that the step has returned to. The result
+ * can be pinned only if it has a `renderRef`.
+ *
+ * @param step by default all steps. No step then moves forward.
+ * @param now in ms since the epoch
+ */
+export function findRollbackTarget(
+  set: SetState,
+  step: number | undefined,
+  now: number,
+): SetRevisionStatus | undefined {
+  const pins = listActivePins(set.spec, now);
+  const steps = listSteps(set).filter((status) => step === undefined ? status.ownClusters !== 0 : status.step === step);
+  const last = steps.at(-1);
+  if (!last) return undefined;
+  // The spec comes first, because the status may not show the last request yet.
+  const getPinned = (status: StepStatus): string | undefined => pins.find((pin) => pin.step === status.step)?.revision;
+  const getUndone = (status: StepStatus): string | undefined =>
+    getPinned(status) ?? (status.trigger === "Rollback" ? status.failedRevision : status.revision);
+  const { passedRevision, previousRevision } = last;
+  // The revisions between these two changed none of the step's clusters.
+  const isRedundant = (id: string): boolean =>
+    step !== undefined && previousRevision !== undefined && isNewerRevision(set, passedRevision, id) &&
+    isNewerRevision(set, id, previousRevision);
+  return set.status?.revisions?.find(({ revision: id, passedSteps }) =>
+    (id === passedRevision || id === previousRevision || passedSteps >= last.step && !isRedundant(id)) &&
+    steps.some((status) => isNewerRevision(set, getUndone(status), id)) &&
+    steps.every((status) => {
+      const current = getPinned(status) ?? status.revision;
+      return current === undefined || !isNewerRevision(set, id, current);
+    })
+  );
+}
+
+/** Returns the older revision that the step would go back to if its pin were removed or expired. */
+export function findUnpinDowngrade(set: SetState, step: number): string | undefined {
+  const { trigger, revision, passedRevision, failedRevision } = listSteps(set)[step - 1] ?? {};
+  if (trigger !== "Pin" || !isNewerRevision(set, revision, passedRevision)) return undefined;
+  const stays = getRevision(set, revision)!.passedSteps >= step - 1 && revision !== failedRevision;
+  return stays ? undefined : passedRevision;
+}
