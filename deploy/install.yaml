@@ -116,6 +116,9 @@ rules:
     resources: [releases, releaseinventories, renders, gitrepositories]
     verbs: [create, patch, delete]
   - apiGroups: [convoy.kumodo.io]
+    resources: [clusters/freeze-override]
+    verbs: [use]
+  - apiGroups: [convoy.kumodo.io]
     resources: [releases/status]
     verbs: [get, patch]
   - apiGroups: [convoy.kumodo.io]
@@ -246,11 +249,14 @@ rules:
     resources: [releases, releasesets, clusters, gitrepositories, helmregistries, ociregistries, notifications]
     verbs: [create, update, patch, delete, deletecollection]
   - apiGroups: [convoy.kumodo.io]
-    resources: [releases/sync, releases/lifecycle, releasesets/approve]
+    resources: [releases/sync, releases/lifecycle, releasesets/approve, releasesets/sync]
     verbs: [create]
   - apiGroups: [convoy.kumodo.io]
-    resources: [releases/pin, releases/mutations]
+    resources: [releases/pin, releases/mutations, releasesets/pin]
     verbs: [update, delete]
+  - apiGroups: [convoy.kumodo.io]
+    resources: [clusters/freeze-override]
+    verbs: [use]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -63,6 +63,8 @@ export interface AdmissionRequest {
   kind: string;
   resource: string;
   subresource: string;
+  /** The action subresource that was requested. It writes the object itself, so `subresource` is empty. */
+  action?: string | undefined;
   user: UserInfo;
   /** The field manager of the write. The client chooses it, so it proves no identity. */
   fieldManager?: string;

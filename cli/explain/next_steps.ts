@@ -52,6 +52,17 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
     }
     case "WaitingForSync":
       return [step("diff", "show the pending changes"), ...(next ? [sync("deploy them", "", next)] : [])];
+    case "Frozen":
+      return [
+        ...next ? [step("diff", "show the pending changes", " --to next")] : [],
+        ...next
+          ? [step("sync", "deploy them as a hotfix", ` --revision ${next.renderRef} --override-freeze REASON`)]
+          : [],
+        {
+          command: `convoy unpause cluster/${cluster.name} --freeze${flag(cluster.namespace)}`,
+          purpose: "end the freeze early",
+        },
+      ];
     case "SourceFailed":
       if (MISSING_PATH.test(condition.message)) {
         const set = release.metadata.labels?.[RELEASE_SET];

@@ -118,12 +118,14 @@ export class ClusterReconciler {
       this.#lastWrites.set(key, elapsed);
     }
     this.#emitEvents(cluster, written);
+    const deadlines = [
+      ...expiry ? [expiryWarningTime(expiry), expiry.notAfter] : [],
+      ...cluster.spec.freeze ? [Date.parse(cluster.spec.freeze.expiresAt)] : [],
+    ];
     const next = [
       // The entry is missing if the connection changed during this reconcile, which makes another probe due.
       this.#probes.get(key)?.due ?? elapsed,
-      ...(expiry ? [expiryWarningTime(expiry), expiry.notAfter] : []).filter((at) => at > now).map((at) =>
-        elapsed + at - now
-      ),
+      ...deadlines.filter((at) => at > now).map((at) => elapsed + at - now),
       written.status?.releases === referencing.length ? Infinity : countAt,
     ];
     return { after: Math.max(1000, Math.min(...next) - clock.monotonic()) };
@@ -157,6 +159,15 @@ export class ClusterReconciler {
     }
     const untracked = describeNewUntracked(before.status?.untracked, after.status?.untracked);
     if (untracked) this.deps.events.event(after, "Warning", "UntrackedObjects", untracked);
+    const [wasFrozen, frozen] = [before, after].map(({ status }) => findCondition(status?.conditions, "Frozen"));
+    if (wasFrozen?.message !== frozen?.message) {
+      this.deps.events.event(
+        after,
+        "Normal",
+        frozen ? "Frozen" : "FreezeEnded",
+        frozen?.message ?? "The freeze has ended",
+      );
+    }
     for (const type of ["Reachable", "Deleting", "CredentialsExpiring", "InClusterUnapproved"]) {
       const old = findCondition(before.status?.conditions, type);
       const current = findCondition(after.status?.conditions, type);

@@ -6,6 +6,7 @@ import {
   IN_CLUSTER_UNAPPROVED,
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
+import { describeFreeze, readFreeze } from "../../shared/api/state/mod.ts";
 import { cloneJson, equalJson } from "../../shared/base/json/mod.ts";
 import type { Condition } from "../../shared/kube/client/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
@@ -46,10 +47,11 @@ export function computeStatus(cluster: Cluster, observed: ObservedState, now: nu
   const { generation } = cluster.metadata;
   const generationField = generation === undefined ? {} : { observedGeneration: generation };
   const status: ClusterStatus = { ...cloneJson(cluster.status ?? {}), releases, ...(probe && generationField) };
+  const freeze = readFreeze(cluster, now);
   // These conditions are present only while they are True.
   let conditions = (status.conditions ?? []).filter(({ type }) =>
     (type !== "CredentialsExpiring" || expiring) && (type !== "Deleting" || deletion !== undefined) &&
-    (type !== "InClusterUnapproved" || isUnapproved(cluster))
+    (type !== "InClusterUnapproved" || isUnapproved(cluster)) && (type !== "Frozen" || freeze)
   ) as Condition[];
   const set = (type: string, value: "True" | "False", reason: string, message: string): void => {
     conditions = setCondition(conditions, { type, status: value, reason, message, ...generationField }, now);
@@ -68,6 +70,7 @@ export function computeStatus(cluster: Cluster, observed: ObservedState, now: nu
   }
   if (deletion !== undefined) set("Deleting", "True", "ReleasesRemain", deletion);
   if (isUnapproved(cluster)) set("InClusterUnapproved", "True", "InClusterUnapproved", IN_CLUSTER_UNAPPROVED);
+  if (freeze) set("Frozen", "True", "Frozen", describeFreeze(cluster.metadata.name, freeze));
   status.conditions = conditions;
   if (observed.untracked) status.untracked = observed.untracked;
   const request = cluster.metadata.annotations?.[SYNC_REQUESTED_AT];

@@ -7,16 +7,20 @@ import {
   RELEASES,
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
+import { selectMode } from "../../shared/api/state/mod.ts";
+import { equalJson } from "../../shared/base/json/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { membershipWriter } from "../../shared/status/inventory/mod.ts";
 import type { CacheStore } from "./caches/cache_store.ts";
 import { Blocked } from "./common/blocked.ts";
+import { isFrozen } from "./common/freeze.ts";
 import { getSourceObject } from "../common/source_use/mod.ts";
 import type { ReconcileContext, ReconcilerDeps } from "./context.ts";
 import { currentArtifact } from "./desired/candidates.ts";
 import { awaitsInformers, isUnchecked } from "./gates/restore.ts";
 import { withoutStaleDrift } from "./stale_results.ts";
 import { bindApproval } from "./status/approval.ts";
+import { computeFreeze } from "./status/freeze.ts";
 import { recordRequests } from "./status/requests.ts";
 import { StatusWriter } from "./common/status_writer.ts";
 
@@ -51,17 +55,28 @@ export async function load(
     healthRecoveredAt: recoveredAt ? Math.min(recoveredAt, wallTime) + now - wallTime : 0,
     inventory: () => withoutStaleDrift(deps, release, readInventory()),
   };
-  const ctx = { ...inputs, status: recordRequests(inputs) };
+  const findSource = () => currentArtifact(inputs);
+  const freeze = computeFreeze(inputs, findSource);
+  // A sync waits for the end of a freeze.
+  const isHeld = isFrozen({ freeze }) && selectMode(release) !== "Observe";
+  const current = {
+    ...inputs,
+    // Which mutations are active depends on the freeze.
+    release: freeze || release.status?.freeze ? { ...release, status: { ...release.status, freeze } } : release,
+    syncRequest: isHeld ? release.status?.handledSyncRequest : inputs.syncRequest,
+  };
+  const ctx = { ...current, status: recordRequests(current) };
   if (release.metadata.deletionTimestamp) return ctx;
   if (deps.shard) await membershipWriter.recordCluster({ writer, release, inventory: readInventory() });
-  const approved = bindApproval(ctx, () => {
-    const found = currentArtifact(ctx);
+  const approved = bindApproval({ ...ctx, syncRequest: inputs.syncRequest }, () => {
+    const found = findSource();
     return found instanceof Blocked ? undefined : found;
   });
-  if (!approved) return ctx;
-  // The approval is stored first, so that a restart cannot bind it to a later revision.
-  await ctx.statusWriter.write({ ...release.status, approval: approved.approval });
-  return { ...ctx, status: approved };
+  const isOverrideNew = freeze?.override && !equalJson(freeze.override, release.status?.freeze?.override);
+  if (!approved && !isOverrideNew) return ctx;
+  // An approval or an override is stored first, so that a restart cannot bind it to a later revision.
+  await ctx.statusWriter.write({ ...release.status, freeze, ...approved && { approval: approved.approval } });
+  return { ...ctx, status: approved ?? ctx.status };
 }
 
 /**

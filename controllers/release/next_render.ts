@@ -4,13 +4,12 @@ import { reasonHas } from "../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
-import { putRender } from "../../shared/render/pipeline/mod.ts";
+import { deleteRender, putRender } from "../../shared/render/pipeline/mod.ts";
 import { Blocked, catchTargetErrors } from "./common/blocked.ts";
 import { activePin } from "./common/queries.ts";
 import type { Uses } from "./context.ts";
 import { type CandidateContext, preferredCandidate, sourceCandidate } from "./desired/candidates.ts";
 import { handOverEarly } from "./prune/handover.ts";
-import { deleteRender } from "./retention.ts";
 import type { Rendered } from "./render/renderer.ts";
 import type { Outcome } from "./status/outcome.ts";
 
@@ -54,11 +53,13 @@ export async function reconcileNextRender(ctx: NextContext, blocked: Blocked | u
 }
 
 /**
- * Stores the upcoming Render ahead of the status write if it needs a sync or has just been approved. Its diff is then
- * available as soon as `Applied` reports it, and the approval can name it.
+ * Stores the upcoming Render ahead of the status write if it needs a sync or an override, or has just got one. Its diff
+ * is then available as soon as `Applied` reports it, and the approval or override can name it.
  */
 export async function storeReviewedRender(ctx: NextContext, blocked: Blocked | undefined): Promise<NextRender> {
-  if (!blocked || (blocked.reason !== "WaitingForSync" && !ctx.status.approval?.revision)) return {};
+  const { approval, freeze } = ctx.status;
+  const isApproved = (approval?.revision ?? freeze?.override?.revision) !== undefined;
+  if (!blocked || (blocked.reason !== "WaitingForSync" && blocked.reason !== "Frozen" && !isApproved)) return {};
   try {
     return await reconcileNextRender(ctx, blocked);
   } catch (error) {

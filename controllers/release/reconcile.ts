@@ -59,7 +59,8 @@ export class ReleaseReconciler {
     // Renders are stored and deleted last, so that a failure here cannot delay the status.
     await retainRenders({ ...ctx, status }, outcome.blocked);
     await finishCatchUp({ ...ctx, status }, outcome);
-    return earliestRequeue(requeueAfter, writeDelay, msUntilExpiry(ctx.release, ctx.wallTime));
+    const untilFreezeEnd = status.freeze && Date.parse(status.freeze.expiresAt) - ctx.wallTime;
+    return earliestRequeue(requeueAfter, writeDelay, msUntilExpiry(ctx.release, ctx.wallTime), untilFreezeEnd);
   }
 
   #forget(key: string): undefined {

@@ -1,17 +1,8 @@
 /** Applies the retention policy by deleting expired Renders. @module */
-import {
-  durationMs,
-  type Release,
-  type ReleaseStatus,
-  type Render,
-  type RenderRow,
-  RENDERS,
-} from "../../shared/api/mod.ts";
-import type { KubeClient } from "../../shared/kube/client/mod.ts";
-import { CHUNK_CHARACTERS } from "../../shared/render/pipeline/mod.ts";
+import { durationMs, type Release, type ReleaseStatus, type RenderRow } from "../../shared/api/mod.ts";
+import { deleteRender } from "../../shared/render/pipeline/mod.ts";
 import { managedEntries } from "../../shared/status/inventory/mod.ts";
 import type { Uses } from "./context.ts";
-import { ignoreNotFound } from "../common/mod.ts";
 
 /**
  * Returns the names of the Renders that are exempt from the retention policy: the applied one, the active one, the
@@ -38,31 +29,14 @@ export function splitRenders(
   now: number,
 ): { keep: RenderRow[]; drop: RenderRow[] } {
   const oldest = policy.maxAge === undefined ? -Infinity : now - durationMs(policy.maxAge);
-  const keep: RenderRow[] = [], drop: RenderRow[] = [];
+  const keep: RenderRow[] = [];
+  const drop: RenderRow[] = [];
   rows.forEach((row, i) => {
     const inCount = rows.length - i <= policy.count;
     const inAge = Date.parse(row.time) >= oldest;
     (protectedRefs.has(row.renderRef) || (inCount && inAge) ? keep : drop).push(row);
   });
   return { keep, drop };
-}
-
-/**
- * Deletes a Render, starting with chunk 0 so that readers never see a partial one.
- * Also completes a deletion that was interrupted.
- */
-export async function deleteRender(
-  client: KubeClient,
-  namespace: string,
-  { renderRef, size }: Pick<RenderRow, "renderRef" | "size">,
-): Promise<void> {
-  const first = await ignoreNotFound(client.get<Render>(RENDERS, { namespace, name: renderRef }));
-  // If chunk 0 is already deleted, estimate an upper bound for the chunk count from the size after gzip and base64.
-  const chunks = first ? first.spec.chunks : Math.ceil((size * 1.001 + 100) * 4 / 3 / CHUNK_CHARACTERS);
-  for (let chunk = 0; chunk < chunks; chunk++) {
-    const name = chunk === 0 ? renderRef : `${renderRef}.${chunk}`;
-    await ignoreNotFound(client.delete(RENDERS, { namespace, name }));
-  }
 }
 
 /**

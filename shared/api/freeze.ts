@@ -3,7 +3,7 @@ import * as z from "zod";
 import { atomicList, int, time } from "./common_schemas.ts";
 import { forbidPattern, text } from "./rules.ts";
 
-const requiredText = (max: number) => text(max, forbidPattern("^\\s*$", "must not be empty"));
+const requiredText = (max: number) => text(max, forbidPattern("^ *$", "must not be empty"));
 
 export const freeze = z.object({
   reason: requiredText(1024).describe("Reason for the freeze."),
@@ -28,6 +28,9 @@ export const freezeStatus = z.object({
   expiresAt: time().describe("Time when the freeze ends."),
   by: z.string().optional().describe("The user who last changed the freeze."),
   at: time().optional().describe("Time when the freeze started."),
+  continuesRollout: z.boolean().optional().describe(
+    "Whether the last rollout may finish, because it was running when the freeze started or has overridden it.",
+  ),
   override: z.object({
     generation: int(1).describe("The generation that is covered."),
     request: z.string().optional().describe("Value of the sync-requested-at annotation that is covered."),
@@ -38,6 +41,7 @@ export const freezeStatus = z.object({
 }).optional().describe("The freeze of the Cluster, while it lasts.");
 
 export const recordedOverrides = atomicList(z.object({
+  id: z.string().describe("ID of the request."),
   reason: z.string().describe("Reason for the override."),
   by: z.string().optional().describe("The user who made the request."),
   at: time().optional().describe("Time of the request."),

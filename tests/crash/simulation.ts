@@ -4,6 +4,7 @@
  * @module
  */
 import { servedKinds } from "../../apiserver/mod.ts";
+import { openAdmission } from "../../apiserver/convoy/admission/mod.ts";
 import { clusterRole } from "../../controllers/cluster/mod.ts";
 import { releaseRole } from "../../controllers/release/mod.ts";
 import { driftRole } from "../../observer/drift/mod.ts";
@@ -71,6 +72,10 @@ export interface SimulationOptions {
   inOneProcess?: boolean;
   /** Sends and requires heartbeats. They are never idle, so use {@link Simulation.runFor}. */
   withHeartbeats?: boolean;
+  /** Admits writes as a real server does, which records their users. Every user has every permission. */
+  withAdmission?: boolean;
+  /** Runs in the manager's process in addition to the Cluster and Release controllers. */
+  extraRoles?: readonly Role[];
 }
 
 export class Simulation {
@@ -85,6 +90,7 @@ export class Simulation {
   readonly targetClient: KubeClient;
   readonly invariants = new InvariantChecker(SECRET_VALUE, () => this.injector.phase);
   readonly #api;
+  #admission: Awaited<ReturnType<typeof openAdmission>> | undefined;
   /** The target cluster. */
   cluster: SimCluster;
   readonly #processes = new Map<string, ConvoyProcess>();
@@ -104,7 +110,12 @@ export class Simulation {
     const phase = () => this.injector.phase;
     this.convoy = new StoreRecorder(new MemoryStorage({ ...HISTORY, clock }), phase);
     this.target = new StoreRecorder(new MemoryStorage({ ...HISTORY, clock }), phase);
-    this.#api = createApiHandler({ kinds: servedKinds(), storage: this.convoy.storage, clock });
+    this.#api = createApiHandler({
+      kinds: servedKinds(),
+      storage: this.convoy.storage,
+      clock,
+      ...options.withAdmission && { admit: (...write) => this.#admission!.admit(...write) },
+    });
     this.cluster = this.#createCluster();
     const stop = this.#stopManager;
     this.client = restartingClient(createKubeClient(inProcessTransport(this.#api, ADMIN), { clock }), stop);
@@ -146,6 +157,10 @@ export class Simulation {
   static async start(options: SimulationOptions = {}): Promise<Simulation> {
     const simulation = new Simulation(options);
     options.onStart?.(simulation);
+    if (options.withAdmission) {
+      const { convoy: { storage }, clock, logs: { logger } } = simulation;
+      simulation.#admission = await openAdmission({ storage, clock, logger });
+    }
     await simulation.convoy.start((event) => {
       simulation.invariants.onConvoy(event);
       simulation.#countScanWrite(event);
@@ -188,7 +203,7 @@ export class Simulation {
     const { clock, injector: tap, artifacts, options } = this;
     const process = new ConvoyProcess({
       name,
-      roles: ROLES[name]!,
+      roles: [...ROLES[name] ?? [], ...name === "manager" ? options.extraRoles ?? [] : []],
       clock,
       injector: tap,
       artifacts,
@@ -362,6 +377,7 @@ export class Simulation {
     this.client.close();
     this.targetClient.close();
     await this.#api.close();
+    await this.#admission?.close();
     await this.cluster.close();
     await this.convoy.storage.close();
   }

@@ -25,8 +25,10 @@ const VIEWABLE = [
 const ACTION_RULES: JsonObject[] = [
   convoy(["releases/sync", "releases/lifecycle"], ["create"]),
   convoy(["releases/pin", "releases/mutations"], ["update", "delete"]),
-  convoy(["releasesets/approve"], ["create"]),
+  convoy(["releasesets/approve", "releasesets/sync"], ["create"]),
+  convoy(["releasesets/pin"], ["update", "delete"]),
 ];
+const OVERRIDE_FREEZE = convoy(["clusters/freeze-override"], ["use"]);
 const EVENTS = core(["events"], ["create", "patch", "update"]);
 const LEASES = leases([...READ, "create", "update", "patch"]);
 /** For Releases with `spec.hub`. The drift loop sends its dry runs as the same ServiceAccount. */
@@ -100,6 +102,8 @@ const CONTROLLER_MANAGER: JsonObject[] = [
   convoy(["releases/status"], ["get", "patch"]),
   // The ReleaseSet controller applies Releases and can delete those of clusters that are no longer selected.
   convoy(["releases"], ["create", "patch", "delete"]),
+  // For the pins of a ReleaseSet, whose authors need the same permission.
+  OVERRIDE_FREEZE,
   convoy(["releasesets", "healthrules", "grants"], READ),
   // The ReleaseSet controller creates a pinned GitRepository for each commit that it rolls out.
   convoy(["gitrepositories"], ["create", "patch", "delete"]),
@@ -190,6 +194,8 @@ export const CLUSTER_ROLES: readonly JsonObject[] = [
     convoy(["renders"], READ),
     convoy(["releases/render", "releases/diff"], ["get"]),
     ...ACTION_RULES,
+    // A user who may edit a Cluster could also end its freeze.
+    OVERRIDE_FREEZE,
   ], { [aggregationLabel("edit")]: "true" }),
   clusterRole("convoy:aggregate-to-view", [
     convoy(VIEWABLE, READ),

@@ -28,7 +28,7 @@ export async function runAction(
     body: text === "" ? undefined : parseActionBody(text, request.headers["content-type"]),
     user: request.user,
     now: host.clock.now(),
-    modify: (change) => modify(host, req, change),
+    modify: (change) => modify(host, { ...req, action: name }, change),
   });
   return jsonResponse(action.code ?? 200, result);
 }

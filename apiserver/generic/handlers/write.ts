@@ -51,6 +51,8 @@ export interface WriteRequest {
   namespace: string;
   name: string;
   subresource: string;
+  /** The action subresource that makes this write to the object itself. */
+  action?: string;
   user: UserInfo;
   query: WriteQuery;
   /** The field manager recorded for writes other than server-side apply. */
@@ -99,6 +101,7 @@ function buildAdmissionRequest(
     kind: kind.def.kind,
     resource: kind.def.plural,
     subresource: req.subresource,
+    action: req.action,
     user: req.user,
     fieldManager: req.manager,
     isManifest: req.isManifest,

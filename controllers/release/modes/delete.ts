@@ -25,6 +25,7 @@ import { toObjectKey } from "../common/object_key.ts";
 import { earliestRequeue, POLL_MS } from "../common/requeue.ts";
 import type { TargetDeps, Uses } from "../context.ts";
 import { checkDependents, checkHigherWaves } from "../gates/deletion_order.ts";
+import { checkFrozenUninstall } from "../gates/freeze.ts";
 import type { Gate } from "../gates/gate.ts";
 import { checkDeletion } from "../gates/restore.ts";
 import { loadDeleteHooks } from "../hooks/uninstall.ts";
@@ -44,7 +45,12 @@ export const deleteMode: Mode<Release> = {
     return Promise.resolve({ subject: ctx.release });
   },
 
-  gates: [checkDeletion, whileUninstalling(checkHigherWaves), whileUninstalling(checkDependents)],
+  gates: [
+    checkDeletion,
+    whileUninstalling(checkFrozenUninstall),
+    whileUninstalling(checkHigherWaves),
+    whileUninstalling(checkDependents),
+  ],
 
   async act(ctx, decision) {
     if (decision.blocked?.reason === "RestoreBlocked") return { blocked: decision.blocked };
@@ -54,7 +60,7 @@ export const deleteMode: Mode<Release> = {
   },
 };
 
-/** The order between Releases matters only while objects have to be deleted. */
+/** A freeze and the order between Releases matter only while objects have to be deleted. */
 function whileUninstalling(gate: Gate<Release>): Gate<Release> {
   return (ctx, release) => isOrphaned(release) || ctx.pruneCache.isUninstalled ? undefined : gate(ctx, release);
 }
@@ -67,6 +73,7 @@ function describeDelay({ release, now, pruneCache }: FinalizeContext, blocked: B
   const remaining = deletionTimeout ? startedAt + durationMs(deletionTimeout) - now : Infinity;
   const withHint =
     `${message}. To keep the remaining objects, annotate the Release ${DELETION_POLICY_ANNOTATION}=Orphan`;
+  if (reason === "Frozen") return new Blocked(reason, withHint);
   if (remaining <= 0) {
     return new Blocked(
       "DeletionFailed",

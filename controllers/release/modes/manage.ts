@@ -6,6 +6,7 @@ import type { ReconcileContext } from "../context.ts";
 import { computeWarnings } from "../desired/ineffective_settings.ts";
 import { selectBlocked } from "../desired/rollback.ts";
 import { type DesiredState, isSettled, selectRender, type SettledState } from "../desired/select_render.ts";
+import { checkFreeze } from "../gates/freeze.ts";
 import type { Gate } from "../gates/gate.ts";
 import { checkGrantedObjects } from "../gates/granted_objects.ts";
 import { checkHubObjects } from "../gates/hub_objects.ts";
@@ -45,6 +46,7 @@ export const manageMode: Mode<Subject> = {
     unlessSettled(({ release }, { objects, cluster }) => checkHubObjects(objects, release, !!cluster.target.grant)),
     unlessSettled(({ release }, { objects, cluster }) => checkGrantedObjects(objects, release, cluster.target)),
     unlessSettled((ctx, { rendered }) => checkApproval(ctx, rendered)),
+    unlessSettled(checkFreeze),
     unlessSettled(checkPredecessors),
     unlessSettled(checkRollout),
   ],

@@ -8,6 +8,7 @@ import {
 } from "../../../shared/status/inventory/mod.ts";
 import { Blocked, catchTargetErrors } from "../common/blocked.ts";
 import type { Uses } from "../context.ts";
+import { checkFrozenUninstall } from "../gates/freeze.ts";
 import { checkRetirement } from "../gates/restore.ts";
 import { writeRecords } from "../hooks/context.ts";
 import { loadDeleteHooks } from "../hooks/uninstall.ts";
@@ -18,7 +19,7 @@ import type { Mode } from "./mode.ts";
 
 export const retireMode: Mode<ConnectedCluster> = {
   select: async (ctx) => ({ subject: await checkPreconditions(ctx) }),
-  gates: [checkRetirement],
+  gates: [checkRetirement, checkFrozenUninstall],
   async act(ctx, { subject, blocked }) {
     if (!subject) return { blocked };
     const outcome = await catchTargetErrors(ctx.release, () => retire({ ...ctx, target: subject.target }));

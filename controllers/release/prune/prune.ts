@@ -8,6 +8,7 @@ import { objectCounter } from "../common/metrics.ts";
 import { deletionPollDelay, earliestRequeue, requeueDelay } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
+import { isPruneFrozen } from "../common/freeze.ts";
 import { formatCount, loadLastManifests } from "../../common/mod.ts";
 import { checkFleetLimit, isFleetObject } from "./fleet_limit.ts";
 import { decideHandovers, describeWaits, handOver } from "./handover.ts";
@@ -54,8 +55,9 @@ export async function prune(
       "Fix the source, or set spec.allowEmpty: true to delete them and any data in them";
     return { removed: new Set(), pending: [], held: [], blocked: { reason: "EmptyRender", message } };
   }
-  if (!canCheckPeers(rendered)) {
-    const text = `${formatList(stale.map(formatObjectRef))}, once a commit can be rolled out again`;
+  if (isPruneFrozen(ctx.status) || !canCheckPeers(rendered)) {
+    const when = isPruneFrozen(ctx.status) ? "the freeze has ended" : "a commit can be rolled out again";
+    const text = `${formatList(stale.map(formatObjectRef))}, once ${when}`;
     return { removed: new Set(), pending: [], held: [text] };
   }
   const entries = stale.filter((entry) => !handoverErrors.has(entryId(entry)));

@@ -39,9 +39,13 @@ const SCALED_KINDS = new Set([
   "argoproj.io/Rollout",
 ]);
 
-/** Returns the mutations that have not expired at `now` (ms since the epoch). */
-export function activeMutations({ spec }: Pick<Release, "spec">, now: number): readonly Mutation[] {
-  return (spec.mutations ?? []).filter((m) => m.expiresAt === undefined || Date.parse(m.expiresAt) > now);
+/** Returns the mutations that have not expired at `now` (ms since the epoch). An applied one outlasts a freeze. */
+export function activeMutations({ spec, status }: Pick<Release, "spec" | "status">, now: number): readonly Mutation[] {
+  const frozen = status?.freeze && Date.parse(status.freeze.expiresAt) > now ? status.mutations ?? [] : [];
+  return (spec.mutations ?? []).filter(({ name, expiresAt }) =>
+    expiresAt === undefined || Date.parse(expiresAt) > now ||
+    frozen.some((applied) => applied.name === name && applied.expiresAt === expiresAt)
+  );
 }
 
 /** Returns the milliseconds until the Release's pin or next mutation expires, or Infinity if none will. */

@@ -10,6 +10,7 @@ import type { Uses } from "../../context.ts";
 import type { ApplyItem } from "../../desired/items.ts";
 import { loadLastManifests } from "../../../common/mod.ts";
 import { decideHandovers } from "../handover.ts";
+import { isPruneFrozen } from "../../common/freeze.ts";
 import { canCheckPeers, checkPruneLimit, type PruneContext, type StaleObjects } from "../prune.ts";
 import { locateEntry, previewRemoval, removeEntries, type RemoveOptions } from "../remove.ts";
 import { findQuotaBlockers } from "./quota.ts";
@@ -36,6 +37,7 @@ export async function pruneBlockers(
   const { release, pruneCache, applyCache } = ctx;
   const entries = stale.entries.filter((entry) => !stale.handoverErrors.has(entryId(entry)));
   if (entries.length === 0 || !release.spec.prune || !canCheckPeers(ctx.rendered)) return undefined;
+  if (isPruneFrozen(ctx.status)) return undefined;
   const ids = new Set(awaited.map(entryId));
   const reader = new ClusterReader(ctx.target, ctx.signal);
   const blocked = new Map<ApplyItem, ManagedEntry[]>();

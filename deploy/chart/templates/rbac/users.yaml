@@ -37,11 +37,14 @@ rules:
     resources: [releases, releasesets, clusters, gitrepositories, helmregistries, ociregistries, notifications]
     verbs: [create, update, patch, delete, deletecollection]
   - apiGroups: [convoy.kumodo.io]
-    resources: [releases/sync, releases/lifecycle, releasesets/approve]
+    resources: [releases/sync, releases/lifecycle, releasesets/approve, releasesets/sync]
     verbs: [create]
   - apiGroups: [convoy.kumodo.io]
-    resources: [releases/pin, releases/mutations]
+    resources: [releases/pin, releases/mutations, releasesets/pin]
     verbs: [update, delete]
+  - apiGroups: [convoy.kumodo.io]
+    resources: [clusters/freeze-override]
+    verbs: [use]
   {{- end }}
 {{- end }}
 ---

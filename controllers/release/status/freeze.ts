@@ -1,0 +1,128 @@
+/** Maintains `status.freeze`, which includes what an override covers. See docs/freezes.md. @module */
+import {
+  activeRender,
+  clusterKey,
+  getClusterAccess,
+  getRestoreState,
+  isHubOnly,
+  isRenderName,
+  matchesRevision,
+  RELEASE_SET,
+  type ReleaseSpec,
+  type ReleaseStatus,
+  SYNC_REQUESTED_AT,
+} from "../../../shared/api/mod.ts";
+import { readFreeze, reasonHas } from "../../../shared/api/state/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { Blocked } from "../common/blocked.ts";
+import { isFrozen } from "../common/freeze.ts";
+import { activePin, isSyncRequested, rolloutStatus } from "../common/queries.ts";
+import type { Uses } from "../context.ts";
+import { findPinnedRender } from "../desired/pin.ts";
+import type { FoundSource } from "../render/source.ts";
+import type { StatusBuilder } from "./builder.ts";
+import type { Outcome } from "./outcome.ts";
+
+type Coverage = NonNullable<NonNullable<ReleaseStatus["freeze"]>["override"]>;
+type HistoryEntry = NonNullable<ReleaseStatus["history"]>[number];
+type OverrideRecord = NonNullable<HistoryEntry["freezeOverrides"]>[number];
+type FreezeInputs = Uses<"release" | "clusters" | "listGrants" | "wallTime" | "syncRequest">;
+type FindSource = () => FoundSource | Blocked;
+
+const MAX_RECORDED = 5;
+
+/** Returns the value for `status.freeze`. A Release that may not use the Cluster learns nothing about it. */
+export function computeFreeze(inputs: FreezeInputs, findSource: FindSource): ReleaseStatus["freeze"] {
+  const { release, clusters, listGrants, wallTime } = inputs;
+  const { status = {} } = release;
+  const cluster = isHubOnly(release) ? undefined : clusters.get(clusterKey(release));
+  const freeze = readFreeze(cluster, wallTime);
+  if (!freeze || getClusterAccess(listGrants, release, cluster).denied) return undefined;
+  const isKnown = status.freeze !== undefined && status.freeze.at === freeze.at;
+  const continuesRollout = isKnown ? status.freeze!.continuesRollout : isRolloutRunning(status);
+  const isForEarlierFreeze = Date.parse(release.spec.freezeOverride?.at ?? "") < Date.parse(freeze.at ?? "");
+  const override = isForEarlierFreeze ? undefined : bindOverride(inputs, findSource);
+  return { ...freeze, ...continuesRollout && { continuesRollout }, ...override && { override } };
+}
+
+function isRolloutRunning(status: ReleaseStatus): boolean {
+  const { history, remediation, interruptedBy } = status;
+  if (interruptedBy) return interruptedBy === "Remediation";
+  const isScheduled = (remediation?.nextRetryAt ?? remediation?.rollbackAt) !== undefined;
+  return isScheduled || (Boolean(history?.length) && rolloutStatus(status) === "Unknown");
+}
+
+/** Binds a new override to what the Release would deploy, after the fetch that was requested with it. */
+function bindOverride(inputs: FreezeInputs, findSource: FindSource): Coverage | undefined {
+  const { release: { metadata: { generation, annotations }, spec, status }, syncRequest } = inputs;
+  if (!generation || spec.freezeOverride?.generation !== generation) return undefined;
+  const request = annotations?.[SYNC_REQUESTED_AT];
+  const stored = status?.freeze?.override;
+  // A later sync request ends the override.
+  if (stored?.generation === generation) return stored.request === request ? stored : { generation };
+  // The binding is lost if the Release has no access to its Cluster for a while.
+  const record = describeOverride(spec.freezeOverride);
+  if (status?.history?.some((entry) => isRecorded(entry, record))) return { generation };
+  const target = request === syncRequest ? selectTarget(inputs, findSource) : undefined;
+  return target && { generation, ...request && { request }, ...target };
+}
+
+/** Returns undefined while the source may still deliver the revision. */
+function selectTarget(
+  { release, wallTime, syncRequest }: FreezeInputs,
+  findSource: FindSource,
+): Omit<Coverage, "generation"> | undefined {
+  const { metadata, spec, status = {} } = release;
+  const expected = spec.freezeOverride!.revision;
+  const onlyActive = { renderRef: activeRender(status)?.renderRef ?? "" };
+  if (expected && isRenderName(expected)) return { renderRef: expected };
+  if (metadata.deletionTimestamp || spec.desiredState === "Retired") return onlyActive;
+  const pin = activePin(release, wallTime);
+  if (pin) {
+    const row = findPinnedRender(pin, status);
+    const isExpected = !(row instanceof Blocked) && (!expected || matchesRevision(row.revision, expected));
+    return isExpected ? { renderRef: row.renderRef } : onlyActive;
+  }
+  const found = findSource();
+  // The fetch of a sync is final. Otherwise it is safe to wait for a revision that the request or a ReleaseSet has named.
+  const isNamed = expected !== undefined || metadata.labels?.[RELEASE_SET] !== undefined;
+  const unavailable = isNamed && !isSyncRequested({ status, syncRequest }) ? undefined : onlyActive;
+  if (found instanceof Blocked) return found.reason === "Progressing" ? undefined : unavailable;
+  const { revision } = found.artifact;
+  const valuesRevision = found.values?.revision;
+  if (expected && ![revision, valuesRevision].some((one) => matchesRevision(one, expected))) return unavailable;
+  // A request in a backup was made for what was newest then.
+  if (!expected && getRestoreState(release)) return onlyActive;
+  return { revision, ...valuesRevision && { valuesRevision } };
+}
+
+/**
+ * Narrows an override to the Render of its revision once that is known, and lists the override in the history.
+ * @param hasOpenedRollout whether this reconcile has started a rollout
+ */
+export function recordFreeze({ release, status }: StatusBuilder, outcome: Outcome, hasOpenedRollout: boolean): void {
+  if (status.freeze && hasOpenedRollout) status.freeze = { ...status.freeze, continuesRollout: true };
+  const { freeze, history = [] } = status;
+  if (!freeze?.override || isFrozen(status)) return;
+  const { blocked, sourceRender, started, retirement } = outcome;
+  const { revision, valuesRevision, ...rest } = freeze.override;
+  if (revision !== undefined && (sourceRender || reasonHas(blocked?.reason, "endsApproval"))) {
+    const isCovered = sourceRender?.revision === revision && sourceRender.valuesRevision === valuesRevision;
+    const renderRef = (isCovered ? sourceRender : activeRender(status))?.renderRef ?? "";
+    status.freeze = { ...freeze, override: { ...rest, renderRef } };
+  }
+  const last = history.at(-1);
+  if (!last || !(started || retirement)) return;
+  const record = describeOverride(release.spec.freezeOverride!);
+  if (isRecorded(last, record)) return;
+  const freezeOverrides = [...last.freezeOverrides ?? [], record].slice(-MAX_RECORDED);
+  status.history = history.with(-1, { ...last, freezeOverrides });
+}
+
+function describeOverride({ id, reason, by, at }: NonNullable<ReleaseSpec["freezeOverride"]>): OverrideRecord {
+  return { id, reason, ...by && { by }, ...at && { at } };
+}
+
+function isRecorded({ freezeOverrides = [] }: HistoryEntry, record: OverrideRecord): boolean {
+  return freezeOverrides.some((other) => equalJson(other, record));
+}
