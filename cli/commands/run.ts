@@ -78,7 +78,7 @@ export function addRun(program: Command, print: Print): void {
     .option("--allow-file-repositories", "allow GitRepositories to read local repositories through file:// URLs")
     .option(
       "--notification-hosts <hosts>",
-      'comma-separated hosts that Notifications may call, each HOST, *.DOMAIN, HOST:PORT or http://HOST:PORT, or "none" ' +
+      'comma-separated hosts that Notifications and checks may call, each HOST, *.DOMAIN, HOST:PORT or http://HOST:PORT, or "none" ' +
         `(default: ${DEFAULT_NOTIFICATION_HOSTS.join(", ")})`,
     )
     .option("--log-format <format>", "log format: text or json", "text")

@@ -71,7 +71,7 @@ credentialPlugins:
   image: ""
 
 notifications:
-  # The hosts that Notifications may call: HOST, *.DOMAIN, HOST:PORT or http://HOST:PORT. See docs/notifications.md.
+  # The hosts that Notifications and checks may call: HOST, *.DOMAIN, HOST:PORT or http://HOST:PORT. See docs/notifications.md.
   allowedHosts:
     - hooks.slack.com
     - "*.environment.api.powerplatform.com"
