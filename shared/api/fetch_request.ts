@@ -48,6 +48,15 @@ export function pendingSetFetch({ metadata: { annotations }, status }: ReleaseSe
   return request === annotations?.[SYNC_REQUESTED_AT] && request !== status?.lastSyncRequest ? request : undefined;
 }
 
+/** Annotation of a ReleaseSet. If it equals the sync request, that request only fetches and retries nothing. */
+export const FETCH_ONLY_REQUEST = "convoy.kumodo.io/fetch-only-request";
+
+/** Whether the set's unhandled sync request also retries a revision that was rolled back, or a failed check. */
+export function isRetryPending({ metadata: { annotations }, status }: ReleaseSet): boolean {
+  const request = annotations?.[SYNC_REQUESTED_AT];
+  return !!request && request !== status?.lastSyncRequest && request !== annotations?.[FETCH_ONLY_REQUEST];
+}
+
 /** A repository, or one artifact of a registry, that the sync request of a set fetches. */
 export interface SetFetch {
   /** What the source lists in `status.handledSyncRequests`. */

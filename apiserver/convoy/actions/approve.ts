@@ -1,26 +1,20 @@
 /** The `releasesets/approve` subresource, which approves or skips a step, waives a check, or confirms deletions. @module */
 import type { ReleaseSet } from "../../../shared/api/mod.ts";
 import {
-  canReachStep,
-  describeStep,
+  type ApprovalRequest,
   findApproval,
   findSkip,
-  getFinalStep,
   getRevision,
-  listActivePins,
-  listSteps,
+  selectApproval,
   type StepApproval,
+  type StepRevision,
 } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { ActionHandler } from "../../generic/mod.ts";
 import { type FieldReader, readBody } from "./body.ts";
-import { readStep, resolveStep, setConflict } from "./set_step.ts";
+import { readStep, setConflict } from "./set_step.ts";
 
-interface ApproveRequest {
-  step: number | string | undefined;
-  revision: string | undefined;
-  skip: boolean | undefined;
-  waive: string | undefined;
+interface ApproveRequest extends ApprovalRequest {
   deletion: "confirm" | undefined;
   id: string | undefined;
   reason: string | undefined;
@@ -43,9 +37,11 @@ export const approve: ActionHandler = {
     const author: Author = { by: ctx.user.name, at: rfc3339(ctx.now), ...reason !== undefined && { reason } };
     return ctx.modify((object) => {
       const set = object as unknown as ReleaseSet;
-      if (request.deletion) approveDeletion(set, request.id, author);
-      else if (request.skip || request.waive !== undefined) skipStep(set, request, author, ctx.now);
-      else approveStep(set, request, author);
+      if (request.deletion) return approveDeletion(set, request.id, author);
+      const target = selectApproval(set, request, ctx.now);
+      if (typeof target === "string") throw setConflict(set, target);
+      if (request.skip || request.waive !== undefined) skipStep(set, target, request.waive, author);
+      else approveStep(set, target, author);
     });
   },
 };
@@ -79,27 +75,10 @@ function approveDeletion(set: ReleaseSet, expected: string | undefined, author: 
   if (approvals?.deletion?.id !== id) set.spec.approvals = { ...approvals, deletion: { id, ...author } };
 }
 
-function approveStep(set: ReleaseSet, request: ApproveRequest, author: Author): void {
-  const { spec, status } = set;
-  const steps = listSteps(set);
-  const waiting = steps.filter(({ state }) => state === "WaitingForApproval");
-  if (request.step === undefined && waiting.length === 0) {
-    const last = spec.approvals?.step;
-    if (request.revision !== undefined) requireReachable(set, request.revision, last?.step ?? 1);
-    if (last && last.revision === (request.revision ?? status?.revision)) return;
-    throw setConflict(set, "has no step waiting for approval");
-  }
-  const reviewed = waiting.filter(({ nextRevision }) => nextRevision === request.revision);
-  const step = request.step === undefined
-    ? selectOnly(set, (reviewed.length > 0 ? reviewed : waiting).map(({ step }) => step), "waiting for approval")
-    : resolveStep(set, request.step);
-  if (step === getFinalStep(set)) throw setConflict(set, `has only ${step - 1} steps, so step ${step} does not exist`);
-  const revision = request.revision ?? steps[step - 1]?.nextRevision ??
-    waiting.findLast((earlier) => earlier.step < step)?.nextRevision ?? status?.revision;
-  requireReachable(set, revision, step);
-
+function approveStep(set: ReleaseSet, { step, revision }: StepRevision, author: Author): void {
+  const { spec } = set;
   const passedSteps = getRevision(set, revision)?.passedSteps ?? 0;
-  const covered = spec.strategy.steps!.flatMap(({ approval }, i) =>
+  const covered = (spec.strategy.steps ?? []).flatMap(({ approval }, i) =>
     i + 1 === step || (i >= passedSteps && i + 1 < step && approval === "Required") ? i + 1 : []
   );
   const missing = covered.filter((number) => !findApproval(spec, number, revision));
@@ -114,29 +93,12 @@ function approveStep(set: ReleaseSet, request: ApproveRequest, author: Author): 
   };
 }
 
-function skipStep(set: ReleaseSet, request: ApproveRequest, author: Author, now: number): void {
-  const { spec, status } = set;
-  const { waive: check } = request;
-  const findCheck = (step: number) => spec.strategy.steps?.[step - 1]?.checks?.find(({ name }) => name === check);
-  const steps = listSteps(set);
-  const candidates = steps.filter(({ step }) => check === undefined || findCheck(step));
-  const active = candidates.filter(({ state }) => !["Pending", "Done", "Pinned"].includes(state));
-  const step = request.step !== undefined ? resolveStep(set, request.step) : selectOnly(
-    set,
-    (check !== undefined && active.length === 0 ? candidates : active).map(({ step }) => step),
-    check === undefined ? "in progress" : `with the check "${check}"`,
-  );
-  if (check !== undefined && !findCheck(step)) {
-    throw setConflict(set, `has no check "${check}" in ${describeStep(set, step)}`);
-  }
-  if (listActivePins(spec, now).some((pin) => pin.step === step)) {
-    throw setConflict(set, `has a pin on ${describeStep(set, step)}, which promotes nothing: remove the pin first`);
-  }
-  const { state = "Pending", revision: running, nextRevision, failedRevision, passed } = steps[step - 1] ?? {};
-  const current = state === "RolledBack" ? failedRevision : state === "Pending" ? undefined : running;
-  const isSoaking = findCheck(step)?.when === "Soak" && !passed && steps[step - 1]?.trigger === "Promotion";
-  const revision = request.revision ?? (isSoaking ? current : undefined) ?? nextRevision ?? current ?? status?.revision;
-  requireReachable(set, revision, step);
+function skipStep(
+  { spec }: ReleaseSet,
+  { step, revision }: StepRevision,
+  check: string | undefined,
+  author: Author,
+): void {
   if (findSkip(spec, step, revision, check)) return;
   // The waivers of checks that no longer exist are dropped, which keeps the list within its limit.
   const others = (spec.approvals?.skips ?? []).filter((skip) =>
@@ -144,20 +106,4 @@ function skipStep(set: ReleaseSet, request: ApproveRequest, author: Author, now:
     (skip.check === undefined || spec.strategy.steps?.[skip.step - 1]?.checks?.some(({ name }) => name === skip.check))
   );
   spec.approvals = { ...spec.approvals, skips: [...others, { step, revision, ...check && { check }, ...author }] };
-}
-
-/** @throws StatusError 409 unless there is exactly one step */
-function selectOnly(set: ReleaseSet, steps: readonly number[], qualifier: string): number {
-  if (steps.length === 1) return steps[0]!;
-  if (steps.length === 0) throw setConflict(set, `has no step ${qualifier}`);
-  const names = steps.map((step) => describeStep(set, step)).join(", ");
-  throw setConflict(set, `has several steps ${qualifier}: ${names}; name one of them`);
-}
-
-/** @throws StatusError 409 if the step will never get the revision */
-function requireReachable(set: ReleaseSet, revision: string | undefined, step: number): asserts revision is string {
-  if (revision === undefined) throw setConflict(set, "has no revision yet");
-  if (canReachStep(set, revision, step)) return;
-  const next = listSteps(set)[step - 1]?.nextRevision ?? set.status?.revision ?? "";
-  throw setConflict(set, `is rolling out revision "${next}", not "${revision}"; review it before approving`);
 }

@@ -12,3 +12,4 @@ export * from "./promotion.ts";
 export * from "./questions.ts";
 export * from "./release_state.ts";
 export * from "./set_actions.ts";
+export * from "./set_approval.ts";

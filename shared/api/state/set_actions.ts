@@ -1,8 +1,9 @@
 /** Decides what an approval, a rollback or the removal of a pin means for the steps of a ReleaseSet. @module */
+import { SET_NEXT, SET_ROLLOUT } from "../metadata_keys.ts";
 import type { SetRevisionStatus, StepStatus } from "../release_set_status.ts";
 import { MIN_HASH_LENGTH } from "../revision.ts";
-import type { ReleaseSet } from "../types.ts";
-import { listActivePins, listSteps } from "./promotion.ts";
+import type { Release, ReleaseSet } from "../types.ts";
+import { listActivePins, listSteps, parseStepRevision } from "./promotion.ts";
 
 type SetState = Pick<ReleaseSet, "spec" | "status">;
 
@@ -32,6 +33,13 @@ export function findStep(set: Pick<ReleaseSet, "spec">, step: number | string): 
 export function describeStep(set: Pick<ReleaseSet, "spec">, step: number): string {
   const name = step === getFinalStep(set) ? FINAL_STEP_NAME : set.spec.strategy.steps?.[step - 1]?.name;
   return `step ${step}${name === undefined ? "" : ` (${name})`}`;
+}
+
+/** Returns the step that a Release of the set belongs to, as far as the status and the Release's annotations show it. */
+export function findReleaseStep(set: Pick<ReleaseSet, "status">, { metadata, spec }: Release): number | undefined {
+  const read = (name: string): number | undefined => parseStepRevision(metadata.annotations?.[name])?.step;
+  return listSteps(set).find(({ clusterNames }) => clusterNames?.includes(spec.cluster.name))?.step ??
+    (read(SET_NEXT) || read(SET_ROLLOUT) || undefined);
 }
 
 export function getRevision(
