@@ -27,70 +27,39 @@ export const LONG_FILES: readonly string[] = [
   "cli/storage_migrate_test.ts",
   "controllers/notifier/messages_test.ts",
   "controllers/release/render/content_test.ts",
+  "controllers/release/render/renderer_test.ts",
   "observer/drift/waiting_test.ts",
+  "observer/health/causes/causes_test.ts",
   "shared/render/pipeline/engine/engine_test.ts",
   "shared/render/pipeline/input_digest_test.ts",
   "shared/render/pipeline/limits_test.ts",
   "tests/history/check_test.ts",
-  "tests/shards/caches_test.ts",
-  "tests/shards/shards_test.ts",
-  "tests/system/apply_test.ts",
-  "tests/system/bad_input_test.ts",
-  "tests/system/check_test.ts",
-  "tests/system/cli_guidance_test.ts",
-  "tests/system/cli_selection_test.ts",
-  "tests/system/cli_test.ts",
-  "tests/system/credential_plugins_test.ts",
-  "tests/system/dependencies_test.ts",
-  "tests/system/diff_test.ts",
-  "tests/system/explain_test.ts",
-  "tests/system/fleet_limit_test.ts",
-  "tests/system/gitops_test.ts",
-  "tests/system/handover_test.ts",
-  "tests/system/hooks_edges_test.ts",
-  "tests/system/hooks_test.ts",
-  "tests/system/hooks_uninstall_test.ts",
-  "tests/system/hotfix_test.ts",
-  "tests/system/import_argocd_test.ts",
-  "tests/system/import_flux_test.ts",
-  "tests/system/lifecycle_edges_test.ts",
-  "tests/system/lifecycle_test.ts",
-  "tests/system/manual_sync_test.ts",
-  "tests/system/notifications_test.ts",
-  "tests/system/observe_only_test.ts",
-  "tests/system/parent_test.ts",
-  "tests/system/pipelines_test.ts",
-  "tests/system/preview_test.ts",
-  "tests/system/proxy_test.ts",
-  "tests/system/referenced_values_test.ts",
-  "tests/system/registries_test.ts",
-  "tests/system/release_set_sources_test.ts",
-  "tests/system/release_set_test.ts",
-  "tests/system/release_state_test.ts",
-  "tests/system/remediation_report_test.ts",
-  "tests/system/remotes_test.ts",
-  "tests/system/render_inputs_test.ts",
-  "tests/system/render_test.ts",
-  "tests/system/restore_test.ts",
-  "tests/system/secret_inputs_test.ts",
-  "tests/system/untrusted_text_test.ts",
-  "tests/system/values_repository_test.ts",
-  "tests/system/waves_edges_test.ts",
-  "tests/system/waves_test.ts",
-  "tests/upgrade/holds_test.ts",
-  "tests/whole/oracle_test.ts",
-  "tests/whole/whole_test.ts",
+];
+
+/** Folders whose tests start all of Convoy. They run in `long`, except for `QUICK_FILES`. */
+const LONG_FOLDERS: readonly string[] = ["shards", "system", "upgrade", "whole"];
+
+/** The system tests of the main workflows, which run in `unit`. */
+export const QUICK_FILES: readonly string[] = [
+  "tests/system/clusters_test.ts",
+  "tests/system/correction_test.ts",
+  "tests/system/deletion_test.ts",
+  "tests/system/prune_test.ts",
+  "tests/system/release_workflow_test.ts",
+  "tests/system/requests_test.ts",
 ];
 
 const inFolder = (name: string) => (file: string): boolean => file.startsWith(`tests/${name}/`);
 const needsNoService = (file: string): boolean =>
   !/^tests\/(services|clients|kube|corpus|dist|e2e|faults|ui)\//.test(file);
+const isLong = (file: string): boolean =>
+  LONG_FILES.includes(file) || LONG_FOLDERS.some((name) => inFolder(name)(file)) && !QUICK_FILES.includes(file);
 const readSource = (file: string): string => readFileSync(join(ROOT, file), "utf8");
 
 export const SUITES: Record<string, Suite> = {
-  unit: { includes: (file) => needsNoService(file) && !LONG_FILES.includes(file), parallel: true },
+  unit: { includes: (file) => needsNoService(file) && !isLong(file), parallel: true },
   long: {
-    includes: (file) => LONG_FILES.includes(file) || needsNoService(file) && readSource(file).includes('base/long.ts"'),
+    includes: (file) => isLong(file) || needsNoService(file) && readSource(file).includes('base/long.ts"'),
     parallel: true,
     environments: [{ CONVOY_LONG: "1" }],
   },

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parseSummary } from "./test.ts";
 import { findFiles } from "./repository.ts";
-import { groupTestFiles, LONG_FILES, selectPart, SUITES } from "./test_suites.ts";
+import { groupTestFiles, LONG_FILES, QUICK_FILES, selectPart, SUITES } from "./test_suites.ts";
 
 Deno.test("parseSummary() reads passed, failed and ignored, with and without steps", () => {
   assert.deepEqual(parseSummary("x\nok | 12 passed | 0 failed (3s)\n"), { passed: 12, failed: 0, skipped: 0 });
@@ -15,7 +15,7 @@ Deno.test("parseSummary() reads passed, failed and ignored, with and without ste
 
 Deno.test("every test file is in a suite and in exactly one group", () => {
   const files = findFiles(/_test\.tsx?$/);
-  assert.deepEqual(LONG_FILES.filter((file) => !files.includes(file)), []);
+  assert.deepEqual([...LONG_FILES, ...QUICK_FILES].filter((file) => !files.includes(file)), []);
   assert.deepEqual(files.filter((file) => !Object.values(SUITES).some((suite) => suite.includes(file))), []);
   assert.deepEqual(groupTestFiles(files, 5).flat().sort(), files);
 });
