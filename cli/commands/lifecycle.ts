@@ -13,6 +13,7 @@ import { runTargetAction } from "../target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions, type Target } from "../targets.ts";
 import { parseTimeout, poll, type Progress, ReleaseDeletedError, rereadRelease } from "../wait/poll.ts";
 import { createWaveReporter } from "../wait/waves.ts";
+import { addOverrideOption, type OverrideOptions, withOverride } from "./freeze.ts";
 import { printRollbackPreview } from "./preview/preview_request.ts";
 import { warnIfInactive, warnIfRestored, warnIfUnfinished } from "./requests.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
@@ -83,7 +84,7 @@ const CONSEQUENCES: Partial<Record<Action, string[]>> = {
 };
 const MAX_LISTED = 20;
 
-interface Options extends ConnectOptions, SelectOptions {
+interface Options extends ConnectOptions, SelectOptions, OverrideOptions {
   output: string;
   reason?: string;
   wait?: boolean;
@@ -101,6 +102,7 @@ export function addLifecycle(program: Command, io: CommandIo): void {
       .option("--timeout <seconds>", "time limit of --wait, in seconds or as a duration such as 10m", "300")
       .option("-o, --output <format>", "output format: name|json|yaml", "name")
       .action((args: string[], options: Options) => runAction(action, args, options, io));
+    addOverrideOption(command);
     if (CONSEQUENCES[action]) command.option("-y, --yes", "do not ask for confirmation on a terminal");
     if (action === "Rollback") command.option("--dry-run", "print the changes and the hooks without rolling back");
   }
@@ -119,7 +121,10 @@ async function runAction(action: Action, args: string[], options: Options, io: C
       async request({ namespace, name }) {
         const requested = await api.client.raw<Release>({
           method: "POST",
-          path: `${releasePath(namespace, name)}/lifecycle${options.dryRun ? "?dryRun=All" : ""}`,
+          path: withOverride(
+            `${releasePath(namespace, name)}/lifecycle${options.dryRun ? "?dryRun=All" : ""}`,
+            options,
+          ),
           body: { action, ...(options.reason === undefined ? {} : { reason: options.reason }) },
         });
         // Users of other tools type suspend to pause, and a script gets no confirmation prompt.
