@@ -1,5 +1,5 @@
 /** Runs the checks that the planner asks for, and decides which result it sees. @module */
-import type { CheckStatus, ReleaseSet } from "../../../shared/api/mod.ts";
+import { type CheckStatus, type ReleaseSet, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
 import type { HostAllowlist } from "../../../shared/base/net/mod.ts";
 import { Semaphore } from "../../../shared/base/runtime/mod.ts";
@@ -27,19 +27,21 @@ export interface CheckRunnerDeps extends ServiceProxyDeps {
 }
 
 interface Run {
-  /** Identifies the set, the revision and the definition of the check. */
+  /** Identifies the set and the definition of the check. */
   subject: string;
   /** Identifies the soak period. */
   period: string;
   evaluation: Evaluation;
   reported: CheckStatus | undefined;
   reportedAt: number;
+  /** The set's sync request when the failure was first returned. A later request discards the failure. */
+  failedAtSync?: string;
   wasRead: boolean;
   cancelIdle(): void;
 }
 
 interface SetRuns {
-  /** The runs by step and name. */
+  /** The runs by step, name and revision. */
   runs: Map<string, Run>;
   polls: Semaphore;
 }
@@ -73,11 +75,11 @@ export class CheckRunner {
   #read(set: ReleaseSet, find: FindCluster, request: CheckRequest): CheckStatus {
     const { step, check, revision, clusters, soak } = request;
     const setKey = keyOf(set);
-    const name = `${step}/${check.name}`;
+    const name = `${step}/${check.name}/${revision}`;
     const identity = { name: check.name, revision, digest: sha256(canonicalJson(check)).slice(0, 16) };
     const { stored: last } = request;
     const stored = last?.revision === revision && last.digest === identity.digest ? last : undefined;
-    const subject = `${set.metadata.uid}/${revision}/${identity.digest}`;
+    const subject = `${set.metadata.uid}/${identity.digest}`;
     const period = `${soak?.since}/${soak?.durationMs}`;
 
     let run = this.#sets.get(setKey)?.runs.get(name);
@@ -88,19 +90,20 @@ export class CheckRunner {
     }
     // A failure stands until the status has it, even if the soak restarts or the cluster leaves meanwhile.
     const failure = run?.subject === subject ? run.evaluation.failure : undefined;
-    if (failure) {
+    const sync = set.metadata.annotations?.[SYNC_REQUESTED_AT] ?? "";
+    if (failure && (run!.failedAtSync ??= sync) === sync) {
       run!.wasRead = true;
       return { ...identity, ...failure };
     }
-    if (run?.subject !== subject || run.period !== period) {
+    if (failure || run?.subject !== subject || run.period !== period) {
       this.#stop(setKey, name);
       run = { ...this.#start(set, name, request), subject, period, reported: stored };
       this.#sets.get(setKey)!.runs.set(name, run);
     }
     run.wasRead = true;
     // Once the step has passed, only a failure matters. Until then, a pass has to come from this process.
-    const isSettled = soak?.isOver && stored?.state === "Passed" &&
-      set.status?.steps?.[step - 1]?.passedRevision === revision;
+    const status = set.status?.steps?.[step - 1];
+    const isSettled = soak?.isOver && stored?.state === "Passed" && status?.passed && status.revision === revision;
     const result = run.evaluation.read(clusters, find, !isSettled && (soak?.isOver ?? false));
     return isSettled ? stored : this.#report(set, step, run, { ...identity, ...result });
   }

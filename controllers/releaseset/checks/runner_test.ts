@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
-import type { CheckStatus, Grant, ReleaseSet } from "../../../shared/api/mod.ts";
+import { type CheckStatus, type Grant, type ReleaseSet, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
 import { eventually } from "../../../tests/support/base/mod.ts";
 import { CheckEndpoint } from "../../../tests/support/checks/endpoint.ts";
@@ -101,6 +101,25 @@ Deno.test("a failure that the status lacks survives a restart of the soak", asyn
   assert.equal((await h.runUntil(140)).state, "Passed");
 });
 
+Deno.test("a sync discards a failure that caused a rollback, after which the check was not read", async () => {
+  await using h = start(ERRORS);
+  h.endpoint.values = (_, time) => ({ a: h.seconds(time) === 0 ? 1 : 0 });
+  assert.equal((await h.runUntil(0)).state, "Failed");
+  h.set.metadata.annotations = { [SYNC_REQUESTED_AT]: "now" };
+  h.stored = undefined;
+  h.since += 10_000;
+  assert.equal((await h.runUntil(140)).state, "Passed");
+});
+
+Deno.test("a check runs for two revisions at the same time", async () => {
+  await using h = start({ ...ERRORS, when: "Before" });
+  await h.runUntil(0);
+  h.revision = "r2";
+  await h.runUntil(0);
+  h.revision = "r1";
+  assert.equal(h.read().state, "Passed");
+});
+
 Deno.test("a tolerated failure must not be the last sample", async () => {
   await using h = start({ ...ERRORS, maxFailures: 2 });
   h.endpoint.values = (_, time) => ({ a: h.seconds(time) === 120 ? 1 : 0 });
@@ -151,7 +170,7 @@ Deno.test("after a restart, a query finds a failure from any time of a long outa
 Deno.test("after the step has passed, only a failure changes the result", async () => {
   await using h = start(ERRORS);
   await h.runUntil(120);
-  h.set = { ...h.set, status: { steps: [{ passedRevision: "r1" }] } } as ReleaseSet;
+  h.set = { ...h.set, status: { steps: [{ revision: "r1", passed: true }] } } as ReleaseSet;
   h.restart();
   h.endpoint.respond = () => h.seconds() < 200 ? new Response("", { status: 500 }) : undefined;
   h.endpoint.values = (_, time) => ({ a: h.seconds(time) === 140 ? 1 : 0 });
