@@ -15,6 +15,7 @@ import {
   RELEASES,
   type ReleaseSet,
   sourceObjectKey,
+  SYNC_REQUESTED_AT,
   watchGrants,
 } from "../../shared/api/mod.ts";
 import { type Enqueue, findCondition } from "../../shared/kube/controller/mod.ts";
@@ -22,11 +23,12 @@ import { equalJson } from "../../shared/base/json/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import type { Role } from "../../shared/role/mod.ts";
 import { WriteThroughCache } from "../../shared/status/release/mod.ts";
+import { CheckRunner } from "./checks/mod.ts";
 import { addIndexes, findOwningSets, listInNamespace } from "./indexes.ts";
 import { owningSetKey, SNAPSHOT_OWNER } from "./names.ts";
 import { ReleaseSetReconciler } from "./reconcile.ts";
 import type { Registries } from "./sources/resolve_sources.ts";
-import { exportConditions, pruneDownloads, runRoleController } from "../common/mod.ts";
+import { exportConditions, getAllowedHosts, pruneDownloads, runRoleController } from "../common/mod.ts";
 
 /** Delay that combines a burst of events, such as the initial list of Clusters, into one reconcile. */
 const DEBOUNCE_MS = 200;
@@ -54,17 +56,23 @@ export const releaseSetRole: Role = {
     };
     addIndexes(informers);
     const writeCache = new WriteThroughCache();
-    const reconciler = new ReleaseSetReconciler({
+    const listGrants = createGrantLister(informers.grants);
+    let queue: Enqueue | undefined;
+    const checks = new CheckRunner({
       ...ctx,
-      ...informers,
-      listGrants: createGrantLister(informers.grants),
-      writeCache,
+      allowExecPlugins: ctx.options.allowExecPlugins,
+      credentialPlugins: ctx.options.credentialPlugins,
+      listGrants,
+      hosts: getAllowedHosts(ctx.options),
+      onResult: (key) => queue?.addAfter(key, DEBOUNCE_MS),
     });
+    const reconciler = new ReleaseSetReconciler({ ...ctx, ...informers, listGrants, writeCache, checks });
     const unfollow = writeCache.follow(informers.sets);
     try {
       await runRoleController(ctx, {
         name: "releaseset",
         informer: informers.sets,
+        syncAnnotation: SYNC_REQUESTED_AT,
         waitForInformers: [
           informers.releases,
           informers.clusters,
@@ -73,14 +81,18 @@ export const releaseSetRole: Role = {
           ...Object.values(informers.registries),
         ],
         reconcile: (key, { signal }) => reconciler.reconcile(key, signal),
-        addHandlers: (enqueue) => [
-          exportConditions(ctx.metrics, informers.sets),
-          pruneDownloads(ctx),
-          ...addEventHandlers(informers, enqueue),
-        ],
+        addHandlers(enqueue): (() => void)[] {
+          queue = enqueue;
+          return [
+            exportConditions(ctx.metrics, informers.sets),
+            pruneDownloads(ctx),
+            ...addEventHandlers(informers, enqueue),
+          ];
+        },
       });
     } finally {
       unfollow();
+      checks.close();
     }
   },
 };
@@ -115,7 +127,8 @@ function addEventHandlers(
     clusters.addHandler({
       onAdd: enqueueNamespace,
       onUpdate(old, cluster) {
-        const relevantFields = ({ metadata, status }: Cluster) => [
+        const relevantFields = ({ metadata, spec, status }: Cluster) => [
+          spec.freeze,
           metadata.deletionTimestamp,
           metadata.labels,
           metadata.annotations,

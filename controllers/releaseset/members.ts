@@ -6,11 +6,15 @@ import {
   RELEASES,
   type ReleaseSet,
   SET_ITEM,
+  SET_NEXT,
   SET_REVISION,
+  SET_ROLLOUT,
   SET_UPDATED_AT,
+  type SetHistoryEntry,
 } from "../../shared/api/mod.ts";
 import { hasReason, type KubeClient, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
 import type { ReleaseContent } from "../../shared/api/releaseset/mod.ts";
+import { formatStepRevision, type StepRevision } from "../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { releaseName, snapshotLabel } from "./names.ts";
 
@@ -27,6 +31,10 @@ interface ReleaseWrite {
   live: Release | undefined;
   /** The update time to record, in ms since the epoch. */
   now: number;
+  update: StepRevision;
+  /** The entry of the set's history that the update belongs to. */
+  cause: SetHistoryEntry | undefined;
+  freezeOverride: { id: string; reason: string } | undefined;
 }
 
 /**
@@ -34,11 +42,19 @@ interface ReleaseWrite {
  * @throws StatusError Conflict if the Release was created, changed or deleted since it was cached
  */
 export async function writeRelease(client: KubeClient, input: ReleaseWrite, signal: AbortSignal): Promise<Release> {
-  const { set, cluster, item, content, live, now } = input;
-  const name = live?.metadata.name ?? releaseName(set.metadata.name, cluster, item), { spec } = content;
-  const { [SET_ITEM]: _, ...own } = content.labels,
-    labels = { ...own, ...(item !== undefined && { [SET_ITEM]: item }) };
-  const annotations = { ...content.annotations, [SET_REVISION]: content.digest, [SET_UPDATED_AT]: rfc3339(now) };
+  const { set, cluster, item, content, live, now, update, freezeOverride } = input;
+  const name = live?.metadata.name ?? releaseName(set.metadata.name, cluster, item);
+  const spec = { ...content.spec, ...(freezeOverride && { freezeOverride }) };
+  const { [SET_ITEM]: _, ...own } = content.labels;
+  const labels = { ...own, ...(item !== undefined && { [SET_ITEM]: item }) };
+  const annotations = {
+    ...content.annotations,
+    [SET_REVISION]: content.digest,
+    [SET_ROLLOUT]: formatStepRevision(update),
+    [SET_UPDATED_AT]: rfc3339(now),
+    // An apply cannot remove the annotation that a patch has set, until it has taken it over.
+    ...(live?.metadata.annotations?.[SET_NEXT] && { [SET_NEXT]: "" }),
+  };
   return await applySetObject<Release>(client, RELEASES, { set, name, labels, annotations, spec, live }, signal);
 }
 
@@ -46,14 +62,24 @@ export async function writeRelease(client: KubeClient, input: ReleaseWrite, sign
  * Sets a Release's update time, and optionally its digest, without changing its spec. Returns false if the Release was
  * changed or deleted since it was cached.
  */
-export async function recordUpdate(
+export function recordUpdate(
   client: KubeClient,
-  { metadata: { name, namespace = "", resourceVersion } }: Release,
+  release: Release,
   now: number,
   signal: AbortSignal,
   digest?: string,
 ): Promise<boolean> {
   const annotations = { [SET_UPDATED_AT]: rfc3339(now), ...(digest && { [SET_REVISION]: digest }) };
+  return annotateRelease(client, release, annotations, signal);
+}
+
+/** Sets or removes annotations. Returns false if the Release was changed or deleted since it was cached. */
+export async function annotateRelease(
+  client: KubeClient,
+  { metadata: { name, namespace = "", resourceVersion } }: Release,
+  annotations: Record<string, string | null>,
+  signal: AbortSignal,
+): Promise<boolean> {
   const body = { metadata: { resourceVersion, annotations } };
   try {
     await client.patch(RELEASES, { name, namespace }, { type: "merge", body }, { fieldManager: MANAGER, signal });

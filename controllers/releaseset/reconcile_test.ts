@@ -6,6 +6,7 @@ import {
   type Release,
   RELEASE_SET,
   RELEASES,
+  RENDERS,
 } from "../../shared/api/mod.ts";
 import { setCondition } from "../../shared/kube/controller/mod.ts";
 import { failure, type KubeObject } from "../../shared/kube/client/mod.ts";
@@ -370,11 +371,20 @@ Deno.test("ReleaseSet: a commit goes through the steps if it changes the Release
   await settle();
   await settle();
   assert.deepEqual([await commits(), (await fixture.read()).outcome], ["333", "True Succeeded"]);
-  const names = fixture.repositories.list().map((r) => r.spec.ref?.commit?.[0] ?? r.metadata.name);
-  assert.deepEqual(names.sort(), ["3", "apps"], "unreferenced snapshots are deleted");
+  const listRepositories = () =>
+    fixture.repositories.list().map((r) => r.spec.ref?.commit?.[0] ?? "apps").sort().join();
+  assert.equal(listRepositories(), "1,3,apps", "a rollback needs the previous snapshot");
+  for (const digit of "45678") {
+    await fixture.push(digit.repeat(40), `web=${digit} api=2`);
+    await settle();
+    await approve();
+    await settle();
+  }
+  assert.equal(listRepositories(), "4,5,6,7,8,apps", "the snapshots of old revisions are deleted");
+  assert.equal((await fixture.client.list(RENDERS, { namespace: NS })).items.length, 5);
 });
 
-Deno.test("ReleaseSet: a step that selects no cluster is reported until it selects one", async () => {
+Deno.test("ReleaseSet: a step that selects no cluster waits until it selects one", async () => {
   await using fixture = new ReleaseSetFixture();
   await fixture.applyClusters(["a"]);
   await fixture.set({
@@ -385,10 +395,13 @@ Deno.test("ReleaseSet: a step that selects no cluster is reported until it selec
   await fixture.runReconciles(2);
   const conditions = async () => (await fixture.read()).status!.conditions!.map((c) => `${c.type}: ${c.message}`);
   const [rollout, warning] = await conditions();
-  assert.equal(rollout, "RolloutSucceeded: Rolled out to 1 cluster; step 1 (canary) selects no cluster and is skipped");
+  assert.match(rollout!, /no cluster to validate the revision.*--skip.*step 1 \(canary\) selects no cluster$/);
+  await fixture.assertState("Unknown WaitingForClusters", "");
   assert.match(warning!, /^EmptySteps: step 1 \(canary\) .* spec.strategy.steps/);
   assert.equal(fixture.events.filter((e) => e.startsWith("Warning StepSelectsNoCluster")).length, 1);
   await fixture.applyClusters(["a"], { stage: "canary" });
+  await fixture.runReconciles();
+  await fixture.finishRollouts("True");
   await fixture.runReconciles();
   assert.deepEqual(await conditions(), ["RolloutSucceeded: Rolled out to 1 cluster"]);
 });
@@ -432,7 +445,7 @@ Deno.test("ReleaseSet: pinning in place skips a drifted Release only while it wo
     const release = await fixture.release(cluster), conditions = release.status!.conditions!;
     const status = {
       source: { revision: `main@sha1:${commit}` },
-      conditions: [...conditions, { ...conditions[0], type: "InSync", status: inSync }],
+      conditions: conditions.map((c) => c.type === "InSync" ? { ...c, status: inSync } : c),
     };
     await fixture.client.update(RELEASES, { ...release, status }, { subresource: "status" });
   }

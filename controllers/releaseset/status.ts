@@ -1,42 +1,49 @@
 /** Computes a ReleaseSet's status. This controller is the only writer, so it uses UpdateStatus. @module */
-import type { ReleaseSet, ReleaseSetStatus } from "../../shared/api/mod.ts";
+import { type ReleaseSet, type ReleaseSetStatus, SYNC_REQUESTED_AT } from "../../shared/api/mod.ts";
 import { findCondition, setCondition } from "../../shared/kube/controller/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
-import type { ClusterState, Plan } from "./plan/plan.ts";
+import type { ObservedCluster } from "./observe/cluster_state.ts";
+import type { Plan, RolloutState } from "./plan/mod.ts";
 import type { Removal } from "./removal/removal.ts";
 import type { ItemRemovalPlan } from "./removal/removed_items.ts";
-import type { ResolvedSources } from "../common/release_set/mod.ts";
-import type { ObservedCluster } from "./observe/cluster_state.ts";
+import type { InputWait } from "./revisions/current_inputs.ts";
+import { digestLayout } from "./revisions/newest.ts";
 
 const MAX_PROBLEMS = 20;
+const MAX_MESSAGE_LENGTH = 4096;
 
-/** The results of a reconcile. Times are in ms since the epoch. */
+/** The results of a reconcile. */
 interface StatusInput {
-  revision: string;
-  inputs?: ReleaseSetStatus["inputs"];
-  sources: ResolvedSources["sources"];
-  startedAt: number;
-  members: readonly ObservedCluster[];
   plan: Plan;
+  /** The clusters compared with the newest revision. */
+  clusters: readonly ObservedCluster[];
+  /** The clusters compared with the revision of their step. */
+  assigned: readonly ObservedCluster[];
+  sources: NonNullable<ReleaseSetStatus["sources"]>;
+  inputsDigest?: string | undefined;
   removal: Removal;
   pending?: ItemRemovalPlan["pending"];
+  /** Why the current inputs are not a revision yet. */
+  wait?: InputWait | undefined;
+  /** In ms since the epoch. */
   now: number;
 }
 
+type Category = Exclude<keyof NonNullable<ReleaseSetStatus["clusters"]>, "total" | "updated">;
+
 /** Computes the status after a reconcile. Its size does not grow with the number of clusters. */
 export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatus {
-  const { plan, removal, members, now } = input;
+  const { plan, clusters, removal, wait, now } = input;
+  const { steps, history, revisions } = plan.progress;
+  const newest = revisions[0]!;
   const observedGeneration = set.metadata.generation ?? 0;
-  const before = set.status?.conditions;
-  const skipped = describeEmptySteps(set, members);
-  const message = (skipped ? `${plan.message}; ${skipped}` : plan.message).slice(0, 4096);
-  let conditions = setCondition(before, {
-    type: "RolloutSucceeded",
-    status: plan.status,
-    reason: plan.reason,
-    message,
-    observedGeneration,
-  }, now);
+  const emptySteps = describeEmptySteps(set, clusters);
+  const result = wait ? describeWait(wait) : describeResult(set, input, emptySteps);
+  let conditions = setCondition(
+    set.status?.conditions,
+    { type: "RolloutSucceeded", ...result, observedGeneration },
+    now,
+  );
   const setWarning = (type: string, reason: string, message: string | undefined) => {
     conditions = message === undefined
       ? conditions.filter((c) => c.type !== type)
@@ -45,31 +52,74 @@ export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatu
   setWarning("DeletionBlocked", "NeedsApproval", removal.blocked);
   setWarning("DeletionPending", input.pending?.reason ?? "", input.pending?.message);
   const hint = "correct clusters in spec.strategy.steps, or the labels of the Clusters";
-  setWarning("EmptySteps", "StepSelectsNoCluster", skipped && `${skipped}: ${hint}`);
-  const problems = members.flatMap(listProblems).slice(0, MAX_PROBLEMS);
-  const releases = members.flatMap((cluster) => cluster.members);
-  const succeeded = releases.filter((m) => classify(m) === "succeeded").length;
-  const steps = buildStepStatuses(set, input);
-  const finishedAt = computeFinishedAt(set, input);
+  setWarning("EmptySteps", "StepSelectsNoCluster", emptySteps && `${emptySteps}: ${hint}`);
+
+  const assigned = new Map(input.assigned.map((state) => [state.cluster, state]));
+  const problems = clusters.flatMap((state) => listProblems(state, assigned.get(state.cluster))).slice(0, MAX_PROBLEMS);
+  const releases = clusters.flatMap(({ members }) => members);
+  const succeeded = releases.filter((member) => classify(member) === "succeeded").length;
+  const finishedAt = computeFinishedAt(set, newest.revision, result.status, now);
+  const sources = wait?.sources ?? input.sources;
+  const lastSyncRequest = wait ? set.status?.lastSyncRequest : set.metadata.annotations?.[SYNC_REQUESTED_AT];
   return {
     observedGeneration,
     conditions,
-    revision: input.revision,
-    ...(input.inputs && { inputs: input.inputs }),
-    ...(input.sources.length > 0 ? { sources: input.sources } : {}),
-    startedAt: rfc3339(input.startedAt),
-    ...(finishedAt === undefined ? {} : { finishedAt }),
-    clusters: countClusters(members),
+    revision: newest.revision,
+    ...(input.inputsDigest && { inputs: { digest: input.inputsDigest, revision: newest.revision } }),
+    ...(sources.length > 0 && { sources }),
+    startedAt: newest.createdAt,
+    ...(finishedAt && { finishedAt }),
+    clusters: countClusters(clusters, assigned, plan),
     ...(set.spec.items && { releases: { total: releases.length, succeeded } }),
-    ...(steps.length > 0 ? { steps } : {}),
-    ...(problems.length > 0 ? { problems } : {}),
-    ...(removal.status ? { unmatched: removal.status } : {}),
+    ...(steps.length > 1 && { steps: steps.slice(0, -1) }),
+    finalStep: steps.at(-1)!,
+    stepLayout: digestLayout(set),
+    revisions: finishedAt && newest.finishedAt ? revisions.with(0, { ...newest, finishedAt }) : revisions,
+    ...(history.length > 0 && { history }),
+    ...(lastSyncRequest !== undefined && { lastSyncRequest }),
+    ...(problems.length > 0 && { problems }),
+    ...(removal.status && { unmatched: removal.status }),
   };
 }
 
+/** The status while the set cannot plan at all. The previous progress is preserved. */
+export function waitingStatus(set: ReleaseSet, wait: InputWait, now: number): ReleaseSetStatus {
+  const observedGeneration = set.metadata.generation ?? 0;
+  const condition = { type: "RolloutSucceeded", ...describeWait(wait), observedGeneration };
+  const conditions = setCondition(set.status?.conditions, condition, now);
+  const { sources: known = [], ...previous } = set.status ?? {};
+  const sources = wait.sources ?? known;
+  return { ...previous, observedGeneration, conditions, ...(sources.length > 0 && { sources }) };
+}
+
+type Result = Pick<Plan, "status" | "message"> & { reason: string };
+
+function describeWait({ reason, message }: InputWait): Result {
+  return {
+    status: reason === "LimitExceeded" ? "False" : "Unknown",
+    reason,
+    message: message.slice(0, MAX_MESSAGE_LENGTH),
+  };
+}
+
+function describeResult({ spec }: ReleaseSet, { plan, clusters }: StatusInput, emptySteps: string | undefined): Result {
+  if (clusters.length === 0) {
+    const message = spec.items ?? spec.where
+      ? "spec.clusters, spec.items and spec.where select nothing"
+      : "No Cluster matches spec.clusters";
+    return { status: "Unknown", reason: "NoClusters", message };
+  }
+  const message = emptySteps ? `${plan.message}; ${emptySteps}` : plan.message;
+  return { status: plan.status, reason: plan.reason, message: message.slice(0, MAX_MESSAGE_LENGTH) };
+}
+
 /** Lists the problems of a cluster's Releases. A problem of the cluster itself is listed once. */
-function listProblems({ cluster, members }: ObservedCluster): NonNullable<ReleaseSetStatus["problems"]> {
-  const problems = members.flatMap(({ item, problem }) => problem ? { cluster, item, ...problem } : []);
+function listProblems(
+  { cluster, members }: ObservedCluster,
+  assigned: ObservedCluster | undefined,
+): NonNullable<ReleaseSetStatus["problems"]> {
+  const found = [...assigned?.members ?? [], ...members].filter(({ problem }) => problem);
+  const problems = [...new Map(found.map(({ item, problem }) => [item, { cluster, item, ...problem! }])).values()];
   const isClusterWide = ({ reason }: { reason: string }) => ["ClusterUnreachable", "ClusterSuspended"].includes(reason);
   const shared = problems.find(isClusterWide);
   return [...shared ? [{ ...shared, item: undefined }] : [], ...problems.filter((p) => !isClusterWide(p))]
@@ -77,93 +127,48 @@ function listProblems({ cluster, members }: ObservedCluster): NonNullable<Releas
 }
 
 /** Names the steps that select no cluster of the set. A set without any cluster reports NoClusters instead. */
-function describeEmptySteps({ spec }: ReleaseSet, members: readonly ObservedCluster[]): string | undefined {
+function describeEmptySteps({ spec }: ReleaseSet, clusters: readonly ObservedCluster[]): string | undefined {
   const empty = (spec.strategy.steps ?? []).flatMap(({ name }, i) =>
-    members.some((m) => m.steps[i]) ? [] : `step ${i + 1}${name ? ` (${name})` : ""}`
+    clusters.some(({ steps }) => steps[i]) ? [] : `step ${i + 1}${name ? ` (${name})` : ""}`
   );
-  if (members.length === 0 || empty.length === 0) return undefined;
-  return `${empty.join(", ")} ${
-    empty.length === 1 ? "selects no cluster and is" : "select no cluster and are"
-  } skipped`;
+  if (clusters.length === 0 || empty.length === 0) return undefined;
+  return `${empty.join(", ")} ${empty.length === 1 ? "selects" : "select"} no cluster`;
 }
 
 /** Returns when the rollout last succeeded. The time advances if it succeeds again after clusters were added. */
-function computeFinishedAt({ status }: ReleaseSet, { revision, plan, now }: StatusInput): string | undefined {
+function computeFinishedAt(
+  { status }: ReleaseSet,
+  revision: string,
+  result: Plan["status"],
+  now: number,
+): string | undefined {
   const before = status?.revision === revision ? status.finishedAt : undefined;
   const wasTrue = findCondition(status?.conditions, "RolloutSucceeded")?.status === "True";
-  return plan.status === "True" && !(before && wasTrue) ? rfc3339(now) : before;
+  return result === "True" && !(before && wasTrue) ? rfc3339(now) : before;
 }
 
-/** The status while a source is not ready or the set exceeds a limit. The previous progress is preserved. */
-export function waitingStatus(
-  set: ReleaseSet,
-  message: string,
-  sources: StatusInput["sources"],
-  now: number,
-  reason: "WaitingForSource" | "LimitExceeded" = "WaitingForSource",
-): ReleaseSetStatus {
-  const observedGeneration = set.metadata.generation ?? 0;
-  const conditions = setCondition(set.status?.conditions, {
-    type: "RolloutSucceeded",
-    status: reason === "LimitExceeded" ? "False" : "Unknown",
-    reason,
-    message: message.slice(0, 4096),
-    observedGeneration,
-  }, now);
-  const { sources: _, ...previous } = set.status ?? {};
-  return { ...previous, observedGeneration, conditions, ...(sources.length > 0 ? { sources } : {}) };
-}
-
-function countClusters(members: readonly ObservedCluster[]): NonNullable<ReleaseSetStatus["clusters"]> {
-  const counts = {
-    total: members.length,
-    updated: 0,
-    succeeded: 0,
-    progressing: 0,
-    pending: 0,
-    failed: 0,
-    unreachable: 0,
-    held: 0,
-  };
-  for (const m of members) {
-    if (m.current && m.members.every(({ current }) => current)) counts.updated++;
-    counts[classify(m)]++;
+function countClusters(
+  clusters: readonly ObservedCluster[],
+  assigned: ReadonlyMap<string, ObservedCluster>,
+  { assignments, progress }: Plan,
+): NonNullable<ReleaseSetStatus["clusters"]> {
+  const counts = { updated: 0, succeeded: 0, progressing: 0, pending: 0, failed: 0, unreachable: 0, held: 0 };
+  for (const state of clusters) {
+    if (state.current && state.members.every(({ current }) => current)) counts.updated++;
+    let category = state.members.some(({ excluded }) => excluded === "Blocked") ? "failed" : classify(state);
+    // A step can be busy with an older revision.
+    const step = progress.steps[(assignments.get(state.cluster)?.step ?? 0) - 1];
+    const own = step && step.state !== "Pending" && classify(assigned.get(state.cluster)!);
+    if (category === "pending" && (own === "failed" || own === "progressing")) category = own;
+    counts[category]++;
   }
-  return counts;
+  return { total: clusters.length, ...counts };
 }
 
-function classify(
-  m: ClusterState,
-): "succeeded" | "progressing" | "pending" | "failed" | "unreachable" | "held" {
-  if (m.excluded === "Blocked" || m.isPartlyBlocked) return "failed";
-  if (m.unreachableSince !== undefined) return "unreachable";
-  if (m.excluded === "Held" || m.excluded === "Observing") return "held";
-  if (!m.current || m.awaitsSync) return "pending";
-  return m.health === "Succeeded" ? "succeeded" : m.health === "Failed" ? "failed" : "progressing";
-}
-
-function buildStepStatuses(
-  set: ReleaseSet,
-  { plan, revision, now }: StatusInput,
-): NonNullable<ReleaseSetStatus["steps"]> {
-  const known = set.status?.revision === revision ? set.status.steps ?? [] : [];
-  const approval = set.spec.approvals?.step;
-  return plan.steps.map(({ goal, updated, state, isFinal, soakEndsAt }, i) => {
-    const step = set.spec.strategy.steps![i]!, before = known[i];
-    const isApproved = step.approval === "Required" && approval?.revision === revision && approval.step > i;
-    const approvedBy = before?.approvedBy ?? (isApproved ? approval.by : undefined);
-    const approvedAt = before?.approvedAt ?? (isApproved ? approval.at : undefined);
-    const finishedAt = before?.finishedAt ?? (isFinal ? rfc3339(now) : undefined);
-    return {
-      step: i + 1,
-      ...(step.name === undefined ? {} : { name: step.name }),
-      clusters: goal,
-      updated,
-      state,
-      ...(soakEndsAt === undefined ? {} : { soakEndsAt: rfc3339(soakEndsAt) }),
-      ...(finishedAt === undefined ? {} : { finishedAt }),
-      ...(approvedBy === undefined ? {} : { approvedBy }),
-      ...(approvedAt === undefined ? {} : { approvedAt }),
-    };
-  });
+function classify({ excluded, unreachableSince, current, awaitsSync, health }: RolloutState): Category {
+  if (excluded === "Blocked") return "failed";
+  if (unreachableSince !== undefined) return "unreachable";
+  if (excluded === "Held" || excluded === "Observing") return "held";
+  if (!current || awaitsSync || excluded === "Absent") return "pending";
+  return health === "Succeeded" ? "succeeded" : health === "Failed" ? "failed" : "progressing";
 }

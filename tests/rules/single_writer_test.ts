@@ -29,7 +29,7 @@ const WRITERS: Record<string, readonly string[]> = {
     "controllers/release/gates/restore.ts",
     // A ReleaseSet creates, updates and deletes its Releases.
     "controllers/releaseset/members.ts",
-    "controllers/releaseset/reconcile.ts",
+    "controllers/releaseset/writes.ts",
   ],
   RELEASE_INVENTORIES: [
     "shared/status/inventory/membership.ts",

@@ -1,6 +1,13 @@
 /** `spec.hub.maxDelete` judges what a commit would do to the resulting Releases, whichever field causes it. */
 import assert from "node:assert/strict";
-import { API_VERSION, NAMESPACES, type Release, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
+import {
+  API_VERSION,
+  NAMESPACES,
+  type Release,
+  RELEASE_SETS,
+  RELEASES,
+  type ReleaseSet,
+} from "../../shared/api/mod.ts";
 import { ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import { configMap } from "../support/system/manifests.ts";
@@ -258,4 +265,30 @@ Deno.test("a commit that loosens a set's own deletion guards is held", async () 
   await fleet.assertHeld(set({ ...base, deletionDelay: "1s" }), /set \(may delete/);
   await fleet.assertHeld(set({ ...base, maxDelete: 3 }), /set \(may delete/);
   await fleet.assertApplied(set({ ...base, maxDelete: 1, deletionDelay: "1h" }));
+});
+
+Deno.test("removing an item directory of a child set needs an approval beyond the parent's limit", async () => {
+  const items = Object.fromEntries(
+    ["a", "b", "c"].map((name) => [`items/${name}/a.yaml`, configMap(name, {}, "default")]),
+  );
+  const spec = {
+    clusters: { names: ["c1"] },
+    items: { git: { repository: "apps", directories: ["items/*"] } },
+    template: { spec: source("${{ item.path }}") },
+    onUnmatch: "Delete",
+    maxDelete: "100%",
+    deletionDelay: "1s",
+  };
+  await using fleet = await Fleet.start(() => ({ ...items, ...set(spec) }), ["a", "b", "c"]);
+  const { client, repository } = fleet.system;
+  await repository.commit({ "items/b/a.yaml": null, "items/c/a.yaml": null });
+  const result = await eventually(async () => {
+    const { status } = await client.get<ReleaseSet>(RELEASE_SETS, { namespace: NS, name: "set" });
+    const blocked = status?.conditions?.find(({ type, status }) => type === "DeletionBlocked" && status === "True");
+    return blocked?.message ?? ((await fleet.listInstalled()).length < 3 && "uninstalled");
+  }, { timeout: 60_000 });
+  assert.match(String(result), /2 Releases would be deleted.*spec.hub.maxDelete of Release default\/fleet allows 0/);
+  assert.deepEqual(await fleet.listInstalled(), fleet.apps);
+  await fleet.convoy("approve", "set", "--deletion");
+  await eventually(async () => (await fleet.listInstalled()).length === 1, { timeout: 60_000, on: "the uninstall" });
 });

@@ -25,8 +25,14 @@ const MAX_MEMBERS = 10_000;
 const MAX_COST = 10_000_000;
 const MAX_HELM_RELEASE_NAME = 53;
 
-interface ContentProblem {
-  reason: "ConfigMapIncomplete" | "InvalidOverride" | "InvalidTemplate" | "InvalidItem";
+export interface ContentProblem {
+  reason:
+    | "ConfigMapIncomplete"
+    | "InvalidOverride"
+    | "InvalidTemplate"
+    | "InvalidItem"
+    | "SourceNotReady"
+    | "NotInRevision";
   message: string;
   /** Several items have this name. One of them may be the item of a Release that is now unmatched. */
   isCollision?: boolean;
@@ -41,6 +47,23 @@ export interface DesiredRelease {
   content: ReleaseContent | ContentProblem;
 }
 
+/** Everything that a set builds its Releases from, except for its Clusters and the revisions of its sources. */
+export interface Recipe {
+  spec: Pick<ReleaseSet["spec"], "template" | "overrides" | "variables" | "where">;
+  /** The data of the ConfigMaps that overrides reference, by name. */
+  maps: Record<string, ConfigMap["data"]>;
+  items?: readonly Item[] | undefined;
+}
+
+/** The variable `cluster` of expressions. */
+export type ClusterFacts = { name: string; labels: Record<string, string>; annotations: Record<string, string> };
+
+export function readClusterFacts(set: ReleaseSet, { metadata }: Cluster): ClusterFacts {
+  const { name, namespace, labels = {}, annotations = {} } = metadata;
+  // A Grant allows deploying to a Cluster and selecting it by label, but not reading it.
+  return { name, labels, annotations: namespace === set.metadata.namespace ? annotations : {} };
+}
+
 interface ClusterResult {
   releases: DesiredRelease[];
   /** The cost of the expressions that were evaluated. */
@@ -49,15 +72,16 @@ interface ClusterResult {
 
 /** One generation of a set with its ConfigMaps and items. Results are cached until the Cluster object changes. */
 export class ResolvedReleaseSet {
-  /** A digest of the template, the overrides, the ConfigMap data and the steps. */
+  /** A digest of the template, the overrides, the ConfigMap data and the steps, as released versions computed it. */
   readonly revision: string;
+  #recipe: { value: Recipe; digest: string } | undefined;
   readonly #byCluster = new WeakMap<Cluster, ClusterResult>();
   readonly #parsedEntries = new Map<string, JsonValue | Error>();
 
   /** @param maps the referenced ConfigMaps that exist, by name */
   constructor(
     readonly set: ReleaseSet,
-    readonly maps: ReadonlyMap<string, ConfigMap>,
+    readonly maps: ReadonlyMap<string, Pick<ConfigMap, "data">>,
     readonly items?: readonly Item[],
   ) {
     const { template, overrides, strategy } = set.spec;
@@ -70,6 +94,14 @@ export class ResolvedReleaseSet {
     this.revision = sha256(canonicalJson(content)).slice(0, 12);
   }
 
+  get recipe(): { value: Recipe; digest: string } {
+    if (this.#recipe) return this.#recipe;
+    const { template, overrides, variables, where } = this.set.spec;
+    const maps = Object.fromEntries([...this.maps].map(([name, { data = {} }]) => [name, data]));
+    const value = { spec: { template, overrides, variables, where }, maps, items: this.items };
+    return this.#recipe = { value, digest: sha256(canonicalJson(value)) };
+  }
+
   /** Returns the desired Releases on the selected Clusters, or a message if the set exceeds a limit. */
   resolve(clusters: readonly Cluster[]): DesiredRelease[] | string {
     const selected = clusters.filter((c) => !c.metadata.deletionTimestamp && selectsCluster(this.set.spec.clusters, c));
@@ -80,8 +112,7 @@ export class ResolvedReleaseSet {
     const releases: DesiredRelease[] = [];
     let cost = 0;
     for (const cluster of selected) {
-      let result = this.#byCluster.get(cluster);
-      if (!result) this.#byCluster.set(cluster, result = this.#resolveCluster(cluster));
+      const result = this.resolveCluster(cluster);
       if ((cost += result.cost) > MAX_COST) {
         return `The expressions exceed the cost limit of ${MAX_COST}: simplify them or split the ReleaseSet`;
       }
@@ -90,12 +121,17 @@ export class ResolvedReleaseSet {
     return releases;
   }
 
-  #resolveCluster(cluster: Cluster): ClusterResult {
-    const { metadata, spec } = this.set;
-    const { name, namespace, labels = {}, annotations = {} } = cluster.metadata;
+  /** Returns the desired Releases on a Cluster, whether or not the set selects it. */
+  resolveCluster(cluster: Cluster): ClusterResult {
+    let result = this.#byCluster.get(cluster);
+    if (!result) this.#byCluster.set(cluster, result = this.#buildCluster(cluster));
+    return result;
+  }
+
+  #buildCluster(cluster: Cluster): ClusterResult {
+    const { spec } = this.set;
     const steps = (spec.strategy.steps ?? []).map((step) => selectsCluster(step.clusters, cluster));
-    // A Grant allows deploying to a Cluster and selecting it by label, but not reading it.
-    const variable = { name, labels, annotations: namespace === metadata.namespace ? annotations : {} };
+    const variable = readClusterFacts(this.set, cluster);
     const result: ClusterResult = { releases: [], cost: 0 };
     let selected: (Item | undefined)[] = [];
     for (const item of this.items ?? [undefined]) {

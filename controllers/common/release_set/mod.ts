@@ -1,5 +1,6 @@
-/** Resolves a ReleaseSet to its Releases, for its own controller and for the deletion limit of a parent. @module */
+/** Resolves a ReleaseSet to its Releases, for its own controller, for previews and for the deletion limit of a parent. @module */
 export { type DesiredRelease, ResolvedReleaseSet } from "./desired.ts";
 export { type Item, ItemLister } from "./items.ts";
 export { findUsableSource } from "./usable_source.ts";
 export * from "./source_pins.ts";
+export { loadRevision, type PinnedRelease, SetRevision } from "./revision.ts";

@@ -6,7 +6,7 @@ import { Semaphore } from "../../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import type { EventRecorder } from "../../../shared/kube/controller/mod.ts";
 import { sha256 } from "../../common/mod.ts";
-import type { CheckReader, CheckRequest } from "../plan/check_reader.ts";
+import type { CheckReader, CheckRequest } from "../plan/mod.ts";
 import { Evaluation, type FindCluster } from "./evaluation.ts";
 import { SecretEndpoints } from "./secret_endpoints.ts";
 import { ServiceProxy, type ServiceProxyDeps } from "./service_proxy.ts";

@@ -1,36 +1,45 @@
 /** Combines the Releases of one cluster, which a rollout updates and evaluates together. @module */
+import type { ClusterState } from "../plan/mod.ts";
 import type { ObservedMember } from "./members.ts";
-import type { ClusterState } from "../plan/plan.ts";
 
 /** A cluster of the set, with its Releases. */
 export interface ObservedCluster extends ClusterState {
   members: readonly ObservedMember[];
 }
 
+const HEALTH_ORDER = ["Failed", "Progressing", "Succeeded"] as const;
+
 /** Groups members by cluster. Held and blocked Releases are ignored, unless the cluster has no others. */
 export function groupByCluster(all: readonly ObservedMember[]): ObservedCluster[] {
   return [...Map.groupBy(all, ({ cluster }) => cluster).values()].map((members) => {
     const active = members.filter((m) => !m.excluded);
-    const blocked = members.find((m) => m.excluded === "Blocked");
-    if (members.length === 1 || active.length === 0) return { ...blocked ?? members[0]!, members };
-    const { cluster, steps, unreachableSince } = active[0]!;
+    if (members.length === 1 || active.length === 0) {
+      const hasCause = (excluded: ObservedMember["excluded"]) => members.find((m) => m.excluded === excluded);
+      return { ...hasCause("Blocked") ?? hasCause("Held") ?? members[0]!, members };
+    }
+    const { cluster, steps, unreachableSince, isFrozen } = active[0]!;
     const existing = active.filter((m) => m.health !== "None");
     const unfinished = existing.filter((m) => m.health !== "Succeeded");
-    const isRolledOut = existing.length > 0 && existing.every((m) => m.rolledOutAt !== undefined);
+    const latest = (times: (number | undefined)[]) =>
+      times.length > 0 && !times.includes(undefined) ? Math.max(...times as number[]) : undefined;
+    const updated = members.filter((m) => m.lastUpdate);
     return {
       cluster,
       steps,
       unreachableSince,
+      isFrozen,
       members,
       current: active.every((m) => m.current),
       health: HEALTH_ORDER.find((health) => existing.some((m) => m.health === health)) ?? "None",
-      rolledOutAt: isRolledOut ? Math.max(...existing.map((m) => m.rolledOutAt!)) : undefined,
+      isFailureFinal: existing.some((m) => m.isFailureFinal),
+      rolledOutAt: latest(existing.map((m) => m.rolledOutAt)),
+      steadySince: latest(existing.map((m) => m.steadySince)),
+      hasDrifted: existing.some((m) => m.hasDrifted),
       isUnconfirmed: existing.some((m) => m.isUnconfirmed),
       healthOutage: active.find((m) => m.healthOutage)?.healthOutage,
+      driftOutage: active.find((m) => m.driftOutage)?.driftOutage,
       awaitsSync: unfinished.length > 0 && unfinished.every((m) => m.awaitsSync),
-      isPartlyBlocked: blocked !== undefined,
+      lastUpdate: updated.sort((a, b) => a.age - b.age)[0]?.lastUpdate,
     };
   });
 }
-
-const HEALTH_ORDER = ["Failed", "Progressing", "Succeeded"] as const;

@@ -1,48 +1,108 @@
 /** Reads the state of a Release and its Cluster for the rollout planner. @module */
-import { type Cluster, type Release, SET_UPDATED_AT } from "../../../shared/api/mod.ts";
+import { type Cluster, type Release, SET_ROLLOUT, SET_UPDATED_AT } from "../../../shared/api/mod.ts";
 import {
   findRolloutResult,
   hadRolledOut,
+  hasNothingToCheck,
   hasSucceeded,
   isHeldFromSet,
+  isRollbackReason,
+  parseStepRevision,
   readReleaseState,
+  reasonHas,
+  type ReleaseState,
 } from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import type { Condition } from "../../../shared/kube/client/mod.ts";
-import type { ClusterState } from "../plan/plan.ts";
+import type { ReleaseEvidence, RolloutState } from "../plan/mod.ts";
+
+type Rollout = Pick<
+  RolloutState,
+  "health" | "isFailureFinal" | "rolledOutAt" | "isUnconfirmed" | "steadySince" | "hasDrifted" | "awaitsSync"
+>;
+
+/** The first failed condition, or else the first one that is not True. */
+type Cause = Pick<Condition, "reason" | "message"> | undefined;
 
 /** The rollout state of a Release at its current generation. */
-export interface MemberState extends Pick<ClusterState, "health" | "rolledOutAt" | "isUnconfirmed" | "awaitsSync"> {
+export interface MemberState extends Rollout, Pick<ReleaseEvidence, "doubt" | "isRejected" | "lastUpdate"> {
   /** Whether a user has suspended, pinned, scaled down, retired or deleted the Release. */
   isHeld: boolean;
-  /** The first failed condition, or else the first one that is not True. */
-  cause?: Pick<Condition, "reason" | "message"> | undefined;
+  cause?: Cause;
 }
 
-export function readMemberState(release: Release): MemberState {
+/** @param now in ms since the epoch. An expired pin stays in the spec, but ends once the controller has dropped it. */
+export function readMemberState(stored: Release, now = 0): MemberState {
+  const hasExpired = Date.parse(stored.spec.pin?.expiresAt ?? "") <= now && !stored.status?.pin;
+  const release = hasExpired ? { ...stored, spec: { ...stored.spec, pin: undefined } } : stored;
   const state = readReleaseState(release);
-  const applied = state.conditions.Applied.current;
+  const rollout = readRollout(state);
   const isHeld = isHeldFromSet(state);
-  if (release.spec.observeOnly) {
-    return { health: "None", isHeld, cause: applied?.status === "False" ? applied : undefined };
-  }
+  const doubt = describeDoubt(state);
+  return {
+    ...rollout,
+    isHeld,
+    doubt: doubt && `${release.metadata.name} ${doubt}`,
+    isRejected: release.spec.pin !== undefined ||
+      (isHeld && state.conditions.RolloutSucceeded.stored?.status === "False"),
+    lastUpdate: parseStepRevision(release.metadata.annotations?.[SET_ROLLOUT]),
+  };
+}
+
+function readRollout(state: ReleaseState): Rollout & { cause?: Cause } {
+  const { metadata, spec, status } = state.release;
+  const applied = state.conditions.Applied.current;
+  if (spec.observeOnly) return { health: "None", cause: applied?.status === "False" ? applied : undefined };
   // The other conditions describe the previous revision, which keeps running.
-  if (applied?.reason === "WaitingForSync") return { health: "Progressing", awaitsSync: true, isHeld, cause: applied };
-  const rollout = findRolloutResult(state);
+  if (applied?.reason === "WaitingForSync") return { health: "Progressing", awaitsSync: true, cause: applied };
+  const isHeldBack = reasonHas(applied?.reason, "holdsRender") && !isRollbackReason(applied?.reason);
+  const rollout = isHeldBack && state.holds.includes("Behind") ? undefined : findRolloutResult(state);
   const healthy = state.conditions.Healthy.current;
-  const updatedAt = Date.parse(release.metadata.annotations?.[SET_UPDATED_AT] ?? "") || 0;
+  const updatedAt = Date.parse(metadata.annotations?.[SET_UPDATED_AT] ?? "") || 0;
   const hasFailedRevision = applied?.status === "False" && state.holds.includes("Behind");
   const rolledOutAt = rollout?.status === "True" && !hasFailedRevision
     ? Math.max(updatedAt, Date.parse(rollout.lastTransitionTime))
     : undefined;
-  const failed = [applied, rollout, rolledOutAt === undefined ? undefined : healthy].find((c) => c?.status === "False");
+  const conditions = [applied, rollout, rolledOutAt === undefined ? undefined : healthy];
+  const failed = hasRetriesLeft(state) ? undefined : conditions.find((condition) => condition?.status === "False");
+  const isSucceeded = !failed && hasSucceeded(state);
+  const inSync = state.conditions.InSync.current;
+  const times = [healthy?.lastTransitionTime, inSync?.lastTransitionTime, status?.history?.at(-1)?.finishedAt];
+  const isSteady = isSucceeded && (inSync?.status === "True" || hasNothingToCheck(state, "InSync"));
   return {
-    health: failed ? "Failed" : hasSucceeded(state) ? "Succeeded" : "Progressing",
+    health: failed ? "Failed" : isSucceeded ? "Succeeded" : "Progressing",
+    isFailureFinal: failed !== undefined && isAboutRevision(applied, rollout?.status === "False" || failed === healthy),
     rolledOutAt,
     isUnconfirmed: !hadRolledOut(state),
-    isHeld,
-    cause: failed ?? [applied, rollout, healthy].find((c) => c && c.status !== "True"),
+    steadySince: isSteady ? Math.max(rolledOutAt ?? 0, ...times.map((time) => Date.parse(time ?? "") || 0)) : undefined,
+    hasDrifted: inSync?.status === "False",
+    cause: failed ?? [applied, rollout, healthy].find((condition) => condition && condition.status !== "True"),
   };
+}
+
+/** Whether `spec.remediation` is going to retry the failed rollout, or is doing so. */
+function hasRetriesLeft({ release: { spec, status }, conditions }: ReleaseState): boolean {
+  if (status?.remediation?.rollback) return false;
+  const isRunning = conditions.RolloutSucceeded.current?.status === "Unknown";
+  return status?.remediation?.nextRetryAt !== undefined || (isRunning && (spec.remediation?.retries ?? 0) !== 0);
+}
+
+/** Whether the revision is the cause. A missing source or cluster, for example, may come back and says nothing about it. */
+function isAboutRevision(applied: Cause, hasRolloutFailed: boolean): boolean {
+  const reason = applied?.reason ?? "";
+  if (["RenderFailed", "EmptyRender"].includes(reason) || isRollbackReason(reason)) return true;
+  return hasRolloutFailed &&
+    ["Applied", "Progressing", "ApplyFailed", "HookFailed", "OwnershipConflict"].includes(reason);
+}
+
+/** Says why the Release may run something other than its spec. It reads the spec, so a request counts at once. */
+function describeDoubt({ release: { spec }, mode, holds }: ReleaseState): string | undefined {
+  if (mode === "Delete") return "is being deleted";
+  if (spec.pin) return "is pinned or rolled back";
+  if (spec.suspend) return "is paused";
+  if ((spec.desiredState ?? "Running") !== "Running") return "is stopped or retired";
+  if (spec.observeOnly) return "only observes";
+  return holds.includes("Mutated") ? "is mutated" : undefined;
 }
 
 /** Reads a Cluster's Reachable condition. A Cluster that has not been probed yet counts as unreachable. */

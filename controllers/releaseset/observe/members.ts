@@ -1,19 +1,28 @@
-/** Compares each Release of a set with its desired state, as input for the rollout planner. @module */
-import { type Release, RELEASE_SET, type ReleaseSet, SET_ITEM, SET_REVISION } from "../../../shared/api/mod.ts";
-import { isOlder } from "../../../shared/kube/client/mod.ts";
+/** Compares each Release of a set with one revision, as input for the rollout planner. @module */
+import {
+  type Cluster,
+  type Release,
+  RELEASE_SET,
+  type ReleaseSet,
+  SET_ITEM,
+  SET_REVISION,
+} from "../../../shared/api/mod.ts";
 import { type ReleaseContent, specContains } from "../../../shared/api/releaseset/mod.ts";
+import { readFreeze, readReleaseState, type StepRevision } from "../../../shared/api/state/mod.ts";
+import { isOlder } from "../../../shared/kube/client/mod.ts";
 import type { HeartbeatMonitor } from "../../../shared/status/heartbeat/mod.ts";
-import { type MemberState, readMemberState, readReachability } from "./member_state.ts";
-import { memberKey, releaseName, setLabel } from "../names.ts";
-import type { ClusterState } from "../plan/plan.ts";
-import { type DesiredRelease, findPin, isAtPin, pinContent, type SourcePins } from "../../common/release_set/mod.ts";
 import { formatNames } from "../../common/mod.ts";
+import { isAtPin, type PinnedRelease } from "../../common/release_set/mod.ts";
+import { memberKey, releaseName, setLabel } from "../names.ts";
+import type { ReleaseEvidence, RolloutState } from "../plan/mod.ts";
+import { type MemberState, readMemberState, readReachability } from "./member_state.ts";
 
 /** The desired and the live state of one Release of the set. */
-export interface ObservedMember extends ClusterState {
+export interface ObservedMember extends RolloutState, ReleaseEvidence {
   /** Identifies the Release within the set. */
   key: string;
-  item: string | undefined;
+  /** How many revisions are newer than that of `lastUpdate`. */
+  age: number;
   content?: ReleaseContent;
   live?: Release | undefined;
   problem?: { reason: string; message: string };
@@ -24,6 +33,7 @@ export interface ObservedMember extends ClusterState {
 /** A recent write of a Release, which the informer cache may not show yet. */
 export interface RecentWrite {
   digest: string;
+  update: StepRevision;
   resourceVersion: string;
   /** The time of the write, from `Clock.monotonic()`. */
   at: number;
@@ -36,11 +46,19 @@ export interface RejectedWrite {
   at: number;
 }
 
-/** Input of {@link observeMembers}. `written` and `rejected` are keyed by `memberKey`. */
-interface ObserveInput {
+/** A Cluster that the set selects. */
+export interface SelectedCluster {
+  object: Cluster;
+  /** For each step, whether it selects the Cluster. */
+  steps: readonly boolean[];
+}
+
+/** What is the same for all revisions. `written` and `rejected` are keyed by `memberKey`. */
+export interface ObserveInput {
   set: ReleaseSet;
-  desired: readonly DesiredRelease[];
-  pins: SourcePins;
+  clusters: readonly SelectedCluster[];
+  /** The IDs of the set's revisions, newest first. */
+  revisions: readonly string[];
   /** The Releases that have the set's label. */
   releases: readonly Release[];
   /** Finds a Release in the set's namespace, whether or not it belongs to the set. */
@@ -50,8 +68,10 @@ interface ObserveInput {
   written: Map<string, RecentWrite>;
   rejected: Map<string, RejectedWrite>;
   heartbeats?: HeartbeatMonitor | undefined;
-  /** From `Clock.monotonic()`. */
+  /** In ms since the epoch. */
   now: number;
+  /** From `Clock.monotonic()`. */
+  monotonicNow: number;
 }
 
 /** How long to wait for a write to appear in the cache before repeating it, which is harmless. */
@@ -60,141 +80,151 @@ const MAX_CACHE_LAG_MS = 60_000;
 const REJECTED_RETRY_MS = 300_000;
 
 const memberStates = new WeakMap<Release, MemberState>();
-const compared = new WeakMap<Release, { content: ReleaseContent; isCurrent: boolean }>();
+/** Whether a Release's spec contains the content that its annotation names. */
+const compared = new WeakMap<Release, boolean>();
 
-/** Returns the state of each desired Release, sorted by cluster, and the Releases that are no longer desired. */
-export function observeMembers(input: ObserveInput): { members: ObservedMember[]; unmatched: Release[] } {
+/** Returns the state of each Release of the revision, sorted by cluster, and the Releases that it does not have. */
+export function observeMembers(
+  input: ObserveInput,
+  resolve: (cluster: Cluster) => readonly PinnedRelease[],
+): { members: ObservedMember[]; unmatched: Release[] } {
   const { metadata: { name: set }, spec } = input.set;
   const getItem = (release: Release) => release.metadata.labels?.[SET_ITEM];
   const byKey = Map.groupBy(input.releases, (release) => memberKey(release.spec.cluster.name, getItem(release)));
   const members: ObservedMember[] = [];
-  for (const desired of input.desired) {
-    const { name: cluster } = desired.cluster.metadata;
-    const key = memberKey(cluster, desired.item);
-    const own = byKey.get(key) ?? [];
-    byKey.delete(key);
-    const live = own.find((r) => r.metadata.name === releaseName(set, cluster, desired.item)) ?? own[0];
-    const member = observeMember(input, desired, live);
-    const others = own.filter((r) => r !== live).map((r) => r.metadata.name);
-    if (others.length > 0) {
-      const message = `${live!.metadata.name} belongs to the set, but ${
-        formatNames(others)
-      } also have its label: remove the label from them`;
-      member.problem ??= { reason: "SeveralReleases", message };
+  for (const selected of input.clusters) {
+    const { name: cluster } = selected.object.metadata;
+    for (const desired of resolve(selected.object)) {
+      const key = memberKey(cluster, desired.item);
+      const own = byKey.get(key) ?? [];
+      byKey.delete(key);
+      const live = own.find((r) => r.metadata.name === releaseName(set, cluster, desired.item)) ?? own[0];
+      const member = observeMember(input, selected, desired, live);
+      const others = own.filter((r) => r !== live).map((r) => r.metadata.name);
+      if (others.length > 0) {
+        const message = `${live!.metadata.name} belongs to the set, but ${formatNames(others)} also have its label: ` +
+          "remove the label from them";
+        member.problem ??= { reason: "SeveralReleases", message };
+      }
+      members.push(member);
     }
-    members.push(member);
   }
   // Revoking a Grant must delete nothing, so a Release that has lost its Grant never counts as unmatched.
   for (const [key, [live]] of byKey) {
     const message = input.checkGrant(live!);
     if (!message) continue;
     byKey.delete(key);
-    members.push({
-      key,
-      cluster: live!.spec.cluster.name,
-      item: getItem(live!),
-      steps: (spec.strategy.steps ?? []).map(() => false),
-      current: false,
-      health: "None",
-      live,
-      excluded: "Blocked",
-      problem: { reason: "NotGranted", message },
-    });
+    const steps = (spec.strategy.steps ?? []).map(() => false);
+    members.push(block(createMember(live!.spec.cluster.name, getItem(live!), steps, live), "NotGranted", message));
   }
   members.sort((a, b) => (a.cluster === b.cluster ? a.key < b.key : a.cluster < b.cluster) ? -1 : 1);
   return { members, unmatched: [...byKey.values()].flat() };
 }
 
-function observeMember(input: ObserveInput, desired: DesiredRelease, live: Release | undefined): ObservedMember {
-  const { cluster: object, item, steps } = desired;
-  const cluster = object.metadata.name;
+function createMember(
+  cluster: string,
+  item: string | undefined,
+  steps: readonly boolean[],
+  live: Release | undefined,
+): ObservedMember {
   const key = memberKey(cluster, item);
-  const reachability = readReachability(object);
-  const lost = reachability.unreachableSince === undefined ? {} : { unreachableSince: reachability.unreachableSince };
-  const member: ObservedMember = { key, cluster, item, steps, current: false, health: "None", live, ...lost };
-  const report = (reason: string, message: string) =>
-    Object.assign(member, { problem: { reason, message: message.slice(0, 500) } });
-  const block = (reason: string, message: string) =>
-    Object.assign(report(reason, message), { excluded: "Blocked" as const });
-  const unpinned = desired.content;
-  if (!("digest" in unpinned)) return block(unpinned.reason, unpinned.message);
-  const pin = findPin(input.pins, unpinned);
-  if (pin && "message" in pin) return block(pin.reason, pin.message);
-  const content = pin ? pinContent(unpinned, pin) : unpinned;
-  member.content = content;
+  return { key, cluster, item, steps, current: false, health: "None", deploys: true, age: Infinity, live };
+}
 
-  const name = live?.metadata.name ?? releaseName(input.set.metadata.name, cluster, item);
+function report(member: ObservedMember, reason: string, message: string): ObservedMember {
+  return Object.assign(member, { problem: { reason, message: message.slice(0, 500) } });
+}
+
+function block(member: ObservedMember, reason: string, message: string): ObservedMember {
+  return Object.assign(report(member, reason, message), { excluded: "Blocked" as const });
+}
+
+function observeMember(
+  input: ObserveInput,
+  { object, steps }: SelectedCluster,
+  desired: PinnedRelease,
+  live: Release | undefined,
+): ObservedMember {
+  const { item, content } = desired;
+  const member = createMember(object.metadata.name, item, steps, live);
+  const { key } = member;
+  const { unreachableSince, isSuspended, message: outage } = readReachability(object);
+  Object.assign(member, { unreachableSince, isFrozen: readFreeze(object, input.now) !== undefined });
+  if (!("digest" in content)) return block(member, content.reason, content.message);
+  Object.assign(member, { content, deploys: !content.spec.observeOnly });
+
   const written = input.written.get(key);
-  const isCacheStale = written && input.now - written.at < MAX_CACHE_LAG_MS &&
+  const isCacheStale = written && input.monotonicNow - written.at < MAX_CACHE_LAG_MS &&
     (!live || isOlder(live.metadata.resourceVersion ?? "", written.resourceVersion));
   if (written && !isCacheStale) input.written.delete(key);
-  if (live) {
-    const state = getMemberState(live);
-    const { health, rolledOutAt, isUnconfirmed, awaitsSync } = state;
-    Object.assign(member, { health, rolledOutAt, isUnconfirmed, awaitsSync });
-    member.healthOutage = input.heartbeats?.describeStale("health", live);
-    member.current = isCurrent(live, content);
-    if (!member.current && pin && isAtPin(live, pin) && isCurrent(live, unpinned)) {
-      member.current = true;
-      const mayHaveDrifted = input.heartbeats?.describeStale("drift", live) ||
-        live.status.conditions?.some((c) => c.type === "InSync" && c.status === "False");
-      // Version 0.1.0 stored no appliedSettings. Without it, any spec change reapplies the Release and reverts its drift.
-      if (mayHaveDrifted && live.status.appliedSettings === undefined) {
-        report("SourceNotPinned", `Release ${name} is pinned once the upgraded Release controller has reconciled it`);
-      } else member.needsPin = !state.isHeld && !isCacheStale && reachability.unreachableSince === undefined;
-    }
-    if (state.isHeld) member.excluded = "Held";
-    else if (member.current && (state.health === "Failed" || (live.spec.observeOnly && state.cause))) {
-      report(state.cause!.reason, state.cause!.message);
-    }
-  } else if (input.release(name) && !isCacheStale) {
-    const owner = setLabel(input.set.metadata.name);
-    const other = input.release(name)!;
-    const isMember = other.metadata.labels?.[RELEASE_SET] === owner && other.spec.cluster.name !== cluster;
-    return block(
-      "NameTaken",
-      isMember
-        ? `Release ${name} belongs to cluster ${other.spec.cluster.name}: rename the item`
-        : `Release ${name} does not belong to this set. To let the set manage it, run: ` +
-          `kubectl label release ${name} ${RELEASE_SET}=${owner}${item === undefined ? "" : ` ${SET_ITEM}=${item}`}`,
-    );
+  if (live) observeRelease(input, member, live, desired);
+  else if (!isCacheStale) {
+    const conflict = describeNameConflict(input, member);
+    if (conflict) return block(member, "NameTaken", conflict);
   }
   if (isCacheStale) {
-    Object.assign(member, {
-      current: written.digest === content.digest,
-      health: "Progressing",
-      rolledOutAt: undefined,
-      awaitsSync: false,
-    });
-  }
-  const rejection = input.rejected.get(key);
-  const needsWrite = !member.current || member.needsPin;
-  if (rejection && needsWrite && rejection.digest === content.digest && input.now - rejection.at < REJECTED_RETRY_MS) {
+    const pending = { health: "Progressing", rolledOutAt: undefined, steadySince: undefined, awaitsSync: false };
+    Object.assign(member, pending, { current: written.digest === content.digest, lastUpdate: written.update });
     member.needsPin = false;
-    return block("Refused", rejection.message);
   }
-  if (rejection) input.rejected.delete(key);
-  if (reachability.unreachableSince !== undefined) {
-    report(reachability.isSuspended ? "ClusterSuspended" : "ClusterUnreachable", reachability.message);
+  const position = input.revisions.indexOf(member.lastUpdate?.revision ?? "");
+  member.age = position < 0 ? input.revisions.length : position;
+
+  const rejection = input.rejected.get(key);
+  if (rejection && input.monotonicNow - rejection.at >= REJECTED_RETRY_MS) input.rejected.delete(key);
+  else if (rejection?.digest === content.digest && (!member.current || member.needsPin)) {
+    member.needsPin = false;
+    return block(member, "Refused", rejection.message);
   }
+  if (unreachableSince !== undefined) report(member, isSuspended ? "ClusterSuspended" : "ClusterUnreachable", outage);
   const isObserving = content.spec.observeOnly || (!isCacheStale && live?.spec.observeOnly);
   if (member.current && isObserving) member.excluded ??= "Observing";
-  if (reachability.isSuspended && !member.excluded) member.excluded = "ClusterSuspended";
+  if (isSuspended) member.excluded ??= "ClusterSuspended";
   return member;
 }
 
-function getMemberState(release: Release): MemberState {
-  let state = memberStates.get(release);
-  if (!state) memberStates.set(release, state = readMemberState(release));
-  return state;
+function observeRelease(
+  { heartbeats, now }: ObserveInput,
+  member: ObservedMember,
+  live: Release,
+  { unpinned }: PinnedRelease,
+): void {
+  let state = memberStates.get(live);
+  if (!state || live.spec.pin?.expiresAt) memberStates.set(live, state = readMemberState(live, now));
+  const { isHeld, cause, ...rollout } = state;
+  Object.assign(member, rollout);
+  member.healthOutage = heartbeats?.describeStale("health", live);
+  member.driftOutage = heartbeats?.describeStale("drift", live);
+  member.current = isCurrent(live, member.content!);
+  if (!member.current && unpinned && isAtPin(live, unpinned.pin) && isCurrent(live, unpinned.content)) {
+    member.current = true;
+    const mayHaveDrifted = member.driftOutage || readReleaseState(live).conditions.InSync.stored?.status === "False";
+    // Version 0.1.0 stored no appliedSettings. Without it, any spec change reapplies the Release and reverts its drift.
+    if (mayHaveDrifted && live.status.appliedSettings === undefined) {
+      const message = `Release ${live.metadata.name} is pinned once the upgraded Release controller has reconciled it`;
+      report(member, "SourceNotPinned", message);
+    } else member.needsPin = !isHeld && member.unreachableSince === undefined;
+  }
+  if (isHeld) member.excluded = "Held";
+  else if (member.current && cause && (state.health === "Failed" || live.spec.observeOnly)) {
+    report(member, cause.reason, cause.message);
+  }
+}
+
+function describeNameConflict({ set, release }: ObserveInput, { cluster, item }: ObservedMember): string | undefined {
+  const name = releaseName(set.metadata.name, cluster, item);
+  const other = release(name);
+  if (!other) return undefined;
+  const owner = setLabel(set.metadata.name);
+  return other.metadata.labels?.[RELEASE_SET] === owner && other.spec.cluster.name !== cluster
+    ? `Release ${name} belongs to cluster ${other.spec.cluster.name}: rename the item`
+    : `Release ${name} does not belong to this set. To let the set manage it, run: ` +
+      `kubectl label release ${name} ${RELEASE_SET}=${owner}${item === undefined ? "" : ` ${SET_ITEM}=${item}`}`;
 }
 
 /** Whether the Release has the desired spec. The digest alone would miss edits by other field managers. */
 function isCurrent(release: Release, content: ReleaseContent): boolean {
   if (release.metadata.annotations?.[SET_REVISION] !== content.digest) return false;
-  let cached = compared.get(release);
-  if (cached?.content !== content) {
-    compared.set(release, cached = { content, isCurrent: specContains(release.spec, content.spec) });
-  }
-  return cached.isCurrent;
+  if (!compared.has(release)) compared.set(release, specContains(release.spec, content.spec));
+  return compared.get(release)!;
 }

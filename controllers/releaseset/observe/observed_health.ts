@@ -1,10 +1,12 @@
 /** Keeps a ReleaseSet from advancing on health that no running health loop stands behind. @module */
 import type { ReleaseSet, ReleaseSetStatus } from "../../../shared/api/mod.ts";
+import { listSteps } from "../../../shared/api/state/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition, setCondition } from "../../../shared/kube/controller/mod.ts";
 import type { HeartbeatMonitor } from "../../../shared/status/heartbeat/mod.ts";
 import type { ObservedMember } from "./members.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { Plan } from "../plan/mod.ts";
+import type { ObservedCluster } from "./cluster_state.ts";
 
 /** The condition that records an outage of the health loop, until the rollout has finished. */
 const HEALTH_OBSERVED = "HealthObserved";
@@ -45,15 +47,20 @@ export function recordOutage(
 export function awaitsHeartbeat(
   heartbeats: HeartbeatMonitor,
   set: ReleaseSet,
-  plan: Plan,
-  members: readonly ObservedMember[],
+  { progress: { steps, revisions }, assignments, toUpdate }: Plan,
+  observe: (revision: string) => readonly ObservedCluster[],
 ): boolean {
   // A restart of Convoy must not change the status.
-  if (plan.reason === "WaitingForObserver") return heartbeats.isStarting;
-  const { conditions, steps } = set.status ?? {};
-  const finishesStep = plan.steps.some(({ state }, i) => state === "Done" && steps?.[i]?.state !== "Done");
-  const resumes = plan.toUpdate.length > 0 && findCondition(conditions, "RolloutSucceeded")?.reason !== "Progressing";
-  if (!finishesStep && !resumes) return false;
-  const trusted = members.filter((m) => m.current && m.health === "Succeeded" && !m.healthOutage);
-  return !heartbeats.confirmHealth(`ReleaseSet ${keyOf(set)}`, trusted.map((m) => m.live!));
+  if (steps.some(({ reason }) => reason === "WaitingForObserver") && heartbeats.isStarting) return true;
+  const before = listSteps(set);
+  const promoted = revisions.filter(({ revision, passedSteps }) => {
+    const known = set.status?.revisions?.find((other) => other.revision === revision)?.passedSteps ?? 0;
+    return Math.min(passedSteps, steps.length - 1) > known;
+  });
+  const resumed = toUpdate.map((cluster) => assignments.get(cluster)!)
+    .filter(({ step }) => steps[step - 1]!.trigger === "Promotion" && before[step - 1]?.state !== "Progressing");
+  const trusted = [...new Set([...promoted, ...resumed].map(({ revision }) => revision))]
+    .flatMap((revision) => observe(revision)).flatMap(({ members }) => members)
+    .filter(({ current, health, healthOutage }) => current && health === "Succeeded" && !healthOutage);
+  return !heartbeats.confirmHealth(`ReleaseSet ${keyOf(set)}`, trusted.map(({ live }) => live!));
 }

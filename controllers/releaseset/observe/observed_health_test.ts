@@ -3,7 +3,7 @@ import type { Release, ReleaseSetStatus } from "../../../shared/api/mod.ts";
 import type { HeartbeatMonitor } from "../../../shared/status/heartbeat/mod.ts";
 import type { ObservedMember } from "./members.ts";
 import { recordOutage } from "./observed_health.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { Plan } from "../plan/mod.ts";
 
 Deno.test("the outage of a shard restarts the soak time only if the shard has an updated Release", () => {
   const [observed, unobserved] = [{}, {}] as Release[];

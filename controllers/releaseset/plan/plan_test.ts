@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import type { ReleaseSetSpec } from "../../../shared/api/mod.ts";
-import { type ClusterState, type Plan, type PlanInput, planRollout } from "./plan.ts";
+import { type ClusterState, type Plan, planRollout, SoakTimer } from "./mod.ts";
 
-const MIN = 60_000, NOW = Date.UTC(2026, 0, 1, 12);
+const MIN = 60_000;
+const NOW = Date.UTC(2026, 0, 1, 12);
+const iso = (time: number) => new Date(time).toISOString();
 type Strategy = ReleaseSetSpec["strategy"];
 const step = (overrides: Partial<NonNullable<Strategy["steps"]>[number]> = {}) =>
   ({ upTo: "100%", approval: "None", ...overrides }) as const;
@@ -12,7 +14,13 @@ function member(text: string, i: number): ClusterState {
   const [name = "", suffix = ""] = [text[0], text.slice(1)];
   const current = name !== name.toLowerCase();
   const hourAgo = NOW - 60 * MIN;
-  const base: ClusterState = { cluster: `${name}${i}`, steps: [true, true, true], current, health: "Succeeded" };
+  const base: ClusterState = {
+    cluster: `${name}${i}`,
+    steps: [true, true, true],
+    current,
+    health: "Succeeded",
+    members: [],
+  };
   switch (suffix) {
     case "":
       return { ...base, rolledOutAt: hourAgo };
@@ -51,7 +59,15 @@ function onlyInStep(step: number, base: ClusterState): ClusterState {
 interface Case {
   members: string;
   strategy?: Partial<Strategy>;
-  extra?: Partial<PlanInput>;
+  extra?: {
+    members?: ClusterState[];
+    /** The steps that have passed the revision. */
+    done?: boolean[];
+    approved?: number;
+    suspended?: boolean;
+    opensAt?: number;
+    finishedAt?: number;
+  };
   updates?: string;
   status?: Plan["status"];
   reason: Plan["reason"];
@@ -60,23 +76,42 @@ interface Case {
   requeueIn?: number;
 }
 
+/** Plans one revision. Each step has soaked since the last rollout of a current cluster. */
 function run({ members, strategy = {}, extra = {} }: Case): Plan {
+  const clusters = (extra.members ?? members.split(" ").map(member)).map((state) => ({
+    ...state,
+    steadySince: state.rolledOutAt,
+    members: [{ item: undefined, current: state.current, excluded: state.excluded, deploys: true }],
+  }));
+  const startedAt = Math.max(0, ...clusters.map((state) => state.current && state.rolledOutAt || 0));
+  const soak = { startedAt: iso(startedAt), seconds: (NOW - startedAt) / 1000 };
+  const steps = [...strategy.steps ?? [], {}].map((_, i) => ({
+    step: i + 1,
+    clusters: 0,
+    updated: 0,
+    state: "Pending" as const,
+    soak,
+    ...((extra.done?.[i] || extra.finishedAt) && { revision: "a1", trigger: "Promotion" as const, passed: true }),
+  }));
+  const finished = extra.finishedAt && { finishedAt: iso(extra.finishedAt), passedSteps: steps.length };
+  const revision = { revision: "a1", createdAt: iso(NOW), renderRef: "render", passedSteps: 0, ...finished };
   return planRollout({
-    members: members.split(" ").filter(Boolean).map(member),
-    strategy: { maxUnavailable: 2, onFailure: "Stop", unreachableTimeout: "10m", ...strategy },
+    spec: {
+      strategy: { maxUnavailable: 2, onFailure: "Stop", unreachableTimeout: "10m", commits: "Step", ...strategy },
+      approvals: { step: { revision: "a1", step: extra.approved ?? 0 } },
+      suspend: extra.suspended ?? false,
+    },
+    progress: { revisions: [revision], steps, history: [] },
+    observe: () => clusters,
+    readCheck: () => assert.fail("there are no checks"),
+    soakTimer: new SoakTimer(),
     now: NOW,
-    startedAt: NOW - 30 * MIN,
-    done: [],
-    approved: 0,
-    suspended: false,
-    opensAt: NOW,
-    ...extra,
+    opensAt: extra.opensAt ?? NOW,
   });
 }
 
 const canary = { steps: [step({ upTo: 1, soak: "5m" }), step({ upTo: "50%", approval: "Required" })] };
 const TABLE: Record<string, Case> = {
-  "reports NoClusters for an empty set": { members: "", reason: "NoClusters" },
   "updates maxUnavailable clusters if there are no steps": {
     members: "a b c d",
     updates: "a0 b1",
@@ -183,16 +218,22 @@ const TABLE: Record<string, Case> = {
   "updates the remaining clusters after the last step": {
     members: "A B c d",
     strategy: canary,
+    extra: { approved: 2 },
     updates: "c2 d3",
     reason: "Progressing",
     states: "Done Done",
   },
-  "skips the steps that a reverted template already satisfies": {
-    members: "a B C D",
+  "needs no approval to revert a revision that reached only the canary": {
+    members: "",
     strategy: canary,
+    extra: { members: [..."aBCD"].map(member).map((state) => ({ ...state, lastUpdate: { revision: "a0", step: 1 } })) },
     updates: "a0",
     reason: "Progressing",
-    states: "Done Done",
+  },
+  "requires a step's approval for the remaining clusters, even if its own are up to date": {
+    members: "A B c d",
+    strategy: canary,
+    reason: "WaitingForApproval",
   },
   "does not reopen a finished step": {
     members: "Aj b c",
@@ -315,27 +356,42 @@ const TABLE: Record<string, Case> = {
     members: "axL b c",
     strategy: { steps: [step(), step()] },
     extra: {
-      startedAt: NOW - MIN,
       members: [member("axL", 0), { ...member("b", 1), steps: [false, true] }],
     },
     updates: "",
     reason: "ClustersUnreachable",
-    requeueIn: 9 * MIN,
+    message: /a0; restore one, or run convoy approve --skip/,
   },
-  "skips a step without reachable clusters after unreachableTimeout": {
+  "U2: waits for a step whose clusters are all held": {
     members: "",
     strategy: { steps: [step(), step()] },
-    extra: { members: [member("axL", 0), { ...member("b", 1), steps: [false, true] }] },
-    updates: "b1",
+    extra: { members: [onlyInStep(1, member("ah", 0)), onlyInStep(2, member("b", 1))] },
+    reason: "WaitingForClusters",
+    states: "Waiting Pending",
+  },
+  "U1: requires the approval of a step whose clusters are all held": {
+    members: "A bh ch",
+    strategy: canary,
+    reason: "WaitingForApproval",
+  },
+  "does not replace a held canary with a cluster that a later approval selects": {
+    members: "ah b",
+    strategy: { steps: [step({ upTo: 1 }), step({ clusters: { names: ["b1"] }, approval: "Required" })] },
+    reason: "WaitingForClusters",
+  },
+  "needs one success to pass a step with onFailure: Continue": {
+    members: "Af b c",
+    strategy: { onFailure: "Continue", steps: [step({ upTo: 1 })] },
+    status: "False",
+    reason: "Failed",
+  },
+  "reopens a step when most of its clusters return": {
+    members: "",
+    strategy: { steps: [step(), step()] },
+    extra: { done: [true], members: [..."Abc"].map(member).concat(onlyInStep(2, member("d", 3))) },
+    updates: "b1 c2",
     reason: "Progressing",
-  },
-  "counts unreachableTimeout from the loss of a step's last cluster": {
-    members: "",
-    strategy: { steps: [step(), step()] },
-    extra: { members: [{ ...member("a", 0), unreachableSince: NOW - MIN }, onlyInStep(2, member("b", 1))] },
-    updates: "",
-    reason: "ClustersUnreachable",
-    requeueIn: 9 * MIN,
+    states: "Progressing Pending",
   },
   "updates a new cluster although others were lost after the rollout": {
     members: "Aj Bj Cj dn",
@@ -368,14 +424,6 @@ const TABLE: Record<string, Case> = {
   },
 };
 
-Deno.test("planRollout() includes unreachable clusters when deciding whether a step is final", () => {
-  const final = (members: string) =>
-    run({ members, strategy: canary, reason: "Succeeded" }).steps.map((s) => s.isFinal);
-  assert.deepEqual(final("A bL cL dL"), [true, false]);
-  assert.deepEqual(final("A B cL dL"), [true, true]);
-  assert.deepEqual(final("aL bL"), [false, false]);
-});
-
 for (const [name, expected] of Object.entries(TABLE)) {
   Deno.test(`planRollout() ${name}`, () => {
     const plan = run(expected);
@@ -385,7 +433,7 @@ for (const [name, expected] of Object.entries(TABLE)) {
       plan.message,
     );
     if (expected.message) assert.match(plan.message, expected.message);
-    if (expected.states) assert.equal(plan.steps.map((s) => s.state).join(" "), expected.states);
+    if (expected.states) assert.equal(plan.progress.steps.slice(0, -1).map((s) => s.state).join(" "), expected.states);
     if (expected.requeueIn) assert.equal(plan.requeueAt, NOW + expected.requeueIn);
   });
 }

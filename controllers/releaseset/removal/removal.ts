@@ -7,7 +7,7 @@ import {
   SET_REVISION,
 } from "../../../shared/api/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { resolveCount } from "../plan/plan.ts";
+import { resolveCount } from "../plan/mod.ts";
 import { formatCount, sha256 } from "../../common/mod.ts";
 
 const MAX_LISTED_RELEASES = 20;

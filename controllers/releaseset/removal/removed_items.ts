@@ -18,7 +18,7 @@ import { formatNames } from "../../common/mod.ts";
 import type { ObservedCluster } from "../observe/cluster_state.ts";
 import { readReachability } from "../observe/member_state.ts";
 import { releaseName } from "../names.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { Plan } from "../plan/mod.ts";
 import type { Removal } from "./removal.ts";
 import { checkSuccessor } from "./successors.ts";
 
@@ -94,15 +94,17 @@ export class RemovedItems {
   /** Narrows the deletions that `removal` allows to those that the rollout has reached and that are safe. */
   plan(removal: Removal, plan: Plan): ItemRemovalPlan {
     const toUpdate = new Set(plan.toUpdate), allowed = new Set(removal.delete), waits: Wait[] = [];
-    const running = plan.steps.findIndex(({ state }) => state === "Progressing" || state === "Soaking");
     const left = removal.delete.filter((release) => !this.#byCluster.has(release.spec.cluster.name));
     const result: ItemRemovalPlan = { mark: [], delete: [{ releases: left }], pending: undefined };
     for (const state of this.clusters) {
       const releases = this.#byCluster.get(state.cluster)!.filter(({ metadata }) => !metadata.deletionTimestamp);
       if (releases.length === 0) continue;
-      if (toUpdate.has(state.cluster)) result.mark.push(...releases.filter(needsMark));
+      // The revision of the cluster's step may be older than the one that removes the item.
+      const isStillDesired = (release: Release) => state.members.some(({ live }) => live === release);
+      if (toUpdate.has(state.cluster)) result.mark.push(...releases.filter((r) => needsMark(r) && !isStillDesired(r)));
+      const isLastRelease = state.members.length === 0 && plan.assignments.get(state.cluster)?.isStepRunning;
       // A cluster leaves the rollout with its last Release. Its step must finish first, or it would select another one.
-      const wait: Wait | undefined = releases.some(needsMark) || (state.members.length === 0 && state.steps[running])
+      const wait: Wait | undefined = releases.some((r) => needsMark(r) || isStillDesired(r)) || isLastRelease
         ? { reason: "WaitingForStep", message: `waits for the rollout step of cluster ${state.cluster}` }
         : this.#checkReleases(state) ?? (allowed.has(releases[0]!) ? undefined : describeGuard(removal));
       const names = formatNames(releases.map(({ metadata }) => metadata.name));
@@ -147,13 +149,15 @@ function needsMark(release: Release): boolean {
 /** Describes a selected cluster without desired Releases. Its update is complete when its Releases are marked. */
 function observeEmptied({ spec }: ReleaseSet, cluster: Cluster, releases: readonly Release[]): ObservedCluster {
   const { unreachableSince, isSuspended } = readReachability(cluster);
+  const markedAt = Math.max(...releases.map((r) => Date.parse(r.metadata.annotations?.[SET_UPDATED_AT] ?? "") || 0));
   return {
     cluster: cluster.metadata.name,
     steps: (spec.strategy.steps ?? []).map((step) => selectsCluster(step.clusters, cluster)),
     members: [],
     current: true,
     health: "Succeeded",
-    rolledOutAt: Math.max(...releases.map((r) => Date.parse(r.metadata.annotations?.[SET_UPDATED_AT] ?? "") || 0)),
+    rolledOutAt: markedAt,
+    steadySince: markedAt,
     unreachableSince,
     excluded: isSuspended ? "ClusterSuspended" : undefined,
   };

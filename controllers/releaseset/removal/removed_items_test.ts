@@ -102,7 +102,12 @@ Deno.test("ReleaseSet: the soak period of a removal starts at the deletion, and 
   await set.settle();
   await wait(5);
   await set.expect("x-a x-b y-b", /^WaitingForStep/);
+  // The time in which the controller was not running does not count.
   await wait(2);
+  await set.expect("x-a x-b y-b", /^WaitingForStep/);
+  await set.clock.advance(2 * 60_000);
+  await set.runReconciles();
+  await set.settle();
   await set.expect("x-a x-b");
 });
 

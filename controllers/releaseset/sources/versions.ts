@@ -44,8 +44,9 @@ export function resolveVersions(
     const needed = revision ? resolvedReference(kind, revision) : reference, entry = findEntry(needed);
     const waiting = `Waiting for ${title} to fetch ${name} ${needed}`;
     const block = (message: string) => pins.set(key, { reason: "SourceNotReady", message });
-    if (revision && entry?.digest) pins.set(key, { value: spec.source.chart ? revision.split("@")[0]! : revision, revision });
-    else if (typeof found === "string") block(found);
+    if (revision && entry?.digest) {
+      pins.set(key, { value: spec.source.chart ? revision.split("@")[0]! : revision, revision });
+    } else if (typeof found === "string") block(found);
     else if (entry?.reason) block(`${waiting}: ${entry.reason}: ${entry.message}`);
     else if (found.spec.suspend) block(`${waiting}: the registry is suspended (spec.suspend)`);
     else result.waiting ??= waiting;

@@ -6,7 +6,7 @@ export const SYNC_ANNOTATION = "convoy.kumodo.io/sync-requested-at";
 
 /**
  * Returns true for a periodic resync (the resource version is unchanged), a new `metadata.generation`, or a change to
- * `annotation`. Only the Release controller passes an annotation.
+ * `annotation`.
  */
 export function shouldEnqueueOnUpdate(old: KubeObject, object: KubeObject, annotation?: string): boolean {
   if (old.metadata.resourceVersion === object.metadata.resourceVersion) return true;

@@ -29,6 +29,7 @@ import { MemoryStorage } from "../../../apiserver/storage/mod.ts";
 import { WriteThroughCache } from "../../../shared/status/release/mod.ts";
 import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
 import { addIndexes } from "../../../controllers/releaseset/indexes.ts";
+import type { CheckReader } from "../../../controllers/releaseset/plan/mod.ts";
 import { ReleaseSetReconciler } from "../../../controllers/releaseset/reconcile.ts";
 
 const NS = "default", KEY = `${NS}/web`;
@@ -75,6 +76,8 @@ export class ReleaseSetFixture {
   readonly log: string[] = [];
   /** Called before each request of the reconciler. Throwing makes the request fail. */
   onRequest: (request: { method: string; path: string }) => void = () => {};
+  /** Stands in for the queries of checks. */
+  readCheck: CheckReader = ({ check: { name }, revision }) => ({ name, revision, state: "Pending" });
   readonly events: string[] = [];
   readonly releases = new Cache<Release>();
   readonly clusters = new Cache<Cluster>();
@@ -108,6 +111,7 @@ export class ReleaseSetFixture {
       repositories: informer(this.repositories),
       grants: informer(new Cache()),
       listGrants: () => [],
+      checks: { reader: () => (request) => this.readCheck(request), forget() {} },
       registries: { HelmRegistry: informer(new Cache()), OCIRegistry: informer(new Cache()) },
       // A fake artifact digest lists the version of each folder, such as `web=1 api=2`.
       artifacts: {
@@ -225,7 +229,9 @@ export class ReleaseSetFixture {
         c.status === status && c.observedGeneration === release.metadata.generation
       );
       if (before && isUpToDate) continue;
-      const conditions = ["Applied", "RolloutSucceeded", "Healthy"].map((t) => this.#condition(t, status, release));
+      const conditions = ["Applied", "RolloutSucceeded", "Healthy", "InSync"].map((t) =>
+        this.#condition(t, status, release)
+      );
       await this.client.update(RELEASES, { ...release, status: { conditions } }, { subresource: "status" });
     }
   }

@@ -1,0 +1,27 @@
+/** What the ReleaseSet reconciler reads and writes through. @module */
+import type { Cluster, GitRepository, Grant, GrantLister, Release, ReleaseSet } from "../../shared/api/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
+import type { Informer, KubeClient } from "../../shared/kube/client/mod.ts";
+import type { EventRecorder } from "../../shared/kube/controller/mod.ts";
+import type { ArtifactStore } from "../../shared/render/artifact/mod.ts";
+import type { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
+import type { WriteThroughCache } from "../../shared/status/release/mod.ts";
+import type { CheckRunner } from "./checks/mod.ts";
+import type { Registries } from "./sources/resolve_sources.ts";
+
+export interface SetDeps {
+  client: KubeClient;
+  artifacts: Pick<ArtifactStore, "pathDigest" | "files">;
+  events: EventRecorder;
+  clock: Clock;
+  writeCache: WriteThroughCache;
+  heartbeats?: HeartbeatMonitor;
+  checks: Pick<CheckRunner, "reader" | "forget">;
+  sets: Informer<ReleaseSet>;
+  releases: Informer<Release>;
+  clusters: Informer<Cluster>;
+  repositories: Informer<GitRepository>;
+  registries: Registries;
+  grants: Informer<Grant>;
+  listGrants: GrantLister;
+}

@@ -1,0 +1,86 @@
+/** The clusters of a set during one reconcile, compared with each revision that the planner asks about. @module */
+import type { Cluster, GitRepository, Release } from "../../shared/api/mod.ts";
+import type { Informer } from "../../shared/kube/client/mod.ts";
+import type { PinnedRelease, SetRevision } from "../common/release_set/mod.ts";
+import { groupByCluster, type ObservedCluster } from "./observe/cluster_state.ts";
+import { type ObservedMember, type ObserveInput, observeMembers } from "./observe/members.ts";
+import type { Plan } from "./plan/mod.ts";
+import type { Removal } from "./removal/removal.ts";
+import { RemovedItems } from "./removal/removed_items.ts";
+
+export class Fleet {
+  /** The Releases of the newest revision. */
+  readonly members: readonly ObservedMember[];
+  /** The Releases that the newest revision does not have. */
+  readonly unmatched: readonly Release[];
+  /** The deletions that the set's guards allow. Clusters wait for them, so set this before `observe` is called. */
+  removal: Removal = { delete: [] };
+  readonly #newest: RemovedItems;
+  readonly #views = new Map<string, Map<string, ObservedCluster>>();
+
+  /** @param revisions must have the newest one */
+  constructor(
+    private readonly input: ObserveInput,
+    private readonly revisions: ReadonlyMap<string, SetRevision>,
+    private readonly repositories: Pick<Informer<GitRepository>, "get">,
+  ) {
+    const { members, unmatched } = this.#observeMembers(input.revisions[0]!);
+    this.members = members;
+    this.unmatched = unmatched;
+    this.#newest = this.#findRemovedItems(groupByCluster(members), unmatched);
+  }
+
+  /** Returns the clusters of the newest revision, compared with any revision. */
+  observe(revision: string): ObservedCluster[] {
+    return [...this.#getView(revision).values()];
+  }
+
+  find(revision: string, cluster: string): ObservedCluster | undefined {
+    return this.#getView(revision).get(cluster);
+  }
+
+  /** Returns each cluster compared with the revision of its step. */
+  assign({ assignments }: Plan): ObservedCluster[] {
+    return [...assignments].map(([cluster, { revision }]) => this.find(revision, cluster)!);
+  }
+
+  /** Returns the Releases that the newest revision has removed from these clusters. */
+  findRemovedItems(clusters: readonly ObservedCluster[]): RemovedItems {
+    return this.#findRemovedItems(clusters, this.unmatched);
+  }
+
+  #getView(revision: string): Map<string, ObservedCluster> {
+    let view = this.#views.get(revision);
+    if (view) return view;
+    const found = new Map(this.#compare(revision).observe(this.removal).map((state) => [state.cluster, state]));
+    view = new Map(this.#newest.clusters.map(({ cluster, steps }) => [
+      cluster,
+      found.get(cluster) ?? { cluster, steps, members: [], current: true, health: "None", excluded: "Absent" },
+    ]));
+    this.#views.set(revision, view);
+    return view;
+  }
+
+  #compare(revision: string): RemovedItems {
+    if (revision === this.input.revisions[0]) return this.#newest;
+    const { members, unmatched } = this.#observeMembers(revision);
+    // An older revision deletes no Release that the newest one has.
+    const removed = new Set(this.unmatched);
+    return this.#findRemovedItems(groupByCluster(members), unmatched.filter((release) => removed.has(release)));
+  }
+
+  #observeMembers(id: string): ReturnType<typeof observeMembers> {
+    const revision = this.revisions.get(id);
+    const newest = this.revisions.get(this.input.revisions[0]!)!;
+    const message = `Revision ${id} is not retained, or its Render is damaged: deploy or pin another one`;
+    const resolve = (cluster: Cluster): readonly PinnedRelease[] =>
+      revision?.resolveCluster(cluster) ??
+        newest.resolveCluster(cluster).map(({ item }) => ({ item, content: { reason: "NotInRevision", message } }));
+    return observeMembers(this.input, resolve);
+  }
+
+  #findRemovedItems(clusters: readonly ObservedCluster[], unmatched: readonly Release[]): RemovedItems {
+    const selected = this.input.clusters.map(({ object }) => object);
+    return new RemovedItems(this.input.set, clusters, unmatched, selected, this.repositories);
+  }
+}

@@ -1,0 +1,71 @@
+/** Limits the updates of all steps by `maxUnavailable`. @module */
+import { findSkip } from "../../../shared/api/state/mod.ts";
+import { finishedEarlier, getTimeoutAt, hasRolledOut, participates, resolveCount } from "./context.ts";
+import type { StepResult } from "./step.ts";
+import type { ClusterState, PlanInput } from "./types.ts";
+
+/** A cluster with an unfinished or failed update, from its step's revision or an earlier one. */
+interface Unavailable {
+  result: StepResult;
+  state: ClusterState;
+}
+
+/** Returns the clusters to update, and how many were unavailable before. */
+export function selectUpdates(
+  input: PlanInput,
+  results: readonly StepResult[],
+): { chosen: string[]; unavailable: number } {
+  const total = results.flatMap(({ context, seats }) => seats.own.filter((state) => participates(context, state)));
+  const budget = Math.max(1, resolveCount(input.spec.strategy.maxUnavailable, total.length));
+  const unavailable = results.flatMap((result) =>
+    result.seats.own.filter((state) => isUnavailable(result, state)).map((state) => ({ result, state }))
+  );
+  const isCounted = new Set(unavailable.map(({ state }) => state));
+  const chosen: string[] = [];
+  let started = 0;
+  // Later steps come first, so that frequent commits cannot use up the budget in the first one.
+  for (const result of results.toReversed()) {
+    const wanted = result.running?.wanted ?? [];
+    let free = wanted.length > 0 ? countFree(result, budget, unavailable, started) : 0;
+    for (const state of wanted) {
+      // Updating a cluster that is already unavailable uses none of the budget.
+      if (!isCounted.has(state)) {
+        if (free <= 0) continue;
+        free--;
+        started++;
+      }
+      chosen.push(state.cluster);
+    }
+  }
+  return { chosen: chosen.sort(), unavailable: unavailable.length };
+}
+
+function countFree(result: StepResult, budget: number, unavailable: readonly Unavailable[], started: number): number {
+  const { trigger, revision, passedRevision } = result.context.record.status;
+  if (trigger === "Pin" || trigger === "Rollback") {
+    // A hotfix or rollback starts at once. A cluster that fails to return to a proven revision does not hold it up.
+    const counts = ({ current, health }: ClusterState) =>
+      current && (health !== "Failed" || revision !== passedRevision);
+    return budget - unavailable.filter((other) => other.result === result && counts(other.state)).length;
+  }
+  const free = budget - unavailable.length - started;
+  // Clusters of other steps that failed under another revision must not block this one, which may fix them.
+  const hasFailedElsewhere = ({ result: other, state }: Unavailable) =>
+    other !== result && state.health === "Failed" &&
+    (!state.current || other.context.record.status.revision !== revision);
+  return free <= 0 && started === 0 && unavailable.every(hasFailedElsewhere) ? 1 : free;
+}
+
+function isUnavailable({ context, running }: StepResult, state: ClusterState): boolean {
+  const { input, record } = context;
+  const { revision, passed, step } = record.status;
+  const finishedAt = record.revision?.finishedAt;
+  if (state.excluded || state.awaitsSync || state.health === "None" && !state.current) return false;
+  if (state.unreachableSince !== undefined && input.now >= getTimeoutAt(input, state)) return false;
+  if (state.health === "Failed" && revision && findSkip(input.spec, step, revision)) return false;
+  if (!state.current) return state.rolledOutAt === undefined;
+  if (!hasRolledOut(state, finishedAt)) return true;
+  const isUpdating = !passed && (running?.wanted?.length ?? 0) > 0 && !finishedEarlier(state, finishedAt);
+  return isUpdating && participates(context, state) &&
+    (state.unreachableSince !== undefined || state.health !== "Succeeded");
+}

@@ -1,0 +1,35 @@
+/** Reads the results of a step's checks, and records them in its status. @module */
+import type { CheckStatus, StepCheck } from "../../../shared/api/mod.ts";
+import { findSkip } from "../../../shared/api/state/mod.ts";
+import type { CheckRequest } from "./check_reader.ts";
+import type { StepContext } from "./context.ts";
+import type { ClusterState } from "./types.ts";
+
+/** Returns the checks that have neither passed nor been waived. */
+export function readOpenChecks(
+  { input, step, record: { status } }: StepContext,
+  when: StepCheck["when"],
+  revision: string,
+  states: readonly ClusterState[],
+  soak?: CheckRequest["soak"],
+): CheckStatus[] {
+  if (!step.checks?.some((check) => check.when === when)) return [];
+  const clusters = states.map(({ cluster }) => cluster);
+  const open: CheckStatus[] = [];
+  status.checks = step.checks.flatMap((check) => {
+    const { name } = check;
+    const last = status.checks?.find((result) => result.name === name);
+    if (check.when !== when) return last ?? [];
+    const waiver = findSkip(input.spec, status.step, revision, name);
+    if (waiver) return { name, revision, state: "Waived" as const, message: `Waived by ${waiver.by}` };
+    const stored = last?.revision === revision ? last : undefined;
+    const result = input.readCheck({ step: status.step, check, revision, clusters, stored, ...(soak && { soak }) });
+    if (result.state !== "Passed" || result.revision !== revision) open.push(result);
+    return result;
+  });
+  return open;
+}
+
+export function describeCheck({ name, state, cluster, message }: CheckStatus): string {
+  return `${name} is ${state}${cluster ? ` on ${cluster}` : ""}${message ? ` (${message})` : ""}`;
+}

@@ -1,0 +1,60 @@
+/** What the planner knows while it plans one step, and the questions that it asks about a cluster. @module */
+import { durationMs } from "../../../shared/api/mod.ts";
+import { formatNames } from "../../common/mod.ts";
+import type { StepRecord } from "./record.ts";
+import type { ClusterState, PlanInput, StepSpec } from "./types.ts";
+
+export interface StepContext {
+  /** Its `progress` includes what the earlier steps have recorded in this pass. */
+  input: PlanInput;
+  step: StepSpec;
+  index: number;
+  /** Whether this is the implicit step for the remaining clusters. */
+  isFinal: boolean;
+  record: StepRecord;
+  /** The names of the clusters that belong to earlier steps. */
+  taken: ReadonlySet<string>;
+}
+
+/** Converts a number or a percentage to a count out of `total`. Percentages are rounded up. */
+export function resolveCount(value: number | string, total: number): number {
+  return typeof value === "number" ? Math.min(value, total) : Math.ceil(Number.parseInt(value) * total / 100);
+}
+
+export function getSoakMs({ soak }: StepSpec): number {
+  return soak === undefined ? 0 : durationMs(soak);
+}
+
+/** Whether the cluster was already rolled out when its revision finished. Its later problems do not count against that. */
+export function finishedEarlier({ rolledOutAt, current }: ClusterState, finishedAt: string | undefined): boolean {
+  return current && rolledOutAt !== undefined && finishedAt !== undefined && rolledOutAt <= Date.parse(finishedAt);
+}
+
+/** Whether the cluster has finished rolling out the revision. The success of a previous Render does not count. */
+export function hasRolledOut(state: ClusterState, finishedAt?: string): boolean {
+  return state.current && state.rolledOutAt !== undefined &&
+    (!state.isUnconfirmed || finishedEarlier(state, finishedAt));
+}
+
+/** Whether the cluster became unreachable during its rollout or soak period, so the revision may have broken it. */
+export function isLost({ step, record }: StepContext, state: ClusterState): boolean {
+  if (!state.current || state.excluded || state.awaitsSync || state.unreachableSince === undefined) return false;
+  if (!hasRolledOut(state, record.revision?.finishedAt)) return true;
+  return !record.status.passed && state.unreachableSince < state.rolledOutAt! + getSoakMs(step);
+}
+
+/** Returns when the step stops waiting for an unreachable cluster. */
+export function getTimeoutAt({ spec }: PlanInput, { unreachableSince = 0 }: ClusterState): number {
+  return unreachableSince + durationMs(spec.strategy.unreachableTimeout);
+}
+
+/** Whether the step updates the cluster and waits for it. */
+export function participates(context: StepContext, state: ClusterState): boolean {
+  if (state.excluded) return false;
+  return state.unreachableSince === undefined ||
+    (isLost(context, state) && context.input.now < getTimeoutAt(context.input, state));
+}
+
+export function formatClusters(states: readonly ClusterState[]): string {
+  return formatNames(states.map(({ cluster }) => cluster));
+}

@@ -1,0 +1,74 @@
+/** Decides whether a step's clusters prove its revision. A step never passes because nothing is left to wait for. @module */
+import { formatNames } from "../../common/mod.ts";
+import { formatClusters, type StepContext } from "./context.ts";
+import type { ClusterState, Seats, Verdict } from "./types.ts";
+
+const SKIP_HINT = "or run convoy approve --skip to continue without this step";
+
+/** Whether no cluster relies on the step: its own deploy nothing, and neither do those of the later steps. */
+export function guardsNothing({ own, later }: Seats): boolean {
+  return own.every(({ excluded }) => excluded === "Observing") &&
+    later.every(({ members }) => members.every(({ deploys }) => !deploys));
+}
+
+/** Explains why a step has no cluster that it can update and observe. */
+export function describeNoClusters({ isFinal }: StepContext, group: readonly ClusterState[]): Verdict {
+  const blocked = group.filter(({ excluded }) => excluded === "Blocked");
+  if (blocked.length > 0) return describeBlocked(blocked);
+  const hint = isFinal ? "" : `, ${SKIP_HINT}`;
+  if (group.length === 0) {
+    return wait(
+      `The current step has no cluster to validate the revision: correct its clusters or their labels${hint}`,
+    );
+  }
+  if (group.every(({ excluded }) => excluded === undefined || excluded === "ClusterSuspended")) {
+    const message = `No cluster of the current step is reachable: ${formatClusters(group)}; restore one${hint}`;
+    return { reason: "ClustersUnreachable", message, isStuck: true };
+  }
+  const causes = group.map(({ cluster, members }) =>
+    members.find(({ doubt }) => doubt)?.doubt ?? `${cluster} is unreachable`
+  );
+  return wait(`No cluster of the current step can validate the revision: ${formatNames(causes)}; end that${hint}`);
+}
+
+/**
+ * Returns what is missing unless each item has succeeded on one of the step's clusters. An item needs no evidence if
+ * the later clusters already have it.
+ */
+export function checkItems(
+  { isFinal }: StepContext,
+  group: readonly ClusterState[],
+  healthy: readonly ClusterState[],
+  later: readonly ClusterState[],
+): Verdict | undefined {
+  if (isFinal) return undefined;
+  const proven = new Set(healthy.flatMap(({ members }) => members.filter(isEvidence).map(({ item }) => item)));
+  const unproven = group.filter(({ members }) => members.some(({ item }) => !proven.has(item)));
+  if (unproven.length === 0) return undefined;
+  const laterReleases = later.flatMap(({ members }) => members);
+  const needed = new Set(laterReleases.filter(({ current, deploys }) => !current && deploys).map(({ item }) => item));
+  const missing = unproven.flatMap((state) =>
+    state.members.filter(({ item }) => !proven.has(item) && (proven.size === 0 || needed.has(item)))
+      .map((member) => ({ state, member }))
+  );
+  if (missing.length === 0) return undefined;
+  const blocked = missing.filter(({ member }) => member.excluded === "Blocked");
+  if (blocked.length > 0) return describeBlocked([...new Set(blocked.map(({ state }) => state))]);
+  const causes = missing.map(({ state, member }) => member.doubt ?? `${state.cluster} is not healthy`);
+  return wait(
+    `No cluster of the current step can validate the revision: ${formatNames(causes)}; end that, ${SKIP_HINT}`,
+  );
+}
+
+function isEvidence({ current, excluded, doubt }: ClusterState["members"][number]): boolean {
+  return current && !excluded && doubt === undefined;
+}
+
+function describeBlocked(blocked: readonly ClusterState[]): Verdict {
+  const message = `No cluster of the current step can be updated (see status.problems): ${formatClusters(blocked)}`;
+  return { reason: "Failed", message, isStuck: true };
+}
+
+function wait(message: string): Verdict {
+  return { reason: "WaitingForClusters", message, isStuck: true };
+}

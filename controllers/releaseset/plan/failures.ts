@@ -1,0 +1,87 @@
+/** Decides whether a step's revision has failed on its clusters. @module */
+import { formatCount, formatNames } from "../../common/mod.ts";
+import {
+  finishedEarlier,
+  formatClusters,
+  hasRolledOut,
+  isLost,
+  participates,
+  resolveCount,
+  type StepContext,
+} from "./context.ts";
+import type { ClusterState, Seats, Verdict } from "./types.ts";
+
+const MAX_REMEMBERED = 20;
+
+/** Returns the failure that stops the step. It also updates the step's `failedClusters`. */
+export function findFailure(context: StepContext, seats: Seats, group: readonly ClusterState[]): Verdict | undefined {
+  const { input, record, isFinal } = context;
+  const { revision, finishedAt } = record.revision!;
+  const loss = findLoss(context, seats, group);
+  if (input.spec.strategy.onFailure === "Continue") return loss;
+
+  const active = group.filter((state) => participates(context, state));
+  // No cluster depends on the health of the last ones, so the final step ends with its last rollout.
+  const isOver = isFinal && active.every((state) => hasRolledOut(state, finishedAt));
+  const failed = isOver ? [] : active.filter((state) => hasFailed(state, finishedAt));
+  const hidden = finishedAt === undefined ? listHiddenFailures(context, seats, group, failed) : [];
+  if (loss) return loss;
+  if (failed.length > 0) {
+    return {
+      reason: "Failed",
+      message: `Failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}; ` +
+        "further updates are paused until the failure is resolved",
+      isStuck: true,
+      isFinalFailure: failed.some((state) => state.isFailureFinal && state.lastUpdate?.revision === revision),
+    };
+  }
+  if (hidden.length === 0) return undefined;
+  const message =
+    `Failed or was rolled back on ${formatCount(hidden.length, "cluster")}, and has not succeeded there ` +
+    `since: ${formatNames(hidden)}; deploy a fix, or run convoy approve --skip to accept the revision`;
+  return { reason: "Failed", message, isStuck: true };
+}
+
+export function hasFailed(state: ClusterState, finishedAt: string | undefined): boolean {
+  return state.current && state.health === "Failed" && state.unreachableSince === undefined &&
+    !finishedEarlier(state, finishedAt);
+}
+
+/** Lists the failed clusters that the step no longer waits for, because they are held, unreachable or in another step. */
+function listHiddenFailures(
+  context: StepContext,
+  { own, earlier, later }: Seats,
+  group: readonly ClusterState[],
+  failed: readonly ClusterState[],
+): string[] {
+  const { status } = context.record;
+  const isRejected = ({ members }: ClusterState) =>
+    members.some(({ isRejected, current, lastUpdate }) =>
+      isRejected && current && lastUpdate?.revision === status.revision
+    );
+  const isHeld = ({ members }: ClusterState) => members.some(({ excluded }) => excluded === "Held");
+  const hasRecovered = (state: ClusterState) =>
+    (state.health === "Succeeded" || (context.isFinal && state.health !== "Failed")) && hasRolledOut(state) &&
+    !state.excluded && !isHeld(state);
+  const before = new Set(status.failedClusters);
+  const remembered = before.size === 0
+    ? []
+    : [...own, ...earlier, ...later].filter((state) => before.has(state.cluster) && !hasRecovered(state));
+  const all = [...new Set([...remembered, ...group.filter(isRejected), ...failed])];
+  status.failedClusters = all.length > 0 ? all.slice(0, MAX_REMEMBERED).map(({ cluster }) => cluster) : undefined;
+  const awaited = new Set(group.filter((state) => participates(context, state) && !isHeld(state)));
+  return all.filter((state) => !awaited.has(state)).map(({ cluster }) => cluster);
+}
+
+/** The step stops if it has lost all its clusters, or more than have succeeded or than maxUnavailable allows. */
+function findLoss(context: StepContext, seats: Seats, group: readonly ClusterState[]): Verdict | undefined {
+  const lost = group.filter((state) => isLost(context, state));
+  if (lost.length === 0) return undefined;
+  const fleet = [...seats.earlier, ...seats.own, ...seats.later].filter((state) => participates(context, state));
+  const succeeded = fleet.filter((state) => state.current && state.health === "Succeeded" && !isLost(context, state));
+  const budget = resolveCount(context.input.spec.strategy.maxUnavailable, fleet.length);
+  const hasNoneLeft = !context.isFinal && !group.some((state) => participates(context, state));
+  if (!hasNoneLeft && lost.length <= Math.max(1, Math.min(budget, succeeded.length))) return undefined;
+  const summary = `${formatCount(lost.length, "cluster")} became unreachable after being updated`;
+  return { reason: "ClustersLost", message: `${summary}: ${formatClusters(lost)}`, isStuck: true };
+}

@@ -1,0 +1,62 @@
+/** Deploys a pin or an automatic rollback. Neither passes the gates, and neither promotes its revision. @module */
+import type { StepPin } from "../../../shared/api/state/mod.ts";
+import { formatCount } from "../../common/mod.ts";
+import { formatClusters, hasRolledOut, participates, type StepContext } from "./context.ts";
+import { checkFreeze } from "./gates.ts";
+import type { Seats, Verdict } from "./types.ts";
+
+export function advancePin(context: StepContext, seats: Seats, pin: StepPin): Verdict {
+  const title = `Pinned to revision ${pin.revision}${pin.by ? ` by ${pin.by}` : ""}`;
+  const { hasFailed, detail, wanted } = deploy(context, seats, pin.overrideFreeze === true);
+  const message = `${title}${pin.expiresAt ? ` until ${pin.expiresAt}` : ""}${detail}; convoy unpin ends that`;
+  const requeueAt = pin.expiresAt === undefined ? undefined : Date.parse(pin.expiresAt);
+  return { reason: hasFailed ? "Failed" : "Pinned", message, wanted, requeueAt };
+}
+
+export function advanceRollback(context: StepContext, seats: Seats): Verdict {
+  const { status, entry } = context.record;
+  const cause = entry?.message ? ` (${entry.message})` : "";
+  const { detail, wanted } = deploy(context, seats, false);
+  const message = `Revision ${status.failedRevision} failed${cause}. ` +
+    `${detail ? "Returning" : "Returned"} to ${status.revision}${detail}. A new revision or convoy sync tries again`;
+  return { reason: "RolledBack", message, wanted, isStuck: true };
+}
+
+interface Deployment {
+  wanted: Seats["own"];
+  hasFailed: boolean;
+  /** What keeps the clusters from running the revision. It is empty if all of them run it. */
+  detail: string;
+}
+
+function deploy(context: StepContext, { own }: Seats, overridesFreeze: boolean): Deployment {
+  const { input, record } = context;
+  const active = own.filter((state) => participates(context, state));
+  const outdated = active.filter(({ current }) => !current);
+  const isBlocked = ({ members }: Seats["own"][number]) => members.some(({ excluded }) => excluded === "Blocked");
+  const failed = own.filter((state) =>
+    isBlocked(state) || (state.current && !state.excluded && state.health === "Failed" && !hasRolledOut(state))
+  );
+  // A held or unreachable cluster may still run what the user wants to undo, so the result must not hide it.
+  const missing = own.filter((state) =>
+    state.excluded !== "Observing" &&
+    (!hasRolledOut(state) || state.members.some(({ excluded }) => excluded === "Held"))
+  );
+  record.conclude(failed.length > 0 ? "Failed" : missing.length > 0 ? "Progressing" : "Deployed");
+  const describe = (): string => {
+    if (failed.length > 0) {
+      return `, which failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}`;
+    }
+    if (missing.length === 0) return "";
+    const cause = input.spec.suspend && outdated.length > 0
+      ? " (the set is suspended)"
+      : !overridesFreeze && checkFreeze(outdated)
+      ? " (frozen)"
+      : missing.every((state) => !participates(context, state))
+      ? " (held or unreachable)"
+      : "";
+    return `, not yet on ${formatClusters(missing)}${cause}`;
+  };
+  const wanted = input.spec.suspend ? [] : outdated.filter(({ isFrozen }) => overridesFreeze || !isFrozen);
+  return { wanted, hasFailed: failed.length > 0, detail: describe() };
+}

@@ -1,0 +1,155 @@
+/** Records what each step has started, passed and withdrawn. No other module changes the progress of a revision. @module */
+import type { SetHistoryEntry, SetRevisionStatus, StepStatus } from "../../../shared/api/mod.ts";
+import type { StepApproval, StepPin, StepSkip } from "../../../shared/api/state/mod.ts";
+import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import type { Progress } from "./types.ts";
+
+type Trigger = SetHistoryEntry["trigger"];
+type Details = Pick<SetHistoryEntry, "by" | "reason" | "approvedAt" | "message">;
+
+const MAX_MESSAGE_LENGTH = 300;
+
+/** The progress of one step. Its methods change `progress` in place. */
+export class StepRecord {
+  readonly status: StepStatus;
+
+  constructor(private readonly progress: Progress, readonly index: number, private readonly now: number) {
+    this.status = progress.steps[index]!;
+  }
+
+  /** The revision that the step's clusters have, or are being updated to. */
+  get revision(): SetRevisionStatus | undefined {
+    return this.find(this.status.revision);
+  }
+
+  /** The history entry of that revision. A step without clusters has none. */
+  get entry(): SetHistoryEntry | undefined {
+    const last = this.progress.history.findLast(({ step }) => step === this.status.step);
+    return last?.revision === this.status.revision ? last : undefined;
+  }
+
+  find(id: string | undefined): SetRevisionStatus | undefined {
+    return this.progress.revisions.find(({ revision }) => revision === id);
+  }
+
+  /** Whether the revision has passed every earlier step, and none of them has withdrawn it. */
+  mayRun({ passedSteps }: SetRevisionStatus): boolean {
+    return passedSteps >= this.index;
+  }
+
+  /** Whether the first revision was seen after the second one. */
+  isNewer(id: string | undefined, other: string | undefined): boolean {
+    const position = (id: string | undefined) => this.progress.revisions.findIndex(({ revision }) => revision === id);
+    return position(id) >= 0 && (position(other) < 0 || position(id) < position(other));
+  }
+
+  /** Starts a revision that has passed the earlier steps and this step's gates. */
+  start(revision: string, approval: StepApproval | undefined, hasClusters: boolean): void {
+    this.#switchTo(revision, "Promotion", hasClusters || approval ? {} : undefined);
+    delete this.status.failedRevision;
+    delete this.status.retrying;
+    if (approval) this.approve(approval);
+  }
+
+  /** Remembers the approval of the step's revision, because the spec keeps only the last one. */
+  approve({ by, at, reason }: StepApproval): void {
+    this.status.approvedRevision = this.status.revision;
+    Object.assign(this.entry ?? {}, { by, reason, approvedAt: at });
+  }
+
+  /** @param hasChanged whether the revision changed any cluster of the step */
+  pass(hasChanged: boolean, skips: readonly StepSkip[]): void {
+    const { status } = this;
+    if (status.passedRevision !== status.revision && (hasChanged || status.previousRevision === undefined)) {
+      status.previousRevision = status.passedRevision;
+    }
+    status.passedRevision = status.revision;
+    status.passed = true;
+    delete status.failedClusters;
+    const notes = skips.map(({ check, by, reason }) =>
+      `${check === undefined ? "Skipped" : `Check ${check} waived`} by ${by}${reason ? `: ${reason}` : ""}`
+    );
+    this.conclude(skips.some(({ check }) => check === undefined) ? "Skipped" : "Passed", notes.join("; "));
+  }
+
+  /** Takes a pass back, because the evidence for it no longer holds. */
+  withdraw(): void {
+    this.status.passed = false;
+    this.status.passedRevision = this.status.previousRevision;
+    delete this.status.previousRevision;
+    delete this.status.soak;
+  }
+
+  /** Lets the later steps have the step's revision, or keeps it from them. */
+  promote(isPromoted: boolean): void {
+    const revision = this.revision!;
+    if (!isPromoted) this.#keepFromLaterSteps(revision);
+    else if (revision.passedSteps === this.index) revision.passedSteps++;
+    if (revision.passedSteps === this.progress.steps.length) revision.finishedAt ??= rfc3339(this.now);
+  }
+
+  /** Returns to the revision that passed the step last. */
+  rollBack(cause: string): void {
+    this.conclude("Failed", cause);
+    this.status.failedRevision = this.status.revision;
+    this.#switchTo(this.status.passedRevision!, "Rollback", { message: cause.slice(0, MAX_MESSAGE_LENGTH) });
+  }
+
+  pin({ revision, by, reason }: StepPin, hasClusters: boolean): void {
+    const { status } = this;
+    const isRollback = revision === status.previousRevision || this.isNewer(status.passedRevision, revision);
+    for (const other of this.progress.revisions) {
+      const isUndone = isRollback && other.revision === status.passedRevision;
+      if (isUndone || this.isNewer(other.revision, revision)) this.#keepFromLaterSteps(other);
+    }
+    if (isRollback) {
+      const hasPassed = revision === status.previousRevision || (this.find(revision)?.passedSteps ?? 0) > this.index;
+      status.passedRevision = hasPassed ? revision : undefined;
+      delete status.previousRevision;
+    }
+    this.#switchTo(revision, "Pin", hasClusters ? { by, reason } : undefined);
+  }
+
+  /** A hotfix stays only if it has passed the earlier steps. Otherwise the step returns to its last passed revision. */
+  unpin(): void {
+    const { status, revision } = this;
+    const { passedRevision } = status;
+    const hasEntry = this.entry !== undefined;
+    const isHotfix = this.isNewer(status.revision, passedRevision);
+    if (revision && isHotfix && this.mayRun(revision) && revision.revision !== status.failedRevision) {
+      this.start(revision.revision, undefined, hasEntry);
+      return;
+    }
+    this.#switchTo(passedRevision, "Unpin", hasEntry && passedRevision ? {} : undefined);
+    status.passed = passedRevision !== undefined;
+    status.approvedRevision = passedRevision;
+  }
+
+  /** Sets the result in the history. */
+  conclude(result: SetHistoryEntry["result"], message = ""): void {
+    const { entry } = this;
+    if (!entry || entry.result === result) return;
+    entry.result = result;
+    entry.finishedAt = result === "Progressing" ? undefined : rfc3339(this.now);
+    if (message || entry.trigger !== "Rollback") entry.message = message.slice(0, MAX_MESSAGE_LENGTH) || undefined;
+  }
+
+  #keepFromLaterSteps(revision: SetRevisionStatus): void {
+    if (revision.passedSteps <= this.index) return;
+    revision.passedSteps = this.index;
+    delete revision.finishedAt;
+  }
+
+  /** @param details of the new history entry, or undefined to add none */
+  #switchTo(revision: string | undefined, trigger: Trigger, details: Details | undefined): void {
+    const { status } = this;
+    if (this.entry?.result === "Progressing") this.conclude("Superseded");
+    Object.assign(status, { revision, trigger, passed: false, approvedRevision: undefined, failedClusters: undefined });
+    // A soak period continues if the revision changes none of the step's clusters.
+    if (trigger !== "Promotion") delete status.soak;
+    if (!details || revision === undefined) return;
+    const { step, name } = status;
+    const startedAt = rfc3339(this.now);
+    this.progress.history.push({ step, name, revision, trigger, result: "Progressing", startedAt, ...details });
+  }
+}

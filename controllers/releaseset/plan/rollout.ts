@@ -1,0 +1,169 @@
+/** Advances the revision that a step has started: it updates the clusters, collects the evidence and passes. @module */
+import { findSkip, type StepSkip } from "../../../shared/api/state/mod.ts";
+import { formatCount } from "../../common/mod.ts";
+import {
+  finishedEarlier,
+  formatClusters,
+  getSoakMs,
+  getTimeoutAt,
+  hasRolledOut,
+  participates,
+  type StepContext,
+} from "./context.ts";
+import { checkItems, describeNoClusters, guardsNothing } from "./evidence.ts";
+import { findFailure, hasFailed } from "./failures.ts";
+import { checkUpdate } from "./gates.ts";
+import { checkSoak, findLateCheckFailure } from "./soak.ts";
+import type { ClusterState, Seats, Verdict } from "./types.ts";
+
+export const DONE: Verdict = { reason: "Succeeded", message: "" };
+
+/** Returns what the step does next. `DONE` means that it has passed and that its clusters are up to date. */
+export function advanceRollout(context: StepContext, seats: Seats): Verdict {
+  const { record } = context;
+  const verdict = judge(context, seats);
+  const { status } = record;
+  // A step that needs no evidence records no pass, so it is judged again when it gets a cluster.
+  record.promote(status.passed === true || verdict === DONE);
+  if (status.passed) {
+    if (status.trigger === "Unpin" && verdict === DONE) record.conclude("Deployed");
+    return verdict;
+  }
+  if (verdict === DONE) record.conclude("Passed");
+  else if (["Failed", "CheckFailed", "ClustersLost"].includes(verdict.reason)) {
+    record.conclude("Failed", verdict.message);
+  } else record.conclude("Progressing");
+  if (!KEEPS_SOAK.includes(verdict.reason)) delete status.soak;
+  return verdict;
+}
+
+const KEEPS_SOAK = ["Soaking", "WaitingForChecks", "WaitingForObserver", "CheckFailed", "Succeeded"];
+
+function judge(context: StepContext, seats: Seats): Verdict {
+  const { input, step, record } = context;
+  const { status } = record;
+  const { revision, finishedAt } = record.revision!;
+  // A step whose clusters all belong to earlier steps soaks the revision on those.
+  const borrows = seats.own.length === 0 && getSoakMs(step) > 0 && seats.shared.length > 0;
+  const group = borrows ? seats.shared.filter(({ current }) => current) : seats.own;
+  const active = group.filter((state) => participates(context, state));
+  const healthy = active.filter((state) => isHealthy(context, state));
+  const skip = findSkip(input.spec, status.step, revision);
+  if (!status.passed && (skip || wasFinishedBeforeUpgrade(context, seats))) pass(context, seats, skip);
+  if (skip) return catchUp(context, seats, active);
+
+  let failure = findFailure(context, seats, group);
+  if (status.passed && finishedAt === undefined) {
+    failure ??= findLateCheckFailure(context, healthy);
+    // The step reopens if most of its clusters return, so that an outage of Convoy's own network bypasses nothing.
+    if (failure || active.filter(({ current }) => !current).length * 2 > active.length) record.withdraw();
+  }
+  if (failure) return failure;
+  if (status.passed) return catchUp(context, seats, active);
+  if (seats.own.length === 0 && !borrows && selectsAny(context, seats)) {
+    if (finishedAt !== undefined) pass(context, seats);
+    return DONE;
+  }
+  if (!borrows && guardsNothing(seats)) return DONE;
+  if (active.length === 0) return describeNoClusters(context, group);
+
+  const waiting = update(context, seats, active, active.filter(({ current }) => !current));
+  if (waiting) return waiting;
+  if (healthy.length === 0) {
+    const message = `Failed on ${formatCount(active.length, "cluster")}: ${formatClusters(active)}`;
+    return { reason: "Failed", message, isStuck: true };
+  }
+  const missing = checkItems(context, group, healthy, seats.later) ?? checkSoak(context, healthy);
+  if (missing) return missing;
+  pass(context, seats);
+  return DONE;
+}
+
+/** Whether the step selects a cluster that `upTo` or an earlier step keeps from it. It then has only its gates. */
+function selectsAny({ index, isFinal }: StepContext, { shared, later }: Seats): boolean {
+  return isFinal || shared.length > 0 || later.some((state) => state.steps[index] && state.excluded !== "Absent");
+}
+
+function pass({ input, step, record }: StepContext, { own }: Seats, skip?: StepSkip): void {
+  const { revision, step: number } = record.status;
+  const waivers = (step.checks ?? []).flatMap(({ name }) => findSkip(input.spec, number, revision!, name) ?? []);
+  const hasChanged = own.some(({ members }) => members.some(({ lastUpdate }) => lastUpdate?.revision === revision));
+  record.pass(hasChanged || own.length === 0, skip ? [skip] : waivers);
+}
+
+/** Earlier versions also finished a step whose clusters were held, which must not let the revision go further. */
+function wasFinishedBeforeUpgrade({ input, index }: StepContext, { own, shared, later }: Seats): boolean {
+  if (!input.finishedBeforeUpgrade?.[index]) return false;
+  return (own.length > 0 ? own : shared).some((state) => !state.excluded && hasRolledOut(state)) ||
+    [...own, ...later].every(({ current }) => current);
+}
+
+function isHealthy({ isFinal, record }: StepContext, state: ClusterState): boolean {
+  return state.unreachableSince === undefined && hasRolledOut(state, record.revision!.finishedAt) &&
+    (isFinal || state.health === "Succeeded");
+}
+
+/** Brings the revision to clusters that were held or unreachable when it passed, or that have joined the step since. */
+function catchUp(context: StepContext, seats: Seats, active: readonly ClusterState[]): Verdict {
+  const { record, index } = context;
+  // An earlier step that used the cluster in place of another one has given it a newer revision. It keeps that.
+  const isAhead = ({ lastUpdate, steps }: ClusterState) =>
+    lastUpdate !== undefined && record.isNewer(lastUpdate.revision, record.status.revision) &&
+    lastUpdate.step <= index && (lastUpdate.step === 0 || steps[lastUpdate.step - 1] === true) &&
+    !context.input.progress.steps.some(({ failedRevision }) => failedRevision === lastUpdate.revision);
+  return update(context, seats, active, active.filter((state) => !state.current && !isAhead(state))) ?? DONE;
+}
+
+/** Returns what the step does or waits for until its clusters have rolled the revision out. */
+function update(
+  context: StepContext,
+  { earlier }: Seats,
+  active: readonly ClusterState[],
+  outdated: readonly ClusterState[],
+): Verdict | undefined {
+  const { input, record, isFinal } = context;
+  const { passed } = record.status;
+  const { finishedAt } = record.revision!;
+  if (outdated.length > 0 && !mayUpdate(context)) return { reason: "Progressing", message: "", isStuck: true };
+  const gate = checkUpdate(context, outdated);
+  if (gate) return gate;
+  if (outdated.length > 0 || !(passed || isFinal)) {
+    const unobserved = [...earlier, ...active].filter((state) =>
+      state.current && state.healthOutage !== undefined && state.unreachableSince === undefined && !state.excluded &&
+      !finishedEarlier(state, finishedAt)
+    );
+    const message = `Waiting for the current health of ${formatClusters(unobserved)}: ${unobserved[0]?.healthOutage}`;
+    if (unobserved.length > 0) return { reason: "WaitingForObserver", message };
+  }
+  // A failure that reaches this point does not stop the step.
+  const unfinished = active.filter((state) =>
+    state.current && !hasFailed(state, finishedAt) &&
+    !(passed ? hasRolledOut(state, finishedAt) : isHealthy(context, state))
+  );
+  if (outdated.length + unfinished.length === 0) return undefined;
+  const timeouts = unfinished.flatMap((state) =>
+    state.unreachableSince === undefined ? [] : getTimeoutAt(input, state)
+  );
+  const requeueAt = timeouts.length > 0 ? Math.min(...timeouts) : undefined;
+  if (outdated.length === 0 && unfinished.every(({ awaitsSync }) => awaitsSync)) {
+    const message = `Waiting for convoy sync of the Releases on ${formatClusters(unfinished)}`;
+    return { reason: "WaitingForSync", message, requeueAt };
+  }
+  // No timeout ends the wait for a cluster that has become unready after its rollout.
+  const isStuck = unfinished.some((state) => hasRolledOut(state) && state.unreachableSince === undefined);
+  return {
+    reason: "Progressing",
+    message: "",
+    wanted: outdated.filter(({ isFrozen }) => !isFrozen),
+    requeueAt,
+    isStuck,
+  };
+}
+
+/** Whether the step's revision may reach more clusters. With `onChange: Restart`, only the newest may pass a step. */
+export function mayUpdate({ input, record }: StepContext): boolean {
+  const revision = record.revision!;
+  if (!record.mayRun(revision)) return false;
+  if (input.spec.strategy.onChange === "Queue") return true;
+  return !input.isNewestUncertain && (record.status.passed === true || revision === input.progress.revisions[0]);
+}

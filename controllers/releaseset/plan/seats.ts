@@ -1,0 +1,63 @@
+/** Decides which clusters belong to a step. @module */
+import { isLost, participates, resolveCount, type StepContext } from "./context.ts";
+import type { ClusterState, Seats } from "./types.ts";
+
+/** Gives the step the clusters that it selects and that no earlier step has, as far as `upTo` allows. */
+export function assignSeats(context: StepContext, revision: string): Seats {
+  const { input, step, index, isFinal, taken } = context;
+  const isSelected = (state: ClusterState) => state.excluded !== "Absent" && (isFinal || state.steps[index] === true);
+  const all = input.observe(revision);
+  const earlier = all.filter(({ cluster }) => taken.has(cluster));
+  const rest = all.filter(({ cluster }) => !taken.has(cluster));
+  const shared = earlier.filter(isSelected);
+  const candidates = rest.filter(isSelected);
+  const total = shared.length + candidates.length;
+  const room = Math.max(0, resolveCount(step.upTo, total) - shared.length);
+  const own = new Set(room < candidates.length ? chooseSeats(context, revision, shared, candidates, room) : candidates);
+  return {
+    own: rest.filter((state) => own.has(state)),
+    shared,
+    earlier,
+    later: rest.filter((state) => !own.has(state)),
+  };
+}
+
+/**
+ * Chooses the first clusters by name. One that is held or unreachable is replaced, unless it already has the revision.
+ * @param room how many clusters the step would have if all were available
+ */
+function chooseSeats(
+  context: StepContext,
+  revision: string,
+  shared: readonly ClusterState[],
+  candidates: readonly ClusterState[],
+  room: number,
+): ClusterState[] {
+  const { step, index, input } = context;
+  const isAvailable = (state: ClusterState) => participates(context, state);
+  const updatingStep = ({ current, lastUpdate }: ClusterState) =>
+    current && lastUpdate?.revision === revision && lastUpdate.step > 0 ? lastUpdate.step - 1 : undefined;
+  const seated = candidates.filter((state) => updatingStep(state) === index);
+  const kept = seated.filter((state) => isAvailable(state) || state.excluded === "Held").length;
+  const sharing = shared.filter(isAvailable).length;
+  const goal = resolveCount(step.upTo, sharing + candidates.filter(isAvailable).length);
+
+  // The absence of another cluster must not take a cluster out from behind its approval.
+  const guarded = (input.spec.strategy.steps ?? []).flatMap(({ clusters, approval }, i) =>
+    i > index && clusters && approval === "Required" ? i : []
+  );
+  const open = candidates.filter((state, position) =>
+    updatingStep(state) !== index && (position < room || !guarded.some((i) => state.steps[i]))
+  );
+  // Releases that an earlier version of Convoy updated do not name their step.
+  const rank = (state: ClusterState) =>
+    updatingStep(state) !== undefined ? 2 : state.current && !state.lastUpdate ? 0 : 1;
+  const chosen = open.filter(isAvailable).sort((a, b) => rank(a) - rank(b)).slice(
+    0,
+    Math.max(0, goal - sharing - kept),
+  );
+  const lost = open.filter((state) => !state.lastUpdate && !isAvailable(state) && isLost(context, state));
+  const seats = [...seated, ...chosen, ...lost];
+  // A step whose clusters are all unavailable waits for them.
+  return seats.length > 0 || (sharing > 0 && goal <= sharing) ? seats : candidates.slice(0, room);
+}

@@ -1,0 +1,130 @@
+/** Selects the revision of one step: a pin, a rollback, the one that it has started, or the next one. @module */
+import type { SetRevisionStatus } from "../../../shared/api/mod.ts";
+import { findApproval, findSkip, listActivePins, type StepPin } from "../../../shared/api/state/mod.ts";
+import { getSoakMs, type StepContext } from "./context.ts";
+import { advancePin, advanceRollback } from "./forced.ts";
+import { checkStart } from "./gates.ts";
+import { advanceRollout, mayUpdate } from "./rollout.ts";
+import { assignSeats } from "./seats.ts";
+import type { Seats, Verdict } from "./types.ts";
+
+export interface StepResult {
+  context: StepContext;
+  /** The clusters, compared with the step's revision, or with the newest one if it has none. */
+  seats: Seats;
+  /** What the step does with its revision. */
+  running: Verdict | undefined;
+  isPinned?: boolean;
+  /** The next revision, if it waits at one of the step's gates. */
+  waiting?: { revision: string; verdict: Verdict; seats: Seats };
+}
+
+export function planStep(context: StepContext): StepResult {
+  const { input, record } = context;
+  const { status } = record;
+  const pin = listActivePins(input.spec, input.now).find(({ step }) => step === status.step);
+  if (pin) return planPin(context, pin);
+  if (status.trigger === "Pin") record.unpin();
+  if (input.isRetryRequested) retry(context);
+
+  let result = advance(context);
+  if (mustRollBack(context, result.running)) {
+    record.rollBack(result.running?.message || "It failed in a later step that uses these clusters");
+    result = advance(context);
+  }
+  const next = isFree(context, result.running) ? selectNext(context) : undefined;
+  if (!next) return result;
+
+  const { revision } = next;
+  const seats = assignSeats(context, revision);
+  const verdict = findSkip(input.spec, status.step, revision) ? undefined : checkStart(context, revision, seats);
+  if (verdict) return { ...result, waiting: { revision, verdict, seats } };
+  const approval = context.step.approval === "Required" ? findApproval(input.spec, status.step, revision) : undefined;
+  record.start(revision, approval, seats.own.length > 0);
+  status.checks = status.checks?.filter((check) => check.revision === revision);
+  return advance(context);
+}
+
+function planPin(context: StepContext, pin: StepPin): StepResult {
+  const { record } = context;
+  const { status } = record;
+  const seats = assignSeats(context, pin.revision);
+  if (!record.find(pin.revision)?.renderRef) {
+    const message =
+      `The pinned revision ${pin.revision} is not retained: pin one from convoy history, or run convoy unpin`;
+    return { context, seats, running: { reason: "Failed", message }, isPinned: true };
+  }
+  if (status.trigger !== "Pin" || status.revision !== pin.revision) record.pin(pin, seats.own.length > 0);
+  return { context, seats, running: advancePin(context, seats, pin), isPinned: true };
+}
+
+function advance(context: StepContext): StepResult {
+  const { input, record } = context;
+  const { revision } = record;
+  const seats = assignSeats(context, (revision ?? input.progress.revisions[0]!).revision);
+  if (!revision) return { context, seats, running: undefined };
+  const isRollback = record.status.trigger === "Rollback";
+  return { context, seats, running: isRollback ? advanceRollback(context, seats) : advanceRollout(context, seats) };
+}
+
+/** Makes a revision that was rolled back eligible again, and repeats the soak period of a failed check. */
+function retry({ record: { status } }: StepContext): void {
+  status.retrying = status.trigger === "Rollback" || undefined;
+  if (!status.checks?.some(({ state }) => state === "Failed")) return;
+  delete status.checks;
+  delete status.soak;
+}
+
+function mustRollBack(context: StepContext, running: Verdict | undefined): boolean {
+  const { input, record } = context;
+  const { revision, passedRevision, previousRevision, passed, trigger } = record.status;
+  if (input.spec.strategy.onFailure !== "Rollback" || input.spec.suspend || trigger !== "Promotion") return false;
+  if (!passed) {
+    const isAvailable = passedRevision !== revision && record.find(passedRevision)?.renderRef !== undefined;
+    return running?.isFinalFailure === true && isAvailable;
+  }
+  const hasFailedLater = listBorrowers(context).some((later) => later.failedRevision === revision && !later.retrying);
+  if (!hasFailedLater || !record.find(previousRevision)?.renderRef) return false;
+  record.withdraw();
+  record.promote(false);
+  return true;
+}
+
+/** Lists the later steps that have no cluster of their own, and so soak each revision on those of earlier steps. */
+function listBorrowers({ input, index }: StepContext): StepContext["record"]["status"][] {
+  return input.progress.steps.filter(({ ownClusters, clusters }, i) => {
+    const step = input.spec.strategy.steps?.[i];
+    return i > index && step && getSoakMs(step) > 0 && ownClusters === 0 && clusters > 0;
+  });
+}
+
+/** Whether the step may leave its revision for a newer one. With `onChange: Queue`, it first finishes its own. */
+function isFree(context: StepContext, running: Verdict | undefined): boolean {
+  const { input, record, index } = context;
+  if (input.spec.strategy.onChange !== "Queue") return !input.isNewestUncertain;
+  if (!running || record.status.trigger === "Rollback" || !mayUpdate(context)) return true;
+  const { revision, passedSteps } = record.revision!;
+  if (passedSteps === index) return running.isStuck === true;
+  const hasFailedLater = input.progress.steps.some((later) =>
+    (later.revision === revision && later.state === "Failed") || later.failedRevision === revision ||
+    later.trigger === "Pin"
+  );
+  return hasFailedLater || !listBorrowers(context).some(({ step }) => passedSteps < step);
+}
+
+/** Returns the newest revision that has passed the earlier steps, unless a user has approved or skipped an older one. */
+function selectNext({ input, record, step }: StepContext): SetRevisionStatus | undefined {
+  const { spec, progress: { revisions } } = input;
+  const { status } = record;
+  // After a rollback, a revert makes the step's own revision the newest again.
+  const isNewEnough = (id: string) =>
+    status.trigger === "Rollback"
+      ? record.isNewer(id, status.failedRevision) || (status.retrying === true && id === status.failedRevision)
+      : record.isNewer(id, status.revision) && id !== status.failedRevision;
+  const eligible = (spec.strategy.onChange === "Queue" ? revisions : revisions.slice(0, 1))
+    .filter((candidate) => candidate.renderRef && record.mayRun(candidate) && isNewEnough(candidate.revision));
+  const isRequested = ({ revision }: SetRevisionStatus) =>
+    (step.approval === "Required" && findApproval(spec, status.step, revision)) ||
+    findSkip(spec, status.step, revision);
+  return eligible.find(isRequested) ?? eligible[0];
+}

@@ -1,0 +1,133 @@
+/** Describes the state of each step, and derives the set's `RolloutSucceeded` condition from them. @module */
+import type { StepStatus } from "../../../shared/api/mod.ts";
+import { findApproval } from "../../../shared/api/state/mod.ts";
+import { formatCount } from "../../common/mod.ts";
+import { formatClusters, hasRolledOut, participates } from "./context.ts";
+import { hasFailed } from "./failures.ts";
+import { mayUpdate } from "./rollout.ts";
+import type { StepResult } from "./step.ts";
+import { type ClusterState, type Reason, REASONS, type Verdict } from "./types.ts";
+
+const MAX_CLUSTER_NAMES = 10;
+const MAX_MESSAGE_LENGTH = 1024;
+
+const STATES: Partial<Record<Reason, StepStatus["state"]>> = {
+  Succeeded: "Done",
+  Progressing: "Progressing",
+  Soaking: "Soaking",
+  WaitingForApproval: "WaitingForApproval",
+  Pinned: "Pinned",
+  RolledBack: "RolledBack",
+};
+
+/** Returns what the step reports, or undefined if it waits for a newer revision to pass the earlier steps. */
+function selectVerdict({ context, running, waiting, isPinned }: StepResult): Verdict | undefined {
+  const { input, record } = context;
+  const { trigger, passed, failedRevision, retrying } = record.status;
+  if (waiting || !running || isPinned) return waiting?.verdict ?? running;
+  const newest = input.progress.revisions[0]!;
+  const isQueued = input.spec.strategy.onChange === "Queue";
+  if (trigger === "Rollback") {
+    return !retrying && (isQueued || failedRevision === newest.revision) ? running : undefined;
+  }
+  if (record.revision === newest) return record.mayRun(newest) ? running : undefined;
+  return isQueued && mayUpdate(context) && (!passed || running.reason === "WaitingForApproval") &&
+      running.reason !== "Succeeded"
+    ? running
+    : undefined;
+}
+
+/** Sets the fields of the step's status that only describe it. */
+export function describeStep(result: StepResult): void {
+  const { context, waiting } = result;
+  const { input, record, step } = context;
+  const { status, entry } = record;
+  const verdict = selectVerdict(result);
+  const { own, shared } = waiting?.seats ?? result.seats;
+  const active = own.filter((state) => participates(context, state));
+  const sharing = shared.filter((state) => participates(context, state)).length;
+  const revision = waiting?.revision ?? (verdict ? status.revision : undefined) ??
+    input.progress.revisions[0]!.revision;
+  const promoted = entry?.revision === revision && entry.trigger === "Promotion" ? entry : undefined;
+  const approval = step.approval === "Required" ? findApproval(input.spec, status.step, revision) : undefined;
+  const state = verdict
+    ? STATES[verdict.reason] ?? (REASONS[verdict.reason] === "False" ? "Failed" : "Waiting")
+    : "Pending";
+  Object.assign(
+    status,
+    {
+      clusters: active.length + sharing,
+      updated: verdict ? active.filter(({ current }) => current).length + sharing : 0,
+      ownClusters: own.length,
+      clusterNames: own.length > 0 ? own.slice(0, MAX_CLUSTER_NAMES).map(({ cluster }) => cluster) : undefined,
+      state,
+      reason: verdict?.reason,
+      message: verdict?.message.slice(0, MAX_MESSAGE_LENGTH) || undefined,
+      nextRevision: waiting || state === "WaitingForApproval" ? revision : undefined,
+      checks: status.checks?.filter(({ name }) => step.checks?.some((check) => check.name === name)),
+      soakEndsAt: state === "Soaking" ? status.soakEndsAt : undefined,
+      finishedAt: status.passed && verdict && !waiting ? promoted?.finishedAt ?? status.finishedAt : undefined,
+      approvedBy: promoted?.by ?? approval?.by,
+      approvedAt: promoted?.approvedAt ?? approval?.at,
+    } satisfies Partial<StepStatus>,
+  );
+  if (status.checks?.length === 0) delete status.checks;
+}
+
+/** Returns the reason and the message of the set. It has succeeded only if every step is done with the newest revision. */
+export function summarize(results: readonly StepResult[], unavailable: number): Pick<Verdict, "reason" | "message"> {
+  const open = results.filter(({ context }) => context.record.status.state !== "Done");
+  const find = (test: (status: StepStatus) => boolean) => open.find(({ context }) => test(context.record.status));
+  // What needs a user comes first. With `onChange: Queue`, that can be in any step.
+  const headline = find(({ reason }) => reason !== undefined && REASONS[reason as Reason] === "False") ??
+    find(({ state }) => state === "WaitingForApproval") ?? find(({ state }) => state === "Pinned") ??
+    find(({ state }) => state !== "Pending") ?? open[0];
+  if (!headline) return conclude(results);
+  const { reason, message } = selectVerdict(headline) ?? { reason: "Progressing", message: "" };
+  const progress = formatProgress(headline, unavailable);
+  if (headline.context.input.spec.suspend && reason !== "Pinned") {
+    return { reason: "Suspended", message: `The rollout is suspended by spec.suspend; ${progress}` };
+  }
+  return { reason, message: message ? `${message}; ${progress}` : progress };
+}
+
+function formatProgress({ context, seats }: StepResult, unavailable: number): string {
+  const { input, isFinal, step, record: { status, revision } } = context;
+  const name = step.name ? ` (${step.name})` : "";
+  const prefix = isFinal ? "" : `step ${status.step} of ${input.spec.strategy.steps!.length}${name}: `;
+  const failed = seats.own.filter((state) => !state.excluded && hasFailed(state, revision?.finishedAt)).length;
+  return `${prefix}${status.updated} of ${formatCount(status.clusters, "cluster")} updated, ` +
+    `${unavailable} unavailable${failed > 0 ? `, ${failed} failed` : ""}`;
+}
+
+function conclude(results: readonly StepResult[]): Pick<Verdict, "reason" | "message"> {
+  const all = results.flatMap(({ seats }) => seats.own);
+  const active = results.flatMap(({ context, seats }) => seats.own.filter((state) => participates(context, state)));
+  const { finishedAt } = results[0]!.context.input.progress.revisions[0]!;
+  const isUnreachable = ({ unreachableSince }: ClusterState) => unreachableSince !== undefined;
+  const unreachable = all.filter(isUnreachable);
+  const held = all.filter((state) => !isUnreachable(state)).flatMap(({ members }) => members)
+    .filter(({ excluded }) => excluded === "Held").length;
+  const observing = all.filter(({ excluded }) => excluded === "Observing").length;
+  let suffix = unreachable.length > 0 ? `; ${formatCount(unreachable.length, "cluster")} cannot be reached` : "";
+  if (held > 0) suffix += `; ${formatCount(held, "Release")} held (suspended, pinned, retired or being deleted)`;
+  const failed = [
+    ...new Set([
+      ...active.filter((state) => !hasRolledOut(state, finishedAt)),
+      ...all.filter(({ members }) => members.some(({ excluded }) => excluded === "Blocked")),
+    ]),
+  ];
+  if (failed.length > 0) {
+    const message = `Failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}${suffix}`;
+    return { reason: "Failed", message };
+  }
+  if (observing > 0) suffix += `; ${formatCount(observing, "cluster")} only observed (observeOnly)`;
+  if (active.length === 0) {
+    return observing > 0
+      ? { reason: "ObserveOnly", message: `Nothing is applied${suffix}` }
+      : { reason: "ClustersUnreachable", message: `No reachable cluster is updated${suffix}` };
+  }
+  const outdated = unreachable.filter(({ excluded, current }) => !excluded && !current).length;
+  const message = `Rolled out to ${formatCount(active.length, "cluster")}${suffix}`;
+  return { reason: outdated > active.length ? "ClustersUnreachable" : "Succeeded", message };
+}

@@ -1,0 +1,159 @@
+/** The input and the result of the planner. All times are in ms since the epoch. @module */
+import type { ReleaseSetSpec, SetHistoryEntry, SetRevisionStatus, StepStatus } from "../../../shared/api/mod.ts";
+import type { StepRevision } from "../../../shared/api/state/mod.ts";
+import type { CheckReader } from "./check_reader.ts";
+import type { SoakTimer } from "./soak_timer.ts";
+
+export type StepSpec = NonNullable<ReleaseSetSpec["strategy"]["steps"]>[number];
+
+/** The state of one Release, or of all Releases of a cluster, compared with one revision of the set. */
+export interface RolloutState {
+  cluster: string;
+  /** For each step, whether it selects this cluster. */
+  steps: readonly boolean[];
+  /** Whether the Release has the spec of the revision. */
+  current: boolean;
+  /** The state of the Release, even if it is outdated. None means that it does not exist or only observes. */
+  health: "None" | "Progressing" | "Succeeded" | "Failed";
+  /** Whether the failure is one that neither waiting nor a retry will end. */
+  isFailureFinal?: boolean | undefined;
+  /** When the Release's spec finished rolling out, regardless of its current health. */
+  rolledOutAt?: number | undefined;
+  /** `rolledOutAt` may describe an earlier Render, because the desired one is not reported as applied. */
+  isUnconfirmed?: boolean | undefined;
+  /** Since when the Release has been reachable, rolled out, healthy and in sync. */
+  steadySince?: number | undefined;
+  hasDrifted?: boolean | undefined;
+  unreachableSince?: number | undefined;
+  /** Why the result of the health loop is stale, if it is. */
+  healthOutage?: string | undefined;
+  /** Why the result of the drift loop is stale, if it is. */
+  driftOutage?: string | undefined;
+  /** Whether the Release waits for a manual sync. It still runs its previous revision, so it is not unavailable. */
+  awaitsSync?: boolean | undefined;
+  isFrozen?: boolean | undefined;
+  /** The revision and the step that last changed the Release. Step 0 means that its sources were pinned in place. */
+  lastUpdate?: StepRevision | undefined;
+  /**
+   * Why the set neither updates nor waits for it. Blocked means that the Release cannot be written, Observing that it is
+   * up to date and observe-only, and Absent that the revision has no Release for the cluster.
+   */
+  excluded?: "Held" | "Observing" | "Blocked" | "ClusterSuspended" | "Absent" | undefined;
+}
+
+export interface ReleaseEvidence extends Pick<RolloutState, "current" | "excluded" | "lastUpdate"> {
+  item: string | undefined;
+  /** Whether the Release applies objects in this revision, instead of only observing them. */
+  deploys: boolean;
+  /** Why its health says nothing about the revision, such as "web-eu is paused". */
+  doubt?: string | undefined;
+  /** Whether a user has pinned or rolled it back, or holds it after a failure. */
+  isRejected?: boolean | undefined;
+}
+
+/** One cluster of the set. Its state describes the Releases that are not excluded, if it has any. */
+export interface ClusterState extends RolloutState {
+  members: readonly ReleaseEvidence[];
+}
+
+/** The part of the status that carries over between reconciles. */
+export interface Progress {
+  /** Newest first. */
+  revisions: SetRevisionStatus[];
+  /** The steps in the spec, followed by the final step. */
+  steps: StepStatus[];
+  history: SetHistoryEntry[];
+}
+
+export interface PlanInput {
+  spec: Pick<ReleaseSetSpec, "strategy" | "approvals" | "pins" | "suspend">;
+  /** Has at least one revision. */
+  progress: Progress;
+  /** Compares the clusters with a revision. Each revision has the same clusters, sorted by name. */
+  observe(revision: string): readonly ClusterState[];
+  readCheck: CheckReader;
+  soakTimer: SoakTimer;
+  now: number;
+  /** When the next rollout window opens: `now` if one is open, undefined if none will open again. */
+  opensAt: number | undefined;
+  /** When the last outage of the health loop ended. Earlier time does not count as soak time. */
+  observedSince?: number;
+  /** Whether a sync was requested, which tries failed revisions and checks again. */
+  isRetryRequested?: boolean;
+  /** The current inputs cannot be read yet, so they may supersede the newest revision. */
+  isNewestUncertain?: boolean;
+  /** For each step, whether a version of Convoy that recorded no evidence had finished it for the newest revision. */
+  finishedBeforeUpgrade?: readonly boolean[] | undefined;
+}
+
+/** The reasons of a ReleaseSet's `RolloutSucceeded` condition that the planner sets, with their status. */
+export const REASONS = {
+  Succeeded: "True",
+  Progressing: "Unknown",
+  Soaking: "Unknown",
+  WaitingForApproval: "Unknown",
+  WaitingForChecks: "Unknown",
+  WaitingForClusters: "Unknown",
+  WaitingForObserver: "Unknown",
+  WaitingForSync: "Unknown",
+  WaitingForWindow: "Unknown",
+  ClustersUnreachable: "Unknown",
+  Frozen: "Unknown",
+  NoClusters: "Unknown",
+  ObserveOnly: "Unknown",
+  Pinned: "Unknown",
+  Suspended: "Unknown",
+  CheckFailed: "False",
+  ClustersLost: "False",
+  Failed: "False",
+  RolledBack: "False",
+} as const;
+
+export type Reason = keyof typeof REASONS;
+
+/** What a step does or waits for. */
+export interface Verdict {
+  reason: Reason;
+  message: string;
+  /** The clusters to update, as far as maxUnavailable allows. */
+  wanted?: readonly ClusterState[];
+  /** Waiting may never end it, so the step takes a newer revision without finishing this one. */
+  isStuck?: boolean;
+  /** The revision has failed for certain, so `onFailure: Rollback` applies. */
+  isFinalFailure?: boolean;
+  /** When the next soak period or timeout ends, or the next window opens. */
+  requeueAt?: number | undefined;
+}
+
+/** The clusters of the set as one step sees them, compared with one revision. */
+export interface Seats {
+  /** The clusters that get their revision from this step. */
+  own: readonly ClusterState[];
+  /** The clusters that this step selects, but that belong to an earlier one. */
+  shared: readonly ClusterState[];
+  /** The clusters of all earlier steps. */
+  earlier: readonly ClusterState[];
+  /** The clusters of all later steps. */
+  later: readonly ClusterState[];
+}
+
+/** The revision that a cluster gets from its step. */
+export interface Assignment extends StepRevision {
+  /** The newer revision that the cluster waits for, if there is one. */
+  next: string | undefined;
+  /** Whether the step is updating or soaking, so the cluster must not leave it. */
+  isStepRunning: boolean;
+}
+
+export interface Plan {
+  /** Clusters whose Releases are updated in this reconcile. */
+  toUpdate: string[];
+  /** By cluster. A cluster whose step has not started any revision has the newest one, and is not updated. */
+  assignments: ReadonlyMap<string, Assignment>;
+  progress: Progress;
+  /** The `RolloutSucceeded` condition. */
+  status: "True" | "False" | "Unknown";
+  reason: Reason;
+  message: string;
+  requeueAt?: number;
+}

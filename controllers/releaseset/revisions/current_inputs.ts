@@ -1,0 +1,101 @@
+/** Reads what a set would build its Releases from now: its items, ConfigMaps, Clusters and source revisions. @module */
+import { type Cluster, CONFIG_MAPS, type ConfigMap, type ReleaseSet } from "../../../shared/api/mod.ts";
+import { ignoreNotFound } from "../../common/mod.ts";
+import type { Child } from "../../common/parent/mod.ts";
+import {
+  type DesiredRelease,
+  type Item,
+  ItemLister,
+  ResolvedReleaseSet,
+  type ResolvedSources,
+  SetRevision,
+} from "../../common/release_set/mod.ts";
+import type { SetDeps } from "../deps.ts";
+import { CommitResolver } from "../sources/commits.ts";
+import { describeChild } from "../sources/parent.ts";
+import { resolveSources } from "../sources/resolve_sources.ts";
+
+/** How long the ConfigMaps that overrides reference are cached. */
+const CONFIG_MAP_TTL_MS = 10_000;
+
+export interface CurrentInputs {
+  candidate: SetRevision;
+  resolved: ResolvedReleaseSet;
+  desired: readonly DesiredRelease[];
+  sources: Awaited<ReturnType<typeof resolveSources>>;
+  /** The set as the Release that manages it must have applied it, if there is such a Release. */
+  child: Child | undefined;
+  /** The items may be outdated or have the same name, so nothing may be deleted. */
+  isOutdated: boolean;
+}
+
+/** Why the set cannot record a new revision. */
+export interface InputWait {
+  reason: "WaitingForSource" | "LimitExceeded" | "PinOutdated";
+  message: string;
+  /** The new value of `status.sources`, if the sources were resolved. */
+  sources?: ResolvedSources["sources"];
+}
+
+/** Reads the inputs of one set, and caches what is expensive to compute. */
+export class InputReader {
+  readonly commits: CommitResolver = new CommitResolver();
+  readonly #items = new ItemLister();
+  #resolved: ResolvedReleaseSet | undefined;
+  #maps: { at: number; found: Map<string, ConfigMap> } | undefined;
+
+  /** @param selected the Clusters that `spec.clusters` selects */
+  async read(
+    deps: SetDeps,
+    set: ReleaseSet,
+    selected: readonly Cluster[],
+    signal: AbortSignal,
+  ): Promise<CurrentInputs | InputWait> {
+    const listing = await this.#items.list(deps, set);
+    if ("error" in listing) return { reason: "WaitingForSource", message: listing.error };
+    const resolved = await this.#resolveSet(deps, set, listing.items, signal);
+    const desired = resolved.resolve(selected);
+    if (typeof desired === "string") return { reason: "LimitExceeded", message: desired };
+    const child = describeChild(deps, set, desired);
+    const sources = await resolveSources({ ...deps, commits: this.commits }, resolved, desired, signal);
+    if (sources.waiting !== undefined) {
+      return { reason: "WaitingForSource", message: sources.waiting, sources: sources.sources };
+    }
+    return {
+      candidate: SetRevision.capture(resolved, selected, desired, sources.pins),
+      resolved,
+      desired,
+      sources,
+      child,
+      isOutdated: listing.isOutdated === true || desired.some(({ content }) => "isCollision" in content),
+    };
+  }
+
+  async #resolveSet(
+    { client, clock }: SetDeps,
+    set: ReleaseSet,
+    items: readonly Item[] | undefined,
+    signal: AbortSignal,
+  ): Promise<ResolvedReleaseSet> {
+    const now = clock.monotonic();
+    const isFresh = this.#resolved?.set.metadata.generation === set.metadata.generation;
+    if (!this.#maps || !isFresh || now - this.#maps.at >= CONFIG_MAP_TTL_MS) {
+      const found = new Map<string, ConfigMap>();
+      for (const name of new Set((set.spec.overrides ?? []).flatMap((o) => o.configMap?.name ?? []))) {
+        const key = { namespace: set.metadata.namespace ?? "", name };
+        const map = await ignoreNotFound(client.get<ConfigMap>(CONFIG_MAPS, key, { signal }));
+        if (map) found.set(name, map);
+      }
+      const isSame = this.#maps && formatVersions(this.#maps.found) === formatVersions(found);
+      this.#maps = { at: now, found: isSame ? this.#maps!.found : found };
+    }
+    if (!isFresh || this.#resolved!.maps !== this.#maps.found || this.#resolved!.items !== items) {
+      this.#resolved = new ResolvedReleaseSet(set, this.#maps.found, items);
+    }
+    return this.#resolved!;
+  }
+}
+
+function formatVersions(maps: ReadonlyMap<string, ConfigMap>): string {
+  return [...maps].map(([name, { metadata }]) => `${name} ${metadata.uid} ${metadata.resourceVersion}`).join();
+}

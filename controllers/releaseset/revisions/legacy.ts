@@ -1,0 +1,51 @@
+/** Continues a rollout that a version of Convoy without stored revisions has started. @module */
+import { durationMs, type ReleaseSet, type StepStatus } from "../../../shared/api/mod.ts";
+import { usesExpressions } from "../../../shared/api/releaseset/mod.ts";
+import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import { sha256 } from "../../common/mod.ts";
+import { findPin, pinContent } from "../../common/release_set/mod.ts";
+import { memberKey } from "../names.ts";
+import type { CurrentInputs } from "./current_inputs.ts";
+
+/** Whether the status is from such a version, and describes the current inputs. Its ID and approvals then stay valid. */
+export function continuesLegacyRollout({ spec, status }: ReleaseSet, inputs: CurrentInputs): boolean {
+  if (status?.revision === undefined || status.revisions !== undefined) return false;
+  if (!usesExpressions(spec)) return [inputs.sources.revision, inputs.sources.legacyRevision].includes(status.revision);
+  const policy = spec.items && spec.onUnmatch === "Delete" ? spec.onUnmatch : "";
+  return status.inputs?.digest === digestInputs(inputs) &&
+    status.revision === sha256(inputs.resolved.revision + status.inputs.revision + policy).slice(0, 12);
+}
+
+/** Computes `status.inputs.digest`. */
+export function digestInputs({ desired, sources }: CurrentInputs): string {
+  const members = desired.map(({ cluster: { metadata: { name } }, item, content }) => {
+    const pin = "digest" in content ? findPin(sources.pins, content) : content;
+    const pinned = !("digest" in content) || (pin && "message" in pin)
+      ? undefined
+      : pin
+      ? pinContent(content, pin)
+      : content;
+    return { name, key: memberKey(name, item), text: `${item} ${pinned?.digest}` };
+  }).sort((a, b) => (a.name === b.name ? a.key < b.key : a.name < b.name) ? -1 : 1);
+  const digests = [...Map.groupBy(members, ({ name }) => name)]
+    .map(([name, own]) => [name, own.map(({ text }) => text).join()]);
+  return sha256(JSON.stringify(digests)).slice(0, 12);
+}
+
+/** Converts the steps. Those that were finished or soaking keep their approval and their soak time. */
+export function convertLegacySteps({ spec, status }: ReleaseSet, now: number): StepStatus[] {
+  const { revision, steps = [] } = status!;
+  return steps.map((stored, i) => {
+    if (stored.finishedAt === undefined && stored.state !== "Soaking") return stored;
+    const soakMs = durationMs(spec.strategy.steps?.[i]?.soak ?? "0s");
+    const leftMs = stored.finishedAt ? 0 : Date.parse(stored.soakEndsAt ?? "") - now;
+    const soakedMs = Math.min(soakMs, Math.max(0, soakMs - leftMs)) || 0;
+    return {
+      ...stored,
+      revision,
+      trigger: "Promotion",
+      ...(stored.approvedBy !== undefined && { approvedRevision: revision }),
+      ...(soakMs > 0 && { soak: { startedAt: rfc3339(now - soakedMs), seconds: Math.floor(soakedMs / 1000) } }),
+    };
+  });
+}

@@ -1,0 +1,84 @@
+/** Decides whether the current inputs form a new revision, and describes it for the status. @module */
+import type { Cluster, ReleaseSet, ReleaseSetStatus, SetRevisionStatus } from "../../../shared/api/mod.ts";
+import { canonicalJson } from "../../../shared/base/json/mod.ts";
+import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import { sha256 } from "../../common/mod.ts";
+import type { PinnedRelease, SetRevision } from "../../common/release_set/mod.ts";
+import type { SetDeps } from "../deps.ts";
+import type { Progress } from "../plan/mod.ts";
+
+type Sources = NonNullable<ReleaseSetStatus["sources"]>;
+
+const MAX_SOURCES = 5;
+const MAX_EQUAL_REVISIONS = 10;
+
+/** Identifies which clusters the steps have. Their names, soak periods, approvals and checks can change at any time. */
+export function digestLayout({ spec }: ReleaseSet): string {
+  return sha256(canonicalJson((spec.strategy.steps ?? []).map(({ clusters, upTo }) => [clusters, upTo]))).slice(0, 12);
+}
+
+/** Whether both revisions yield the same Releases on these Clusters. So a Cluster that joins starts no rollout. */
+export function yieldsSameReleases(stored: SetRevision, candidate: SetRevision, clusters: readonly Cluster[]): boolean {
+  return stored.inputs.deletesItems === candidate.inputs.deletesItems &&
+    clusters.every((cluster) =>
+      describe(stored.resolveCluster(cluster)) === describe(candidate.resolveCluster(cluster))
+    );
+}
+
+/** Computes the ID of a revision. A revert yields the same ID again. */
+export function identify(candidate: SetRevision, clusters: readonly Cluster[], layout: string): string {
+  const releases = clusters.map((cluster) => [cluster.metadata.name, describe(candidate.resolveCluster(cluster))]);
+  return sha256(JSON.stringify([layout, candidate.inputs.deletesItems, releases])).slice(0, 12);
+}
+
+function describe(releases: readonly PinnedRelease[]): string {
+  return releases.map(({ item, content }) => `${item} ${"digest" in content ? content.digest : content.message}`)
+    .join();
+}
+
+/** Makes a revision the newest. It has to pass every step, even if it has done so before. */
+export function addRevision(
+  { repositories }: Pick<SetDeps, "repositories">,
+  set: ReleaseSet,
+  progress: Progress,
+  { revision, renderRef, sources, now }: { revision: string; renderRef: string; sources: Sources; now: number },
+): void {
+  const described = sources.slice(0, MAX_SOURCES).map((source) => {
+    const key = `${source.namespace ?? set.metadata.namespace}/${source.name}`;
+    const artifact = source.kind === "GitRepository" ? repositories.get(key)?.status?.artifact : undefined;
+    return artifact?.commit && artifact.revision === source.revision ? { ...source, commit: artifact.commit } : source;
+  });
+  const before = progress.revisions.find((other) => other.revision === revision);
+  const added: SetRevisionStatus = {
+    revision,
+    createdAt: rfc3339(now),
+    renderRef,
+    ...(described.length > 0 && { sources: described }),
+    passedSteps: 0,
+  };
+  if (before) noteSources(added, before.sources ?? []);
+  progress.revisions = [added, ...progress.revisions.filter((other) => other !== before)];
+}
+
+/** Records the source revisions that changed none of the revision's inputs, so that users can name it by them. */
+export function noteSources(revision: SetRevisionStatus, sources: Sources): void {
+  const known = [...revision.sources?.map((source) => source.revision) ?? [], ...revision.equalSourceRevisions ?? []];
+  const added = sources.slice(0, MAX_SOURCES).flatMap((source) => source.revision ?? []).filter((r) =>
+    !known.includes(r)
+  );
+  if (added.length === 0) return;
+  revision.equalSourceRevisions = [...revision.equalSourceRevisions ?? [], ...added].slice(-MAX_EQUAL_REVISIONS);
+}
+
+/** Starts all steps again after their layout has changed. They can still return to the last revision that finished. */
+export function restartSteps({ spec }: ReleaseSet, progress: Progress): void {
+  const passedRevision = progress.revisions.find(({ finishedAt }) => finishedAt !== undefined)?.revision;
+  for (const revision of progress.revisions) revision.passedSteps = 0;
+  progress.steps = Array.from({ length: (spec.strategy.steps?.length ?? 0) + 1 }, (_, i) => ({
+    step: i + 1,
+    clusters: 0,
+    updated: 0,
+    state: "Pending",
+    passedRevision,
+  }));
+}

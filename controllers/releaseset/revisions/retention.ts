@@ -1,0 +1,47 @@
+/** Limits the revisions and the history in a set's status. @module */
+import type { ReleaseSetSpec } from "../../../shared/api/mod.ts";
+import type { Progress } from "../plan/mod.ts";
+
+/** How many of the newest revisions, and of the last ones that were deployed, stay available for a pin. */
+const NEWEST = 3;
+const DEPLOYED = 5;
+/** How many revisions that wait for a step stay available, so that new commits do not void a review. */
+const WAITING = 10;
+/** How many revisions the status describes besides those that it retains. */
+const DESCRIBED = 20;
+const MAX_HISTORY = 60;
+
+/** Drops old history and revisions. A revision that is only described loses its `renderRef`. */
+export function applyRetention(spec: ReleaseSetSpec, { revisions, steps, history }: Progress): Progress {
+  const ids = revisions.map(({ revision }) => revision);
+  const waitingFor = (index: number, current: string | undefined) =>
+    revisions.slice(0, current === undefined ? undefined : Math.max(0, ids.indexOf(current)))
+      .filter(({ passedSteps, renderRef }) => passedSteps >= index && renderRef)
+      .slice(0, WAITING).map(({ revision }) => revision);
+  const needsApproval = (index: number) => spec.strategy.steps?.[index]?.approval === "Required";
+  const retained = new Set([
+    ...ids.slice(0, NEWEST),
+    ...[...new Set(history.map(({ revision }) => revision).reverse())].slice(0, DEPLOYED),
+    ...revisions.filter(({ finishedAt }) => finishedAt).slice(0, 2).map(({ revision }) => revision),
+    ...steps.flatMap((s) => [s.revision, s.nextRevision, s.passedRevision, s.previousRevision, s.failedRevision]),
+    ...spec.strategy.onChange === "Queue"
+      ? steps.flatMap(({ revision }, i) =>
+        needsApproval(i) ? waitingFor(i, revision) : waitingFor(i, revision).slice(0, 1)
+      )
+      : [],
+    ...[...spec.pins ?? [], ...spec.approvals?.steps ?? []].map(({ revision }) => revision),
+  ]);
+  // A busy first step must not push the entries of the later ones out.
+  const perStep = Math.max(2, Math.floor(MAX_HISTORY / new Set(history.map(({ step }) => step)).size));
+  const recent = new Set([...Map.groupBy(history, ({ step }) => step).values()].flatMap((own) => own.slice(-perStep)));
+  const keptHistory = history.filter((entry) => recent.has(entry));
+  const described = new Set([...ids.slice(0, DESCRIBED), ...keptHistory.map(({ revision }) => revision)]);
+  return {
+    steps,
+    history: keptHistory,
+    revisions: revisions.flatMap((entry) => {
+      const { renderRef: _, equalSourceRevisions: __, ...description } = entry;
+      return retained.has(entry.revision) ? entry : described.has(entry.revision) ? description : [];
+    }),
+  };
+}

@@ -1,0 +1,108 @@
+/** Keeps the revisions of one set: it records a new one, loads the retained ones and deletes the others. @module */
+import type { Cluster, ReleaseSet } from "../../../shared/api/mod.ts";
+import { listSteps } from "../../../shared/api/state/mod.ts";
+import { deleteRender } from "../../../shared/render/pipeline/mod.ts";
+import { loadRevision, type SetRevision } from "../../common/release_set/mod.ts";
+import type { SetDeps } from "../deps.ts";
+import type { Progress } from "../plan/mod.ts";
+import type { CurrentInputs } from "./current_inputs.ts";
+import { continuesLegacyRollout, convertLegacySteps } from "./legacy.ts";
+import { addRevision, digestLayout, identify, noteSources, restartSteps, yieldsSameReleases } from "./newest.ts";
+
+/** The revisions of a set during one reconcile. */
+export interface Revisions {
+  /** A copy of the stored progress, which the methods of the store change. */
+  progress: Progress;
+  /** The retained revisions that could be read, by ID. */
+  loaded: Map<string, SetRevision>;
+  finishedBeforeUpgrade?: boolean[];
+}
+
+export class RevisionStore {
+  /** By the name of the Render, which this process has read or written. */
+  readonly #byRender = new Map<string, SetRevision | undefined>();
+
+  constructor(private readonly deps: SetDeps) {}
+
+  async load(set: ReleaseSet): Promise<Revisions> {
+    const { revisions, history = [] } = set.status ?? {};
+    const progress = structuredClone({ revisions: revisions ?? [], history, steps: revisions ? listSteps(set) : [] });
+    const loaded = new Map<string, SetRevision>();
+    for (const { revision: id, renderRef } of progress.revisions) {
+      if (!renderRef) continue;
+      const revision = this.#byRender.get(renderRef) ?? await loadRevision(this.deps.client, set, id);
+      this.#byRender.set(renderRef, revision);
+      if (revision) loaded.set(id, revision);
+    }
+    return { progress, loaded };
+  }
+
+  /** Whether the current inputs form a revision other than the newest. */
+  isNew(
+    set: ReleaseSet,
+    { progress, loaded }: Revisions,
+    inputs: CurrentInputs,
+    clusters: readonly Cluster[],
+  ): boolean {
+    for (const revision of loaded.values()) revision.reuse(inputs.resolved);
+    const newest = loaded.get(progress.revisions[0]?.revision ?? "");
+    return !newest || set.status?.stepLayout !== digestLayout(set) ||
+      !yieldsSameReleases(newest, inputs.candidate, clusters);
+  }
+
+  /** Stores the current inputs as the newest revision. */
+  async add(set: ReleaseSet, revisions: Revisions, inputs: CurrentInputs, clusters: readonly Cluster[]): Promise<void> {
+    const { progress, loaded } = revisions;
+    const now = this.deps.clock.now();
+    const layout = digestLayout(set);
+    const isLegacy = continuesLegacyRollout(set, inputs);
+    const revision = isLegacy ? set.status!.revision! : identify(inputs.candidate, clusters, layout);
+    const renderRef = await this.#put(revision, inputs.candidate);
+    loaded.set(revision, inputs.candidate);
+    // The newest revision is stored again if its Render was lost.
+    if (progress.revisions[0]?.revision === revision) progress.revisions[0].renderRef = renderRef;
+    else addRevision(this.deps, set, progress, { revision, renderRef, sources: inputs.sources.sources, now });
+    if (isLegacy) {
+      const { startedAt, finishedAt, steps = [] } = set.status!;
+      progress.revisions[0]!.createdAt = startedAt ?? progress.revisions[0]!.createdAt;
+      if (finishedAt) Object.assign(progress.revisions[0]!, { finishedAt, passedSteps: steps.length + 1 });
+      progress.steps = convertLegacySteps(set, now);
+      revisions.finishedBeforeUpgrade = [
+        ...steps.map((step) => step.finishedAt !== undefined),
+        finishedAt !== undefined,
+      ];
+    } else if (set.status?.stepLayout !== layout) restartSteps(set, progress);
+  }
+
+  /** Keeps the newest revision, and notes that the current source revisions belong to it. */
+  keep({ progress }: Revisions, inputs: CurrentInputs): void {
+    noteSources(progress.revisions[0]!, inputs.sources.sources);
+  }
+
+  /** Adds the labels of new Clusters to the revisions in use, so that a later change of them goes through the steps. */
+  async include({ progress, loaded }: Revisions, clusters: readonly Cluster[]): Promise<void> {
+    const used = new Set(progress.steps.flatMap(({ revision, nextRevision }) => [revision, nextRevision]));
+    for (const [i, entry] of progress.revisions.entries()) {
+      const before = i === 0 || used.has(entry.revision) ? loaded.get(entry.revision) : undefined;
+      const after = before?.including(clusters);
+      if (!after || after === before) continue;
+      entry.renderRef = await this.#put(entry.revision, after);
+      loaded.set(entry.revision, after);
+    }
+  }
+
+  /** Deletes the Renders that the stored status no longer names. */
+  async deleteUnused({ metadata, status }: ReleaseSet): Promise<void> {
+    const used = new Set(status?.revisions?.map(({ renderRef }) => renderRef));
+    for (const renderRef of this.#byRender.keys().filter((name) => !used.has(name))) {
+      await deleteRender(this.deps.client, metadata.namespace ?? "", { renderRef, size: 0 });
+      this.#byRender.delete(renderRef);
+    }
+  }
+
+  async #put(id: string, revision: SetRevision): Promise<string> {
+    const renderRef = await revision.store(this.deps.client, id);
+    this.#byRender.set(renderRef, revision);
+    return renderRef;
+  }
+}

@@ -1,0 +1,124 @@
+/** Carries out a plan: it updates and deletes the set's Releases, and tells the waiting ones what comes next. @module */
+import { type Release, RELEASES, type ReleaseSet, SET_NEXT, SET_UPDATED_AT } from "../../shared/api/mod.ts";
+import { formatStepRevision, listActivePins, type StepRevision } from "../../shared/api/state/mod.ts";
+import { hasReason, StatusError } from "../../shared/kube/client/mod.ts";
+import { formatCount, formatNames, inParallel } from "../common/mod.ts";
+import type { SetDeps } from "./deps.ts";
+import type { Fleet } from "./fleet.ts";
+import { annotateRelease, deleteIfUnchanged, recordUpdate, writeRelease } from "./members.ts";
+import type { ObservedMember, RecentWrite, RejectedWrite } from "./observe/members.ts";
+import type { Plan } from "./plan/mod.ts";
+import { type ItemRemovalPlan, REMOVED } from "./removal/removed_items.ts";
+import { isFullyClaimed } from "./removal/successors.ts";
+
+interface Update extends StepRevision {
+  member: ObservedMember;
+}
+
+/** Writes the Releases of one set, and remembers the writes that the informer cache may not show yet. */
+export class ReleaseWriter {
+  readonly written: Map<string, RecentWrite> = new Map();
+  readonly rejected: Map<string, RejectedWrite> = new Map();
+
+  constructor(private readonly deps: SetDeps) {}
+
+  /** Returns whether it has started an update. */
+  async execute(
+    set: ReleaseSet,
+    fleet: Fleet,
+    plan: Plan,
+    removals: ItemRemovalPlan,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { client, clock } = this.deps;
+    const updates = listUpdates(set, fleet, plan);
+    await inParallel(removals.mark, async (r) => void await recordUpdate(client, r, clock.now(), signal, REMOVED));
+    // A new Release must exist before an updated one drops the objects that move to it.
+    await inParallel(updates.filter(({ member }) => !member.live), (update) => this.#write(set, plan, update, signal));
+    await inParallel(updates.filter(({ member }) => member.live), (update) => this.#write(set, plan, update, signal));
+    await this.#delete(set, removals.delete, signal);
+    const updated = new Set(updates.map(({ member }) => member.live));
+    await inParallel(
+      listAnnouncements(fleet, plan).filter(([release]) => !updated.has(release)),
+      async ([release, next]) => void await annotateRelease(client, release, { [SET_NEXT]: next }, signal),
+    );
+    return updates.length + removals.mark.length > 0;
+  }
+
+  async #write(set: ReleaseSet, plan: Plan, { member, ...update }: Update, signal: AbortSignal): Promise<void> {
+    const { client, clock } = this.deps;
+    const { key, cluster, item, live, isFrozen } = member;
+    const content = member.content!;
+    const { digest } = content;
+    // Pinning a Release to the revision that it already runs does not restart its soak time.
+    const now = update.step === 0 && Date.parse(live?.metadata.annotations?.[SET_UPDATED_AT] ?? "") || clock.now();
+    const cause = plan.progress.history.findLast(({ step }) => step === update.step);
+    const pin = listActivePins(set.spec, clock.now()).find(({ step }) => step === update.step);
+    const freezeOverride = isFrozen && pin?.overrideFreeze
+      ? {
+        id: `${pin.revision}/${pin.at}`,
+        reason: `Pin of step ${pin.step} by ${pin.by}: ${pin.reason}`.slice(0, 1024),
+      }
+      : undefined;
+    try {
+      const write = { set, cluster, item, content, live, now, update, cause, freezeOverride };
+      const { metadata: { resourceVersion = "" } } = await writeRelease(client, write, signal);
+      this.written.set(key, { digest, update, resourceVersion, at: clock.monotonic() });
+    } catch (error) {
+      // The cached Release is stale. The next reconcile retries with the current one.
+      if (hasReason(error, "Conflict")) return;
+      if (!(error instanceof StatusError) || error.code >= 500 || error.code === 429) throw error;
+      this.rejected.set(key, { digest, message: error.message, at: clock.monotonic() });
+    }
+  }
+
+  async #delete(set: ReleaseSet, groups: ItemRemovalPlan["delete"], signal: AbortSignal): Promise<void> {
+    const { client, clock, events } = this.deps;
+    const deleted: Release[] = [];
+    const soaks = set.spec.strategy.steps?.some(({ soak }) => soak);
+    await inParallel(groups, async ({ releases: candidates, remaining, claimants }) => {
+      const releases: Release[] = [];
+      for (const release of candidates) {
+        if (!claimants || await isFullyClaimed(client, release, claimants, signal)) releases.push(release);
+      }
+      if (releases.length === 0) return;
+      // A deleted Release cannot record when the cluster's soak period starts.
+      if (!soaks || !remaining || await recordUpdate(client, remaining, clock.now(), signal)) deleted.push(...releases);
+    });
+    await inParallel(deleted, (release) => deleteIfUnchanged(client, RELEASES, release, signal));
+    if (deleted.length === 0) return;
+    const names = formatNames(deleted.map((r) => r.metadata.name));
+    events.event(set, "Normal", "Deleted", `Deleted ${formatCount(deleted.length, "Release")}: ${names}`);
+  }
+}
+
+function listUpdates({ spec }: ReleaseSet, fleet: Fleet, { toUpdate, assignments, progress }: Plan): Update[] {
+  const updates = toUpdate.flatMap((cluster) => {
+    const { revision, step } = assignments.get(cluster)!;
+    const outdated = fleet.find(revision, cluster)!.members.filter(({ current, excluded }) => !current && !excluded);
+    return outdated.map((member) => ({ member, revision, step }));
+  });
+  const newest = progress.revisions[0]!.revision;
+  const updated = new Set(updates.map(({ member }) => member.key));
+  const pinnedInPlace = fleet.members.filter(({ needsPin, key, cluster }) => {
+    if (!needsPin || spec.suspend || updated.has(key)) return false;
+    // A step that is deploying another revision would undo the write.
+    const { revision, step, isStepRunning } = assignments.get(cluster)!;
+    return revision === newest ||
+      !(isStepRunning || ["Pin", "Rollback"].includes(progress.steps[step - 1]!.trigger ?? ""));
+  });
+  return [...updates, ...pinnedInPlace.map((member) => ({ member, revision: newest, step: 0 }))];
+}
+
+/** Lists the Releases whose annotation `SET_NEXT` must change. It is set only where the rollout has stopped to wait. */
+function listAnnouncements(fleet: Fleet, plan: Plan): [Release, string | null][] {
+  return [...plan.assignments].flatMap(([cluster, { step, revision, next = revision, isStepRunning }]) => {
+    const { state } = plan.progress.steps[step - 1]!;
+    const waits = state === "Pending" ? plan.reason !== "Progressing" : !isStepRunning || next !== revision;
+    return fleet.find(next, cluster)!.members.flatMap(({ live, current, content }): [Release, string | null][] => {
+      const stored = live?.metadata.annotations?.[SET_NEXT] || null;
+      const value = current || !content ? null : waits ? formatStepRevision({ revision: next, step }) : stored;
+      return live && value !== stored ? [[live, value]] : [];
+    });
+  });
+}
