@@ -15,11 +15,12 @@ import { createImageMutations, parseImageRequest } from "../image_mutations.ts";
 import { parseFormat, UsageError } from "../output.ts";
 import { runTargetAction } from "../target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions, type Target } from "../targets.ts";
+import { addWaitOptions, parseWait, type WaitOptions } from "../wait/request.ts";
 import { parseExpiry, warnIfInactive } from "./requests.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 import { describeUnreached } from "./unreached.ts";
 
-interface Options extends ConnectOptions, SelectOptions {
+interface Options extends ConnectOptions, SelectOptions, WaitOptions {
   output: string;
   filename?: string;
   image?: string[];
@@ -47,10 +48,10 @@ const HELP: CommandHelp = {
 };
 
 export function addMutate(program: Command, io: CommandIo): void {
-  addTargetArguments(addConnectOptions(addCommand(program, "mutate", HELP)))
+  addWaitOptions(addTargetArguments(addConnectOptions(addCommand(program, "mutate", HELP))))
     .description(
       "Patch a Release's rendered objects without changing the source, with an optional expiry. " +
-        "The command prints the resulting diff and stores the mutations. Use `convoy wait` to wait for their rollout.",
+        "The command prints the resulting diff and stores the mutations.",
     )
     .option("-o, --output <format>", "output format: name|json|yaml; only name includes the diff", "name")
     .option(
@@ -63,7 +64,7 @@ export function addMutate(program: Command, io: CommandIo): void {
       (value: string, all: string[] = []) => [...all, value],
     )
     .option("--workload <name>", "with --image, the only workload to change, as NAME or KIND/NAME")
-    .option("--reason <text>", "with --image, reason to record with the mutation")
+    .option("--reason <text>", "with --image or --clear, reason to record in the history")
     .option(
       "--for <duration>",
       "with --image, duration after which the mutation expires, such as 2h (default: no expiry)",
@@ -74,6 +75,7 @@ export function addMutate(program: Command, io: CommandIo): void {
       const createBody = await parseRequest(options);
       const format = parseFormat(options.output, ["name", "json", "yaml"]);
       const selection = parseSelection(args, options);
+      const createWait = parseWait(options, "mutations", io.confirm !== undefined);
       const { clear, dryRun } = options;
       const removed = clear === true ? "has no mutations" : `no longer has the mutation ${clear}`;
       const outcome = clear === undefined ? "has new mutations" : removed;
@@ -82,7 +84,9 @@ export function addMutate(program: Command, io: CommandIo): void {
           format,
           io,
           request: (target) => mutate(api, target, createBody, options, format === "name" ? io : { ...io, print() {} }),
-          describe: (_, title) => `${title} ${outcome}${dryRun ? " (dry run)" : ""}`,
+          wait: createWait(api.client),
+          describe: (_, title) =>
+            `${title} ${outcome}${dryRun ? " (dry run)" : options.wait ? " and is rolled out" : ""}`,
         }));
     });
 }
@@ -93,7 +97,9 @@ async function parseRequest(options: Options): Promise<CreateBody> {
     throw new UsageError("Cannot change mutations: pass exactly one of --filename, --image and --clear");
   }
   if (!image) {
-    const unused = (["workload", "reason", "for"] as const).find((flag) => options[flag] !== undefined);
+    const unused = (["workload", "reason", "for"] as const).find((flag) =>
+      options[flag] !== undefined && (flag !== "reason" || clear === undefined)
+    );
     if (unused) throw new UsageError(`Cannot use --${unused} without --image`);
     const body = filename === undefined ? undefined : await readMutations(filename);
     return () => body;
@@ -111,7 +117,7 @@ async function mutate(
   api: ApiConnection,
   { namespace, name }: Target,
   createBody: CreateBody,
-  { clear, dryRun }: Options,
+  { clear, dryRun, reason }: Options,
   io: CommandIo,
 ): Promise<Release> {
   const warn = (text: string): void => io.printError(`warning: release "${name}": ${text}`);
@@ -122,7 +128,11 @@ async function mutate(
     : await orUnavailable(readStoredSide(api.client, current, selectRender(current)));
   const body = createBody(render);
   const send = (isDryRun: boolean): Promise<Release> => {
-    const query = { ...(typeof clear === "string" && { name: clear }), ...(isDryRun && { dryRun: "All" }) };
+    const query = {
+      ...(typeof clear === "string" && { name: clear }),
+      ...(!body && reason && { reason }),
+      ...(isDryRun && { dryRun: "All" }),
+    };
     const path = `${releasePath(namespace, name)}/mutations?${new URLSearchParams(query)}`;
     return api.client.raw<Release>(body ? { method: "PUT", path, body } : { method: "DELETE", path });
   };

@@ -1,12 +1,19 @@
 /** Implements `convoy pause` and `unpause`, which set `spec.suspend`. @module */
 import type { Command } from "commander";
+import { CHANGE_REASON } from "../../shared/api/history/mod.ts";
 import * as api from "../../shared/api/mod.ts";
 import { type ConnectOptions, withConnection } from "../connect.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
-import { parseFormat } from "../output.ts";
+import { parseFormat, UsageError } from "../output.ts";
 import { runTargetAction } from "../target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions } from "../targets.ts";
+import { addWaitOptions, parseWait, type WaitOptions } from "../wait/request.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
+
+interface Options extends ConnectOptions, SelectOptions, WaitOptions {
+  output: string;
+  reason?: string;
+}
 
 const KINDS = [
   api.RELEASES,
@@ -56,18 +63,28 @@ export function addPause(program: Command, io: CommandIo): void {
     .description("Set spec.suspend, so that Convoy stops reconciling an object. Workloads keep running.");
   const unpause = addCommand(program, "unpause", UNPAUSE_HELP)
     .description("Set spec.suspend to false, so that Convoy reconciles an object again.");
+  addWaitOptions(unpause);
   for (const [command, suspend] of [[pause, true], [unpause, false]] as const) {
     addTargetArguments(addConnectOptions(command), KINDS)
+      .option("--reason <text>", "reason to record with the user")
       .option("-o, --output <format>", "output format: name|json|yaml", "name")
-      .action(async (args: string[], options: ConnectOptions & SelectOptions & { output: string }) => {
+      .action(async (args: string[], options: Options) => {
         const format = parseFormat(options.output, ["name", "json", "yaml"]);
         const selection = parseSelection(args, options, KINDS);
+        const createWait = suspend ? undefined : parseWait(options, "suspend", io.confirm !== undefined);
         await withConnection(options, (connection) =>
           runTargetAction(connection, selection, {
             format,
             io,
+            confirm(targets) {
+              const other = options.wait && targets.find(({ resource }) => resource.kind !== "Release");
+              if (other) throw new UsageError(`Cannot use --wait with a ${other.resource.kind}: it waits for Releases`);
+              return Promise.resolve();
+            },
+            wait: createWait?.(connection.client),
             async request(target) {
-              const patch = { type: "merge" as const, body: { spec: { suspend } } };
+              const reason = options.reason && { metadata: { annotations: { [CHANGE_REASON]: options.reason } } };
+              const patch = { type: "merge" as const, body: { ...reason, spec: { suspend } } };
               const object = await connection.client.patch<api.Release>(target.resource, target, patch);
               const state = object.spec.desiredState ?? "Running";
               if (!suspend && state !== "Running") {
@@ -75,7 +92,10 @@ export function addPause(program: Command, io: CommandIo): void {
               }
               return object;
             },
-            describe: (object, title) => suspend ? `${title} paused: ${describeEffect(object)}` : `${title} unpaused`,
+            describe: (object, title) =>
+              suspend
+                ? `${title} paused: ${describeEffect(object)}`
+                : `${title} unpaused${options.wait ? " and rolled out" : ""}`,
           }));
       });
   }

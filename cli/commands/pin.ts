@@ -1,24 +1,26 @@
-/** Implements `convoy pin`, `unpin` and `history`. @module */
+/** Implements `convoy pin` and `unpin`. @module */
 import type { Command } from "commander";
 import { findRender } from "../../apiserver/mod.ts";
-import { type Release, RELEASES, type ReleaseStatus } from "../../shared/api/mod.ts";
+import type { Release } from "../../shared/api/mod.ts";
 import { type ConnectOptions, withConnection } from "../connect.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
-import { formatRows, parseFormat, serialize, UsageError } from "../output.ts";
+import { parseFormat, UsageError } from "../output.ts";
 import { runTargetAction } from "../target_action.ts";
-import { addTargetArguments, isSingleName, listSelected, parseSelection, type SelectOptions } from "../targets.ts";
+import { addTargetArguments, parseSelection, type SelectOptions } from "../targets.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
+import { addWaitOptions, parseWait, type WaitOptions } from "../wait/request.ts";
+import { addHistory } from "./history.ts";
 import { addMutate } from "./mutate.ts";
 import { parseExpiry, warnIfInactive } from "./requests.ts";
 
-interface Options extends ConnectOptions, SelectOptions {
+interface Options extends ConnectOptions, SelectOptions, WaitOptions {
   output: string;
+  reason?: string;
 }
 interface PinOptions extends Options {
   render: string;
   revision?: string;
-  reason?: string;
   for?: string;
 }
 
@@ -41,21 +43,13 @@ const HELP = {
       "Remove the pins of several Releases": "convoy unpin -l env=prod",
     },
   },
-  history: {
-    group: "inspect",
-    summary: "List recent rollouts",
-    examples: {
-      "List a Release's rollouts": "convoy history web",
-      "Compare several Releases": "convoy history -l app=web",
-    },
-  },
 } satisfies Record<string, CommandHelp>;
 
 export function addPin(program: Command, io: CommandIo): void {
-  const command = (name: keyof typeof HELP, description: string, formats = FORMATS.join("|"), format = "name") =>
-    addTargetArguments(addConnectOptions(addCommand(program, name, HELP[name])))
+  const command = (name: keyof typeof HELP, description: string): Command =>
+    addWaitOptions(addTargetArguments(addConnectOptions(addCommand(program, name, HELP[name]))))
       .description(description)
-      .option("-o, --output <format>", `output format: ${formats}`, format);
+      .option("-o, --output <format>", `output format: ${FORMATS.join("|")}`, "name");
   command("pin", "Pin a Release to a retained Render, so that it ignores new revisions of its source.")
     .option("--render <ref>", "Render to pin to: applied, latest, previous or a digest prefix", "applied")
     .option("--revision <revision>", "revision or commit prefix from status.renders to pin to, instead of --render")
@@ -80,63 +74,22 @@ export function addPin(program: Command, io: CommandIo): void {
       }, "is pinned");
     });
   command("unpin", "Remove a Release's pin, so that it follows its source again.")
+    .option("--reason <text>", "reason to record in the history")
     .action((args: string[], options: Options) =>
       updateReleases(
         args,
         options,
         io,
-        (client, path) => client.raw<Release>({ method: "DELETE", path: `${path}/pin` }),
+        (client, path) => client.raw<Release>({ method: "DELETE", path: `${path}/pin${query(options)}` }),
         "is unpinned",
       )
     );
   addMutate(program, io);
-  command("history", "Show the recent rollouts of a Release.", "table|json|yaml", "table")
-    .action(async (args: string[], options: Options) => {
-      const format = parseFormat(options.output, ["table", "json", "yaml"]);
-      const selection = parseSelection(args, options);
-      await withConnection(options, async (api) => {
-        const releases = selection.named.length === 0 ? await listSelected<Release>(api, selection) : await Promise.all(
-          selection.named.map(({ name }) => api.client.get<Release>(RELEASES, { namespace: api.namespace, name })),
-        );
-        const isSingle = isSingleName(selection);
-        const rows = releases.flatMap(({ metadata: { namespace = "", name }, status }) =>
-          (status?.history ?? []).map((row) => ({ ...(isSingle ? {} : { namespace, release: name }), ...row }))
-        );
-        if (format !== "table") return io.print(serialize(rows, format));
-        const header = ["NAMESPACE", "RELEASE", "STARTED", "FINISHED", "RESULT", "REVISION", "BY", "MESSAGE"];
-        const lines = rows.map((row) =>
-          [
-            row.namespace,
-            row.release,
-            row.startedAt,
-            row.finishedAt,
-            row.result,
-            formatRevisions(row),
-            row.by,
-            formatMessage(row),
-          ]
-            .map((cell) => cell ?? "")
-        );
-        const firstColumn = isSingle ? 2 : selection.allNamespaces ? 0 : 1;
-        io.print(formatRows([header, ...lines].map((cells) => cells.slice(firstColumn))));
-      });
-    });
+  addHistory(program, io);
 }
 
-function formatMessage(
-  { message, retries, rollbackOf }: Pick<
-    NonNullable<ReleaseStatus["history"]>[number],
-    "message" | "retries" | "rollbackOf"
-  >,
-): string {
-  const remedy = rollbackOf ? `Automatic rollback of ${rollbackOf}` : retries && `Retry ${retries}`;
-  return [remedy, message].filter(Boolean).join(": ");
-}
-
-function formatRevisions(
-  { revision, valuesRevision }: { revision: string; valuesRevision?: string | undefined },
-): string {
-  return valuesRevision ? `${revision}, values ${valuesRevision}` : revision;
+function query({ reason }: Options): string {
+  return reason ? `?${new URLSearchParams({ reason })}` : "";
 }
 
 async function updateReleases(
@@ -148,6 +101,7 @@ async function updateReleases(
 ): Promise<void> {
   const format = parseFormat(options.output, FORMATS);
   const selection = parseSelection(args, options);
+  const createWait = parseWait(options, "pin", io.confirm !== undefined);
   await withConnection(options, (api) =>
     runTargetAction(api, selection, {
       format,
@@ -157,6 +111,7 @@ async function updateReleases(
         warnIfInactive(release, io);
         return release;
       },
-      describe: (_, title) => `${title} ${outcome}`,
+      wait: createWait(api.client),
+      describe: (_, title) => `${title} ${outcome}${options.wait ? " and rolled out" : ""}`,
     }));
 }

@@ -25,6 +25,7 @@ interface SyncOptions extends ConnectOptions, SelectOptions {
   wait?: boolean;
   confirmPrune?: boolean;
   revision?: string;
+  reason?: string;
   timeout: string;
 }
 
@@ -54,10 +55,12 @@ export function addSync(program: Command, io: CommandIo): void {
       "--confirm-prune",
       "confirm a prune that exceeds spec.maxPrune, deleting the objects and their data (PruneBlocked)",
     )
+    .option("--reason <text>", "reason to record in the history")
     .option("--timeout <seconds>", "time limit of --wait, in seconds or as a duration such as 10m", "300")
     .option("-o, --output <format>", "output format: name|json|yaml", "name")
     .action(async (args: string[], options: SyncOptions) => {
-      const format = parseFormat(options.output, ["name", "json", "yaml"]), selection = parseSelection(args, options);
+      const format = parseFormat(options.output, ["name", "json", "yaml"]);
+      const selection = parseSelection(args, options);
       const timeoutMs = parseTimeout(options.timeout);
       if (options.confirmPrune && options.selector !== undefined) {
         throw new UsageError("Cannot use --confirm-prune with --selector: it deletes data, so name each Release");
@@ -83,7 +86,7 @@ export function addSync(program: Command, io: CommandIo): void {
             const requested = await api.client.raw<Release>({
               method: "POST",
               path: `${releasePath(target.namespace, target.name)}/sync`,
-              body: options.fetch ? body : { ...body, fetch: false },
+              body: { ...body, reason: options.reason || undefined, ...options.fetch ? {} : { fetch: false } },
             });
             const prefix = isSingleName(selection) ? "" : `${formatTitle(target, selection)}: `;
             for (const warning of warningsFor(requested, revision)) io.printError(`warning: ${prefix}${warning}`);

@@ -38,7 +38,11 @@ export interface Expectation {
 export function waitForRollout(
   client: KubeClient,
   release: Release,
-  options: Expectation & PollOptions & { report?(text: string): void },
+  options: Expectation & PollOptions & {
+    report?(text: string): void;
+    /** Returns a result that replaces the evaluation of the rollout. */
+    evaluateFirst?(release: Release): Progress<Release> | undefined;
+  },
 ): Promise<Release> {
   const reportWaves = options.report && createWaveReporter(options.report);
   let wasAttempted = false;
@@ -49,6 +53,8 @@ export function waitForRollout(
     release = await rereadRelease(client, release, signal);
     reportWaves?.(release);
     if (release.metadata.generation !== generation) return { pending: "the Release's spec has changed" };
+    const decided = options.evaluateFirst?.(release);
+    if (decided) return decided;
     wasAttempted ||= options.revision !== undefined &&
       matchesRevision(release.status?.attemptedRevision, options.revision);
     const progress = evaluateRollout(release, source, options, wasAttempted);

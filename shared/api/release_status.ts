@@ -4,6 +4,7 @@ import { atomicList, commit, conditions, int, listMap, observedGeneration, time 
 import { freezeStatus, recordedOverrides } from "./freeze.ts";
 import { duration } from "./rules.ts";
 import { setPreview } from "./set_preview.ts";
+import { TRIGGERS } from "./triggers.ts";
 
 /** The fields of `spec.retentionPolicy` and `status.resolvedRetentionPolicy`. */
 export const retention = {
@@ -24,6 +25,13 @@ const retainedRender = {
   time: time().describe("Time when the Render was created."),
   size: int(0).describe("Uncompressed size in bytes."),
   objects: count("in the Render"),
+};
+
+const cause = {
+  trigger: z.enum(TRIGGERS).describe("What caused the change."),
+  by: z.string().optional().describe("The user who requested the change, as authenticated by the API server."),
+  reason: z.string().optional().describe("The reason that the user gave."),
+  detail: z.string().optional().describe("What the trigger concerns, such as the name of a mutation."),
 };
 
 const healthSummary = z.object({
@@ -52,6 +60,9 @@ export const releaseStatus = z.object({
   ),
   handledSyncRequest: z.string().optional().describe(
     "Value of the sync-requested-at annotation that the conditions reflect.",
+  ),
+  handledChanges: atomicList(int()).optional().describe(
+    "IDs of the entries in the changes annotation that the controller has acted on.",
   ),
   approval: z.object({
     request: z.string().describe("Value of the sync-requested-at annotation."),
@@ -116,11 +127,17 @@ export const releaseStatus = z.object({
           "Result of the rollout. Superseded means that a newer rollout started first. Suspended means that it was applied with zero replicas, so its health is unverified.",
         ),
       message: z.string().optional().describe("Cause of the failure."),
-      by: z.string().optional().describe(
-        "The user who requested the rollout. Omitted if a source or spec change started it.",
+      ...cause,
+      trigger: cause.trigger.optional().describe("What started the rollout. Earlier versions did not record it."),
+      attemptStartedAt: time().optional().describe(
+        "If mutations or the suspension changed during an unfinished rollout, the start of that rollout. Its hooks and its timeout continue.",
       ),
+      operations: atomicList(z.object({ ...cause, time: time().describe("Time when the operation started.") }))
+        .optional().describe("Further changes that were deployed with this rollout, or later without a rollout."),
     }),
-  ).optional().describe("The last 20 rollouts, oldest first."),
+  ).optional().describe(
+    "The last 20 rollouts, oldest first. If they repeat Renders, one entry each remains of earlier Renders, up to 20 Renders in all.",
+  ),
   remediation: z.object({
     revision: z.string().describe("Revision whose rollout failed."),
     renderRef: z.string().describe("Name of the Render whose rollout failed."),
@@ -197,7 +214,7 @@ export const releaseStatus = z.object({
     valuesRevision,
     renderRef: z.string().describe("Name of the Render. It is the active one or the one in next."),
   }).optional().describe(
-    "For a Release that manages objects in the hub, its Render of the newest revision that it has read. Releases that depend on those objects wait for it.",
+    "For a Release that manages Releases, ReleaseSets, ConfigMaps or Secrets, its Render of the newest revision that it has read. Releases that depend on those objects wait for it.",
   ),
   overlayIgnoredGeneration: int(0).optional().describe(
     "The last generation at which render.kustomize is ignored for plain manifests, as earlier versions did.",

@@ -58,7 +58,7 @@ Deno.test("a Render rolled out only while suspended is neither a success nor a r
   // Setting spec.desiredState directly has the same effect as the Resume action.
   await simulation.applyRelease({ ...SPEC, desiredState: "Running" });
   await simulation.runUntilIdle(MINUTE);
-  assert.deepEqual(await results(), ["Succeeded", "Suspended", "Succeeded"]);
+  assert.deepEqual(await results(), ["Succeeded", "Suspended", "Suspended", "Succeeded"]);
   await requestAction(simulation, "Rollback");
   await simulation.runUntilIdle(MINUTE);
   assert.equal(await readImage(), "img:6");
@@ -71,7 +71,7 @@ Deno.test("suspending a failed rollout does not mark it as succeeded", async () 
   await requestAction(simulation, "Suspend");
   await simulation.runUntilIdle(MINUTE);
   const { history } = (await getRelease(simulation)).status!;
-  assert.deepEqual(history!.map((h) => h.result), ["Succeeded", "Suspended"]);
+  assert.deepEqual(history!.map((h) => h.result), ["Succeeded", "Failed", "Suspended"]);
   await requestAction(simulation, "Resume");
   await simulation.runUntilIdle(10 * MINUTE);
   assert.match(await readCondition(simulation, "RolloutSucceeded"), /^False/);
@@ -265,7 +265,9 @@ Deno.test("a render failure stays reported and does not block a mutation, Restar
   assert.ok(Date.parse(lastTransitionTime) < simulation.clock.now() - 7 * MINUTE, "Applied stayed False throughout");
   assert.equal(await readReplicas(simulation), 0);
   const { status } = await getRelease(simulation);
-  assert.deepEqual([status!.history!.length, status!.source!.revision], [1, "main@sha1:0001"]);
+  // The install, the mutation and its expiry.
+  assert.deepEqual(status!.history!.map(({ revision }) => revision), Array(3).fill("main@sha1:0001"));
+  assert.equal(status!.source!.revision, "main@sha1:0001");
 });
 
 Deno.test("Restart lists workloads as skipped if a template change would not replace their pods", async () => {

@@ -176,12 +176,14 @@ class Scenario {
     const web = await simulation.targetClient.get<Unstructured>(DEPLOYMENTS, key);
     const spec = web.spec as { replicas: number; template: { spec: { containers: { image: string }[] } } };
     assert.deepEqual([spec.template.spec.containers[0]!.image, spec.replicas], [`web:${tag}`, replicas]);
-    const history = status!.history!, last = history.at(-1)!;
+    const history = status!.history!;
+    const last = history.at(-1)!;
     assert.equal(last.renderRef, status!.renders!.at(-1)!.renderRef);
     assert.ok(history.every((h) => h.result !== "Progressing" && h.finishedAt !== undefined));
-    history.forEach((h, i) =>
-      assert.notEqual(`${h.revision} ${h.renderRef}`, `${history[i - 1]?.revision} ${history[i - 1]?.renderRef}`)
-    );
+    // Only a request or an expiry repeats a Render.
+    const repeats = history.filter((h, i) => h.renderRef === history[i - 1]?.renderRef);
+    assert.ok(repeats.every(({ trigger }) => trigger && trigger !== "NewRevision" && trigger !== "InputChange"));
+    assert.equal(new Set(history.map(({ startedAt }) => startedAt)).size, history.length);
     const successes = state === "Suspended" ? ["Succeeded", "Suspended"] : ["Succeeded"];
     assert.equal(successes.includes(last.result), getStatus("RolloutSucceeded") === "True");
     assert.equal(status!.pin !== undefined, pin !== undefined);

@@ -128,7 +128,11 @@ Deno.test("a mutation that starts broken pods fails a rollout that succeeded at 
   await simulation.runUntilIdle(6 * MINUTE);
   assert.match(await readCondition(simulation, "RolloutSucceeded"), /^False/);
   await patchSpec(simulation, { mutations: null });
-  assert.deepEqual((await getRelease(simulation)).status?.history?.map((row) => row.result), ["Succeeded"]);
+  assert.deepEqual((await getRelease(simulation)).status?.history?.map((row) => row.result), [
+    "Succeeded",
+    "Failed",
+    "Succeeded",
+  ]);
 });
 
 Deno.test("RolloutSucceeded waits until pruned objects are deleted", async () => {

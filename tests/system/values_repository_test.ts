@@ -71,7 +71,10 @@ Deno.test("only a commit that changes the values files rolls out, and sync, pin,
   await convoy("sync", "web", "--wait");
   assert.equal(await readColor(system), "blue");
   await convoy("wait", "web", "--revision", blue);
-  assert.match(await convoy("history", "web"), new RegExp(`values main@sha1:${red}[^]*values main@sha1:${blue}`));
+  assert.match(
+    await convoy("history", "web"),
+    new RegExp(`values main@sha1:${red.slice(0, 7)} [^]*values main@sha1:${blue.slice(0, 7)} `),
+  );
   assert.match(await convoy("status", "web"), new RegExp(`Values: +main@sha1:${blue}`));
 
   const chart = join(system.dir, "chart");

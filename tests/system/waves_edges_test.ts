@@ -174,7 +174,7 @@ Deno.test("a rollout that was suspended for longer than its timeout does not tim
   assert.match(await readCondition(simulation, "RolloutSucceeded"), /^Unknown Progressing/);
   await simulation.runUntilIdle(15 * MINUTE);
   assert.match(await readCondition(simulation, "RolloutSucceeded"), /^False TimedOut/);
-  assert.deepEqual((await getRelease(simulation)).status!.history!.map((h) => h.result), ["TimedOut"]);
+  assert.deepEqual((await getRelease(simulation)).status!.history!.map((h) => h.result), ["Superseded", "TimedOut"]);
 });
 
 Deno.test("a failed rollout remains failed after a controller restart", async () => {

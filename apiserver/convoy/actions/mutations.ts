@@ -4,7 +4,7 @@ import { failure } from "../../../shared/kube/client/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { type ActionHandler, type FieldError, objectItems } from "../../generic/mod.ts";
 import { FieldReader, readBody } from "./body.ts";
-import { ensureSpec, requestSync } from "./requested_at.ts";
+import { ensureSpec, requestSync, setChangeReason } from "./requested_at.ts";
 
 const MAX_MUTATIONS = 100;
 const MAX_OPERATIONS = 100;
@@ -13,7 +13,7 @@ const OPERATIONS = ["add", "remove", "replace", "move", "copy", "test"] as const
 /**
  * PUT `{mutations: [{name, target, PATCH, updateOnly?, reason?, expiresAt?}], keepOthers?}` replaces the list. With `keepOthers`, it
  * replaces only the mutations of the same name, and appends the requested ones. Unchanged mutations keep their user and
- * time. DELETE removes all mutations, or only the one given in `?name=`.
+ * time. DELETE removes all mutations, or only the one given in `?name=`, and records `?reason=` in the history.
  */
 export const mutations: ActionHandler = {
   methods: ["PUT", "DELETE"],
@@ -25,6 +25,7 @@ export const mutations: ActionHandler = {
         if (name === null) delete spec["mutations"];
         else spec["mutations"] = removeMutation(objectItems(spec["mutations"]), name, ctx.name);
         requestSync(release, ctx.now);
+        setChangeReason(release, ctx.query.get("reason"));
       });
     }
     const { requested, keepOthers } = readBody(ctx, (fields) => ({

@@ -5,7 +5,7 @@ import { failure } from "../../../shared/kube/client/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { type ActionHandler, objectField } from "../../generic/mod.ts";
 import { invalidRequest, readBody } from "./body.ts";
-import { ensureSpec, requestSync } from "./requested_at.ts";
+import { ensureSpec, requestSync, setChangeReason } from "./requested_at.ts";
 
 const MAX_LISTED_REVISIONS = 5;
 const RENDER_NAME = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
@@ -13,13 +13,15 @@ const RENDER_NAME = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
 /**
  * PUT `{renderRef | revision, reason?, expiresAt?}` sets `spec.pin` to a retained Render. DELETE removes the pin. Its
  * query parameter `renderRef` is a precondition: it must be the pending Render or, if there is none, the active one.
+ * Its query parameter `reason` is recorded in the history.
  */
 export const pin: ActionHandler = {
   methods: ["PUT", "DELETE"],
   run(ctx) {
     if (ctx.method === "DELETE") {
       return ctx.modify((release) => {
-        const status = objectField(release, "status") as ReleaseStatus, expected = ctx.query.get("renderRef");
+        const status = objectField(release, "status") as ReleaseStatus;
+        const expected = ctx.query.get("renderRef");
         const following = (nextRender(status) ?? activeRender(status))?.renderRef;
         if (expected !== null && expected !== following) {
           const message = `Unpinning Release "${ctx.name}" would use the Render ${
@@ -29,6 +31,7 @@ export const pin: ActionHandler = {
         }
         delete ensureSpec(release)["pin"];
         requestSync(release, ctx.now);
+        setChangeReason(release, ctx.query.get("reason"));
       });
     }
     const request = readBody(ctx, (fields) => {

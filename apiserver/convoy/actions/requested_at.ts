@@ -1,4 +1,5 @@
 /** The annotations that request a reconcile of a Release. @module */
+import { CHANGE_REASON } from "../../../shared/api/history/mod.ts";
 import {
   FETCH_REQUESTED_AT,
   findNewApproval,
@@ -49,13 +50,19 @@ export function requestSync(
   const before = annotations[SYNC_REQUESTED_AT];
   // A request that replaces an unhandled one inherits its fetch and its approval.
   const current = { ...release, metadata } as unknown as Release;
-  const inheritsFetch = pendingFetchRequest(current) !== undefined, approval = approves ?? findNewApproval(current);
+  const inheritsFetch = pendingFetchRequest(current) !== undefined;
+  const approval = approves ?? findNewApproval(current);
   annotations[SYNC_REQUESTED_AT] = nextRequestTime(nowMs, typeof before === "string" ? before : undefined);
   if (fetch || inheritsFetch) annotations[FETCH_REQUESTED_AT] = annotations[SYNC_REQUESTED_AT];
   if (current.spec?.syncPolicy !== "Manual" || (approval && !approval.target)) delete annotations[SYNC_APPROVES];
   else annotations[SYNC_APPROVES] = `${annotations[SYNC_REQUESTED_AT]} ${approval?.target ?? ""}`.trim();
   metadata["annotations"] = annotations;
   release["metadata"] = metadata;
+}
+
+/** Passes a request's reason on to admission, which records it with the user. Call it after {@link requestSync}. */
+export function setChangeReason(release: JsonObject, reason: string | null | undefined): void {
+  if (reason) objectField(objectField(release, "metadata"), "annotations")[CHANGE_REASON] = reason;
 }
 
 /** Returns the object's mutable spec, creating it if it is missing. */

@@ -12,7 +12,7 @@ import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";
 import { type ActionHandler, objectField } from "../../generic/mod.ts";
 import { readBody } from "./body.ts";
-import { requestSync } from "./requested_at.ts";
+import { requestSync, setChangeReason } from "./requested_at.ts";
 
 /**
  * The optional body is `{reason?, fetch?, revision?, prune?: "confirm", renderRef?}`; `fetch` defaults to true. A confirmation
@@ -23,18 +23,25 @@ export const sync: ActionHandler = {
   methods: ["POST"],
   run(ctx) {
     const request = ctx.body === undefined ? undefined : readBody(ctx, (fields) => {
-      fields.text("reason");
+      const reason = fields.text("reason");
       const renderRef = fields.text("renderRef", { max: 253 });
       const confirms = fields.raw("prune") !== undefined && fields.enum("prune", ["confirm"]) !== undefined;
       if (renderRef !== undefined && fields.raw("prune") === undefined) {
         fields.fail("renderRef", "FieldValueForbidden", "Forbidden: may only be set together with prune: confirm");
       }
-      return { confirms, renderRef, revision: fields.text("revision", { max: 253 }), fetch: fields.boolean("fetch") };
+      return {
+        reason,
+        confirms,
+        renderRef,
+        revision: fields.text("revision", { max: 253 }),
+        fetch: fields.boolean("fetch"),
+      };
     });
     return ctx.modify((release) => {
       const { fetch = true, revision, confirms } = request ?? {};
       if (revision === undefined) requestSync(release, ctx.now, fetch, confirms ? undefined : {});
       else approveRevision(release, revision, fetch, ctx.now);
+      setChangeReason(release, request?.reason);
       if (request?.confirms) confirmPrune(release, request.renderRef, ctx.name);
     });
   },
@@ -42,7 +49,8 @@ export const sync: ActionHandler = {
 
 /** Requests a sync that deploys no other revision. @throws StatusError 409 if it could not deploy this one */
 function approveRevision(release: JsonObject, revision: string, fetch: boolean, now: number): void {
-  const { metadata: { name }, spec, status } = release as unknown as Release, next = status?.next;
+  const { metadata: { name }, spec, status } = release as unknown as Release;
+  const next = status?.next;
   const conflict = (detail: string) =>
     failure(409, "Conflict", `Cannot sync Release "${name}" to ${revision}: ${detail}`, { name });
   if (spec.syncPolicy !== "Manual") {
@@ -65,7 +73,8 @@ function confirmPrune(release: JsonObject, renderRef: string | undefined, name: 
   const annotations = (release["metadata"] as JsonObject)["annotations"] as JsonObject;
   const conflict = (detail: string) =>
     failure(409, "Conflict", `Cannot confirm deletions of Release "${name}": ${detail}`, { name });
-  const token = pruneToken(status), active = activeRender(status)?.renderRef;
+  const token = pruneToken(status);
+  const active = activeRender(status)?.renderRef;
   if (renderRef !== undefined && renderRef !== active) {
     throw conflict(`the active Render is ${active ?? "unset"}, not ${renderRef}; review the deletions again`);
   }

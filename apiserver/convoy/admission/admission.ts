@@ -6,13 +6,14 @@ import { type Clock, type Logger, rfc3339 } from "../../../shared/base/runtime/m
 import type { AdmissionRequest, ApiServerOptions, Authorizer, DeletionNotice } from "../../generic/mod.ts";
 import { follow, type Storage } from "../../storage/mod.ts";
 import { attributeRequests } from "./attribution.ts";
+import { recordChanges } from "./changes.ts";
 import { isNewlyApplied, warnAboutDroppedNulls } from "./dropped_nulls.ts";
 import { checkGrants } from "./grants.ts";
 import { listHubPermissions } from "./hub_access.ts";
 import { admitInCluster } from "./in_cluster.ts";
 import { requirePermissions } from "./permissions.ts";
 import { preserveRateLimit } from "./rate_limit.ts";
-import { describeRequests, type RecordEvent } from "./request_events.ts";
+import { describePauses, describeRequests, type RecordEvent } from "./request_events.ts";
 import { listSecretPermissions } from "./secret_access.ts";
 import { checkReference, type HostReader, listReferences } from "./references.ts";
 import { ReleaseIndex, toIndexedRelease } from "./release_index.ts";
@@ -96,8 +97,9 @@ export async function openAdmission(
         ...listSecretPermissions(kind, object, old),
       ]);
       if (kind === "Release" && old) await checkSetMember(storage, object, old, request);
+      const changes = await recordChanges(object, old, request, authorizer, rfc3339(clock.now()));
       if (kind === "Release" && options.recordEvent) {
-        for (const { reason, message } of describeRequests(object, old, request)) {
+        for (const { reason, message } of [...describeRequests(object, old, request), ...describePauses(changes)]) {
           request.onStored?.((stored) => options.recordEvent!(stored as unknown as Release, reason, message));
         }
       }

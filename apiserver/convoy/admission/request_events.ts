@@ -2,6 +2,7 @@
  * Emits events for actions on a Release. The API server does this because only it knows the requesting user.
  * @module
  */
+import type { Change } from "../../../shared/api/history/mod.ts";
 import type { Release } from "../../../shared/api/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { createEventRecorder, type StoppableRecorder } from "../../../shared/kube/controller/mod.ts";
@@ -52,7 +53,8 @@ const DESCRIBE: Readonly<Record<string, Describe>> = {
     return { reason: "Pinned", summary: `pinned the Release to ${target}${until}${formatReason(pin)}` };
   },
   mutations(before, after) {
-    const old = mutationsByName(before), current = mutationsByName(after);
+    const old = mutationsByName(before);
+    const current = mutationsByName(after);
     const changed = [...current].filter(([name, m]) => !equalJson(m, old.get(name) ?? null));
     const removed = [...old.keys()].filter((name) => !current.has(name));
     const messages = [
@@ -74,12 +76,21 @@ export function describeRequests(
   old: JsonObject | undefined,
   { subresource, user }: Pick<AdmissionRequest, "subresource" | "user">,
 ): { reason: string; message: string }[] {
-  const before = objectField(old ?? {}, "spec"), after = objectField(release, "spec");
+  const before = objectField(old ?? {}, "spec");
+  const after = objectField(release, "spec");
   return Object.entries(DESCRIBE).flatMap(([field, describe]) => {
     const isRequested = subresource ? subresource === field : !equalJson(before[field], after[field]);
     const event = isRequested && describe(before, after);
     return event ? { reason: event.reason, message: `${user.name} ${event.summary}` } : [];
   });
+}
+
+export function describePauses(changes: readonly Change[]): { reason: string; message: string }[] {
+  return changes.filter(({ trigger, by }) => by && (trigger === "Pause" || trigger === "Unpause"))
+    .map(({ trigger, by, reason }) => ({
+      reason: `${trigger}d`,
+      message: `${by} ${trigger.toLowerCase()}d the Release${reason ? `: ${reason}` : ""}`,
+    }));
 }
 
 function mutationsByName({ mutations }: JsonObject): Map<JsonValue | undefined, JsonObject> {

@@ -5,7 +5,7 @@ import { type AdmissionRequest, forbidden, objectField, stringField } from "../.
 import type { Storage } from "../../storage/mod.ts";
 
 /** The field manager of the ReleaseSet controller, whose user name depends on the installation. */
-const SET_MANAGER = "convoy-releaseset";
+export const SET_MANAGER = "convoy-releaseset";
 /** The fields that only the set may change, with their defaults. */
 const SET_FIELDS = Object.entries({ observeOnly: false, syncPolicy: "Automatic" });
 /** The label of a set whose name is too long for one. It starts with the beginning of that name. */

@@ -43,7 +43,7 @@ export async function preferredCandidate(ctx: CandidateContext, refresh: boolean
   return {
     inputs: `pinned ${row.renderRef}`,
     source: describeSource(row.revision, row.valuesRevision),
-    load: () => renderer.load(release, row, pin.by ? { pinnedBy: pin.by } : {}),
+    load: () => renderer.load(release, row, {}),
   };
 }
 

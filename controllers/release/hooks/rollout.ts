@@ -33,7 +33,7 @@ export function rolloutHookContext(
       const timeout = spec.waves?.find(({ wave }) => wave === hook.sync?.wave)?.timeout;
       return timeout ? { timeout: durationMs(timeout), ...hook } : hook;
     });
-  const attemptedAt = Math.max(startedAt, Date.parse(last?.startedAt ?? "") || 0);
+  const attemptedAt = Math.max(startedAt, Date.parse(last?.attemptStartedAt ?? last?.startedAt ?? "") || 0);
   const isUnobserved = ctx.healthOutage !== undefined && rolloutStatus(status) !== "False";
   return {
     ...ctx,

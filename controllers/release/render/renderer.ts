@@ -66,7 +66,6 @@ export interface Rendered extends ResolvedRender {
   digest?: string;
   /** Whether this is the active Render, used because a newer one is blocked. */
   isFallback?: boolean;
-  pinnedBy?: string;
   /** Removes Secret data from text of the target cluster. */
   mask: Redact;
 }
@@ -259,7 +258,7 @@ export class Renderer {
   async load(
     release: Release,
     { renderRef, revision, valuesRevision, rollout = 1, inputs: digests }: RenderRow,
-    origin: Pick<Rendered, "digest" | "pinnedBy" | "isFallback">,
+    origin: Pick<Rendered, "digest" | "isFallback">,
   ): Promise<Rendered | Blocked> {
     const content = await this.loadContent(release, renderRef);
     if (!content) {

@@ -89,7 +89,7 @@ export function computeWaves(
 /** Returns the start of the latest rollout in ms, or undefined if there was none. */
 export function rolloutStart({ history, waves }: Pick<ReleaseStatus, "history" | "waves">): number | undefined {
   const last = history?.at(-1);
-  if (last) return Date.parse(last.startedAt);
+  if (last) return Date.parse(last.attemptStartedAt ?? last.startedAt);
   const starts = (waves ?? []).flatMap((w) => w.startedAt ? [Date.parse(w.startedAt)] : []);
   return starts.length > 0 ? Math.min(...starts) : undefined;
 }

@@ -10,6 +10,7 @@ import {
   type ReleaseInventory,
   type ReleaseStatus,
 } from "../../../shared/api/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
 import { conditionStatus, hasSucceeded, isActionRunning, rolloutStatus } from "../common/queries.ts";
@@ -21,7 +22,8 @@ import { rolloutStart, type RolloutVerdict } from "../rollout/evaluate.ts";
 import type { RolloutResult } from "../rollout/result.ts";
 import { recordApproval } from "./approval.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
-import { setRolloutResult } from "./history.ts";
+import { takeChanges } from "./causes.ts";
+import { appendOperations, setRolloutResult } from "./history.ts";
 import type { Outcome } from "./outcome.ts";
 import { endRemediation, recordRemediation } from "./remediation.ts";
 import { deriveRolloutSucceeded } from "./rollout_condition.ts";
@@ -49,7 +51,8 @@ export function computeStatus(
     delete status.applyingGeneration;
   }
   // A rollout that this reconcile has opened is running, even if nothing has evaluated it yet.
-  const opened = status.history !== ctx.status.history ? progressing(applied.message) : undefined;
+  const isOpened = status.history?.at(-1)?.startedAt !== ctx.status.history?.at(-1)?.startedAt;
+  const opened = isOpened ? progressing(applied.message) : undefined;
   if (checkpoint) {
     deriveRolloutSucceeded(builder, opened, false);
     return { status };
@@ -61,7 +64,7 @@ export function computeStatus(
   if (outcome.isSyncHandled || needsNoApply || !activeRender(status)) status.handledSyncRequest = ctx.syncRequest;
   if (rollout) recordRollout(builder, rollout);
   if (rollout?.completed && !blocked) endRemediation(builder, rollout.completed.renderRef);
-  if (retirement) recordRetirement(status, retirement);
+  if (retirement) recordRetirement(builder, retirement);
   // The rollout and the action in a backup do not time out, because their real results are unknown.
   const isFromBackup = !rollout && !retirement && getRestoreState(release) !== undefined;
   const verdict = rollout?.verdict ??
@@ -106,7 +109,10 @@ function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {
   const { status, release } = builder;
   const { waves, verdict, entries, completed, corrections } = rollout;
   status.waves = waves;
-  if (corrections) status.corrections = corrections;
+  if (corrections && !equalJson(corrections, status.corrections)) {
+    status.corrections = corrections;
+    status.history = appendOperations(status.history, [{ trigger: "DriftCorrection" }], builder.now);
+  }
   status.degradedBeforeRollout = verdict.status === "True"
     ? []
     : entries.filter((entry) => entry.degradedBeforeRollout).map(entryId);
@@ -126,7 +132,12 @@ function recordResult({ release, status, now }: StatusBuilder, verdict: RolloutV
   if (history) status.history = history;
 }
 
-function recordRetirement(status: ReleaseStatus, retirement: Outcome["retirement"]): void {
+function recordRetirement(builder: StatusBuilder, retirement: Outcome["retirement"]): void {
+  const { status, now } = builder;
+  const requests = takeChanges(builder, ({ trigger }) => trigger === "Retire");
+  if (status.interruptedBy !== "Retirement") {
+    status.history = appendOperations(status.history, requests.slice(0, 1), now);
+  }
   status.interruptedBy = "Retirement";
   delete status.observedSince;
   delete status.appliedGeneration;

@@ -1,31 +1,32 @@
-/** Maintains `status.history`, which lists each rollout once with its result. @module */
-import type { ReleaseStatus } from "../../../shared/api/mod.ts";
+/** Maintains `status.history`, which lists each rollout with its cause and its result. @module */
+import { type Cause, groupByRender, type HistoryEntry } from "../../../shared/api/history/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 
-export type HistoryEntry = NonNullable<ReleaseStatus["history"]>[number];
-
 const MAX_ENTRIES = 20;
+const MAX_OPERATIONS = 20;
 const MAX_MESSAGE = 1024;
 
 /**
  * Appends a rollout and marks an unfinished one as superseded.
- * A retry of the same Render and revision replaces its entry.
  *
  * @param now the current time in ms
+ * @param replacesLast set for an automatic retry, because unlimited retries would displace all other entries
  */
 export function appendRollout(
   history: readonly HistoryEntry[] | undefined,
   row: Omit<HistoryEntry, "startedAt" | "result">,
   now: number,
+  replacesLast = false,
 ): HistoryEntry[] {
-  const before = [...history ?? []], last = before.at(-1);
+  const before = [...history ?? []];
+  const last = before.at(-1);
   // Hook runs are identified by the rollout's start time, so it must increase.
   const startedAt = rfc3339(Math.max(now, last ? Date.parse(last.startedAt) + 1000 : 0));
-  if (last?.renderRef === row.renderRef && last.revision === row.revision) before.pop();
+  if (replacesLast) before.pop();
   else if (last?.result === "Progressing") {
     before[before.length - 1] = { ...last, result: "Superseded", finishedAt: startedAt };
   }
-  const { revision, renderRef, action, by } = row;
+  const { revision, renderRef, action } = row;
   // The source reports only its newest commit, so a rollback takes the commit from the earlier rollout.
   const commit = row.commit ?? history?.findLast((entry) => entry.revision === revision && entry.commit)?.commit;
   const next: HistoryEntry = {
@@ -36,13 +37,51 @@ export function appendRollout(
     ...(action === undefined ? {} : { action }),
     startedAt,
     result: "Progressing",
-    ...(by === undefined ? {} : { by }),
+    ...pickCause(replacesLast && last ? last : row),
+    ...(replacesLast && last?.operations ? { operations: last.operations } : {}),
+    ...(replacesLast && last?.freezeOverrides ? { freezeOverrides: last.freezeOverrides } : {}),
+    ...(row.attemptStartedAt ? { attemptStartedAt: row.attemptStartedAt } : {}),
     ...(row.retries ? { retries: row.retries } : {}),
     ...(row.rollbackOf ? { rollbackOf: row.rollbackOf } : {}),
     ...(row.completesInstall ? { completesInstall: true } : {}),
     ...(row.clusterReplaced ? { clusterReplaced: true } : {}),
   };
-  return [...before, next].slice(-MAX_ENTRIES);
+  return dropOldEntries([...before, next]);
+}
+
+/** Retains the last entries, and one for each earlier Render, so that many mutations cannot displace a rollback's target. */
+function dropOldEntries(history: readonly HistoryEntry[]): HistoryEntry[] {
+  const recent = new Set(history.slice(-MAX_ENTRIES));
+  return groupByRender(history).slice(-MAX_ENTRIES).flatMap((group) => {
+    const best = group.findLast(({ result }) => result === "Succeeded") ?? group.at(-1);
+    return group.filter((entry) => entry === best || recent.has(entry));
+  });
+}
+
+/** Adds changes that start no rollout to the last entry. Of consecutive drift corrections, only the last one remains. */
+export function appendOperations(
+  history: HistoryEntry[] | undefined,
+  causes: readonly Cause[],
+  now: number,
+): HistoryEntry[] | undefined {
+  const last = history?.at(-1);
+  if (!history || !last || causes.length === 0) return history;
+  const added = causes.map((cause) => ({ ...pickCause(cause), trigger: cause.trigger, time: rfc3339(now) }));
+  const operations = [...last.operations ?? [], ...added].filter(({ trigger }, index, all) =>
+    trigger !== "DriftCorrection" || all[index + 1]?.trigger !== trigger
+  );
+  const entries = history.with(-1, { ...last, operations });
+  const retained = new Set(entries.flatMap((entry) => entry.operations ?? []).slice(-MAX_OPERATIONS));
+  return entries.map(({ operations = [], ...entry }) => {
+    const remaining = operations.filter((operation) => retained.has(operation));
+    return remaining.length > 0 ? { ...entry, operations: remaining } : entry;
+  });
+}
+
+type CauseFields = Pick<HistoryEntry, keyof Cause>;
+
+function pickCause({ trigger, by, reason, detail }: CauseFields): CauseFields {
+  return { ...trigger && { trigger }, ...by && { by }, ...reason && { reason }, ...detail && { detail } };
 }
 
 /** Sets the last rollout's result from `RolloutSucceeded`. */

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { appendRollout, type HistoryEntry, setRolloutResult } from "./history.ts";
+import type { HistoryEntry } from "../../../shared/api/history/mod.ts";
+import { appendRollout, setRolloutResult } from "./history.ts";
 
 const NOW = Date.UTC(2026, 0, 1);
 const row = (revision: string) => ({ revision, renderRef: `r-${revision}` });
@@ -17,14 +18,15 @@ Deno.test("each rollout has one history entry, and an unfinished rollout is mark
   assert.equal(history[2]!.by, "ann");
 });
 
-Deno.test("a failed rollout that is retried or recovers reuses its history entry", () => {
+Deno.test("a failed rollout that is retried automatically or recovers reuses its history entry", () => {
   let history = appendRollout(undefined, row("a"), NOW);
   history = setRolloutResult(history, { status: "False", reason: "TimedOut", message: "too late" }, NOW)!;
   assert.equal(history[0]!.message, "too late");
   history = setRolloutResult(history, done, NOW)!;
   assert.deepEqual([results(history), history[0]!.message], [["a Succeeded"], undefined]);
   history = setRolloutResult(history, { status: "False", reason: "Failed", message: "" }, NOW)!;
-  assert.deepEqual(results(appendRollout(history, row("a"), NOW)), ["a Progressing"]);
+  assert.deepEqual(results(appendRollout(history, row("a"), NOW, true)), ["a Progressing"]);
+  assert.deepEqual(results(appendRollout(history, row("a"), NOW)), ["a Failed", "a Progressing"]);
 });
 
 Deno.test("the history keeps the last 20 entries, and an empty history gets no result", () => {
@@ -39,6 +41,7 @@ Deno.test("start times increase even if the clock does not advance", () => {
   history = appendRollout(history, { ...row("a"), action: "Install" }, NOW);
   history = appendRollout(history, { ...row("b"), action: "Upgrade" }, NOW);
   assert.deepEqual(history.map((r) => [r.revision, r.action, r.startedAt]), [
+    ["a", "Install", "2026-01-01T00:00:00Z"],
     ["a", "Install", "2026-01-01T00:00:01Z"],
     ["b", "Upgrade", "2026-01-01T00:00:02Z"],
   ]);

@@ -167,7 +167,7 @@ function reportRollback(builder: StatusBuilder, { rollout }: Outcome): void {
   builder.setApplied(reason, message + progress);
 }
 
-/** Tracks the Render to return to, because the history is short and replaces the entry of a repeated rollout. */
+/** Tracks the Render to return to, because the history is short and a retry replaces its entry. */
 function recordLastSuccess({ release, status }: StatusBuilder): void {
   const { history = [], lastSuccessfulRenderRef: recorded } = status;
   const last = history.at(-1);

@@ -1,8 +1,10 @@
 /** Records the start of an apply, so that a restarted controller continues it. @module */
+import type { Cause, HistoryEntry } from "../../../shared/api/history/mod.ts";
 import { activeRender, type ReleaseStatus, sourceObjectKey } from "../../../shared/api/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { isPostInstallPending } from "../../../shared/rollout/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
+import { hasSucceeded } from "../common/queries.ts";
 import type { Uses } from "../context.ts";
 import { overridesDigest } from "../desired/overrides.ts";
 import { settingsDigest } from "../desired/plan_apply.ts";
@@ -11,7 +13,8 @@ import type { Rendered } from "../render/renderer.ts";
 import { computeWaves } from "../rollout/evaluate.ts";
 import { spendApproval } from "./approval.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
-import { appendRollout } from "./history.ts";
+import { takeCauses } from "./causes.ts";
+import { appendOperations, appendRollout } from "./history.ts";
 import { cancelSchedule, endRemediation } from "./remediation.ts";
 
 /** Limits the size of `status.degradedBeforeRollout`. */
@@ -41,7 +44,13 @@ export function recordStart(
   }
   if (stored) addRender(status, rendered, stored, now);
   recordInputs(status, rendered);
-  if (plan.rollout) openRollout(ctx, builder, desired, cluster.change === "Replaced");
+  const hasDrift = managedEntries(ctx.inventory()).some(({ drift }) =>
+    drift?.state === "Drifted" || drift?.state === "Missing"
+  );
+  const causes = takeCauses(builder, ctx.status, desired, hasDrift);
+  if (plan.rollout) openRollout(ctx, builder, desired, causes.shift());
+  else if (changesUnfinishedRollout(builder)) continueRollout(builder, causes.shift());
+  status.history = appendOperations(status.history, causes, now);
   if (plan.scope !== "Drifted") delete status.appliedGeneration;
   if (plan.scope === "All") {
     delete status.applyingGeneration;
@@ -77,26 +86,44 @@ function recordInputs(status: ReleaseStatus, { renderRef, rollout, digests }: Re
   status.renders = status.renders?.map((row) => row.renderRef === renderRef ? { ...row, ...recorded } : row);
 }
 
+function changesUnfinishedRollout({ release, status, wallTime }: StatusBuilder): boolean {
+  return status.history !== undefined && !hasSucceeded(status) &&
+    status.appliedOverrides !== overridesDigest(release, wallTime);
+}
+
+/** Gives the result its own entry, because it is no longer that of the earlier change. Hooks and waves do not start again. */
+function continueRollout({ status, now }: StatusBuilder, cause: Cause | undefined): void {
+  const last = status.history!.at(-1)!;
+  const attemptStartedAt = last.attemptStartedAt ?? last.startedAt;
+  status.history = appendRollout(status.history, { ...inheritRollout(last), attemptStartedAt, ...cause }, now);
+}
+
+/** Returns the fields that a further entry for the same rollout repeats. */
+function inheritRollout(entry: HistoryEntry): Omit<HistoryEntry, "startedAt" | "result"> {
+  const { revision, valuesRevision, commit, renderRef, action, rollbackOf, completesInstall, clusterReplaced } = entry;
+  return { revision, valuesRevision, commit, renderRef, action, rollbackOf, completesInstall, clusterReplaced };
+}
+
 function openRollout(
   { release, now, inventory, repositories }: Uses<"release" | "now" | "inventory" | "repositories">,
   builder: StatusBuilder,
-  { plan, rendered, items, action }: DesiredState,
-  clusterReplaced: boolean,
+  { plan, rendered, items, action, cluster }: DesiredState,
+  cause: Cause | undefined,
 ): void {
   const { status } = builder;
-  const { revision, valuesRevision, renderRef, pinnedBy: by } = rendered;
+  const { revision, valuesRevision, renderRef } = rendered;
+  const clusterReplaced = cluster.change === "Replaced";
   const reopened = plan.rollout === "Reevaluate" ? status.history?.at(-1) : undefined;
   const completesInstall = action !== "Install" && isPostInstallPending(status, renderRef, inventory());
   const artifact = release.spec.source.git && repositories.get(sourceObjectKey(release))?.status?.artifact;
   const commit = artifact?.revision === revision ? artifact.commit : undefined;
   const { remediation } = status;
   const remedy = remediation?.rollback ? { rollbackOf: remediation.revision } : { retries: remediation?.retries };
-  status.history = appendRollout(
-    status.history,
-    reopened ??
-      { revision, valuesRevision, commit, renderRef, action, by, clusterReplaced, completesInstall, ...remedy },
-    now,
-  );
+  const row = reopened
+    ? inheritRollout(reopened)
+    : { revision, valuesRevision, commit, renderRef, action, clusterReplaced, completesInstall, ...remedy };
+  const isAutomaticRetry = plan.rollout === "Retry" && status.interruptedBy === "Remediation" && !cause;
+  status.history = appendRollout(status.history, { ...row, ...cause }, now, isAutomaticRetry);
   if (!reopened) status.waves = computeWaves(items.map((item) => ({ ...item, applied: false })), [], now);
   if (clusterReplaced) delete status.renderRef;
   if (reopened || status.interruptedBy === "Retirement") {

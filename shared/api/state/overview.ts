@@ -1,4 +1,5 @@
 /** The words in which tables, `convoy status`, the web UI and the metrics show the state of a Release. @module */
+import { describePauseRequest } from "../history/mod.ts";
 import { RELEASE_SET } from "../metadata_keys.ts";
 import type { Release } from "../types.ts";
 import { reasonHas } from "./applied_reasons.ts";
@@ -164,7 +165,7 @@ function explainHold(state: ReleaseState, hold: Hold): HoldExplanation {
   switch (hold) {
     case "Paused":
       return explain(
-        "Nothing is applied or pruned, and workloads keep running",
+        describePause(state),
         `unpause ${name}`,
         "continue applying",
       );
@@ -187,6 +188,11 @@ function explainHold(state: ReleaseState, hold: Hold): HoldExplanation {
     case "Behind":
       return explainPendingRevision(state);
   }
+}
+
+function describePause({ release }: ReleaseState): string {
+  const request = describePauseRequest(release);
+  return `${request && `Paused${request}. `}Nothing is applied or pruned, and workloads keep running`;
 }
 
 function describePin({ release: { status } }: ReleaseState): string {

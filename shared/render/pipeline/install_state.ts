@@ -1,3 +1,4 @@
+import { groupByRender } from "../../api/history/mod.ts";
 import type { ReleaseStatus, RenderRow } from "../../api/mod.ts";
 
 /**
@@ -7,7 +8,8 @@ import type { ReleaseStatus, RenderRow } from "../../api/mod.ts";
 export type InstallState = "New" | "Installing" | "Installed" | "Retired" | "ClusterReplaced";
 
 export function installState(status: ReleaseStatus = {}, isClusterReplaced = false): InstallState {
-  const { renderRef, renders = [], interruptedBy } = status, last = status.history?.at(-1);
+  const { renderRef, renders = [], interruptedBy } = status;
+  const last = status.history?.at(-1);
   if (interruptedBy === "Retirement") return "Retired";
   if (renders.length === 0 && !last && renderRef === undefined) return "New";
   if (isClusterReplaced) return "ClusterReplaced";
@@ -23,7 +25,8 @@ export function newestRender({ renders = [] }: ReleaseStatus): RenderRow | undef
 
 /** Returns `.Release.Revision` for the next upgrade. As in Helm, each rollback uses up a revision. */
 export function nextRevision(status: ReleaseStatus): number {
-  const { renders = [], history = [] } = status;
+  const { renders = [] } = status;
+  const history = groupByRender(status.history ?? []).map((entries) => entries.at(-1)!);
   const rollbacks = history.length - 1 - history.findLastIndex(({ action }) => action !== "Rollback");
   return (newestRender(status)?.rollout ?? renders.length) + rollbacks + 1;
 }

@@ -26,6 +26,7 @@ const OWNED_FIELDS = [
   "overlayIgnoredGeneration",
   "attemptedRevision",
   "handledSyncRequest",
+  "handledChanges",
   "approval",
   "observedSince",
   "clusterIdentity",

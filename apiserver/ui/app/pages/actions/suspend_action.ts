@@ -1,4 +1,5 @@
 /** Pauses or unpauses an object through `spec.suspend`. @module */
+import { CHANGE_REASON } from "../../../../../shared/api/history/mod.ts";
 import type { KubeObject, Resource } from "../../api/resources.ts";
 import type { Action, Preview } from "./action_bar.tsx";
 
@@ -17,8 +18,12 @@ export function suspendAction(
       ...common,
       label: "Pause",
       basis: null,
+      hasReason: true,
       preview: () => previews.pause,
-      body: () => ({ spec: { suspend: true } }),
+      body: ({ reason }) => ({
+        ...reason && { metadata: { annotations: { [CHANGE_REASON]: reason } } },
+        spec: { suspend: true },
+      }),
     };
   }
   return {

@@ -1,0 +1,163 @@
+/** Records who has changed a Release, or paused any object, in an annotation that only the API server writes. @module */
+import {
+  type Cause,
+  type Change,
+  CHANGE_REASON,
+  CHANGED_BY,
+  CHANGES,
+  readChanges,
+} from "../../../shared/api/history/mod.ts";
+import {
+  findNewApproval,
+  PRUNE_CONFIRMED,
+  type Release,
+  RELEASE_SET,
+  SYNC_REQUESTED_AT,
+} from "../../../shared/api/mod.ts";
+import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
+import { StatusError } from "../../../shared/kube/client/mod.ts";
+import { type AdmissionRequest, type Authorizer, objectField, objectItems, stringField } from "../../generic/mod.ts";
+import { requirePermissions } from "./permissions.ts";
+import { SET_MANAGER } from "./set_member.ts";
+
+/** Beyond this number, only the latest change of each trigger is retained. */
+const MAX_CHANGES = 8;
+const MAX_TEXT_LENGTH = 1024;
+/** The spec fields that are recorded separately. */
+const REQUEST_FIELDS = {
+  pin: null,
+  mutations: null,
+  lifecycle: null,
+  suspend: null,
+  desiredState: null,
+  freezeOverride: null,
+};
+const STATE_TRIGGERS = { Running: "Resume", Suspended: "Suspend", Retired: "Retire" } as const;
+const LIFECYCLE_TRIGGERS = ["Restart", "Suspend", "Resume", "Rollback", "Retire"] as const;
+
+/** Updates the annotation and returns the new changes. The object is not validated yet. */
+export async function recordChanges(
+  object: JsonObject,
+  old: JsonObject | undefined,
+  request: AdmissionRequest,
+  authorizer: Authorizer | undefined,
+  at: string,
+): Promise<Change[]> {
+  const metadata = objectField(object, "metadata");
+  const sent = objectField(metadata, "annotations");
+  const stored = objectField(objectField(old ?? {}, "metadata"), "annotations");
+  const readSent = (name: string): string | undefined =>
+    sent[name] === stored[name] ? undefined : stringField(sent, name) || undefined;
+  const isMember = request.kind === "Release" && objectField(metadata, "labels")[RELEASE_SET] !== undefined;
+  const isSet = isMember && await isSetController(authorizer, object, request);
+  const causes = request.kind === "Release" ? listReleaseCauses(object, old, request, isSet) : listPauses(object, old);
+  const before = readChanges({ metadata: { annotations: stored as Record<string, string> } });
+  // A dry run is compared with the stored object, so the record would appear as a difference.
+  const added = (request.dryRun ? [] : causes).map(({ trigger, reason, detail }, index): Change => ({
+    id: (before.at(-1)?.id ?? 0) + index + 1,
+    trigger,
+    at,
+    by: (isSet ? readSent(CHANGED_BY) : request.user.name)?.slice(0, MAX_TEXT_LENGTH),
+    reason: (reason || readSent(CHANGE_REASON))?.slice(0, MAX_TEXT_LENGTH),
+    detail: detail?.slice(0, MAX_TEXT_LENGTH),
+  }));
+
+  // Parts of the object may be shared with a cache, so they are copied instead of changed.
+  const annotations = { ...sent };
+  // A manifest's reason is stored, because its absence would be drift.
+  const keepsReason = !isMember && (request.isManifest || !old) || sent[CHANGE_REASON] === undefined;
+  for (const name of [CHANGES, CHANGED_BY, ...keepsReason ? [] : [CHANGE_REASON]]) {
+    if (stored[name] === undefined) delete annotations[name];
+    else annotations[name] = stored[name];
+  }
+  if (added.length > 0) annotations[CHANGES] = JSON.stringify(dropOldChanges([...before, ...added]));
+  if (!equalJson(annotations, sent)) {
+    const { annotations: _, ...rest } = metadata;
+    object["metadata"] = Object.keys(annotations).length > 0 ? { ...rest, annotations } : rest;
+  }
+  return added;
+}
+
+function dropOldChanges(changes: Change[]): Change[] {
+  return changes.filter((change, index) =>
+    index >= changes.length - MAX_CHANGES || change === changes.findLast(({ trigger }) => trigger === change.trigger)
+  );
+}
+
+/** The controller's user name depends on the installation, so it is recognized by a permission that users do not need. */
+async function isSetController(
+  authorizer: Authorizer | undefined,
+  release: JsonObject,
+  request: AdmissionRequest,
+): Promise<boolean> {
+  if (request.fieldManager !== SET_MANAGER) return false;
+  const permission = { verb: "update", resource: "releasesets", subresource: "status", name: "", why: "" };
+  try {
+    await requirePermissions(authorizer, release, request, [permission]);
+    return true;
+  } catch (error) {
+    if (error instanceof StatusError && error.code === 403) return false;
+    throw error;
+  }
+}
+
+function listPauses(object: JsonObject, old: JsonObject | undefined): Cause[] {
+  const isPaused = objectField(object, "spec")["suspend"] === true;
+  if (isPaused === (objectField(old ?? {}, "spec")["suspend"] === true)) return [];
+  return [{ trigger: isPaused ? "Pause" : "Unpause" }];
+}
+
+function listReleaseCauses(
+  object: JsonObject,
+  old: JsonObject | undefined,
+  { subresource }: AdmissionRequest,
+  isSet: boolean,
+): Cause[] {
+  const spec = objectField(object, "spec");
+  const before = objectField(old ?? {}, "spec");
+  const causes: Cause[] = [];
+  if (!equalJson({ ...spec, ...REQUEST_FIELDS }, { ...before, ...REQUEST_FIELDS })) {
+    causes.push({ trigger: isSet ? "ReleaseSet" : old ? "SpecChange" : "Creation" });
+  }
+  causes.push(...listPauses(object, old), ...listMutationCauses(spec, before));
+
+  const lifecycle = objectField(spec, "lifecycle");
+  const isRequested = !equalJson(lifecycle, objectField(before, "lifecycle"));
+  const action = LIFECYCLE_TRIGGERS.find((trigger) => isRequested && trigger === lifecycle["action"]);
+  if (action) causes.push({ trigger: action, reason: stringField(lifecycle, "reason") });
+  const state = Object.entries(STATE_TRIGGERS).find(([state]) => state === spec["desiredState"]);
+  if (state && state[0] !== (before["desiredState"] ?? "Running") && state[1] !== action) {
+    causes.push({ trigger: state[1] });
+  }
+  if (action !== "Rollback" && !equalJson(spec["pin"], before["pin"])) {
+    causes.push({ trigger: spec["pin"] ? "Pin" : "Unpin", reason: stringField(objectField(spec, "pin"), "reason") });
+  }
+
+  const isNew = (name: string): boolean => {
+    const read = (one: JsonObject): unknown => objectField(objectField(one, "metadata"), "annotations")[name];
+    return read(object) !== undefined && read(object) !== read(old ?? {});
+  };
+  if (isNew(PRUNE_CONFIRMED)) causes.push({ trigger: "PruneConfirmation" });
+  // The other subresources request a sync only to start their own change.
+  else if (isNew(SYNC_REQUESTED_AT) && (subresource || "sync") === "sync") {
+    const release = object as unknown as Release;
+    const isText = Object.values(release.metadata.annotations ?? {}).every((value) => typeof value === "string");
+    if (spec["syncPolicy"] !== "Manual" || isText && findNewApproval(release)) causes.push({ trigger: "Sync" });
+  }
+  return causes;
+}
+
+function listMutationCauses(spec: JsonObject, before: JsonObject): Cause[] {
+  const current = objectItems(spec["mutations"]);
+  const previous = objectItems(before["mutations"]);
+  const changed = current.filter((mutation) => !previous.some((other) => equalJson(mutation, other)));
+  const removed = previous.filter(({ name }) => !current.some((other) => other["name"] === name));
+  const join = (mutations: JsonObject[], field: string): string =>
+    [...new Set(mutations.map((mutation) => stringField(mutation, field)).filter(Boolean))].join(", ");
+  const causes: Cause[] = [];
+  if (changed.length > 0) {
+    causes.push({ trigger: "Mutation", detail: `mutation ${join(changed, "name")}`, reason: join(changed, "reason") });
+  }
+  if (removed.length > 0) causes.push({ trigger: "MutationRemoval", detail: `mutation ${join(removed, "name")}` });
+  return causes;
+}

@@ -1,0 +1,68 @@
+/** Implements `convoy history`. @module */
+import type { Command } from "commander";
+import { describeHistoryRow, type HistoryRow, listHistoryRows } from "../../shared/api/history/mod.ts";
+import { MIN_HASH_LENGTH, type Release, RELEASES } from "../../shared/api/mod.ts";
+import { type ConnectOptions, withConnection } from "../connect.ts";
+import { addCommand, type CommandHelp } from "../help.ts";
+import { formatRows, parseFormat, serialize } from "../output.ts";
+import { addTargetArguments, isSingleName, listSelected, parseSelection, type SelectOptions } from "../targets.ts";
+import { addConnectOptions, type CommandIo } from "./shared.ts";
+
+const HELP: CommandHelp = {
+  group: "inspect",
+  summary: "List recent rollouts",
+  examples: {
+    "List a Release's rollouts": "convoy history web",
+    "Compare several Releases": "convoy history -l app=web",
+  },
+};
+
+const HEADER = ["STARTED", "FINISHED", "RESULT", "REVISION", "TRIGGER", "BY", "AUTHOR", "SUBJECT", "MESSAGE"];
+const MAX_SUBJECT_LENGTH = 50;
+
+export function addHistory(program: Command, io: CommandIo): void {
+  addTargetArguments(addConnectOptions(addCommand(program, "history", HELP)))
+    .description("Show who deployed what to a Release, when and why.")
+    .option("-o, --output <format>", "output format: table|json|yaml", "table")
+    .action(async (args: string[], options: ConnectOptions & SelectOptions & { output: string }) => {
+      const format = parseFormat(options.output, ["table", "json", "yaml"]);
+      const selection = parseSelection(args, options);
+      await withConnection(options, async (api) => {
+        const releases = selection.named.length === 0 ? await listSelected<Release>(api, selection) : await Promise.all(
+          selection.named.map(({ name }) => api.client.get<Release>(RELEASES, { namespace: api.namespace, name })),
+        );
+        const isSingle = isSingleName(selection);
+        if (format !== "table") {
+          const entries = releases.flatMap(({ metadata: { namespace = "", name }, status }) =>
+            (status?.history ?? []).map((entry) => ({ ...(isSingle ? {} : { namespace, release: name }), ...entry }))
+          );
+          return io.print(serialize(entries, format));
+        }
+        const lines = releases.flatMap(({ metadata: { namespace = "", name }, status }) =>
+          listHistoryRows(status).map((row) => [namespace, name, ...formatCells(row)])
+        );
+        const firstColumn = isSingle ? 2 : selection.allNamespaces ? 0 : 1;
+        io.print(formatRows([["NAMESPACE", "RELEASE", ...HEADER], ...lines].map((cells) => cells.slice(firstColumn))));
+      });
+    });
+}
+
+function formatCells(row: HistoryRow): string[] {
+  const { revision, valuesRevision, commit: { author, subject = "" } = {} } = row;
+  return [
+    row.startedAt,
+    row.finishedAt,
+    row.result,
+    shortenRevisions(valuesRevision ? `${revision}, values ${valuesRevision}` : revision),
+    row.trigger,
+    row.by,
+    author,
+    subject.length > MAX_SUBJECT_LENGTH ? `${subject.slice(0, MAX_SUBJECT_LENGTH - 1)}…` : subject,
+    describeHistoryRow({ ...row, rollbackOf: row.rollbackOf && shortenRevisions(row.rollbackOf) }),
+  ].map((cell) => cell ?? "");
+}
+
+/** Abbreviates each hash as far as `--revision` accepts it. */
+function shortenRevisions(text: string): string {
+  return text.replace(/(?<=\bsha\d+:)[0-9a-f]+/g, (hash) => hash.slice(0, MIN_HASH_LENGTH));
+}

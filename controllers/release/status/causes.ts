@@ -1,0 +1,110 @@
+/** Determines why the controller changes a cluster, from the plan and the changes that the API server has recorded. @module */
+import { type Cause, type Change, readChanges, type Trigger } from "../../../shared/api/history/mod.ts";
+import { type ReleaseStatus, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
+import { activePin } from "../common/queries.ts";
+import { overridesDigest } from "../desired/overrides.ts";
+import { settingsDigest } from "../desired/plan_apply.ts";
+import { isRollbackTarget } from "../desired/rollback.ts";
+import type { DesiredState } from "../desired/select_render.ts";
+import type { StatusBuilder } from "./builder.ts";
+
+const SPEC: readonly Trigger[] = ["Creation", "ReleaseSet", "SpecChange"];
+const OVERRIDES: readonly Trigger[] = ["Mutation", "MutationRemoval", "Suspend", "Resume"];
+/** The requests that also take effect on the active Render while a newer one is blocked. */
+const IN_PLACE: readonly Trigger[] = [...OVERRIDES, "Restart", "Sync", "PruneConfirmation"];
+
+/** Returns the selected changes that have not been acted on, newest first, and marks them as handled. */
+export function takeChanges({ release, status }: StatusBuilder, isSelected: (change: Change) => boolean): Change[] {
+  const changes = readChanges(release);
+  const isHandled = ({ id }: Change): boolean => status.handledChanges?.includes(id) ?? false;
+  const taken = changes.filter((change) => !isHandled(change) && isSelected(change));
+  if (taken.length > 0) status.handledChanges = [...changes.filter(isHandled), ...taken].map(({ id }) => id);
+  return taken.reverse();
+}
+
+/**
+ * Returns the causes of an apply, the main one first. There are none if it only continues or repeats an earlier apply.
+ * @param before the status before the apply's start was recorded
+ */
+export function takeCauses(
+  builder: StatusBuilder,
+  before: ReleaseStatus,
+  desired: DesiredState,
+  hasDrift: boolean,
+): Cause[] {
+  const { release, wallTime, syncRequest } = builder;
+  const { plan, isFallback } = desired;
+  const awaitsFetch = syncRequest !== release.metadata.annotations?.[SYNC_REQUESTED_AT];
+  const pending = takeChanges(
+    builder,
+    ({ trigger }) =>
+      !(trigger === "Sync" && awaitsFetch) &&
+      (!isFallback || IN_PLACE.includes(trigger) || trigger === "Unpause" && plan.rollout === "Retry"),
+  );
+  const select = (...triggers: Trigger[]): Change[] => pending.filter(({ trigger }) => triggers.includes(trigger));
+
+  const hasNewOverrides = (before.appliedOverrides ?? "none") !== overridesDigest(release, wallTime);
+  const overrides = hasNewOverrides ? [...select(...OVERRIDES), ...findExpiredMutations(builder, before)] : [];
+  if (hasNewOverrides && overrides.length === 0 && before.history) overrides.push({ trigger: "SpecChange" });
+  const actions = select("Restart", "PruneConfirmation");
+  if (plan.rollout === "Start") {
+    const requests = [...select("Unpause"), ...select("Unpin"), ...select(...SPEC)];
+    const main = findStartCause(builder, before, desired, [...requests, ...select("Resume")], select("Sync")[0]);
+    return [...new Set([main, ...requests, ...overrides, ...actions])];
+  }
+  if (plan.rollout && plan.rollout !== "Reevaluate") {
+    const requests = [...overrides, ...select("Resume", "Unpause", "Rollback", "Pin", "Unpin", "Sync", ...SPEC)];
+    // Without a request, the Cluster was unpaused, or the Release was restored or changed by an earlier version.
+    if (requests.length === 0 && before.interruptedBy !== "Remediation") {
+      requests.push({ trigger: plan.rollout === "Resume" ? "Resume" : before.interruptedBy ? "Unpause" : "Sync" });
+    }
+    return [...new Set([...requests, ...actions])];
+  }
+  const hasNewSettings = (before.appliedSettings ?? settingsDigest(release)) !== settingsDigest(release);
+  return [...overrides, ...actions, ...hasNewSettings ? select(...SPEC) : [], ...hasDrift ? select("Sync") : []];
+}
+
+function findExpiredMutations({ release, wallTime }: StatusBuilder, before: ReleaseStatus): Cause[] {
+  const expired = (release.spec.mutations ?? []).filter(({ name, expiresAt = "" }) =>
+    Date.parse(expiresAt) <= wallTime && before.mutations?.some((applied) => applied.name === name)
+  );
+  const detail = `mutation ${expired.map(({ name }) => name).join(", ")}`;
+  return expired.length > 0 ? [{ trigger: "Expiry", detail }] : [];
+}
+
+/** Returns what has selected a new Render, or else what has let it pass. */
+function findStartCause(
+  { release, wallTime }: StatusBuilder,
+  before: ReleaseStatus,
+  { rendered, cluster }: DesiredState,
+  requests: readonly Cause[],
+  sync: Cause | undefined,
+): Cause {
+  const { spec, status: stored } = release;
+  const last = before.history?.at(-1);
+  const pin = activePin(release, wallTime);
+  if (cluster.change === "Replaced") return { trigger: "ClusterReplacement" };
+  if (pin) {
+    const isRollback = spec.lifecycle?.action === "Rollback" && spec.lifecycle.at === pin.at &&
+      pin.reason === (spec.lifecycle.reason ?? "Rollback");
+    return {
+      trigger: isRollback ? "Rollback" : "Pin",
+      by: pin.by,
+      reason: (isRollback ? spec.lifecycle! : pin).reason,
+    };
+  }
+  if (isRollbackTarget(before, rendered)) return { trigger: "Remediation" };
+  if (spec.syncPolicy === "Manual" && (before.approval?.revision ?? before.approval?.renderRef)) {
+    // Another gate can hold an approved Render back after its sync request was handled.
+    return { ...readChanges(release).findLast(({ trigger }) => trigger === "Sync"), trigger: "Approval" };
+  }
+  if (requests[0]) return requests[0];
+  const wasHeld = stored?.pin ||
+    stored?.next && Date.parse(spec.pin?.expiresAt ?? "") > Date.parse(last?.startedAt ?? "");
+  if (spec.pin && wasHeld) return { trigger: "Expiry", detail: "pin" };
+  if (sync) return sync;
+  const isKnown = [last, before.source].some((one) =>
+    one?.revision === rendered.revision && one.valuesRevision === rendered.valuesRevision
+  );
+  return { trigger: isKnown ? "InputChange" : "NewRevision" };
+}

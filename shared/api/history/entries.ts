@@ -1,0 +1,46 @@
+/** Reads `status.history` of a Release. @module */
+import type { ReleaseStatus } from "../release_status.ts";
+
+export type HistoryEntry = NonNullable<ReleaseStatus["history"]>[number];
+
+/** A rollout, or an operation, which has no result. */
+export type HistoryRow = Partial<HistoryEntry> & Pick<HistoryEntry, "revision" | "renderRef" | "startedAt">;
+
+/** Returns each rollout followed by its operations, oldest first. */
+export function listHistoryRows(status: ReleaseStatus | undefined): HistoryRow[] {
+  return (status?.history ?? []).flatMap((entry): HistoryRow[] => {
+    const { revision, valuesRevision, renderRef, operations = [] } = entry;
+    const rows = operations.map(({ time, ...cause }) => ({
+      revision,
+      valuesRevision,
+      renderRef,
+      startedAt: time,
+      ...cause,
+    }));
+    return [entry, ...rows];
+  });
+}
+
+/** Describes a row's subject, reason and remediation, and the cause of its failure. */
+export function describeHistoryRow(row: HistoryRow): string {
+  const { trigger, detail, reason, retries, rollbackOf, message, freezeOverrides = [] } = row;
+  const overrides = freezeOverrides.map(({ by, reason }) => [`Freeze overridden${by ? ` by ${by}` : ""}`, reason]);
+  // A later change to the same Render inherits rollbackOf.
+  const isRollback = rollbackOf && (trigger ?? "Remediation") === "Remediation";
+  const remedy = isRollback ? `Automatic rollback of ${rollbackOf}` : retries && `Retry ${retries}`;
+  return [[detail, reason], ...overrides, [remedy, message]].map((texts) => texts.filter(Boolean).join(": ")).filter(
+    Boolean,
+  )
+    .join(". ");
+}
+
+/** Groups the consecutive entries that have the same Render and revision. */
+export function groupByRender(history: readonly HistoryEntry[]): HistoryEntry[][] {
+  const groups: HistoryEntry[][] = [];
+  for (const entry of history) {
+    const last = groups.at(-1);
+    if (last?.[0]?.renderRef === entry.renderRef && last[0].revision === entry.revision) last.push(entry);
+    else groups.push([entry]);
+  }
+  return groups;
+}

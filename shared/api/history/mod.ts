@@ -1,0 +1,3 @@
+/** The history of a Release and the record of its changes. These modules import no schemas, so the web UI can use them. @module */
+export * from "./changes.ts";
+export * from "./entries.ts";
