@@ -16,11 +16,12 @@ import { parseFormat, UsageError } from "../output.ts";
 import { runTargetAction } from "../target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions, type Target } from "../targets.ts";
 import { addWaitOptions, parseWait, type WaitOptions } from "../wait/request.ts";
+import { addOverrideOption, type OverrideOptions, withOverride } from "./freeze.ts";
 import { parseExpiry, warnIfInactive } from "./requests.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 import { describeUnreached } from "./unreached.ts";
 
-interface Options extends ConnectOptions, SelectOptions, WaitOptions {
+interface Options extends ConnectOptions, SelectOptions, WaitOptions, OverrideOptions {
   output: string;
   filename?: string;
   image?: string[];
@@ -48,7 +49,7 @@ const HELP: CommandHelp = {
 };
 
 export function addMutate(program: Command, io: CommandIo): void {
-  addWaitOptions(addTargetArguments(addConnectOptions(addCommand(program, "mutate", HELP))))
+  addOverrideOption(addWaitOptions(addTargetArguments(addConnectOptions(addCommand(program, "mutate", HELP)))))
     .description(
       "Patch a Release's rendered objects without changing the source, with an optional expiry. " +
         "The command prints the resulting diff and stores the mutations.",
@@ -117,9 +118,10 @@ async function mutate(
   api: ApiConnection,
   { namespace, name }: Target,
   createBody: CreateBody,
-  { clear, dryRun, reason }: Options,
+  options: Options,
   io: CommandIo,
 ): Promise<Release> {
+  const { clear, dryRun, reason } = options;
   const warn = (text: string): void => io.printError(`warning: release "${name}": ${text}`);
   // A user may be allowed to mutate a Release without being allowed to read it or its Renders.
   const current = await orUnavailable(api.client.get<Release>(RELEASES, { namespace, name }));
@@ -133,7 +135,7 @@ async function mutate(
       ...(!body && reason && { reason }),
       ...(isDryRun && { dryRun: "All" }),
     };
-    const path = `${releasePath(namespace, name)}/mutations?${new URLSearchParams(query)}`;
+    const path = withOverride(`${releasePath(namespace, name)}/mutations?${new URLSearchParams(query)}`, options);
     return api.client.raw<Release>(body ? { method: "PUT", path, body } : { method: "DELETE", path });
   };
   const planned = await send(true);

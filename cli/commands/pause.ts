@@ -2,15 +2,17 @@
 import type { Command } from "commander";
 import { CHANGE_REASON } from "../../shared/api/history/mod.ts";
 import * as api from "../../shared/api/mod.ts";
+import { describeFreeze, readFreeze } from "../../shared/api/state/mod.ts";
 import { type ConnectOptions, withConnection } from "../connect.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
 import { parseFormat, UsageError } from "../output.ts";
 import { runTargetAction } from "../target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions } from "../targets.ts";
 import { addWaitOptions, parseWait, type WaitOptions } from "../wait/request.ts";
+import { addFreezeOptions, changeFreeze, type FreezeOptions, isFreezeRequested } from "./freeze.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
 
-interface Options extends ConnectOptions, SelectOptions, WaitOptions {
+interface Options extends ConnectOptions, SelectOptions, WaitOptions, FreezeOptions {
   output: string;
   reason?: string;
 }
@@ -40,6 +42,7 @@ const PAUSE_HELP: CommandHelp = {
     "Stop applying changes to a Release": "convoy pause web",
     "Stop a rollout across clusters, and stop fetching its source": "convoy pause releaseset/web gitrepo/apps",
     "Pause the Clusters of a region": "convoy pause clusters -l region=eu",
+    "Freeze production for three days": 'convoy pause clusters -l env=prod --freeze --for 72h --reason "sale"',
   },
 };
 
@@ -49,6 +52,7 @@ const UNPAUSE_HELP: CommandHelp = {
   examples: {
     "Preview the pending changes, then apply them": "convoy diff web --from applied --to next\nconvoy unpause web",
     "Unpause the Clusters of a region": "convoy unpause clusters -l region=eu",
+    "End a freeze early": "convoy unpause clusters -l env=prod --freeze",
   },
 };
 
@@ -64,6 +68,7 @@ export function addPause(program: Command, io: CommandIo): void {
   const unpause = addCommand(program, "unpause", UNPAUSE_HELP)
     .description("Set spec.suspend to false, so that Convoy reconciles an object again.");
   addWaitOptions(unpause);
+  addFreezeOptions(pause, unpause);
   for (const [command, suspend] of [[pause, true], [unpause, false]] as const) {
     addTargetArguments(addConnectOptions(command), KINDS)
       .option("--reason <text>", "reason to record with the user")
@@ -71,6 +76,7 @@ export function addPause(program: Command, io: CommandIo): void {
       .action(async (args: string[], options: Options) => {
         const format = parseFormat(options.output, ["name", "json", "yaml"]);
         const selection = parseSelection(args, options, KINDS);
+        if (isFreezeRequested(options)) return await changeFreeze(suspend, selection, options, { format, io });
         const createWait = suspend ? undefined : parseWait(options, "suspend", io.confirm !== undefined);
         await withConnection(options, (connection) =>
           runTargetAction(connection, selection, {
@@ -89,6 +95,11 @@ export function addPause(program: Command, io: CommandIo): void {
               const state = object.spec.desiredState ?? "Running";
               if (!suspend && state !== "Running") {
                 io.printError(`warning: the Release stays ${state.toLowerCase()} until "convoy resume ${target.name}"`);
+              }
+              const freeze = target.resource.kind === "Cluster" &&
+                readFreeze(object as unknown as api.Cluster, Date.now());
+              if (!suspend && freeze) {
+                io.printError(`warning: ${describeFreeze(target.name, freeze)}; --freeze ends that`);
               }
               return object;
             },

@@ -10,11 +10,12 @@ import { addTargetArguments, parseSelection, type SelectOptions } from "../targe
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { addWaitOptions, parseWait, type WaitOptions } from "../wait/request.ts";
+import { addOverrideOption, type OverrideOptions, withOverride } from "./freeze.ts";
 import { addHistory } from "./history.ts";
 import { addMutate } from "./mutate.ts";
 import { parseExpiry, warnIfInactive } from "./requests.ts";
 
-interface Options extends ConnectOptions, SelectOptions, WaitOptions {
+interface Options extends ConnectOptions, SelectOptions, WaitOptions, OverrideOptions {
   output: string;
   reason?: string;
 }
@@ -47,7 +48,7 @@ const HELP = {
 
 export function addPin(program: Command, io: CommandIo): void {
   const command = (name: keyof typeof HELP, description: string): Command =>
-    addWaitOptions(addTargetArguments(addConnectOptions(addCommand(program, name, HELP[name]))))
+    addOverrideOption(addWaitOptions(addTargetArguments(addConnectOptions(addCommand(program, name, HELP[name])))))
       .description(description)
       .option("-o, --output <format>", `output format: ${FORMATS.join("|")}`, "name");
   command("pin", "Pin a Release to a retained Render, so that it ignores new revisions of its source.")
@@ -70,7 +71,7 @@ export function addPin(program: Command, io: CommandIo): void {
         const isNewest = release.status?.renders?.findLast((row) => row.revision === revision)?.renderRef === renderRef;
         const target = options.revision && !valuesRevision && isNewest ? { revision } : { renderRef };
         const body = { ...target, ...(options.reason ? { reason: options.reason } : {}), ...expiresAt };
-        return await client.raw<Release>({ method: "PUT", path: `${path}/pin`, body });
+        return await client.raw<Release>({ method: "PUT", path: withOverride(`${path}/pin`, options), body });
       }, "is pinned");
     });
   command("unpin", "Remove a Release's pin, so that it follows its source again.")
@@ -80,7 +81,8 @@ export function addPin(program: Command, io: CommandIo): void {
         args,
         options,
         io,
-        (client, path) => client.raw<Release>({ method: "DELETE", path: `${path}/pin${query(options)}` }),
+        (client, path) =>
+          client.raw<Release>({ method: "DELETE", path: withOverride(`${path}/pin${query(options)}`, options) }),
         "is unpinned",
       )
     );

@@ -17,9 +17,10 @@ import { parseTimeout } from "../wait/poll.ts";
 import { isMovingName } from "../wait/revision.ts";
 import { waitForRollout } from "../wait/rollout.ts";
 import { readSourceState, type SourceState } from "../wait/source_state.ts";
+import { addOverrideOption, type OverrideOptions, withOverride } from "./freeze.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 
-interface SyncOptions extends ConnectOptions, SelectOptions {
+interface SyncOptions extends ConnectOptions, SelectOptions, OverrideOptions {
   output: string;
   fetch: boolean;
   wait?: boolean;
@@ -40,7 +41,7 @@ const HELP: CommandHelp = {
 };
 
 export function addSync(program: Command, io: CommandIo): void {
-  addTargetArguments(addConnectOptions(addCommand(program, "sync", HELP)))
+  addOverrideOption(addTargetArguments(addConnectOptions(addCommand(program, "sync", HELP))))
     .description("Fetch a Release's source and apply it immediately.")
     .option(
       "--wait",
@@ -49,7 +50,7 @@ export function addSync(program: Command, io: CommandIo): void {
     .option("--no-fetch", "reapply the current revision without fetching the source")
     .option(
       "--revision <revision>",
-      "with syncPolicy Manual, the only Render name, commit, digest or version to deploy; only a Render name, as convoy diff prints it, also covers values and the spec",
+      "with syncPolicy Manual or --override-freeze, the only Render name, commit, digest or version to deploy; only a Render name, as convoy diff prints it, also covers values and the spec",
     )
     .option(
       "--confirm-prune",
@@ -85,7 +86,7 @@ export function addSync(program: Command, io: CommandIo): void {
               : { revision };
             const requested = await api.client.raw<Release>({
               method: "POST",
-              path: `${releasePath(target.namespace, target.name)}/sync`,
+              path: withOverride(`${releasePath(target.namespace, target.name)}/sync`, options),
               body: { ...body, reason: options.reason || undefined, ...options.fetch ? {} : { fetch: false } },
             });
             const prefix = isSingleName(selection) ? "" : `${formatTitle(target, selection)}: `;

@@ -136,7 +136,9 @@ export function evaluateRollout(
     state.holds.includes("Stopped") && !expected.allowScaledDown
       ? { failed: `Release "${metadata.name}" is scaled to zero${at}: run "convoy resume ${metadata.name}"` }
       : { done: release };
-  if (applied.reason === "WaitingForSync") return evaluateUnapproved(release, applied, expected) ?? conclude();
+  if (applied.reason === "Frozen" && !status.next && expected.isSynced) return notApplied(release, describe(applied));
+  const isWithheld = applied.reason === "WaitingForSync" || (applied.reason === "Frozen" && status.next);
+  if (isWithheld) return evaluateUnapproved(release, applied, expected) ?? conclude();
   const revision = status.pin ? pinnedRevision(release) : status.attemptedRevision;
   const mismatch = expected.revision === undefined || isValuesCommit(release, source, expected.revision)
     ? checkCurrent(release, revision, source, expected) ?? checkValues(release, source?.values, expected)
@@ -161,7 +163,7 @@ export function evaluateRollout(
   return conclude(at);
 }
 
-/** While a newer Render waits for a sync, only the history shows the result of the expected revision. Returns undefined for a success. */
+/** While a newer Render waits for a sync or the end of a freeze, only the history shows the result of the expected revision. Returns undefined for a success. */
 function evaluateUnapproved(
   release: Release,
   applied: Condition,

@@ -53,7 +53,7 @@ function approveRevision(release: JsonObject, revision: string, fetch: boolean, 
   const next = status?.next;
   const conflict = (detail: string) =>
     failure(409, "Conflict", `Cannot sync Release "${name}" to ${revision}: ${detail}`, { name });
-  if (spec.syncPolicy !== "Manual") {
+  if (spec.syncPolicy !== "Manual" && !status?.freeze) {
     throw conflict("it deploys every revision; omit the revision, or set spec.syncPolicy: Manual");
   }
   const matches = (row: typeof next) => row?.renderRef === revision || matchesRevision(row?.revision, revision);

@@ -8,6 +8,7 @@ import { follow, type Storage } from "../../storage/mod.ts";
 import { attributeRequests } from "./attribution.ts";
 import { recordChanges } from "./changes.ts";
 import { isNewlyApplied, warnAboutDroppedNulls } from "./dropped_nulls.ts";
+import { admitFreeze } from "./freeze.ts";
 import { checkGrants } from "./grants.ts";
 import { listHubPermissions } from "./hub_access.ts";
 import { admitInCluster } from "./in_cluster.ts";
@@ -92,6 +93,7 @@ export async function openAdmission(
       // An action subresource has been authorized, and records its own user.
       await requirePermissions(authorizer, object, request, [
         ...subresource ? [] : attributeRequests(kind, object, old, { by: user.name, at: rfc3339(clock.now()) }),
+        ...await admitFreeze(options, object, old, request),
         ...kind === "Cluster" ? admitInCluster(object, old, request) : [],
         ...kind === "Release" ? listHubPermissions(object, old, request) : [],
         ...listSecretPermissions(kind, object, old),

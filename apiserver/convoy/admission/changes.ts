@@ -110,7 +110,7 @@ function listPauses(object: JsonObject, old: JsonObject | undefined): Cause[] {
 function listReleaseCauses(
   object: JsonObject,
   old: JsonObject | undefined,
-  { subresource }: AdmissionRequest,
+  request: AdmissionRequest,
   isSet: boolean,
 ): Cause[] {
   const spec = objectField(object, "spec");
@@ -139,7 +139,7 @@ function listReleaseCauses(
   };
   if (isNew(PRUNE_CONFIRMED)) causes.push({ trigger: "PruneConfirmation" });
   // The other subresources request a sync only to start their own change.
-  else if (isNew(SYNC_REQUESTED_AT) && (subresource || "sync") === "sync") {
+  else if (isNew(SYNC_REQUESTED_AT) && (request.action ?? "sync") === "sync") {
     const release = object as unknown as Release;
     const isText = Object.values(release.metadata.annotations ?? {}).every((value) => typeof value === "string");
     if (spec["syncPolicy"] !== "Manual" || isText && findNewApproval(release)) causes.push({ trigger: "Sync" });

@@ -21,6 +21,7 @@ import { type ActionProgress, blockedActionProgress } from "../lifecycle/progres
 import { rolloutStart, type RolloutVerdict } from "../rollout/evaluate.ts";
 import type { RolloutResult } from "../rollout/result.ts";
 import { recordApproval } from "./approval.ts";
+import { recordFreeze } from "./freeze.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
 import { takeChanges } from "./causes.ts";
 import { appendOperations, setRolloutResult } from "./history.ts";
@@ -53,6 +54,7 @@ export function computeStatus(
   // A rollout that this reconcile has opened is running, even if nothing has evaluated it yet.
   const isOpened = status.history?.at(-1)?.startedAt !== ctx.status.history?.at(-1)?.startedAt;
   const opened = isOpened ? progressing(applied.message) : undefined;
+  recordFreeze(builder, outcome, isOpened);
   if (checkpoint) {
     deriveRolloutSucceeded(builder, opened, false);
     return { status };
