@@ -136,14 +136,17 @@ Deno.test("an update makes only the necessary writes to Convoy's API", counting,
       "releases as convoy-release-controller": 3,
       "releaseinventories as convoy-health": 1,
       "releaseinventories as convoy-drift": 1,
+      // The conditions stay True, and each loop names the new Render.
+      "releases as convoy-health": 1,
+      "releases as convoy-drift": 1,
       "events": 1,
     });
   });
   await t.step("an apply that takes a few seconds", async () => {
     await s.commit(slow("3"));
     const counts = await countWrites(slow("4"));
-    // Healthy becomes Unknown and then True. InSync does not change.
-    assert.deepEqual([counts["releases as convoy-health"], counts["releases as convoy-drift"]], [2, undefined]);
+    // Healthy becomes Unknown and then True. InSync stays True and names the new Render.
+    assert.deepEqual([counts["releases as convoy-health"], counts["releases as convoy-drift"]], [2, 1]);
   });
 });
 
