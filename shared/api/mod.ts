@@ -19,7 +19,7 @@ export * from "./grant.ts";
 export * from "./grant_rules.ts";
 export * from "./grant_cache.ts";
 export * from "./notification.ts";
-export { awaitsFetch, pendingFetchRequest } from "./fetch_request.ts";
+export * from "./fetch_request.ts";
 export * from "./active_render.ts";
 export * from "./remediation.ts";
 export { toOpenApi } from "./openapi.ts";

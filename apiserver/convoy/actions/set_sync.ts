@@ -1,6 +1,12 @@
 /** The `releasesets/sync` subresource, which fetches a set's sources and retries what has failed. @module */
-import { FETCH_ONLY_REQUEST, isRetryPending, pendingSetFetch } from "../../../shared/api/fetch_request.ts";
-import { FETCH_REQUESTED_AT, type ReleaseSet, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
+import {
+  FETCH_ONLY_REQUEST,
+  FETCH_REQUESTED_AT,
+  isRetryPending,
+  pendingSetFetch,
+  type ReleaseSet,
+  SYNC_REQUESTED_AT,
+} from "../../../shared/api/mod.ts";
 import type { ActionHandler } from "../../generic/mod.ts";
 import { readBody } from "./body.ts";
 import { nextRequestTime } from "./requested_at.ts";

@@ -1,16 +1,18 @@
 /** Sync requests of Releases and ReleaseSets that need their source fetched. See `pendingFetchRequest` for the protocol. @module */
 import {
   getSourceRef,
+  listSetFetches,
   listSourceUses,
   pendingFetchRequest,
+  pendingSetFetch,
   type Release,
   RELEASE_SET,
   type ReleaseSet,
   type RequestedArtifact,
   requestedArtifact,
+  type SetFetch,
   sourceObjectKey,
 } from "../../../shared/api/mod.ts";
-import { listSetFetches, pendingSetFetch, type SetFetch } from "../../../shared/api/fetch_request.ts";
 import type { Enqueue } from "../../../shared/kube/controller/mod.ts";
 import type { Informer } from "../../../shared/kube/client/mod.ts";
 import { setLabel } from "../../common/mod.ts";

@@ -1,12 +1,12 @@
 /** Reconciles a GitRepository: reads its Secrets, fetches the commit and writes the status. @module */
 import {
   durationMs,
+  getOwnSyncRequest,
   GIT_REPOSITORIES,
   type GitRepository,
   type Secret,
   type SourceStatus,
 } from "../../../shared/api/mod.ts";
-import { getOwnSyncRequest } from "../../../shared/api/fetch_request.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import type { ArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import { type Action, findCondition } from "../../../shared/kube/controller/mod.ts";
