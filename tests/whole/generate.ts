@@ -1,7 +1,7 @@
 /** Chooses the applications and the steps of a seed. @module */
 import type { Random } from "../history/random.ts";
 import { ACTIONS } from "./actions/mod.ts";
-import type { Trait } from "./model/app.ts";
+import type { SET_TRAITS, Trait } from "./model/app.ts";
 import type { ReleaseModel } from "./model/release.ts";
 import type { Script } from "./script.ts";
 import type { World } from "./world.ts";
@@ -25,11 +25,37 @@ const CHANCES: Partial<Record<Trait, number>> = {
   c2: 0.25,
 };
 
+const SET_CHANCES: Record<typeof SET_TRAITS[number], number> = {
+  approval: 0.4,
+  parallel: 0.08,
+  item: 0.1,
+  three: 0.2,
+  staged: 0.15,
+  implicit: 0.2,
+  upto: 0.15,
+  soak: 0.3,
+  checked: 0.25,
+  gated: 0.15,
+  window: 0.12,
+  queue: 0.45,
+  rollback: 0.3,
+  continue: 0.12,
+  serial: 0.15,
+  follow: 0.06,
+};
+
 /** Half of the seeds take most steps from one of these lists, which makes long interactions of few features likely. */
 const THEMES = [
   ["pause", "kill", "sync", "sync", "manual", "manual", "commit", "option", "unpause", "review"],
   ["network", "network", "delete", "create", "retire", "resume", "commit", "sync"],
-  ["pin", "rollback", "unpin", "mutate", "preview", "review", "commit", "commit", "clock", "kill"],
+  ["pin", "rollback", "unpin", "mutate", "preview", "review", "commit", "commit", "clock", "kill", "freeze"],
+];
+
+const SET_THEMES = [
+  ["commit", "commit", "pause", "pin", "rollback", "mutate", "suspend", "pausecluster", "relabel", "narrow", "approve"],
+  ["commit", "commit", "pinstep", "rollbackset", "unpinstep", "skip", "approve", "waitset", "syncset", "freeze"],
+  ["commit", "commit", "configmap", "secret", "option", "crash", "drift", "kill", "network", "clock", "approve"],
+  ["commit", "stream", "fail", "review", "approve", "waitset", "rollbackset", "endpoint", "close"],
 ];
 
 export interface Limits {
@@ -39,18 +65,20 @@ export interface Limits {
   maxSleepSeconds?: number;
 }
 
+function chooseTraits(random: Random, chances: Partial<Record<Trait, number>>): string[] {
+  return Object.entries(chances).filter(([, chance]) => random.chance(chance)).map(([trait]) => trait);
+}
+
 export function generateApps(random: Random): Script {
   const shared = random.pick([[], [], [], ["child"], ["tenant"]]);
-  const hasSets = random.chance(0.3);
-  return ["a", "b", "c"].slice(0, random.pick([1, 2, 2, 2, 3])).map((name, index) => [
+  const hasSets = random.chance(0.45);
+  return ["a", "b", "c"].slice(0, random.pick(hasSets ? [1, 1, 2, 2] : [1, 2, 2, 2, 3])).map((name, index) => [
     "app",
     name,
     ...random.pick([[], [], [], [], [], [], [], ["chart"], ["values"], ["oci"]]),
     ...random.pick([[], ["kustomize"], ["helm"], ["jsonnet"]]),
-    ...Object.entries(CHANCES).filter(([, chance]) => random.chance(chance)).map(([trait]) => trait),
-    ...hasSets && index < 2 && random.chance(0.7)
-      ? [random.pick(["set", "set", "set", "approval", "approval", "parallel", "item"])]
-      : [],
+    ...chooseTraits(random, CHANCES),
+    ...hasSets && (index === 0 || random.chance(0.5)) ? ["set", ...chooseTraits(random, SET_CHANCES)] : [],
     ...random.chance(0.85) ? shared : [],
   ]);
 }
@@ -74,8 +102,14 @@ export function* generateSteps(
   const enabled = groups.filter((group) => !group || random.chance(group === "restore" ? 0.15 : 0.35));
   const names = Object.entries(ACTIONS).filter(([, { group }]) => enabled.includes(group))
     .flatMap(([name, { weight }]) => Array<string>(weight).fill(name));
-  const theme = random.chance(0.5) ? random.pick(THEMES) : names;
-  if (random.chance(0.9)) yield ["sleep", "18"];
+  const hasSets = world.apps.some((app) => app.has("set"));
+  const hasSoak = world.apps.some((app) => app.has("soak"));
+  const theme = hasSets && random.chance(0.7)
+    ? random.pick(SET_THEMES)
+    : random.chance(0.5)
+    ? random.pick(THEMES)
+    : names;
+  if (random.chance(0.9)) yield ["sleep", String(Math.min(hasSoak ? 55 : 18, Math.max(18, maxSleepSeconds)))];
   let follower: string | undefined;
   let focus = world.releases;
   for (let done = 0; done < actions;) {

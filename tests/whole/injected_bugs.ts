@@ -155,6 +155,36 @@ export const INJECTED_BUGS: Record<string, InjectedBug> = {
     script: "app a; sleep 18; preview a config",
     rule: /^command\/preview$/,
   },
+  "short-soak": {
+    description: "a soak period ends early",
+    tamper: misread('"soak":"30s"', '"soak":"20s"'),
+    script: "app a soak; sleep 45",
+    rule: /^(hold\/promotion\/evidence|claim\/ReleaseSet\/passed)$/,
+  },
+  "ignored-approval": {
+    description: "a step starts without its approval",
+    tamper: misread('"approval":"Required"', '"approval":"None"'),
+    script: "app a approval; sleep 18",
+    rule: /^hold\/promotion\/approval$/,
+  },
+  "ignored-check": {
+    description: "a failing check passes",
+    tamper: misread('"body.passes"', '"has(body.passes)"'),
+    script: "app a checked; sleep 55; commit a:errors; sleep 55",
+    rule: /^(hold\/promotion\/evidence|claim\/ReleaseSet\/passed)$/,
+  },
+  "ignored-freeze": {
+    description: "the controllers ignore a freeze",
+    tamper: misread('"freeze":', '"thaw":'),
+    script: "app a; sleep 18; freeze c1; commit a:own; sleep 3",
+    rule: /^hold\/frozen$/,
+  },
+  "starved-step": {
+    description: "frequent commits starve the last step",
+    tamper: misread('"onChange":"Queue"', '"onChange":"Restart"'),
+    script: "app a soak queue; sleep 55; stream a",
+    rule: /^progress\/queue$/,
+  },
   "stuck-connection": {
     description: "the manager's connection to a cluster does not recover from an outage",
     tamper(inner, process, side) {

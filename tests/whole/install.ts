@@ -16,7 +16,9 @@ import type { KubeClient, Resource } from "../../shared/kube/client/mod.ts";
 import { applyInputs } from "./actions/changes.ts";
 import { GRANT } from "./actions/fleet.ts";
 import type { App, Content } from "./model/app.ts";
+import { STAGES } from "./model/cluster.ts";
 import { buildOwner, SOURCE, TARGET_NAMESPACE, WIDGET_DEFINITION, WIDGETS } from "./model/fixtures.ts";
+import { listSteps } from "./model/steps.ts";
 import { PROCESSES } from "./platform/installation.ts";
 import type { World } from "./world.ts";
 
@@ -60,7 +62,13 @@ export async function install(world: World): Promise<void> {
 
   for (const [name, { kubeconfig }] of Object.entries(clusters)) {
     await createSecret(name, { kubeconfig });
-    await create(CLUSTERS, name, { kubeconfigSecretRef: { name } });
+    const metadata = { namespace: "default", name, labels: { stage: STAGES[name] } };
+    await world.apply(CLUSTERS, {
+      apiVersion: API_VERSION,
+      kind: "Cluster",
+      metadata,
+      spec: { kubeconfigSecretRef: { name } },
+    });
   }
   await create(GIT_REPOSITORIES, SOURCE, sources.specs.git);
   if (apps.some((app) => app.has("chart"))) await create(HELM_REGISTRIES, SOURCE, sources.specs.chart);
@@ -84,6 +92,9 @@ export async function install(world: World): Promise<void> {
   }
   for (const app of apps) {
     await applyInputs(world, app);
+    for (const check of listSteps(app).flatMap(({ check }) => check ?? [])) {
+      await createSecret(`${app.name}-${check}`, { url: `${receiver.url}/checks/${app.name}/${check}` }, app.namespace);
+    }
     if (!app.has("child")) {
       await world.apply(app.has("set") ? RELEASE_SETS : RELEASES, buildOwner(app, app.currentSettings));
     }

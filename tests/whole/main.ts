@@ -92,7 +92,6 @@ async function runSeeds({ seeds, jobs, seconds = Infinity }: Options): Promise<R
       reports.push({
         seed,
         script: [],
-        known: [],
         reporters: [],
         failure: { rule: "crash", message: "the process crashed" },
       });
@@ -134,9 +133,6 @@ const results: RunResult[] = options.replay
   ? [await runScript(parseScript(options.replay), { ...runOptions, trace: options.trace ? console.log : undefined })]
   : await runSeeds(options);
 if (options.replay) printResult("The script", results[0]!);
-for (const [name, { length }] of Map.groupBy(results.flatMap(({ known }) => known).sort(), (name) => name)) {
-  console.log(`known failure ${name}: ${length} of ${results.length} runs`);
-}
 const failed = results.filter(({ failure }) => failure).length;
 const counts = { passed: results.length - failed, failed, skipped: 0 };
 if (options.countsTo) await Deno.writeTextFile(options.countsTo, JSON.stringify(counts));

@@ -1,9 +1,12 @@
 /** Collects what happens in a run, and applies the checks to it. @module */
 import type { StorageEvent } from "../../apiserver/storage/mod.ts";
+import type { Release } from "../../shared/api/mod.ts";
 import { checkClaims, type Claim } from "./checks/claims.ts";
 import { checkExpectations } from "./checks/expectations.ts";
 import { checkChanges } from "./checks/holds.ts";
 import { checkStored, checkSubresources, checkText } from "./checks/secrets.ts";
+import { checkSetStatus } from "./checks/set_status.ts";
+import { respondToCheck } from "./model/check_endpoint.ts";
 import { watchCluster } from "./model/cluster_reader.ts";
 import { updateExpiry } from "./model/expiry.ts";
 import type { ReleaseModel } from "./model/release.ts";
@@ -21,6 +24,7 @@ export class Oracle {
   async start(signal: AbortSignal): Promise<void> {
     const { world } = this;
     const { clock, clusters, noteActivity } = world.platform;
+    world.platform.receiver.respond = (path) => respondToCheck(world, path);
     await world.convoy.watchStorage((event) => {
       noteActivity();
       this.#onStored(event);
@@ -40,8 +44,19 @@ export class Oracle {
     if (plural === "leases") return;
     world.writes++;
     this.#writes.push(event);
+    if (plural === "clusters") world.clusters[name!]?.record(JSON.parse(event.value), world.step);
     if (plural !== "releases" && plural !== "releasesets") return;
     const object = JSON.parse(event.value);
+    const app = plural === "releasesets" && world.apps.find((app) => app.name === name);
+    if (app) world.getSet(app).record(object);
+    const updated = plural === "releases" &&
+      world.releases.find((release) => release.name === name && release.app.has("set"));
+    if (updated && describeUpdate(object) !== describeUpdate(world.readRelease(updated))) {
+      world.changes.push({ at: world.now, updated });
+      world.hooks.trace?.(
+        `hub: the set updates ${name} to ${object.metadata.annotations?.["convoy.kumodo.io/release-set-rollout"]}`,
+      );
+    }
     if (event.type === "DELETE") world.stored.delete(`${plural}/${name}`);
     else world.stored.set(`${plural}/${name}`, object);
     world.hooks.trace?.(`hub: ${event.type} ${plural}/${name} ${formatStatus(object)}`);
@@ -52,6 +67,7 @@ export class Oracle {
     const { world } = this;
     const { receiver, lagMs } = world.platform;
     const hasNews = world.changes.length > 0 || this.#writes.length > 0;
+    world.latestWallTime = Math.max(world.latestWallTime, world.platform.clock.now());
     for (const release of world.releases) updateExpiry(world, release);
     checkChanges(world);
     for (const event of this.#writes.splice(0)) {
@@ -68,6 +84,7 @@ export class Oracle {
     if (lagMs === 0 && (hasNews || world.now - this.#conditionsReadAt >= 5_000)) {
       this.#conditionsReadAt = world.now;
       checkClaims(world, readConditions(world));
+      for (const app of world.apps) checkSetStatus(world, app, world.readSet(app) ?? {});
     }
     const due = this.#claims.filter(({ madeAt }) => madeAt + lagMs <= world.now);
     this.#claims = this.#claims.slice(due.length);
@@ -120,6 +137,17 @@ export class Oracle {
     checkClaims(world, claims, madeAt);
     if (isLast || world.step % 8 === 0) await checkSubresources(world);
   }
+}
+
+/** Returns the fields of a Release that its set writes. */
+function describeUpdate(release: Release | undefined): string {
+  const { source, render, observeOnly } = release?.spec ?? {};
+  return JSON.stringify([
+    source,
+    render,
+    observeOnly,
+    release?.metadata.annotations?.["convoy.kumodo.io/release-set-rollout"],
+  ]);
 }
 
 function formatStatus({ metadata, status }: {

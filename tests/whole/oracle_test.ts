@@ -1,7 +1,6 @@
-/** Tests that the oracle detects deliberate bugs and the known failures, and shrinks their scripts. */
+/** Tests that the oracle detects deliberate bugs, and shrinks their scripts. */
 import assert from "node:assert/strict";
 import { INJECTED_BUGS } from "./injected_bugs.ts";
-import { KNOWN_FAILURES } from "./known_failures.ts";
 import { runScript } from "./run.ts";
 import { formatScript, parseScript } from "./script.ts";
 import { shrink } from "./shrink.ts";
@@ -12,14 +11,6 @@ for (const { description, script, tamper, rule } of Object.values(INJECTED_BUGS)
     assertPassed(await runScript(parseScript(script)));
     const { failure } = await runScript(parseScript(script), { tamper });
     assert.match(failure?.rule ?? "no failure", rule, failure?.message);
-  });
-}
-
-for (const [name, { description, script }] of Object.entries(KNOWN_FAILURES)) {
-  test(`${name} is still a known failure: ${description}`, async () => {
-    const result = await runScript(parseScript(script));
-    assertPassed(result);
-    assert.deepEqual(result.known, [name], "remove the entry from known_failures.ts if the failure is fixed");
   });
 }
 

@@ -20,6 +20,13 @@ const SCRIPTS = {
     "app a approval; sleep 18; clock 3600; approve a; sleep 8",
   "a set deletes an unmatched Release after the clock is set back":
     "app a set; sleep 18; narrow a; clock 3600; sleep 18",
+  "C61 rolling back a failed canary keeps the failed revision from the other clusters":
+    "app a set; sleep 18; commit a:image; sleep 30; rollback a-c1; sleep 18",
+  "U2 a held canary holds commits back from the other clusters":
+    "app a set; sleep 18; pause a-c1; commit a:own; sleep 18",
+  "U1 holding the Releases of a step keeps its approval":
+    "app a approval; sleep 18; approve a; sleep 18; pause a-c2; commit a:own; sleep 18; unpause a-c2; sleep 18",
+  "a set updates a Release whose pin has expired": "app a set; sleep 18; pin a-c1 applied 10; sleep 18; commit a:own",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

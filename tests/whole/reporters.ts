@@ -9,7 +9,7 @@ import type { World } from "./world.ts";
 
 const READY: Statement[] = ["applied", "current", "rolledOut", "running", "healthy", "inSync"];
 const CONDITIONS: Record<string, Statement[]> = {
-  Applied: ["applied", "current"],
+  Applied: ["applied", "promoted", "current"],
   RolloutSucceeded: ["applied", "rolledOut"],
   Healthy: ["healthy"],
   InSync: ["inSync"],

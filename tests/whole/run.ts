@@ -4,7 +4,6 @@ import { ACTIONS } from "./actions/mod.ts";
 import { converge } from "./checks/convergence.ts";
 import { generateApps, generateSteps, type Limits } from "./generate.ts";
 import { install, prepareCluster } from "./install.ts";
-import { findKnownFailure } from "./known_failures.ts";
 import { App, type Trait, TRAITS } from "./model/app.ts";
 import { Oracle } from "./oracle.ts";
 import { Installation, type Tamper } from "./platform/installation.ts";
@@ -28,8 +27,6 @@ export interface RunResult {
   /** The lines that ran, up to the failure. */
   script: Script;
   failure?: { rule: string; message: string };
-  /** The names of the known failures that occurred. */
-  known: string[];
   /** The reporters whose claims were checked. */
   reporters: string[];
 }
@@ -65,8 +62,7 @@ async function run(
 ): Promise<RunResult> {
   const apps = createApps(declarations);
   const script = [...declarations];
-  const known = new Set<string>();
-  const clusters = apps.some((app) => app.has("set") || app.has("c2")) ? ["c1", "c2"] : ["c1"];
+  const clusters = [...new Set(apps.flatMap((app) => app.clusters))].sort();
   await using platform =
     await (options.startPlatform?.() ?? startSimulatedPlatform(clusters, apps.some((app) => !app.isInGit)));
   await using convoy = await Installation.start(platform, options.tamper);
@@ -78,9 +74,7 @@ async function run(
   const world: World = new World(apps, platform, convoy, await platform.connectCli(convoy.server), {
     onIdle: () => oracle.checkIdle(),
     onViolation(violation) {
-      const name = findKnownFailure(violation, world);
-      if (name) known.add(name);
-      else if (!options.ignore?.test(violation.rule)) throw new ViolationError(violation);
+      if (!options.ignore?.test(violation.rule)) throw new ViolationError(violation);
     },
     trace,
   });
@@ -105,11 +99,11 @@ async function run(
     trace?.("CONVERGENCE");
     await converge(world, runStep);
     await oracle.checkStep(true);
-    return { script, known: [...known], reporters: [...world.reporters] };
+    return { script, reporters: [...world.reporters] };
   } catch (error) {
     const { rule, message } = error instanceof ViolationError
       ? error.violation
       : { rule: "error", message: (error as Error).stack! };
-    return { script, failure: { rule, message }, known: [...known], reporters: [...world.reporters] };
+    return { script, failure: { rule, message }, reporters: [...world.reporters] };
   }
 }

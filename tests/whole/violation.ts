@@ -1,5 +1,4 @@
 /** A failure that the oracle found. @module */
-import type { Version } from "./model/expected.ts";
 import type { ReleaseModel } from "./model/release.ts";
 
 export interface Violation {
@@ -7,8 +6,6 @@ export interface Violation {
   rule: string;
   message: string;
   release?: ReleaseModel | undefined;
-  /** The versions that would explain the write or the report. */
-  versions?: readonly Version[];
 }
 
 /** Ends a run at its first violation. */

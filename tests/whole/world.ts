@@ -3,10 +3,13 @@ import type { Release, ReleaseSet } from "../../shared/api/mod.ts";
 import type { KubeObject, Resource } from "../../shared/kube/client/mod.ts";
 import type { CommandResult } from "../support/system/run_convoy.ts";
 import type { App, Content } from "./model/app.ts";
+import { ClusterModel } from "./model/cluster.ts";
 import type { Change } from "./model/cluster_reader.ts";
 import { listVersions, type Version } from "./model/expected.ts";
 import { buildFiles, buildRepository } from "./model/fixtures.ts";
-import { ReleaseModel } from "./model/release.ts";
+import { isMutated, PATCH_NAMES, ReleaseModel } from "./model/release.ts";
+import { SetModel } from "./model/set.ts";
+import { findSteps } from "./model/steps.ts";
 import type { Installation } from "./platform/installation.ts";
 import type { Platform } from "./platform/platform.ts";
 import type { Violation } from "./violation.ts";
@@ -27,13 +30,20 @@ export interface Expectation {
 export interface WorldHooks {
   /** Runs the checks that need no command. It is called whenever Convoy is idle. */
   onIdle(): Promise<void>;
-  /** @throws ViolationError unless the failure is known */
+  /** @throws ViolationError unless the rule is ignored */
   onViolation(violation: Violation): void;
   trace?: ((line: string) => void) | undefined;
 }
 
 export class World {
   readonly releases: ReleaseModel[];
+  readonly clusters: Record<string, ClusterModel>;
+  /** The monotonic time at which each step began. */
+  readonly stepTimes = [0];
+  /** The latest time that Convoy's wall clock has shown. */
+  latestWallTime = 0;
+  /** Whether the wall clock has been set forward. Timers that were running then fire late. */
+  hasClockJumped = false;
   /** The number of the current step. Creating the applications is step 0. */
   step = 0;
   /** The last step whose requests the controllers must have seen. */
@@ -52,8 +62,8 @@ export class World {
   restoredStep = -1;
   /** The stored objects of Convoy's API group, by `PLURAL/NAME`. Only the reporters and the actions read them. */
   readonly stored = new Map<string, KubeObject>();
-  /** Changes on the clusters that the oracle has not evaluated yet. */
-  readonly changes: Change[] = [];
+  /** Changes on the clusters, and updates of Releases by their sets, that the oracle has not evaluated yet. */
+  readonly changes: (Change | { at: number; updated: ReleaseModel })[] = [];
   expectations: Expectation[] = [];
   /** The Releases whose pods crash. */
   readonly crashing = new Set<ReleaseModel>();
@@ -65,6 +75,7 @@ export class World {
   /** The active faults, each with the function that ends it. */
   readonly faults = new Map<string, () => void>();
   readonly #versions = new Map<App, { size: number; versions: Version[] }>();
+  readonly #sets = new Map<App, SetModel>();
   #faultEndedAt = -Infinity;
   /** The active faults that can delay the controller, and the end of the last one. */
   readonly #delays = new Set<string>();
@@ -79,9 +90,9 @@ export class World {
     readonly cli: (args: readonly string[]) => Promise<CommandResult>,
     readonly hooks: WorldHooks,
   ) {
-    this.releases = apps.flatMap((app) =>
-      (app.has("set") ? ["c1", "c2"] : [app.has("c2") ? "c2" : "c1"]).map((cluster) => new ReleaseModel(app, cluster))
-    );
+    this.releases = apps.flatMap((app) => app.clusters.map((cluster) => new ReleaseModel(app, cluster)));
+    this.clusters = Object.fromEntries(Object.keys(platform.clusters).map((name) => [name, new ClusterModel(name)]));
+    for (const app of apps) this.#sets.set(app, new SetModel(this, app));
   }
 
   get now(): number {
@@ -114,6 +125,10 @@ export class World {
     return this.releases.filter((release) => release.app === app);
   }
 
+  getSet(app: App): SetModel {
+    return this.#sets.get(app)!;
+  }
+
   readRelease({ name }: { name: string }): Release | undefined {
     return this.stored.get(`releases/${name}`) as Release | undefined;
   }
@@ -143,7 +158,24 @@ export class World {
 
   /** Whether a request of this step exists, and the controller manager cannot write without knowing it. */
   isKnown(step: number | undefined): boolean {
-    return step !== undefined && step <= Math.max(this.seenStep, this.knownStep);
+    return step !== undefined && step <= this.lastKnownStep;
+  }
+
+  get lastKnownStep(): number {
+    return Math.max(this.seenStep, this.knownStep);
+  }
+
+  /** Returns the step that froze the Release's cluster, if the freeze certainly holds. */
+  findFreeze({ cluster }: ReleaseModel): number | undefined {
+    const { freeze } = this.clusters[cluster]!;
+    return freeze && this.latestWallTime < freeze.expiresAt - 1_000 && this.isKnown(freeze.step)
+      ? freeze.step
+      : undefined;
+  }
+
+  mayBeFrozen({ cluster }: ReleaseModel): boolean {
+    const { freeze } = this.clusters[cluster]!;
+    return freeze !== undefined && (this.hasClockJumped || this.platform.clock.now() < freeze.expiresAt + 3_000);
   }
 
   isGranted({ app }: ReleaseModel): boolean {
@@ -153,11 +185,14 @@ export class World {
   beginStep(): void {
     this.step++;
     this.#stepStartedAt = this.now;
+    this.stepTimes.push(this.now);
     this.updateSteps();
   }
 
   /** Records what is known of the current step. */
   updateSteps(): void {
+    this.latestWallTime = Math.max(this.latestWallTime, this.platform.clock.now());
+    if (Object.values(this.clusters).some(({ pausedStep }) => pausedStep !== undefined)) this.#faultEndedAt = this.now;
     if (!this.isCalm(CATCH_UP_MS)) this.lastFaultStep = this.step;
     else if (this.now - this.#stepStartedAt >= 3 * this.platform.lagMs) this.seenStep = this.step;
     // A process lists everything when it starts.
@@ -165,12 +200,24 @@ export class World {
     for (const release of this.releases) {
       if (release.isHeld || !this.isGranted(release)) release.lastHeldStep = this.step;
       if (release.requests.pin) release.lastPinnedStep = this.step;
+      if (isMutated(release.live) || PATCH_NAMES.some((name) => release.requests[name])) {
+        release.lastMutatedStep = this.step;
+      }
+      const steps = release.app.has("set") ? findSteps(this, release, this.step) : [];
+      const stepPins = steps.flatMap(({ number }) => this.getSet(release.app).findStoredPin(number) ?? []);
+      if (stepPins.length > 0) release.lastStepPinnedStep = this.step;
+      const pins = [...stepPins, ...release.requests.pin ? [release.requests.pin] : []];
+      if (!pins.some(({ step, expiresAt = Infinity }) => step === release.rejected?.step && expiresAt === Infinity)) {
+        release.rejected = undefined;
+      }
       const stored = this.readRelease(release);
+      const started = {
+        revision: release.app.findRevision(stored?.status?.history?.at(-1)?.revision),
+        step: this.step,
+      };
+      if (this.findFreeze(release) === undefined) release.beforeFreeze = started;
       if (!this.isKnown(release.app.findStart("isManual"))) {
-        release.automatic = {
-          revision: release.app.findRevision(stored?.status?.history?.at(-1)?.revision),
-          step: this.step,
-        };
+        release.automatic = started;
       }
       if (stored?.spec.observeOnly) release.lastObservedStep = this.step;
       if (

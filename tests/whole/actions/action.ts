@@ -2,7 +2,9 @@
 import type { Random } from "../../history/random.ts";
 import type { CommandResult } from "../../support/system/run_convoy.ts";
 import type { App } from "../model/app.ts";
-import type { ReleaseModel } from "../model/release.ts";
+import { isContained, type Version } from "../model/expected.ts";
+import type { ReleaseModel, Snapshot } from "../model/release.ts";
+import { describeContent } from "../model/set.ts";
 import type { World } from "../world.ts";
 
 /** Something that a user or the surroundings can do. */
@@ -28,7 +30,7 @@ interface TargetAction<T> extends Omit<Action, "choose" | "run"> {
   /** Whether the action is worth trying on the target. @default always */
   suits?(target: T, world: World): boolean;
   /** Returns the arguments after the target's name. */
-  vary?(random: Random, target: T): string[];
+  vary?(random: Random, target: T, world: World): string[];
   run(world: World, target: T, args: readonly string[]): Promise<void>;
 }
 
@@ -40,7 +42,7 @@ function onTarget<T extends { name: string }>(list: (world: World) => readonly T
       const target = random.pick(
         list(world).filter((target) => names.includes(target.name) && (action.suits?.(target, world) ?? true)),
       );
-      return target && [target.name, ...action.vary?.(random, target) ?? []];
+      return target && [target.name, ...action.vary?.(random, target, world) ?? []];
     },
     async run(world, [name, ...args]) {
       const target = list(world).find((target) => target.name === name);
@@ -84,6 +86,25 @@ export function maybeWait(random: Random): string[] {
   return random.chance(0.3) ? ["--wait"] : [];
 }
 
+/** Returns the word `override`, which `request` passes as the flag, for some requests during a freeze. */
+export function maybeOverride(random: Random, release: ReleaseModel, world: World): string[] {
+  return world.mayBeFrozen(release) && random.chance(0.5) ? ["override"] : [];
+}
+
+/** Records that a user has returned the Release from the newest version to one of the `targets`. */
+export function recordRejection(
+  world: World,
+  release: ReleaseModel,
+  before: Snapshot,
+  targets: readonly Version[],
+): void {
+  const { app } = release;
+  const newest = world.findNewest(app);
+  if (!newest || app.has("follow") || !isContained(newest, before.objects)) return;
+  if (targets.length === 0 || targets.some((target) => isContained(target, before.objects))) return;
+  release.rejected = { content: describeContent(app, newest), step: world.step };
+}
+
 /** Runs `convoy COMMAND RELEASE FLAGS`, and calls `record` if the API server has stored the request. */
 export function request(
   world: World,
@@ -100,9 +121,11 @@ export function request(
   };
   const before = read();
   const timeout = flags.includes("--wait") ? ["--timeout", "15"] : [];
-  const args = [command!, release.name, "--namespace", release.app.namespace, ...flags, ...timeout];
+  const words = flags.flatMap((word) => word === "override" ? ["--override-freeze", "outage"] : [word]);
+  const args = [command!, release.name, "--namespace", release.app.namespace, ...words, ...timeout];
   return world.run(args, () => {
     release.lastRequestStep = world.step;
+    if (flags.includes("override")) release.overriddenStep = world.step;
     record();
   }, () => read() !== before);
 }
@@ -132,7 +155,12 @@ export function isSteady(world: World, release: ReleaseModel): boolean {
 }
 
 /** Whether nothing but the ordering between Releases could hold back a request. */
-export function isWritable(world: World, release: ReleaseModel): boolean {
+export function isWritable(
+  world: World,
+  release: ReleaseModel,
+  overridesFreeze = release.overriddenStep === world.step,
+): boolean {
+  if (world.mayBeFrozen(release) && !overridesFreeze) return false;
   const { paused, retired } = release.requests;
   const { observeOnly, isRemoved } = release.app.currentSettings;
   const isObserved = observeOnly || world.readRelease(release)?.spec.observeOnly;

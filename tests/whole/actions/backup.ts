@@ -1,10 +1,10 @@
 /** A backup, and its restore into the same store while the clusters have moved on. @module */
 import { join } from "node:path";
-import { RELEASE_SETS, RELEASES } from "../../../shared/api/mod.ts";
+import { RELEASES } from "../../../shared/api/mod.ts";
 import { PROCESSES } from "../platform/installation.ts";
 import { readAppliedReason } from "../reporters.ts";
 import type { World } from "../world.ts";
-import { type Action, onApp, onRelease } from "./action.ts";
+import { type Action, onRelease } from "./action.ts";
 
 /** Returns a function that records the return of all stored requests to their present values. */
 function captureRequests(world: World): () => void {
@@ -84,18 +84,6 @@ export const BACKUP: Record<string, Action> = {
     },
     finish: (world) => listBlocked(world).length > 0 ? [["acceptall"]] : [],
   },
-
-  /** A restore suspends a set whose spec it has changed. */
-  unpauseset: onApp({
-    weight: 3,
-    suits: (app, world) => world.readSet(app)?.spec.suspend === true,
-    async run(world, app) {
-      if (!world.readSet(app)) return;
-      await world.convoy.client.patch(RELEASE_SETS, app, { type: "merge", body: { spec: { suspend: null } } });
-    },
-    finish: (world) =>
-      world.apps.filter((app) => world.readSet(app)?.spec.suspend).map(({ name }) => ["unpauseset", name]),
-  }),
 };
 
 function listBlocked(world: World): { namespace?: string; name: string }[] {

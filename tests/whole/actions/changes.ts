@@ -17,6 +17,7 @@ import type { World } from "../world.ts";
 import { type Action, allowDeletion, onApp } from "./action.ts";
 
 function canHave(app: App, defect: Defect): boolean {
+  if (defect === "errors") return app.has("checked");
   if (defect === "template") return app.has("secret") && app.has("helm");
   return defect === "hook" ? app.has("hook") : defect === "syntax" || defect === "image" || app.has("secret");
 }

@@ -76,12 +76,15 @@ export const FAULTS: Record<string, Action> = {
     },
   },
 
-  /** `clock SECONDS` sets the wall clock of Convoy's machine back. That excuses no delay. */
+  /** `clock SECONDS` sets the wall clock of Convoy's machine back, or forward if negative. That excuses no delay. */
   clock: {
     weight: 2,
     group: "clock",
-    choose: (_, random) => [random.pick(["90", "3600"])],
-    run: async (world, [seconds]) => world.platform.clock.shiftWallClock(-1000 * Number(seconds)),
+    choose: (_, random) => [random.pick(["90", "3600", "-90", "-3600"])],
+    async run(world, [seconds]) {
+      world.hasClockJumped ||= Number(seconds) < 0;
+      world.platform.clock.shiftWallClock(-1000 * Number(seconds));
+    },
   },
 
   /** Another client overwrites a field of the ConfigMap. */

@@ -46,18 +46,6 @@ export const FLEET: Record<string, Action> = {
         .map(({ name }) => ["create", name]),
   }),
 
-  approve: onApp({
-    weight: 10,
-    suits: (app) => app.has("approval"),
-    async run(world, app) {
-      if (!app.has("set")) return;
-      await world.run(["approve", app.name, "--namespace", app.namespace], () => app.approvedStep = world.step);
-    },
-    finish: (world) =>
-      world.apps.filter((app) => JSON.stringify(world.readSet(app)?.status?.conditions)?.includes("WaitingForApproval"))
-        .map(({ name }) => ["approve", name]),
-  }),
-
   /** `narrow APP [observe]` removes the second cluster from a set, or adds it again. */
   narrow: onApp({
     weight: 2,

@@ -2,6 +2,9 @@
 import type { Action } from "./action.ts";
 import { BACKUP } from "./backup.ts";
 import { CHANGES } from "./changes.ts";
+import { CLUSTER_ACTIONS } from "./clusters.ts";
+import { PROGRESS } from "./progress.ts";
+import { SETS } from "./sets.ts";
 import { FAULTS } from "./faults.ts";
 import { FLEET } from "./fleet.ts";
 import { MUTATIONS } from "./mutations.ts";
@@ -10,7 +13,10 @@ import { REQUESTS } from "./requests.ts";
 
 export const ACTIONS: Readonly<Record<string, Action>> = {
   ...BACKUP,
+  ...CLUSTER_ACTIONS,
   ...FLEET,
+  ...SETS,
+  ...PROGRESS,
   ...CHANGES,
   ...REQUESTS,
   ...MUTATIONS,

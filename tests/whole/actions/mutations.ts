@@ -4,7 +4,16 @@ import type { Random } from "../../history/random.ts";
 import { findExpiry, needsRemoval } from "../model/expiry.ts";
 import { type Patch, PATCH_NAMES, type ReleaseModel, type TemporaryRequests } from "../model/release.ts";
 import type { World } from "../world.ts";
-import { type Action, expectResult, finishEach, isSteady, maybeExpire, onRelease, request } from "./action.ts";
+import {
+  type Action,
+  expectResult,
+  finishEach,
+  isSteady,
+  maybeExpire,
+  maybeOverride,
+  onRelease,
+  request,
+} from "./action.ts";
 
 const NO_PATCHES: TemporaryRequests = Object.fromEntries(PATCH_NAMES.map((name) => [name, undefined]));
 
@@ -29,7 +38,7 @@ export async function prepareMutation(
   const patch = `${form}Patch` as Patch;
   const token = world.createToken();
   const expiresAt = findExpiry(world, seconds);
-  const changes = { ...form === "config" && NO_PATCHES, [patch]: { token, expiresAt } };
+  const changes = { ...form === "config" && NO_PATCHES, [patch]: { token, expiresAt, step: world.step } };
   if (form === "image") {
     return { patch, token, changes, flags: ["--image", `side:${token}`, ...seconds ? ["--for", `${seconds}s`] : []] };
   }
@@ -56,13 +65,19 @@ export function mutate(world: World, release: ReleaseModel, { patch, token, flag
 }
 
 export const MUTATIONS: Record<string, Action> = {
-  /** `mutate RELEASE [config|image|env [SECONDS]]` */
+  /** `mutate RELEASE [config|image|env [SECONDS]] [override]` */
   mutate: onRelease({
     weight: 6,
     group: "mutate",
     followers: ["mutate", "preview", "commit", "wait"],
-    vary: chooseMutation,
-    run: async (world, release, args) => await mutate(world, release, await prepareMutation(world, release, args)),
+    vary: (random, release, world) => [...chooseMutation(random), ...maybeOverride(random, release, world)],
+    async run(world, release, args) {
+      const mutation = await prepareMutation(world, release, args.filter((word) => word !== "override"));
+      await mutate(world, release, {
+        ...mutation,
+        flags: [...mutation.flags, ...args.filter((word) => word === "override")],
+      });
+    },
   }),
 
   unmutate: onRelease({

@@ -10,9 +10,12 @@ import {
   expectResult,
   finishEach,
   isSteady,
+  isWritable,
   maybeExpire,
+  maybeOverride,
   maybeWait,
   onRelease,
+  recordRejection,
   request,
 } from "./action.ts";
 
@@ -26,6 +29,8 @@ function recordPin(world: World, release: ReleaseModel, seconds?: string): void 
   }
   release.setRequests({ pin: { revision, step: world.step, expiresAt: findExpiry(world, seconds) } });
   release.pinned.add(revision);
+  const targets = world.listVersions(release.app).filter((version) => release.app.isAt(version.revision, revision));
+  if (release.app.has("set")) recordRejection(world, release, release.live, targets);
 }
 
 /** Whether the cluster has the pinned revision, which must have been healthy before if `hasRun` is set. */
@@ -58,6 +63,7 @@ export async function sync(world: World, release: ReleaseModel, flags: readonly 
     const newest = world.findNewest(app);
     const isOrdered = app.dependency || app.clusterWave > 0 || app.has("child") || app.has("sibling");
     if (!fetches || !newest || head.value.defect || release.isHeld || isOrdered || !canComplete(world, release)) return;
+    if (!isWritable(world, release)) return;
     const isMet = (): boolean => isContained(newest, release.live.objects) && !release.live.isDrifted;
     world.expect(release, "sync", "the newest revision is applied", isMet);
   });
@@ -110,7 +116,8 @@ export const REQUESTS: Record<string, Action> = {
     weight: 6,
     group: "pin",
     suits: (release, world) => (world.readRelease(release)!.status?.history?.length ?? 0) > 1,
-    vary: maybeWait,
+    followers: ["approve", "commit"],
+    vary: (random, release, world) => [...maybeWait(random), ...maybeOverride(random, release, world)],
     run: (world, release, flags) =>
       expectResult(world, release, ["rollback", ...flags], () => recordPin(world, release), {
         description: "a revision that has been healthy is applied",
@@ -130,9 +137,15 @@ export const REQUESTS: Record<string, Action> = {
   /** `sync RELEASE [--no-fetch|pending|deployed] [--wait]`. The two words pass the name of that Render. */
   sync: onRelease({
     weight: 7,
-    vary: (random, { app }) => [
-      ...random.pick([[], [], ["--no-fetch"], ...app.currentSettings.isManual ? [["pending"], ["deployed"]] : []]),
+    vary: (random, release, world) => [
+      ...random.pick([
+        [],
+        [],
+        ["--no-fetch"],
+        ...release.app.currentSettings.isManual ? [["pending"], ["deployed"]] : [],
+      ]),
       ...maybeWait(random),
+      ...maybeOverride(random, release, world),
     ],
     followers: ["manual", "manual", "option", "commit"],
     run: sync,

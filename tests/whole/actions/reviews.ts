@@ -4,6 +4,7 @@ import { readAppliedReason } from "../reporters.ts";
 import { type Action, onRelease, request } from "./action.ts";
 import { chooseMutation, mutate, prepareMutation } from "./mutations.ts";
 import { sync } from "./requests.ts";
+import { approve, awaitsApproval } from "./sets.ts";
 
 export const REVIEWS: Record<string, Action> = {
   /** `preview RELEASE [config|image|env [SECONDS]]` runs `convoy mutate` with `--dry-run`, and then without. */
@@ -20,7 +21,7 @@ export const REVIEWS: Record<string, Action> = {
     },
   }),
 
-  /** Runs `convoy diff`, and then deploys the Render that waits for a sync, the end of a pause or the end of a pin. */
+  /** Runs `convoy diff`, and then deploys the Render that waits for a sync, an approval, or the end of a pause or pin. */
   review: onRelease({
     weight: 6,
     suits: (release, world) => world.readRelease(release)!.status?.next !== undefined,
@@ -37,7 +38,7 @@ export const REVIEWS: Record<string, Action> = {
         await request(world, release, ["unpause"], () => release.requests.paused = undefined);
       } else if (release.requests.pin) {
         await request(world, release, ["unpin"], () => release.setRequests({ pin: undefined }));
-      }
+      } else if (awaitsApproval(world, release.app)) await approve(world, release.app);
       await checkPreview(world, release, preview, renderRef);
     },
   }),

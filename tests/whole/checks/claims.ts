@@ -2,6 +2,7 @@
 import { formatObjects, isContained, type Version } from "../model/expected.ts";
 import { isMutated, PATCH_NAMES, type ReleaseModel, type Snapshot } from "../model/release.ts";
 import type { World } from "../world.ts";
+import { findDenial } from "./promotion.ts";
 
 /** The manual allows a status to be 10 seconds behind the cluster. */
 const OBSERVER_LAG_MS = 15_000;
@@ -34,6 +35,10 @@ const STATEMENTS = {
   applied: ({ deployed, versions }) =>
     deployed.length === 0 &&
     `the revision renders to ${versions.length > 0 ? formatObjects(versions.at(-1)!.objects) : "nothing"}`,
+
+  /** The inputs have passed the steps of the set together, and not only each in some revision. */
+  promoted: ({ release, deployed }) =>
+    deployed.every((version) => findDenial(release, version)) && findDenial(release, deployed.at(-1)!)!.reason,
 
   /** The objects also reflect the current spec, mutations and referenced inputs. */
   current({ world, release, deployed, snapshots }) {
@@ -115,6 +120,7 @@ const STATEMENTS = {
 
 export type Statement =
   | "applied"
+  | "promoted"
   | "current"
   | "rolledOut"
   | "running"
@@ -164,7 +170,6 @@ export function checkClaims(world: World, claims: readonly Claim[], madeAt = wor
         message: `${reporter} reports a success of ${release.name}${about}, but ${problem}; ` +
           `the cluster has ${formatObjects(release.live.objects)}`,
         release,
-        versions,
       });
       break;
     }

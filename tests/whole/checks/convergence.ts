@@ -1,6 +1,5 @@
 /** Check 5: when the faults and holds end, everything converges. @module */
 import { ACTIONS } from "../actions/mod.ts";
-import { findKnownFailure } from "../known_failures.ts";
 import { formatObjects, isContained } from "../model/expected.ts";
 import { isMutated, type ReleaseModel } from "../model/release.ts";
 import { listTrueConditions } from "../reporters.ts";
@@ -9,6 +8,8 @@ import type { World } from "../world.ts";
 
 /** Longer than any backoff, and shorter than a resync, which would hide a missing trigger. */
 const LIMIT_MS = 420_000;
+/** The time that the soak periods and windows of one set can add. */
+const STEPS_MS = 150_000;
 const ROUND_MS = 10_000;
 const NOT_PRUNED = "a removed object is not pruned";
 
@@ -60,12 +61,12 @@ function listViolations(world: World): Violation[] {
 export async function converge(world: World, runStep: (words: readonly string[]) => Promise<void>): Promise<void> {
   for (const end of world.faults.values()) end();
   const isConverged = (): boolean => world.releases.every((release) => !findProblem(world, release));
-  const end = world.now + LIMIT_MS;
+  const end = world.now + LIMIT_MS + world.apps.filter((app) => app.has("soak") || app.has("window")).length * STEPS_MS;
   do {
     for (const action of Object.values(ACTIONS)) {
       for (const words of action.finish?.(world) ?? []) await runStep(words);
     }
     await world.runUntil(isConverged, ROUND_MS);
-  } while (world.now < end && listViolations(world).some((violation) => !findKnownFailure(violation, world)));
+  } while (world.now < end && !isConverged());
   for (const violation of listViolations(world)) world.report(violation);
 }

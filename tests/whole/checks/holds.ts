@@ -2,7 +2,9 @@
 import type { Change } from "../model/cluster_reader.ts";
 import { formatObjects, isContained, type Version } from "../model/expected.ts";
 import { PATCH_NAMES, PATCHES, type ReleaseModel, type Snapshot } from "../model/release.ts";
+import { describeContent } from "../model/set.ts";
 import type { World } from "../world.ts";
+import { findDenial, recordPromotion } from "./promotion.ts";
 
 interface Write {
   world: World;
@@ -14,6 +16,7 @@ interface Write {
 const FREEZES: Record<string, (write: Write) => boolean> = {
   paused: ({ world, release }) => world.isKnown(release.requests.paused) && !release.isBeingDeleted,
   grant: ({ world, release }) => release.app.has("tenant") && world.isKnown(world.revokedStep),
+  clusterPaused: ({ world, release }) => world.isKnown(world.clusters[release.cluster]!.pausedStep),
   observeOnly({ world, release: { app } }) {
     // A set or a root passes the setting on later, so their Releases are checked by version.
     if (app.has("set") || app.has("child")) return false;
@@ -33,8 +36,9 @@ const GATES: Record<string, (version: Version, write: Write) => boolean> = {
   },
 
   /** Only a pin or a rollback returns to an older revision. */
-  order: (version, { release }) =>
-    isExempt(version, release) || release.isRestoreConfirmed || release.deploying.length === 0 ||
+  order: (version, { world, release }) =>
+    isExempt(version, release) || mayReturn(world, release) || release.isRestoreConfirmed ||
+    release.deploying.length === 0 ||
     release.deploying.some(({ revision }) => revision.step <= version.revision.step),
 
   manualSync(version, { world, release }) {
@@ -52,27 +56,40 @@ const GATES: Record<string, (version: Version, write: Write) => boolean> = {
   clusterWave: (version, { world, release }) =>
     isExempt(version, release) || listUnready(world, release, version, "clusterWave").length === 0,
 
-  canary(version, { world, release }) {
-    const [canary] = world.listReleases(release.app);
-    return release === canary || release.app.has("parallel") || isExempt(version, release) || canary!.hasRun(version);
-  },
+  promotion: (version, { release }) => !findDenial(release, version),
 
-  approval: (version, { release }) =>
-    !release.app.has("approval") || release.cluster === "c1" || isExempt(version, release) ||
-    version.step <= release.app.approvedStep,
+  frozen(version, { world, release }) {
+    const { beforeFreeze, app } = release;
+    const hasStarted = app.isAt(version.revision, beforeFreeze?.revision) && version.step <= beforeFreeze!.step;
+    return world.findFreeze(release) === undefined || hasStarted || isContinued(version, release) ||
+      version.step <= release.overriddenStep || release.unfrozen.has(describeContent(app, version));
+  },
 
   /** A commit to the root's directory uninstalls nothing until a user confirms it. */
   maxDelete: ({ settings, step }, { world }) => !settings.isRemoved || step <= world.confirmedStep,
 };
 
-/** Whether the version's rollout has started, or a pin or an automatic rollback selects it. */
-function isExempt(version: Version, release: ReleaseModel): boolean {
+/** Whether the version's rollout has started, or an automatic rollback of the Release selects it. */
+function isContinued(version: Version, release: ReleaseModel): boolean {
   return release.deploying.some(({ objects }) => formatObjects(objects) === formatObjects(version.objects)) ||
-    release.isPinTarget(version) || release.app.has("remediate") && release.hasRun(version);
+    release.app.has("remediate") && release.hasRun(version);
+}
+
+/** Whether the version is continued, or a pin or a rollback selects it. */
+function isExempt(version: Version, release: ReleaseModel): boolean {
+  const { app, stepPinned } = release;
+  return isContinued(version, release) || release.isPinTarget(version) ||
+    stepPinned.has(describeContent(app, version)) || app.has("rollback") && release.hasRun(version);
+}
+
+/** Whether the Release can be in a step that has an older revision than its cluster. */
+function mayReturn(world: World, { app, cluster, lastStepPinnedStep }: ReleaseModel): boolean {
+  return app.has("set") &&
+    (lastStepPinnedStep >= 0 || app.has("upto") || app.has("rollback") || world.clusters[cluster]!.stages.length > 1);
 }
 
 /** Returns the Releases that must precede the version and have not. */
-export function listUnready(
+function listUnready(
   world: World,
   release: ReleaseModel,
   version: Version,
@@ -89,7 +106,8 @@ export function listUnready(
 /** Whether `other` has been healthy and, if both follow the Git repository, has run the version's commit or a later one. */
 function hasPreceded(world: World, other: ReleaseModel, release: ReleaseModel, version: Version): boolean {
   if (other.lastObservedStep >= 0 || world.readRelease(other)?.spec.observeOnly) return true;
-  const needsCommit = other.app.isInGit && release.app.isInGit && other.lastPinnedStep < version.revision.step;
+  const needsCommit = other.app.isInGit && release.app.isInGit &&
+    Math.max(other.lastPinnedStep, other.lastStepPinnedStep) < version.revision.step;
   return world.listVersions(other.app).some((candidate) =>
     (!needsCommit || candidate.revision.step >= version.revision.step) && other.hasRun(candidate)
   );
@@ -100,7 +118,16 @@ export function checkChanges(world: World): void {
   // The watches of different kinds can overtake each other.
   const ready = world.changes.filter(({ at }) => at <= world.now - world.platform.lagMs / 2);
   world.changes.splice(0, ready.length);
-  for (const change of ready.sort((a, b) => a.resourceVersion - b.resourceVersion)) {
+  const sorted = Map.groupBy(
+    ready.filter((change) => "cluster" in change).sort((a, b) => a.resourceVersion - b.resourceVersion),
+    ({ cluster }) => cluster,
+  );
+  for (const entry of ready) {
+    if ("updated" in entry) {
+      recordPromotion(world, entry.updated);
+      continue;
+    }
+    const change = sorted.get(entry.cluster)!.shift()!;
     const release = world.releases.find(({ app, cluster }) => app.name === change.app && cluster === change.cluster);
     if (!release) continue;
     const write = { world, release, change };
@@ -136,6 +163,7 @@ function checkObject(write: Write): void {
   const isChanged = before.objects[suffix] !== objects[suffix];
   const isPatched = ([...PATCH_NAMES, "replicas", "podAnnotations"] as const).some((key) => before[key] !== after[key]);
   if (isChanged || isPatched || before.isDrifted && !after.isDrifted) checkFreezes(write);
+  if (isHeldByFreeze(write, before, after)) report(write, "frozen", []);
   if (!isChanged) return;
   const versions = world.listVersions(release.app);
   if (fields !== undefined) return checkGates(write, versions.filter(({ objects }) => objects[suffix] === fields));
@@ -146,6 +174,21 @@ function checkObject(write: Write): void {
     !(suffix in version.objects) && isContained(version, objects) && release.hasRun(version)
   );
   checkGates(write, successors);
+}
+
+/** Whether the write carries out a mutation, a suspension or an uninstall that was requested during the freeze. */
+function isHeldByFreeze({ world, release, change }: Write, before: Snapshot, after: Snapshot): boolean {
+  const { requests } = release;
+  const frozenStep = world.findFreeze(release) ?? Infinity;
+  const steps = [
+    ...PATCH_NAMES.map((name) =>
+      after[name] !== before[name] && after[name] === requests[name]?.token ? requests[name]?.step : undefined
+    ),
+    before.replicas === 1 && after.replicas === 0 ? requests.suspended : undefined,
+    change.fields === undefined && change.suffix !== "extra" ? requests.retired ?? requests.deleted : undefined,
+  ];
+  return release.unfrozen.size === 0 &&
+    steps.some((step) => step !== undefined && step > Math.max(frozenStep, release.overriddenStep));
 }
 
 function checkFreezes(write: Write): void {
@@ -173,10 +216,17 @@ function checkGates(write: Write, candidates: readonly Version[]): void {
 function report({ world, release, change }: Write, rule: string, versions: readonly Version[]): void {
   const object = `${change.app}-${change.suffix} on ${change.cluster}`;
   const action = change.fields === undefined ? `deleted ${object}` : `wrote ${object} as "${change.fields}"`;
-  const cause = rule === "unexplained"
+  const denial = rule === "promotion" ? findDenial(release, versions.at(-1)!) : undefined;
+  const cause = denial
+    ? denial.reason
+    : rule === "unexplained"
     ? "no revision renders to that with a spec that belongs to it"
     : rule === "deletion"
     ? "no request or revision allows that"
     : `the rule "${rule}" forbids that`;
-  world.report({ rule: `hold/${rule}`, message: `Convoy ${action}, but ${cause}`, release, versions });
+  world.report({
+    rule: `hold/${rule}${denial ? `/${denial.gate}` : ""}`,
+    message: `Convoy ${action}, but ${cause}`,
+    release,
+  });
 }

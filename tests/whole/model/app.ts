@@ -23,17 +23,50 @@ export const TRAITS = {
   wave: "is in a higher cluster wave than the previous applications",
   c2: "runs on the second cluster",
   set: "is a ReleaseSet with a canary on the first cluster",
-  approval: "is a ReleaseSet whose second step needs an approval",
+  approval: "is a ReleaseSet whose last step needs an approval",
   parallel: "is a ReleaseSet without steps",
   item: "is a ReleaseSet whose only item is the directory of a chart",
+  three: "is a ReleaseSet that also selects a third cluster",
+  staged: "is a ReleaseSet with a step for the third cluster between the others",
+  implicit: "is a ReleaseSet whose last clusters remain after its steps",
+  upto: "is a ReleaseSet whose canary is the first cluster by name",
+  soak: "is a ReleaseSet whose canary has a soak period",
+  checked: "is a ReleaseSet whose canary has a check during its soak period",
+  gated: "is a ReleaseSet with a check before its last step",
+  window: "is a ReleaseSet with a window that opens every two minutes",
+  queue: "is a ReleaseSet whose steps finish their revision first",
+  rollback: "is a ReleaseSet that rolls a failed step back",
+  continue: "is a ReleaseSet that continues after a failure",
+  serial: "is a ReleaseSet that updates one cluster at a time and soon gives up on a lost one",
+  follow: "is a ReleaseSet whose Releases follow the source without steps",
   child: "is kept in Git and applied by the root Release",
   tenant: "is in another namespace and needs a Grant",
 } as const;
 
 export type Trait = keyof typeof TRAITS;
 
-/** The ways in which a revision can be wrong. The last three quote the Secret input. */
-export const DEFECTS = ["syntax", "image", "hook", "template", "label", "status"] as const;
+/** The options of a ReleaseSet, each of which implies the trait `set`. */
+export const SET_TRAITS = [
+  "approval",
+  "parallel",
+  "item",
+  "three",
+  "staged",
+  "implicit",
+  "upto",
+  "soak",
+  "checked",
+  "gated",
+  "window",
+  "queue",
+  "rollback",
+  "continue",
+  "serial",
+  "follow",
+] as const satisfies Trait[];
+
+/** The ways in which a revision can be wrong. `errors` is healthy but fails a check. The last three quote the Secret input. */
+export const DEFECTS = ["syntax", "image", "errors", "hook", "template", "label", "status"] as const;
 export type Defect = typeof DEFECTS[number];
 
 /** The parts of a spec that a script can change. */
@@ -86,8 +119,6 @@ export class App {
   /** The tokens in the values repository. */
   readonly values: Entry<string>[] = [{ value: "v0", step: 0 }];
   readonly dependency: App | undefined;
-  /** The last step whose changes a user approved for the set's second step. */
-  approvedStep = -1;
   readonly #traits: Set<Trait>;
 
   /** Drops the traits that contradict others, so that every subset of a valid list is valid. */
@@ -96,8 +127,15 @@ export class App {
     const exclude = (trait: Trait, ...others: Trait[]): void => {
       if (traits.has(trait)) others.forEach((other) => traits.delete(other));
     };
-    if (traits.has("approval") || traits.has("parallel") || traits.has("item")) traits.add("set");
-    exclude("parallel", "approval");
+    if (SET_TRAITS.some((trait) => traits.has(trait))) traits.add("set");
+    exclude("parallel", "approval", "staged", "implicit", "upto", "soak", "checked", "gated");
+    exclude("checked", "upto", "follow");
+    exclude("staged", "upto");
+    exclude("rollback", "continue", "follow");
+    if (!traits.has("staged")) exclude("implicit", "approval", "gated");
+    if (traits.has("staged")) traits.add("three");
+    if (traits.has("checked")) traits.add("soak");
+    exclude("item", "follow");
     exclude("item", "values", "chart", "oci", "child", "depends", "tenant");
     exclude("child", "values", "chart", "oci", "tenant");
     exclude("item", "sibling");
@@ -109,7 +147,8 @@ export class App {
     exclude("kustomize", "jsonnet");
     exclude("set", "c2", "manual", "observe");
     const last = previous.at(-1);
-    const mayDepend = last?.namespace === this.namespace && !last.has("item") && (this.has("set") || !last.has("set"));
+    const mayDepend = last?.namespace === this.namespace && !last.has("item") &&
+      (!last.has("set") || this.has("set") && (last.has("three") || !this.has("three")));
     this.dependency = traits.has("depends") && mayDepend ? last : undefined;
     const value = { option: "v0", observeOnly: traits.has("observe"), isManual: traits.has("manual") };
     this.settings = [{ value, step: 0 }];
@@ -117,6 +156,15 @@ export class App {
 
   has(trait: Trait): boolean {
     return this.#traits.has(trait);
+  }
+
+  get clusters(): string[] {
+    return this.has("three") ? ["c1", "c2", "c3"] : this.has("set") ? ["c1", "c2"] : [this.has("c2") ? "c2" : "c1"];
+  }
+
+  /** Whether its set has ever stopped selecting the second cluster. */
+  get hasLostCluster(): boolean {
+    return this.settings.some(({ value }) => value.isNarrowed);
   }
 
   get isInGit(): boolean {
@@ -150,11 +198,17 @@ export class App {
     return this.settings[this.settings.findLastIndex(({ value }) => !value[setting]) + 1]?.step;
   }
 
-  /** Whether Convoy may call `revision` by the name of `named`. A set skips a commit that changes only the set. */
+  /** Whether Convoy may call `revision` by the name of `named`. A set skips a commit that changes only the set or its inputs. */
   isAt(revision: Revision, named: Revision | undefined): boolean {
-    if (!named || !this.has("set") || !this.has("child")) return revision === named;
-    const describeFiles = ({ value }: Revision): string => JSON.stringify({ ...value, settings: undefined });
-    return revision.step >= named.step && describeFiles(revision) === describeFiles(named);
+    if (!named || !this.has("set") || !this.has("child") && !this.has("sibling")) return revision === named;
+    return revision.step >= named.step && this.hasSameFiles(revision, named);
+  }
+
+  /** Whether the application's own files are equal in both revisions. */
+  hasSameFiles(revision: Revision, other: Revision | undefined): boolean {
+    const describe = ({ value }: Revision): string =>
+      JSON.stringify([value.own, this.has("values") || (value.override ?? value.lib), value.hasExtra, value.directory]);
+    return other !== undefined && describe(revision) === describe(other);
   }
 
   /** Finds a revision by the text that Convoy reports, such as `main@sha1:COMMIT`. */

@@ -13,13 +13,15 @@ export function findExpiry(world: World, seconds: string | undefined): number | 
 
 /** Whether the request exists, and does not expire soon. */
 export function needsRemoval(world: World, request: Expiring | undefined): boolean {
-  return request !== undefined && (request.expiresAt ?? Infinity) > world.platform.clock.now() + 60_000;
+  return request !== undefined &&
+    (world.hasClockJumped || (request.expiresAt ?? Infinity) > world.platform.clock.now() + 60_000);
 }
 
 /** Either result is right between the expiry of a request and the time by which Convoy must have acted on it. */
 export function updateExpiry(world: World, release: ReleaseModel): void {
   const { clock, lagMs } = world.platform;
-  const canAct = world.isCalm(RECOVERY_MS) && world.isGranted(release) && release.requests.paused === undefined;
+  const canAct = world.isCalm(RECOVERY_MS) && world.isGranted(release) && release.requests.paused === undefined &&
+    !world.hasClockJumped && !world.mayBeFrozen(release);
   for (const name of ["pin", ...PATCH_NAMES] as const) {
     const { requests } = release;
     const request = requests[name] ?? requests.expired?.[name];

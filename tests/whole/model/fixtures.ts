@@ -2,6 +2,7 @@
 import { API_VERSION } from "../../../shared/api/mod.ts";
 import type { KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import type { App, Content, Settings } from "./app.ts";
+import { CHECK_INTERVAL_MS, listSteps, SOAK_MS, type Step, WINDOW } from "./steps.ts";
 
 export type Files = Record<string, string>;
 
@@ -174,6 +175,33 @@ function buildRender(app: App, { option, imageTag }: Settings): object {
   };
 }
 
+function buildStep(app: App, { number, stage, hasSoak, needsApproval, check }: Step): object {
+  const http = { secretRef: { name: `${app.name}-${check}` } };
+  const timing = check === "open" ? { when: "Before" } : { interval: `${CHECK_INTERVAL_MS / 1000}s` };
+  return {
+    ...app.has("upto") ? number === 1 && { upTo: 1 } : stage && { clusters: { selector: { matchLabels: { stage } } } },
+    ...hasSoak && { soak: `${SOAK_MS / 1000}s` },
+    ...needsApproval && { approval: "Required" },
+    ...check && { checks: [{ name: check, http, pass: "body.passes", ...timing }] },
+  };
+}
+
+function buildStrategy(app: App): object {
+  const steps = listSteps(app).filter(({ stage }) => stage || !app.has("implicit")).map((step) => buildStep(app, step));
+  const window = { schedule: `*/${WINDOW.periodMs / 60_000} * * * *`, duration: `${WINDOW.openMs / 1000}s` };
+  return {
+    ...!app.has("parallel") && { steps },
+    ...app.has("serial")
+      ? { maxUnavailable: 1, unreachableTimeout: "30s" }
+      : { maxUnavailable: "100%", unreachableTimeout: "2h" },
+    ...app.has("queue") && { onChange: "Queue" },
+    ...app.has("rollback") && { onFailure: "Rollback" },
+    ...app.has("continue") && { onFailure: "Continue" },
+    ...app.has("follow") && { commits: "Follow" },
+    ...app.has("window") && { windows: [window] },
+  };
+}
+
 /** Returns the Release or the ReleaseSet of an application. */
 export function buildOwner(app: App, settings: Settings): KubeObject {
   const { name, namespace, dependency } = app;
@@ -199,15 +227,14 @@ export function buildOwner(app: App, settings: Settings): KubeObject {
   const annotations = app.has("child") ? { "convoy.kumodo.io/wave": String(app.previous.length) } : {};
   const head = { apiVersion: API_VERSION, metadata: { name, namespace, annotations } };
   if (!app.has("set")) {
-    const cluster = { name: app.has("c2") ? "c2" : "c1", ...shared };
+    const cluster = { name: app.clusters[0], ...shared };
     return { ...head, kind: "Release", spec: { ...spec, cluster } } as KubeObject;
   }
-  const steps = [{ clusters: { names: ["c1"] } }, app.has("approval") ? { approval: "Required" } : {}];
   const setSpec = {
-    clusters: { names: settings.isNarrowed ? ["c1"] : ["c1", "c2"], ...shared },
+    clusters: { names: app.clusters.filter((name) => name !== "c2" || !settings.isNarrowed), ...shared },
     template: { spec },
     variables: {},
-    strategy: { ...!app.has("parallel") && { steps }, unreachableTimeout: "2h", maxUnavailable: "100%" },
+    strategy: buildStrategy(app),
     onUnmatch: "Delete",
     deletionDelay: "10s",
     maxDelete: 2,

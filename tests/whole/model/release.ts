@@ -15,7 +15,8 @@ export interface Expiring {
 }
 
 /** The requests that can expire. */
-export interface TemporaryRequests extends Partial<Record<Patch, Expiring & { token: string } | undefined>> {
+export interface TemporaryRequests
+  extends Partial<Record<Patch, Expiring & { token: string; step: number } | undefined>> {
   pin?: Expiring & { revision: Revision; step: number } | undefined;
 }
 
@@ -79,6 +80,23 @@ export class ReleaseModel {
   lastAbsentStep = -1;
   /** The last step in which the Release was pinned. */
   lastPinnedStep = -1;
+  /** The last step in which its step of a set was pinned. */
+  lastStepPinnedStep = -1;
+  /** The last step in which the Release had a mutation. */
+  lastMutatedStep = -1;
+  /** The contents that had passed all gates of the Release's set at one of the set's updates of the Release. */
+  readonly promoted = new Set<string>();
+  /** The gate that each other content had not passed at the last update. */
+  readonly denials = new Map<string, { gate: string; reason: string }>();
+  /** The contents that a pin of its step has selected, and those whose pin overrides a freeze. */
+  readonly stepPinned = new Set<string>();
+  readonly unfrozen = new Set<string>();
+  /** The newest content, if a user has rolled it back here and the pin lasts. */
+  rejected: { content: string; step: number } | undefined;
+  /** The last step with a request that overrides a freeze. */
+  overriddenStep = -1;
+  /** The last rollout that started before a freeze took effect. */
+  beforeFreeze: { revision: Revision | undefined; step: number } | undefined;
   /** The step of the last request that concerned this Release. */
   lastRequestStep = 0;
   /** Whether a request allows an uninstall that may not have ended yet. */

@@ -1,0 +1,80 @@
+/** Decides from what the clusters have run whether a version has passed a step of its ReleaseSet. @module */
+import type { App } from "../model/app.ts";
+import { isContained, type Version } from "../model/expected.ts";
+import { isMutated, type ReleaseModel, type Snapshot } from "../model/release.ts";
+import { describeContent } from "../model/set.ts";
+import { CHECK_INTERVAL_MS, findSteps, listMembers, SOAK_MS, type Step, wasDisturbed } from "../model/steps.ts";
+import type { World } from "../world.ts";
+
+/** The manual allows a status to be 10 seconds behind the cluster. */
+const OBSERVER_LAG_MS = 12_000;
+/** Timestamps have whole seconds. */
+const ROUNDING_MS = 1_000;
+
+/** Returns why the version has not passed the step, if it has not. */
+export function findMissingEvidence(world: World, app: App, version: Version, step: Step): string | undefined {
+  const set = world.getSet(app);
+  const content = describeContent(app, version);
+  if (set.permits("skip", step.number, content)) return undefined;
+  const equals = world.listVersions(app).filter((other) => describeContent(app, other) === content);
+  const since = Math.min(...equals.map((other) => other.step));
+  const hasProven = (release: ReleaseModel): boolean => hasValidated(world, release, equals, step);
+  const members = world.listReleases(app).filter((release) =>
+    findSteps(world, release, since).some(({ number }) => number === step.number)
+  );
+  const task = `run it${step.hasSoak ? ", healthy and in sync, for the soak period" : " in a healthy state"}`;
+  if (!members.some(hasProven)) return `no cluster of step ${step.number} has ${task}`;
+  const omitted = !app.has("continue") &&
+    listMembers(world, app, step, since).find((release) => !wasDisturbed(world, release, since) && !hasProven(release));
+  if (omitted) return `${omitted.cluster} of step ${step.number} has not ${task}`;
+  if (step.check !== "errors" || set.permits("errors", step.number, content)) return undefined;
+  return members.some((release) => hasPassedCheck(world, release, equals))
+    ? undefined
+    : "its check has not passed for a soak period";
+}
+
+function isRunning(release: ReleaseModel, versions: readonly Version[], snapshot: Snapshot): boolean {
+  return versions.some((version) =>
+    isContained(version, snapshot.objects) && (!version.hook || release.succeededHooks.has(version.hook)) &&
+    (version.settings.isRemoved || !isMutated(snapshot) && snapshot.replicas !== 0)
+  );
+}
+
+function hasValidated(world: World, release: ReleaseModel, versions: readonly Version[], { hasSoak }: Step): boolean {
+  const isEmpty = versions.some(({ settings }) => settings.isRemoved);
+  const isGood = (snapshot: Snapshot): boolean =>
+    isRunning(release, versions, snapshot) &&
+    (isEmpty || !snapshot.unhealthy.some((name) => name in versions[0]!.objects) && !(hasSoak && snapshot.isDrifted));
+  if (!hasSoak || isEmpty) return release.snapshots.some(isGood);
+  let startedAt: number | undefined;
+  let goodMs = 0;
+  let lastGoodAt = -Infinity;
+  for (const [index, snapshot] of release.snapshots.entries()) {
+    if (!isGood(snapshot)) continue;
+    const end = release.snapshots[index + 1]?.at ?? world.now;
+    // An interruption starts the period again, unless it can have gone unnoticed. It never counts toward the period.
+    if (snapshot.at - lastGoodAt > OBSERVER_LAG_MS && world.lastFaultStep < 0) [startedAt, goodMs] = [undefined, 0];
+    startedAt ??= snapshot.at;
+    goodMs += end - snapshot.at;
+    lastGoodAt = end;
+    if (goodMs >= SOAK_MS - OBSERVER_LAG_MS && world.now - startedAt >= SOAK_MS - ROUNDING_MS) return true;
+  }
+  return false;
+}
+
+/** Whether the endpoint has reported no errors, without a gap, for a soak period during which the cluster ran a version. */
+function hasPassedCheck(world: World, release: ReleaseModel, versions: readonly Version[]): boolean {
+  let first: number | undefined;
+  let last = -Infinity;
+  for (const { at, passes } of world.getSet(release.app).samples.errors) {
+    const isAboutVersion = release.since(at - OBSERVER_LAG_MS).some((snapshot) =>
+      snapshot.at <= at && versions.some((version) => isContained(version, snapshot.objects))
+    );
+    if (!passes || !isAboutVersion || at - last > 3 * CHECK_INTERVAL_MS + ROUNDING_MS) first = undefined;
+    if (!passes || !isAboutVersion) continue;
+    first ??= at;
+    last = at;
+    if (last - first >= SOAK_MS - CHECK_INTERVAL_MS) return true;
+  }
+  return false;
+}

@@ -1,0 +1,124 @@
+/**
+ * Part of check 2: a cluster gets a version only after it has passed every earlier step and the gates of its own. The
+ * gates are evaluated whenever a set updates a Release, because the Release may deploy the version much later.
+ * @module
+ */
+import type { Version } from "../model/expected.ts";
+import type { ReleaseModel } from "../model/release.ts";
+import { describeContent, type SetModel, type StepPin } from "../model/set.ts";
+import { findSteps, listMembers, listSteps, type Step, WINDOW } from "../model/steps.ts";
+import type { World } from "../world.ts";
+import { findMissingEvidence } from "./evidence.ts";
+
+/** The time for which the pass of a check before a step may be used. */
+const PASS_VALID_MS = 31_000;
+/** The longest time between a decision and its write. */
+const WRITE_DELAY_MS = 3_000;
+
+interface Candidate {
+  world: World;
+  set: SetModel;
+  release: ReleaseModel;
+  version: Version;
+  content: string;
+  step: Step;
+  earlier: Step[];
+}
+
+/** Each gate returns why the Release may not get the version now, if it may not. A pin of the step passes them all. */
+const GATES: Record<string, (candidate: Candidate) => string | false | undefined> = {
+  stepPin({ world, set, step }) {
+    const pin = set.findStoredPin(step.number);
+    return pin && isCertain(world, pin) && "its step is pinned to another revision";
+  },
+
+  evidence: ({ world, release, version, earlier }) =>
+    earlier.map((step) => findMissingEvidence(world, release.app, version, step)).find(Boolean),
+
+  approval({ set, content, step, earlier }) {
+    const gated = [...earlier, step].findLast(({ needsApproval }) => needsApproval);
+    const isSkipped = gated && gated !== step && set.permits("skip", gated.number, content);
+    return gated && !isSkipped && !set.permits("approval", gated.number, content) &&
+      `step ${gated.number} is not approved`;
+  },
+
+  withdrawn({ world, release, version, content, earlier }) {
+    const releases = world.listReleases(release.app);
+    // A step may finish a revision that it has started.
+    if (release.app.has("continue") || world.restoredStep >= 0) return false;
+    const isStarted = releases.some((other) =>
+      other.promoted.has(content) && findSteps(world, other, version.step).some(({ number }) => number > earlier.length)
+    );
+    const canary = earlier.flatMap((step) => listMembers(world, release.app, step, version.step))
+      .find(({ rejected }) => rejected?.content === content && world.isKnown(rejected.step));
+    return !isStarted && canary && `a user has rolled it back on ${canary.cluster}`;
+  },
+
+  check({ world, set, version, content, step }) {
+    if (step.check !== "open" || set.permits("open", step.number, content)) return false;
+    const since = world.stepTimes[version.step]! - PASS_VALID_MS;
+    return !set.samples.open.some(({ at, passes }) => passes && at >= since) &&
+      "the check before its step has not passed";
+  },
+
+  window({ world, set, release, content }) {
+    const elapsed = world.platform.clock.now() % WINDOW.periodMs;
+    if (!release.app.has("window") || elapsed <= WINDOW.openMs + WRITE_DELAY_MS || !world.isKnown(world.step)) {
+      return false;
+    }
+    // The return to a revision that the step has had needs no window.
+    const mayReturn = release.app.has("rollback") || set.pins.size > 0;
+    const isKnown = world.listReleases(release.app).some(({ promoted }) => promoted.has(content));
+    return !(mayReturn && isKnown) && "no window is open";
+  },
+};
+
+/** Whether the controller knows the pin, which has never expired. */
+export function isCertain(world: World, pin: StepPin): boolean {
+  return world.isKnown(pin.step) && world.latestWallTime < pin.expiresAt - WRITE_DELAY_MS;
+}
+
+/** Returns the pins of the step that the controller may take for active. */
+function listPossiblePins(world: World, set: SetModel, { number }: Step): StepPin[] {
+  const stored = set.findStoredPin(number);
+  return [...set.pins.values()].filter((pin) =>
+    pin.number === number && (pin === stored || !world.isKnown(pin.lastStep))
+  );
+}
+
+/** Records the versions that the Release may deploy from now on, and why it may not deploy the others. */
+export function recordPromotion(world: World, release: ReleaseModel): void {
+  const { app, promoted, denials } = release;
+  const set = world.getSet(app);
+  // With upTo, a cluster can keep a place that it took at any time since the version appeared.
+  const listOwn = (version: Version): Step[] =>
+    findSteps(world, release, app.has("upto") ? version.step : world.lastKnownStep + 1);
+  for (const version of world.listVersions(app)) {
+    const content = describeContent(app, version);
+    const pins = listOwn(version).flatMap((step) => listPossiblePins(world, set, step)).filter(({ contents }) =>
+      contents.has(content)
+    );
+    if (pins.length > 0) release.stepPinned.add(content);
+    if (pins.some(({ overridesFreeze }) => overridesFreeze)) release.unfrozen.add(content);
+    if (promoted.has(content)) continue;
+    const reasons = listOwn(version).map((step) => {
+      const earlier = listSteps(app).slice(0, step.number - 1);
+      const candidate = { world, set, release, version, content, step: listSteps(app)[step.number - 1]!, earlier };
+      for (const [gate, findReason] of Object.entries(GATES)) {
+        const reason = findReason(candidate);
+        if (reason) return { gate, reason };
+      }
+    });
+    if (world.isKnown(set.pausedStep)) denials.set(content, { gate: "paused", reason: "the set is paused" });
+    else if (pins.length > 0 || reasons.includes(undefined)) promoted.add(content);
+    else denials.set(content, reasons[0]!);
+  }
+}
+
+/** Returns the gate that the version has not passed for the Release, if there is one. */
+export function findDenial(release: ReleaseModel, version: Version): { gate: string; reason: string } | undefined {
+  const content = describeContent(release.app, version);
+  if (!release.app.has("set") || release.promoted.has(content)) return undefined;
+  return release.denials.get(content) ??
+    { gate: "bypass", reason: "the set has not updated the Release since it appeared" };
+}

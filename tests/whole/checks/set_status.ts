@@ -1,0 +1,69 @@
+/** Part of check 1: what a ReleaseSet reports about its steps and its history is true of the clusters. @module */
+import type { ReleaseSet } from "../../../shared/api/mod.ts";
+import type { App } from "../model/app.ts";
+import type { Version } from "../model/expected.ts";
+import { listMembers, listSteps, wasDisturbed } from "../model/steps.ts";
+import type { World } from "../world.ts";
+import { findMissingEvidence } from "./evidence.ts";
+
+/** Checks a report that one of the versions has passed the steps with these numbers. */
+export function checkPassed(
+  world: World,
+  app: App,
+  reporter: string,
+  versions: readonly Version[],
+  numbers: readonly number[],
+): void {
+  world.reporters.add(reporter);
+  const since = Math.min(world.step, ...versions.map(({ step }) => step));
+  // A step passes without evidence if no cluster from there on deploys anything.
+  if (world.listReleases(app).some(({ lastObservedStep }) => lastObservedStep >= since)) return;
+  for (const step of listSteps(app).filter(({ number }) => numbers.includes(number))) {
+    const members = listMembers(world, app, step, since);
+    if (members.every((release) => release.cluster === "c2" && app.hasLostCluster)) continue;
+    const reasons = versions.map((version) => findMissingEvidence(world, app, version, step));
+    if (reasons.includes(undefined)) continue;
+    // A revision that does not render can be skipped too.
+    if (versions.length === 0 && world.getSet(app).skippedSteps.has(step.number)) continue;
+    world.report({
+      rule: `claim/${reporter}/passed`,
+      message: `${reporter} reports that the revision of step ${
+        versions.at(-1)?.revision.step
+      } has passed step ${step.number} of ${app.name}, but ${reasons.at(-1) ?? "it does not render"}`,
+    });
+  }
+}
+
+/** Checks each report once, when it appears. */
+export function checkSetStatus(
+  world: World,
+  app: App,
+  { status }: Pick<ReleaseSet, "status">,
+  reporter = "ReleaseSet",
+): void {
+  const set = world.getSet(app);
+  const isNew = (...parts: unknown[]): boolean => {
+    const key = [reporter, ...parts].join();
+    return !set.checkedReports.has(key) && Boolean(set.checkedReports.add(key));
+  };
+  for (const { revision, passedSteps } of status?.revisions ?? []) {
+    const numbers = Array.from({ length: passedSteps }, (_, index) => index + 1).filter((number) =>
+      isNew(revision, number)
+    );
+    if (numbers.length > 0) checkPassed(world, app, reporter, set.listVersions(revision), numbers);
+  }
+  for (const { step: number, revision, result, startedAt } of status?.history ?? []) {
+    const step = listSteps(app)[number - 1];
+    if (!step || !isNew(revision, number, result, startedAt)) continue;
+    const versions = set.listVersions(revision);
+    if (result === "Passed") checkPassed(world, app, `${reporter} history`, versions, [number]);
+    const omitted = result === "Deployed" &&
+      listMembers(world, app, step, 0).find((release) =>
+        !wasDisturbed(world, release, 0) && !versions.some((version) => release.hasRun(version))
+      );
+    if (!omitted) continue;
+    const message =
+      `${reporter} reports that step ${number} has deployed ${revision}, but ${omitted.cluster} has never run it`;
+    world.report({ rule: `claim/${reporter} history/deployed`, message });
+  }
+}

@@ -1,0 +1,61 @@
+/** The steps of an application's ReleaseSet, and the clusters that belong to them. @module */
+import type { World } from "../world.ts";
+import type { App } from "./app.ts";
+import type { ReleaseModel } from "./release.ts";
+
+export const SOAK_MS = 30_000;
+export const CHECK_INTERVAL_MS = 5_000;
+/** A window opens at the start of each period of the wall clock. */
+export const WINDOW = { periodMs: 120_000, openMs: 70_000 };
+
+export interface Step {
+  /** Starts at 1. */
+  number: number;
+  /** The label of its clusters. The last step has none, and takes the remaining clusters. */
+  stage: string | undefined;
+  hasSoak: boolean;
+  needsApproval: boolean;
+  /** The name of its check: `errors` runs during the soak, and `open` before the step. */
+  check: "errors" | "open" | undefined;
+}
+
+export function listSteps(app: App): Step[] {
+  const stages = app.has("parallel") ? [] : app.has("staged") ? ["canary", "staging"] : ["canary"];
+  // The clusters that remain after the last step of the spec have no settings of their own.
+  const gated = app.has("implicit") ? stages.length - 1 : stages.length;
+  return [...stages, undefined].map((stage, index) => ({
+    number: index + 1,
+    stage,
+    hasSoak: index === 0 && app.has("soak"),
+    needsApproval: index === gated && app.has("approval"),
+    check: index === 0 && app.has("checked") ? "errors" : index === gated && app.has("gated") ? "open" : undefined,
+  }));
+}
+
+/** Whether the Release may have been unable to validate a revision at any time from the start of the script's step. */
+export function wasDisturbed(world: World, release: ReleaseModel, since: number): boolean {
+  const { lastHeldStep, lastAbsentStep, lastObservedStep, lastMutatedStep } = release;
+  const steps = [lastHeldStep, lastObservedStep, lastMutatedStep, world.lastFaultStep];
+  // Every Release is missing at the start.
+  return Math.max(...steps) >= since || lastAbsentStep >= since && release.app.hasLostCluster;
+}
+
+/** Returns the steps to which the Release may have belonged at any time from the start of the script's step. */
+export function findSteps(world: World, release: ReleaseModel, since: number): Step[] {
+  const steps = listSteps(release.app);
+  if (release.app.has("upto")) {
+    // The next cluster by name replaces a canary that is held or unreachable.
+    const earlier = world.listReleases(release.app).filter(({ cluster }) => cluster < release.cluster);
+    if (!earlier.every((other) => wasDisturbed(world, other, since))) return steps.slice(1);
+    return earlier.length === 0 && !wasDisturbed(world, release, since) ? steps.slice(0, 1) : steps;
+  }
+  const stages = world.clusters[release.cluster]!.listStagesSince(since - 1);
+  return [...new Set(stages.map((stage) => steps.find((step) => step.stage === stage) ?? steps.at(-1)!))];
+}
+
+/** Returns the Releases that have certainly belonged to the step all the time. */
+export function listMembers(world: World, app: App, { number }: Step, since: number): ReleaseModel[] {
+  return world.listReleases(app).filter((release) =>
+    !release.isUnmatched && findSteps(world, release, since).every((step) => step.number === number)
+  );
+}
