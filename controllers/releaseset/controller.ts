@@ -146,7 +146,8 @@ function addEventHandlers(
       onUpdate(old, repository) {
         const isSame = old.metadata.generation === repository.metadata.generation &&
           old.status?.artifact?.digest === repository.status?.artifact?.digest &&
-          equalJson(old.status?.conditions, repository.status?.conditions);
+          equalJson(old.status?.conditions, repository.status?.conditions) &&
+          equalJson(old.status?.handledSyncRequests, repository.status?.handledSyncRequests);
         if (!isSame) enqueueNamespace(repository);
       },
     }),
@@ -154,7 +155,8 @@ function addEventHandlers(
       informer.addHandler({
         onAdd: enqueueNamespace,
         onUpdate(old, registry) {
-          if (!equalJson(old.status?.artifacts, registry.status?.artifacts)) enqueueNamespace(registry);
+          const [before, after] = [old, registry].map(({ status }) => [status?.artifacts, status?.handledSyncRequests]);
+          if (!equalJson(before, after)) enqueueNamespace(registry);
         },
       })
     ),

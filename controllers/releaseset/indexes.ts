@@ -52,9 +52,9 @@ export function addIndexes(informers: {
   informers.sets.addIndex(BY_LABEL, ({ metadata }) => [`${metadata.namespace ?? ""}/${setLabel(metadata.name)}`]);
 }
 
-/** Lists the Releases that have a set's label. `key` has the format of `owningSetKey`. */
-export function listSetReleases(releases: Informer<Release>, key: string): Release[] {
-  return releases.byIndex(BY_SET, key);
+/** Lists the Releases that have the set's label. */
+export function listMembers(releases: Informer<Release>, { metadata }: ReleaseSet): Release[] {
+  return releases.byIndex(BY_SET, `${metadata.namespace ?? ""}/${setLabel(metadata.name)}`);
 }
 
 /** Lists the Releases that reference the GitRepository with this `namespace/name` key. */

@@ -1,5 +1,5 @@
 /** Reconciles a ReleaseSet: resolves its newest revision, observes its Releases, plans, then writes. @module */
-import { type Cluster, type Release, RELEASE_SETS, type ReleaseSet, SYNC_REQUESTED_AT } from "../../shared/api/mod.ts";
+import { type Cluster, isRetryPending, type Release, RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
 import { nextOpening, selectsCluster, usesExpressions, validateWindow } from "../../shared/api/releaseset/mod.ts";
 import { listActivePins } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
@@ -11,8 +11,7 @@ import type { SetDeps } from "./deps.ts";
 import { emitEvents } from "./events.ts";
 import { Fleet } from "./fleet.ts";
 import { checkClusterGrant, listUsableClusters } from "./granted.ts";
-import { listSetReleases, listSharedSnapshots, listSnapshots } from "./indexes.ts";
-import { setLabel } from "./names.ts";
+import { listMembers, listSharedSnapshots, listSnapshots } from "./indexes.ts";
 import { awaitsHeartbeat, getObservedSince, recordOutage } from "./observe/observed_health.ts";
 import { type CheckReader, type Plan, planRollout, SoakTimer } from "./plan/mod.ts";
 import { describeParentLimit } from "./removal/parent_limit.ts";
@@ -26,6 +25,8 @@ import { deleteAbandonedSnapshots } from "./sources/abandoned_snapshots.ts";
 import { deleteUnusedPins } from "./sources/delete_unused_pins.ts";
 import { awaitsRestore } from "./sources/restore.ts";
 import { nextStatus, waitingStatus } from "./status.ts";
+import { type FetchedSyncRequest, readSyncRequest } from "./sync_request.ts";
+import { addPendingChanges } from "./upcoming.ts";
 import { ReleaseWriter } from "./writes.ts";
 
 /**
@@ -51,6 +52,8 @@ interface Pass {
   /** The Clusters that `spec.clusters` selects, by name. */
   selected: readonly Cluster[];
   revisions: Revisions;
+  /** The sync request whose fetches had finished before the sources were read. */
+  sync: FetchedSyncRequest | undefined;
   now: number;
   signal: AbortSignal;
 }
@@ -82,7 +85,8 @@ export class ReleaseSetReconciler {
     const selected = listUsableClusters(this.deps, set)
       .filter((cluster) => !cluster.metadata.deletionTimestamp && selectsCluster(set.spec.clusters, cluster))
       .sort((a, b) => a.metadata.name < b.metadata.name ? -1 : 1);
-    const pass: Pass = { set, cache, selected, revisions: await cache.store.load(set), now, signal };
+    const sync = readSyncRequest(this.deps, set, () => listMembers(releases, set));
+    const pass: Pass = { set, cache, selected, sync, revisions: await cache.store.load(set), now, signal };
 
     const inputs = await this.#resolveNewest(pass);
     if (!inputs) return { after: BUSY_MS };
@@ -102,9 +106,10 @@ export class ReleaseSetReconciler {
     { set, cache, selected, revisions, now, signal }: Pass,
   ): Promise<CurrentInputs | InputWait | undefined> {
     const { stepLayout = digestLayout(set), sources = [] } = set.status ?? {};
-    if (stepLayout !== digestLayout(set) && listActivePins(set.spec, now).length > 0) {
-      const message = "spec.strategy.steps changed while a step is pinned, so the pin may mean other clusters now: " +
-        "revert that change, or run convoy unpin";
+    const lastStep = (set.spec.strategy.steps?.length ?? 0) + 1;
+    if (listActivePins(set.spec, now).some(({ step }) => step > lastStep || stepLayout !== digestLayout(set))) {
+      const message = "spec.strategy.steps has changed since a step was pinned, or has no such step, so the pin may " +
+        "mean other clusters now: revert that change, or run convoy unpin";
       return { reason: "PinOutdated", message };
     }
     const inputs = await cache.inputs.read(this.deps, set, selected, signal);
@@ -139,13 +144,17 @@ export class ReleaseSetReconciler {
     const removals = fleet.findRemovedItems(assigned).plan(fleet.removal, plan);
     const clusters = fleet.observe(plan.progress.revisions[0]!.revision);
     const status = nextStatus(set, {
-      plan: { ...plan, progress: applyRetention(set.spec, plan.progress) },
+      plan: {
+        ...plan,
+        progress: applyRetention(set.spec, { ...plan.progress, steps: addPendingChanges(set, fleet, plan) }),
+      },
       clusters,
       assigned,
       sources: inputs?.sources.sources ?? set.status?.sources ?? [],
       inputsDigest: inputs && usesExpressions(set.spec) ? digestInputs(inputs) : set.status?.inputs?.digest,
       removal: fleet.removal,
       pending: removals.pending,
+      sync: inputs || pass.sync?.error ? pass.sync : undefined,
       wait: "message" in newest ? newest : undefined,
       now,
     });
@@ -168,7 +177,7 @@ export class ReleaseSetReconciler {
     inputs: CurrentInputs | undefined,
   ): Fleet {
     const { releases, repositories, heartbeats, clock } = this.deps;
-    const { namespace = "", name } = set.metadata;
+    const { namespace = "" } = set.metadata;
     const { steps = [] } = set.spec.strategy;
     const ids = progress.revisions.map(({ revision }) => revision);
     const input = {
@@ -178,7 +187,7 @@ export class ReleaseSetReconciler {
         steps: steps.map((step) => selectsCluster(step.clusters, object)),
       })),
       revisions: ids,
-      releases: listSetReleases(releases, `${namespace}/${setLabel(name)}`),
+      releases: listMembers(releases, set),
       release: (name: string) => releases.get(`${namespace}/${name}`),
       checkGrant: checkClusterGrant.bind(undefined, this.deps),
       written: cache.writer.written,
@@ -205,8 +214,7 @@ export class ReleaseSetReconciler {
   }
 
   #plan(pass: Pass, fleet: Fleet, isNewestUncertain: boolean): Plan {
-    const { set, cache, revisions: { progress, finishedBeforeUpgrade }, now } = pass;
-    const syncRequest = set.metadata.annotations?.[SYNC_REQUESTED_AT];
+    const { set, cache, revisions: { progress, finishedBeforeUpgrade }, sync, now } = pass;
     return planRollout({
       spec: set.spec,
       progress,
@@ -216,7 +224,7 @@ export class ReleaseSetReconciler {
       now,
       opensAt: findNextWindow(set, now),
       observedSince: getObservedSince(set, now),
-      isRetryRequested: !isNewestUncertain && syncRequest !== undefined && syncRequest !== set.status?.lastSyncRequest,
+      isRetryRequested: !isNewestUncertain && sync !== undefined && sync.error === undefined && isRetryPending(set),
       isNewestUncertain,
       finishedBeforeUpgrade,
     });

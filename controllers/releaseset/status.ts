@@ -1,5 +1,5 @@
 /** Computes a ReleaseSet's status. This controller is the only writer, so it uses UpdateStatus. @module */
-import { type ReleaseSet, type ReleaseSetStatus, SYNC_REQUESTED_AT } from "../../shared/api/mod.ts";
+import type { ReleaseSet, ReleaseSetStatus } from "../../shared/api/mod.ts";
 import { findCondition, setCondition } from "../../shared/kube/controller/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import type { ObservedCluster } from "./observe/cluster_state.ts";
@@ -8,6 +8,7 @@ import type { Removal } from "./removal/removal.ts";
 import type { ItemRemovalPlan } from "./removal/removed_items.ts";
 import type { InputWait } from "./revisions/current_inputs.ts";
 import { digestLayout } from "./revisions/newest.ts";
+import type { FetchedSyncRequest } from "./sync_request.ts";
 
 const MAX_PROBLEMS = 20;
 const MAX_MESSAGE_LENGTH = 4096;
@@ -25,6 +26,8 @@ interface StatusInput {
   pending?: ItemRemovalPlan["pending"];
   /** Why the current inputs are not a revision yet. */
   wait?: InputWait | undefined;
+  /** The sync request that this reconcile has handled. */
+  sync?: FetchedSyncRequest | undefined;
   /** In ms since the epoch. */
   now: number;
 }
@@ -60,7 +63,7 @@ export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatu
   const succeeded = releases.filter((member) => classify(member) === "succeeded").length;
   const finishedAt = computeFinishedAt(set, newest.revision, result.status, now);
   const sources = wait?.sources ?? input.sources;
-  const lastSyncRequest = wait ? set.status?.lastSyncRequest : set.metadata.annotations?.[SYNC_REQUESTED_AT];
+  const sync = input.sync ?? { request: set.status?.lastSyncRequest, error: set.status?.lastSyncError };
   return {
     observedGeneration,
     conditions,
@@ -76,7 +79,8 @@ export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatu
     stepLayout: digestLayout(set),
     revisions: finishedAt && newest.finishedAt ? revisions.with(0, { ...newest, finishedAt }) : revisions,
     ...(history.length > 0 && { history }),
-    ...(lastSyncRequest !== undefined && { lastSyncRequest }),
+    ...(sync.request !== undefined && { lastSyncRequest: sync.request }),
+    ...(sync.error !== undefined && { lastSyncError: sync.error }),
     ...(problems.length > 0 && { problems }),
     ...(removal.status && { unmatched: removal.status }),
   };

@@ -1,6 +1,6 @@
 /** Carries out a plan: it updates and deletes the set's Releases, and tells the waiting ones what comes next. @module */
 import { type Release, RELEASES, type ReleaseSet, SET_NEXT, SET_UPDATED_AT } from "../../shared/api/mod.ts";
-import { formatStepRevision, listActivePins, type StepRevision } from "../../shared/api/state/mod.ts";
+import { listActivePins, type StepRevision } from "../../shared/api/state/mod.ts";
 import { hasReason, StatusError } from "../../shared/kube/client/mod.ts";
 import { formatCount, formatNames, inParallel } from "../common/mod.ts";
 import type { SetDeps } from "./deps.ts";
@@ -10,6 +10,7 @@ import type { ObservedMember, RecentWrite, RejectedWrite } from "./observe/membe
 import type { Plan } from "./plan/mod.ts";
 import { type ItemRemovalPlan, REMOVED } from "./removal/removed_items.ts";
 import { isFullyClaimed } from "./removal/successors.ts";
+import { listAnnouncements } from "./upcoming.ts";
 
 interface Update extends StepRevision {
   member: ObservedMember;
@@ -108,17 +109,4 @@ function listUpdates({ spec }: ReleaseSet, fleet: Fleet, { toUpdate, assignments
       !(isStepRunning || ["Pin", "Rollback"].includes(progress.steps[step - 1]!.trigger ?? ""));
   });
   return [...updates, ...pinnedInPlace.map((member) => ({ member, revision: newest, step: 0 }))];
-}
-
-/** Lists the Releases whose annotation `SET_NEXT` must change. It is set only where the rollout has stopped to wait. */
-function listAnnouncements(fleet: Fleet, plan: Plan): [Release, string | null][] {
-  return [...plan.assignments].flatMap(([cluster, { step, revision, next = revision, isStepRunning }]) => {
-    const { state } = plan.progress.steps[step - 1]!;
-    const waits = state === "Pending" ? plan.reason !== "Progressing" : !isStepRunning || next !== revision;
-    return fleet.find(next, cluster)!.members.flatMap(({ live, current, content }): [Release, string | null][] => {
-      const stored = live?.metadata.annotations?.[SET_NEXT] || null;
-      const value = current || !content ? null : waits ? formatStepRevision({ revision: next, step }) : stored;
-      return live && value !== stored ? [[live, value]] : [];
-    });
-  });
 }

@@ -66,6 +66,14 @@ const step = z.object({
     steadySince: time().optional().describe("Time when the last cluster of the step became healthy and in sync."),
     seconds: int(0).describe("How long Convoy has observed the clusters since the start. It lags by up to 30 seconds."),
   }).optional().describe("Progress of the soak period."),
+  pending: z.object({
+    revision: z.string().describe("The revision that the step's clusters get next."),
+    updates: int(0).describe("Number of existing Releases that it changes."),
+    installs: int(0).describe("Number of Releases that it creates."),
+    removals: int(0).describe("Number of Releases that it deletes."),
+    installed: atomicList(z.string()).optional().describe("Names of the first 20 Releases that it creates."),
+    removed: atomicList(z.string()).optional().describe("Names of the first 20 Releases that it deletes."),
+  }).optional().describe("The changes that the step's clusters are waiting for, if there are any."),
   checks: atomicList(checkStatus).optional().describe("Results of the step's checks."),
   soakEndsAt: time().optional().describe("Time when the soak period ends. Set while the step is soaking."),
   finishedAt: time().optional().describe("Time when the step finished."),
@@ -133,6 +141,7 @@ export const releaseSetStatus = z.object({
   history: atomicList(historyEntry).optional().describe("What each step has deployed, oldest first."),
   stepLayout: z.string().optional().describe("Digest of the clusters and upTo of the steps. A change restarts them."),
   lastSyncRequest: z.string().optional().describe("The last sync request that the controller has handled."),
+  lastSyncError: z.string().optional().describe("Why a source could not be fetched for that request."),
   problems: atomicList(
     z.object({
       cluster: z.string().describe("Name of the cluster."),

@@ -5,7 +5,7 @@ import { formatClusters, participates, type StepContext } from "./context.ts";
 import type { ClusterState, Seats, Verdict } from "./types.ts";
 
 /** Returns the first gate that keeps the step from starting a revision. */
-export function checkStart(context: StepContext, revision: string, { own, later }: Seats): Verdict | undefined {
+export function checkStart(context: StepContext, revision: string, { own, shared, later }: Seats): Verdict | undefined {
   const { steps = [] } = context.input.spec.strategy;
   const approving = steps.flatMap(({ approval, upTo }, i) =>
     i > context.index && approval === "Required" && upTo === "100%" ? i : []
@@ -14,7 +14,8 @@ export function checkStart(context: StepContext, revision: string, { own, later 
   const guarded = [...own, ...later.filter((state) => !approving.some((i) => state.steps[i]))];
   if (!guarded.some(isOutdated)) return undefined;
   const outdated = own.filter((state) => !state.current && participates(context, state));
-  return checkPermission(context, revision, outdated) ?? checkTime(context, outdated);
+  const checked = (own.length > 0 ? own : shared).filter((state) => participates(context, state));
+  return checkPermission(context, revision, outdated.length > 0 ? outdated : checked) ?? checkTime(context, outdated);
 }
 
 /** Returns the first gate that keeps the step from updating these clusters to its revision. */

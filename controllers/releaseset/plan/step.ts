@@ -67,10 +67,11 @@ function advance(context: StepContext): StepResult {
   return { context, seats, running: isRollback ? advanceRollback(context, seats) : advanceRollout(context, seats) };
 }
 
-/** Makes a revision that was rolled back eligible again, and repeats the soak period of a failed check. */
-function retry({ record: { status } }: StepContext): void {
-  status.retrying = status.trigger === "Rollback" || undefined;
-  if (!status.checks?.some(({ state }) => state === "Failed")) return;
+/** Tries the newest revision again after a rollback or a failed check. An older one would only delay its fix. */
+function retry({ input, record: { status } }: StepContext): void {
+  const { revision: newest } = input.progress.revisions[0]!;
+  if (status.failedRevision === newest) status.retrying = true;
+  if (!status.checks?.some(({ state, revision }) => state === "Failed" && revision === newest)) return;
   delete status.checks;
   delete status.soak;
 }
@@ -120,7 +121,7 @@ function selectNext({ input, record, step }: StepContext): SetRevisionStatus | u
   const isNewEnough = (id: string) =>
     status.trigger === "Rollback"
       ? record.isNewer(id, status.failedRevision) || (status.retrying === true && id === status.failedRevision)
-      : record.isNewer(id, status.revision) && id !== status.failedRevision;
+      : record.isNewer(id, status.revision) && (id !== status.failedRevision || status.retrying === true);
   const eligible = (spec.strategy.onChange === "Queue" ? revisions : revisions.slice(0, 1))
     .filter((candidate) => candidate.renderRef && record.mayRun(candidate) && isNewEnough(candidate.revision));
   const isRequested = ({ revision }: SetRevisionStatus) =>

@@ -1,0 +1,72 @@
+/** Decides when the sources of a ReleaseSet have answered its sync request. @module */
+import {
+  GIT_REPOSITORIES,
+  type GitRepository,
+  type GrantLister,
+  HELM_REGISTRIES,
+  type HelmRegistry,
+  listSetFetches,
+  OCI_REGISTRIES,
+  type OCIRegistry,
+  type Release,
+  type ReleaseSet,
+  type SetFetch,
+  SYNC_REQUESTED_AT,
+} from "../../shared/api/mod.ts";
+import type { Informer } from "../../shared/kube/client/mod.ts";
+import { findCondition } from "../../shared/kube/controller/mod.ts";
+import { findUsableSource } from "../common/release_set/mod.ts";
+
+type Source = GitRepository | HelmRegistry | OCIRegistry;
+
+const RESOURCES = { GitRepository: GIT_REPOSITORIES, HelmRegistry: HELM_REGISTRIES, OCIRegistry: OCI_REGISTRIES };
+const MAX_ERROR_LENGTH = 1024;
+
+interface SyncDeps {
+  repositories: Informer<GitRepository>;
+  registries: Readonly<Record<"HelmRegistry" | "OCIRegistry", Informer<HelmRegistry | OCIRegistry>>>;
+  listGrants: GrantLister;
+}
+
+export interface FetchedSyncRequest {
+  /** The value for `status.lastSyncRequest`. */
+  request: string;
+  /** Why a source may be outdated. Nothing is retried then, because the fix may be missing. */
+  error: string | undefined;
+}
+
+/**
+ * Returns the set's unhandled sync request once every source has been fetched for it. Call it before reading the
+ * sources, so that what is planned is at least as new as that fetch.
+ */
+export function readSyncRequest(
+  deps: SyncDeps,
+  set: ReleaseSet,
+  listMembers: () => readonly Release[],
+): FetchedSyncRequest | undefined {
+  const request = set.metadata.annotations?.[SYNC_REQUESTED_AT];
+  if (!request || request === set.status?.lastSyncRequest) return undefined;
+  let error: string | undefined;
+  for (const fetch of listSetFetches(set, listMembers)) {
+    const { kind, key, id } = fetch;
+    const [namespace = "", name = ""] = key.split("/");
+    const sources: Pick<Informer<Source>, "get"> = kind === "GitRepository" ? deps.repositories : deps.registries[kind];
+    const source = findUsableSource(deps.listGrants, set, sources, { resource: RESOURCES[kind], namespace, name });
+    // The set itself reports a source that it cannot use.
+    if (typeof source === "string" || source.metadata.deletionTimestamp) continue;
+    if (!source.spec.suspend && !source.status?.handledSyncRequests?.includes(id)) return undefined;
+    const cause = source.spec.suspend ? "it is paused" : findFetchError(source, fetch);
+    if (cause) error ??= `Cannot fetch ${kind} ${name}: ${cause}`.slice(0, MAX_ERROR_LENGTH);
+  }
+  return { request, error };
+}
+
+function findFetchError(source: Source, { artifact }: SetFetch): string | undefined {
+  const entry = (source as HelmRegistry).status?.artifacts?.find(({ name, reference }) =>
+    name === artifact?.name && reference === artifact.reference
+  );
+  const ready = findCondition(source.status?.conditions, "Ready");
+  // A registry is also not ready if the artifact of another Release has failed.
+  const failure = entry ?? (ready?.status === "False" ? ready : undefined);
+  return failure?.reason && `${failure.reason}: ${failure.message}`;
+}

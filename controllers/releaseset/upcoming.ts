@@ -1,0 +1,48 @@
+/** Tells the waiting Releases and the set's readers what each step is going to change. @module */
+import { type Release, type ReleaseSet, SET_NEXT, type StepStatus } from "../../shared/api/mod.ts";
+import { formatStepRevision } from "../../shared/api/state/mod.ts";
+import type { Fleet } from "./fleet.ts";
+import { releaseName } from "./names.ts";
+import type { Plan } from "./plan/mod.ts";
+
+const MAX_NAMES = 20;
+
+/** Lists the Releases whose annotation `SET_NEXT` must change. It is set only where the rollout has stopped to wait. */
+export function listAnnouncements(fleet: Fleet, plan: Plan): [Release, string | null][] {
+  return [...plan.assignments].flatMap(([cluster, { step, revision, next = revision, isStepRunning }]) => {
+    const { state } = plan.progress.steps[step - 1]!;
+    const waits = state === "Pending" ? plan.reason !== "Progressing" : !isStepRunning || next !== revision;
+    return fleet.find(next, cluster)!.members.flatMap(({ live, current, content }): [Release, string | null][] => {
+      const stored = live?.metadata.annotations?.[SET_NEXT] || null;
+      const value = current || !content ? null : waits ? formatStepRevision({ revision: next, step }) : stored;
+      return live && value !== stored ? [[live, value]] : [];
+    });
+  });
+}
+
+/** Returns the steps with a count of the Releases that their next revision updates, installs and removes. */
+export function addPendingChanges({ metadata, spec }: ReleaseSet, fleet: Fleet, plan: Plan): StepStatus[] {
+  const byStep = Map.groupBy(plan.assignments, ([, { step }]) => step);
+  const unmatched = Map.groupBy(spec.onUnmatch === "Delete" ? fleet.unmatched : [], ({ spec }) => spec.cluster.name);
+  return plan.progress.steps.map(({ pending: _, ...status }) => {
+    const own = byStep.get(status.step) ?? [];
+    const revision = own[0]?.[1].next ?? own[0]?.[1].revision ?? "";
+    const members = own.flatMap(([cluster]) => fleet.find(revision, cluster)!.members);
+    const desired = new Set(members.map(({ live }) => live));
+    const updates = members.filter(({ live, current }) => live && !current).length;
+    const installed = members.filter(({ live, current }) => !live && !current)
+      .map(({ cluster, item }) => releaseName(metadata.name, cluster, item));
+    const removed = own.flatMap(([cluster]) => unmatched.get(cluster) ?? []).filter((release) => !desired.has(release))
+      .map(({ metadata }) => metadata.name).sort();
+    if (updates + installed.length + removed.length === 0) return status;
+    const pending = {
+      revision,
+      updates,
+      installs: installed.length,
+      removals: removed.length,
+      ...(installed.length > 0 && { installed: installed.slice(0, MAX_NAMES) }),
+      ...(removed.length > 0 && { removed: removed.slice(0, MAX_NAMES) }),
+    };
+    return { ...status, pending };
+  });
+}
