@@ -1,0 +1,318 @@
+/** Tests the revision of each step through the reconciler, with a restart before most reconciles. */
+import assert from "node:assert/strict";
+import {
+  type CheckStatus,
+  CLUSTERS,
+  RELEASE_SETS,
+  RELEASES,
+  RENDERS,
+  SET_NEXT,
+  SYNC_REQUESTED_AT,
+} from "../../shared/api/mod.ts";
+import { listSteps } from "../../shared/api/state/mod.ts";
+import { rfc3339 } from "../../shared/base/runtime/mod.ts";
+import { ReleaseSetFixture } from "../../tests/support/release/release_set_fixture.ts";
+
+const NS = "default";
+const MINUTE = 60_000;
+const selector = (env: string) => ({ selector: { matchLabels: { env } } });
+
+/** A set with the staging cluster `a` and the production clusters `p` and `q`. Each version is a source path. */
+class Pipeline extends ReleaseSetFixture {
+  #spec: object = {};
+
+  static async start(strategy: object = {}, staging: object = {}, prod: object = {}, spec: object = {}) {
+    const set = new Pipeline();
+    await set.applyClusters(["a"], { env: "staging" });
+    await set.applyClusters(["p", "q"], { env: "prod" });
+    const steps = [{ name: "staging", clusters: selector("staging") }, { name: "prod", clusters: selector("prod") }];
+    set.#spec = { ...spec, strategy: { maxUnavailable: 3, steps } };
+    await set.commit("v1");
+    await set.settle();
+    // The gates are added afterwards, which starts no rollout.
+    const gated = [{ ...steps[0], ...staging }, { ...steps[1], ...prod }];
+    set.#spec = { ...spec, strategy: { maxUnavailable: 3, steps: gated, ...strategy } };
+    await set.commit("v1");
+    await set.assertState("True Succeeded", "a:v1 p:v1 q:v1");
+    return set;
+  }
+
+  async commit(version: string): Promise<string> {
+    await this.set(this.#spec, version);
+    await this.runReconciles();
+    return (await this.read()).status!.revision!;
+  }
+
+  /** Lets the rollouts on these clusters succeed. */
+  async settle(clusters?: string[]): Promise<void> {
+    for (let i = 0; i < 4; i++) {
+      await this.restart();
+      await this.runReconciles();
+      await this.finishRollouts("True", clusters);
+    }
+    await this.runReconciles();
+  }
+
+  async fail(cluster: string): Promise<void> {
+    await this.finishRollouts("False", [cluster]);
+    const release = await this.release(cluster);
+    const conditions = release.status!.conditions!.map((c) =>
+      c.type === "Applied" ? { ...c, reason: "ApplyFailed" } : c
+    );
+    await this.client.update(RELEASES, { ...release, status: { conditions } }, { subresource: "status" });
+    await this.runReconciles();
+  }
+
+  async wait(minutes: number): Promise<void> {
+    await this.clock.advance(minutes * MINUTE);
+    await this.runReconciles();
+  }
+
+  async patch(body: object, resource = RELEASE_SETS, name = "web"): Promise<void> {
+    await this.client.patch(resource, { namespace: NS, name }, { type: "merge", body });
+    await this.runReconciles();
+  }
+
+  approve = (revision: string) => this.patch({ spec: { approvals: { steps: [{ step: 2, revision, by: "ann" }] } } });
+  hold = (cluster: string, spec: object) => this.patch({ spec }, RELEASES, `web-${cluster}`);
+
+  async history(step: number): Promise<string[]> {
+    const { history = [] } = (await this.read()).status!;
+    return history.filter((entry) => entry.step === step).map((e) => [e.trigger, e.result, e.by].join(" ").trim());
+  }
+}
+
+const APPROVAL = { approval: "Required" };
+
+Deno.test("C61: rolling back the canary keeps its revision from production, until a fix has passed", async () => {
+  for (const hasFailed of [true, false]) {
+    await using set = await Pipeline.start();
+    await set.applyClusters(["b"], { env: "staging" });
+    await set.settle();
+    await set.commit("bad");
+    if (hasFailed) await set.fail("a");
+    await set.hold("a", { pin: { revision: "v1" } });
+    await set.settle();
+    await set.assertState("False Failed", "a:bad b:bad p:v1 q:v1");
+    await set.commit("fix");
+    await set.hold("a", { pin: null });
+    await set.settle();
+    await set.assertState("True Succeeded", "a:fix b:fix p:fix q:fix");
+  }
+});
+
+Deno.test("U1: held production clusters need the approval when they return", async () => {
+  await using set = await Pipeline.start({}, {}, APPROVAL);
+  await set.hold("p", { suspend: true });
+  await set.patch({ spec: { suspend: true } }, CLUSTERS, "q");
+  const v2 = await set.commit("v2");
+  await set.settle();
+  await set.hold("p", { suspend: false });
+  await set.patch({ spec: { suspend: false } }, CLUSTERS, "q");
+  await set.settle();
+  await set.assertState("Unknown WaitingForApproval", "a:v2 p:v1 q:v1");
+  assert.equal((await set.release("p")).metadata.annotations?.[SET_NEXT], `${v2}/2`);
+  assert.deepEqual((await set.read()).status!.steps![1]!.pending, {
+    revision: v2,
+    updates: 2,
+    installs: 0,
+    removals: 0,
+  });
+  await set.approve(v2);
+  await set.settle();
+  await set.assertState("True Succeeded", "a:v2 p:v2 q:v2");
+  assert.ok(!(await set.release("p")).metadata.annotations?.[SET_NEXT]);
+});
+
+Deno.test("U2: a step with only held clusters waits until it is skipped, and the history records that", async () => {
+  await using set = await Pipeline.start();
+  await set.hold("a", { suspend: true });
+  const revision = await set.commit("v2");
+  await set.settle();
+  await set.assertState("Unknown WaitingForClusters", "a:v1 p:v1 q:v1");
+  assert.match((await set.read()).status!.steps![0]!.message!, /web-a is paused/);
+  await set.patch({ spec: { approvals: { skips: [{ step: 1, revision, by: "ann", reason: "staging is down" }] } } });
+  await set.settle();
+  await set.assertState("True Succeeded", "a:v1 p:v2 q:v2");
+  const entry = (await set.read()).status!.history!.findLast(({ step }) => step === 1)!;
+  assert.deepEqual([entry.result, entry.message], ["Skipped", "Skipped by ann: staging is down"]);
+  await set.commit("v3");
+  await set.settle();
+  await set.assertState("Unknown WaitingForClusters", "a:v1 p:v2 q:v2");
+});
+
+Deno.test("ReleaseSet: a held item on the canary is not validated by the cluster's other items", async () => {
+  await using set = new Pipeline();
+  await set.applyClusters(["a", "p"]);
+  const apply = (x: string) =>
+    set.set(
+      { items: { list: [{ name: "x", path: x }, { name: "y", path: "y" }] }, strategy: { steps: [{ upTo: 1 }] } },
+      "${{ item.path }}",
+    );
+  await apply("x1");
+  await set.settle();
+  await set.hold("x-a", { suspend: true });
+  await apply("x2");
+  await set.settle();
+  await set.assertState("Unknown WaitingForClusters", "a:x1 a:y p:x1 p:y");
+});
+
+Deno.test("ReleaseSet: a cluster that joins or is relabeled gets its step's revision, not the newest", async () => {
+  const overrides = [{ clusters: { selector: { matchLabels: { size: "big" } } }, spec: { timeout: "9m" } }];
+  await using set = await Pipeline.start({}, {}, {}, { overrides });
+  await set.commit("v2");
+  await set.applyClusters(["r"], { env: "prod" });
+  await set.settle(["r"]);
+  await set.assertState("Unknown Progressing", "a:v2 p:v1 q:v1 r:v1");
+  await set.applyClusters(["r"], { env: "prod", size: "big" });
+  await set.settle(["r"]);
+  assert.equal((await set.release("r")).spec.timeout, "5m");
+  await set.settle();
+  assert.equal((await set.release("r")).spec.timeout, "9m");
+});
+
+Deno.test("ReleaseSet: with Queue, production gets the approved revision while staging has moved on", async () => {
+  await using set = await Pipeline.start({ onChange: "Queue" }, { soak: "5m" }, APPROVAL);
+  const v2 = await set.commit("v2");
+  await set.settle();
+  await set.commit("v3");
+  await set.commit("v4");
+  assert.equal(await set.paths(), "a:v2 p:v1 q:v1");
+  await set.wait(5);
+  await set.settle();
+  await set.wait(5);
+  await set.assertState("Unknown WaitingForApproval", "a:v4 p:v1 q:v1");
+  await set.approve(v2);
+  await set.settle();
+  await set.assertState("Unknown WaitingForApproval", "a:v4 p:v2 q:v2");
+  assert.deepEqual(await set.history(2), ["Promotion Passed", "Promotion Passed ann"]);
+});
+
+Deno.test("ReleaseSet: neither a clock change, downtime nor drift counts as soak time", async () => {
+  await using set = await Pipeline.start({}, { soak: "10m" });
+  await set.commit("v2");
+  await set.settle();
+  await set.wait(6);
+  set.clock.shiftWallClock(60 * MINUTE);
+  await set.runReconciles();
+  await set.restart();
+  await set.wait(60);
+  await set.wait(3);
+  await set.assertState("Unknown Soaking", "a:v2 p:v1 q:v1");
+
+  const release = await set.release("a");
+  const conditions = release.status!.conditions!.map((c) => c.type === "InSync" ? { ...c, status: "False" } : c);
+  await set.client.update(RELEASES, { ...release, status: { conditions } }, { subresource: "status" });
+  await set.wait(60);
+  await set.assertState("Unknown WaitingForClusters", "a:v2 p:v1 q:v1");
+  await set.finishRollouts("True");
+  await set.runReconciles();
+  await set.wait(9);
+  assert.equal(await set.paths(), "a:v2 p:v1 q:v1");
+  await set.wait(1);
+  assert.equal(await set.paths(), "a:v2 p:v2 q:v2");
+});
+
+Deno.test("ReleaseSet: a later failure in staging withdraws the revision, even if it is approved", async () => {
+  await using set = await Pipeline.start({}, {}, APPROVAL);
+  const v2 = await set.commit("v2");
+  await set.settle();
+  await set.markUnhealthy(["a"]);
+  await set.approve(v2);
+  await set.settle(["p", "q"]);
+  await set.assertState("False Failed", "a:v2 p:v1 q:v1");
+  await set.settle();
+  await set.assertState("True Succeeded", "a:v2 p:v2 q:v2");
+});
+
+Deno.test("ReleaseSet: onFailure: Rollback returns the step, and only a sync or a new revision tries again", async () => {
+  await using set = await Pipeline.start({ onFailure: "Rollback" });
+  await set.push("1".repeat(40), "v=1");
+  await set.patch({ spec: { suspend: false } });
+  await set.commit("bad");
+  await set.fail("a");
+  await set.settle();
+  await set.assertState("False RolledBack", "a:v1 p:v1 q:v1");
+  await set.patch({ metadata: { annotations: { [SYNC_REQUESTED_AT]: "1" } } });
+  assert.equal(await set.paths(), "a:bad p:v1 q:v1");
+  await set.fail("a");
+  await set.settle();
+  await set.commit("v1");
+  await set.settle();
+  await set.assertState("True Succeeded", "a:v1 p:v1 q:v1");
+  const attempt = ["Promotion Failed", "Rollback Deployed"];
+  assert.deepEqual(await set.history(1), ["Promotion Passed", ...attempt, ...attempt, "Promotion Passed"]);
+});
+
+Deno.test("ReleaseSet: a failed check rolls back, missing data only waits, and a waiver covers one revision", async () => {
+  const checks = [{ name: "errors", http: { secretRef: { name: "x" } }, pass: "true" }];
+  await using set = await Pipeline.start({ onFailure: "Rollback" }, { soak: "1m", checks });
+  let state: CheckStatus["state"] = "NoData";
+  set.readCheck = ({ revision }) => ({ name: "errors", revision, state });
+  const revision = await set.commit("v2");
+  await set.settle();
+  await set.wait(10);
+  await set.assertState("Unknown WaitingForChecks", "a:v2 p:v1 q:v1");
+  await set.patch({ spec: { approvals: { skips: [{ step: 1, revision, check: "errors", by: "ann" }] } } });
+  await set.settle();
+  await set.assertState("True Succeeded", "a:v2 p:v2 q:v2");
+  state = "Failed";
+  await set.commit("v3");
+  await set.settle();
+  await set.assertState("False RolledBack", "a:v2 p:v2 q:v2");
+});
+
+Deno.test("ReleaseSet: a hotfix pin skips the earlier steps, promotes nothing, and ends when it expires", async () => {
+  await using set = await Pipeline.start({}, { soak: "1h" }, APPROVAL);
+  const revision = await set.commit("hotfix");
+  const expiresAt = rfc3339(set.clock.now() + 10 * MINUTE);
+  await set.patch({ spec: { pins: [{ step: 2, revision, by: "bob", expiresAt }] } });
+  await set.settle();
+  await set.assertState("Unknown Pinned", "a:hotfix p:hotfix q:hotfix");
+  await set.wait(10);
+  await set.settle();
+  await set.assertState("Unknown Soaking", "a:hotfix p:v1 q:v1");
+  assert.deepEqual(await set.history(2), ["Promotion Passed", "Pin Deployed bob", "Unpin Deployed"]);
+});
+
+Deno.test("ReleaseSet: rolling staging back withdraws its revision from production", async () => {
+  await using set = await Pipeline.start({}, {}, APPROVAL);
+  const v1 = (await set.read()).status!.revision;
+  const v2 = await set.commit("v2");
+  await set.settle();
+  await set.patch({ spec: { pins: [{ step: 1, revision: v1 }] } });
+  await set.approve(v2);
+  await set.settle();
+  await set.assertState("Unknown Pinned", "a:v1 p:v1 q:v1");
+  await set.patch({ spec: { strategy: { steps: [{ upTo: 1 }] } } });
+  await set.settle();
+  await set.assertState("Unknown PinOutdated", "a:v1 p:v1 q:v1");
+});
+
+Deno.test("ReleaseSet: a step waits for the end of a freeze", async () => {
+  await using set = await Pipeline.start();
+  await set.patch(
+    { spec: { freeze: { reason: "sale", expiresAt: rfc3339(set.clock.now() + 60 * MINUTE) } } },
+    CLUSTERS,
+    "q",
+  );
+  await set.commit("v2");
+  await set.settle();
+  await set.assertState("Unknown Frozen", "a:v2 p:v2 q:v1");
+  await set.wait(60);
+  assert.equal(await set.paths(), "a:v2 p:v2 q:v2");
+});
+
+Deno.test("ReleaseSet: a lost Render of a revision changes no Release, and the newest is stored again", async () => {
+  await using set = await Pipeline.start({}, {}, APPROVAL);
+  const v2 = await set.commit("v2");
+  await set.settle();
+  for (const { metadata: { name } } of (await set.client.list(RENDERS, { namespace: NS })).items) {
+    await set.client.delete(RENDERS, { namespace: NS, name });
+  }
+  await set.settle();
+  await set.assertState("Unknown WaitingForApproval", "a:v2 p:v1 q:v1");
+  await set.approve(v2);
+  await set.settle();
+  assert.deepEqual(listSteps(await set.read()).map(({ state }) => state), ["Done", "Done", "Done"]);
+});
