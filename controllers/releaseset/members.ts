@@ -10,10 +10,10 @@ import {
   SET_REVISION,
   SET_ROLLOUT,
   SET_UPDATED_AT,
-  type SetHistoryEntry,
 } from "../../shared/api/mod.ts";
 import { hasReason, type KubeClient, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
 import type { ReleaseContent } from "../../shared/api/releaseset/mod.ts";
+import { CHANGE_REASON, CHANGED_BY, CHANGES } from "../../shared/api/history/mod.ts";
 import { formatStepRevision, type StepRevision } from "../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { releaseName, snapshotLabel } from "./names.ts";
@@ -32,8 +32,8 @@ interface ReleaseWrite {
   /** The update time to record, in ms since the epoch. */
   now: number;
   update: StepRevision;
-  /** The entry of the set's history that the update belongs to. */
-  cause: SetHistoryEntry | undefined;
+  /** The user and the reason for the Release's history. */
+  cause: { by: string | undefined; reason: string };
   freezeOverride: { id: string; reason: string } | undefined;
 }
 
@@ -42,13 +42,17 @@ interface ReleaseWrite {
  * @throws StatusError Conflict if the Release was created, changed or deleted since it was cached
  */
 export async function writeRelease(client: KubeClient, input: ReleaseWrite, signal: AbortSignal): Promise<Release> {
-  const { set, cluster, item, content, live, now, update, freezeOverride } = input;
+  const { set, cluster, item, content, live, now, update, cause, freezeOverride } = input;
   const name = live?.metadata.name ?? releaseName(set.metadata.name, cluster, item);
   const spec = { ...content.spec, ...(freezeOverride && { freezeOverride }) };
   const { [SET_ITEM]: _, ...own } = content.labels;
   const labels = { ...own, ...(item !== undefined && { [SET_ITEM]: item }) };
+  // The API server believes this controller, so the author of a template must not be able to name a user.
+  const { [CHANGED_BY]: _by, [CHANGES]: _changes, [SET_NEXT]: _next, ...templated } = content.annotations;
   const annotations = {
-    ...content.annotations,
+    ...templated,
+    ...(cause.by !== undefined && { [CHANGED_BY]: cause.by }),
+    [CHANGE_REASON]: cause.reason,
     [SET_REVISION]: content.digest,
     [SET_ROLLOUT]: formatStepRevision(update),
     [SET_UPDATED_AT]: rfc3339(now),

@@ -1,5 +1,6 @@
 /** Reconciles a ReleaseSet: resolves its newest revision, observes its Releases, plans, then writes. @module */
 import { type Cluster, isRetryPending, type Release, RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
+import { readChanges } from "../../shared/api/history/mod.ts";
 import { nextOpening, selectsCluster, usesExpressions, validateWindow } from "../../shared/api/releaseset/mod.ts";
 import { listActivePins } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
@@ -217,6 +218,7 @@ export class ReleaseSetReconciler {
     const { set, cache, revisions: { progress, finishedBeforeUpgrade }, sync, now } = pass;
     return planRollout({
       spec: set.spec,
+      changes: readChanges(set),
       progress,
       observe: (revision) => fleet.observe(revision),
       readCheck: this.#createCheckReader(pass, fleet),

@@ -53,7 +53,7 @@ export class ReleaseWriter {
     const { digest } = content;
     // Pinning a Release to the revision that it already runs does not restart its soak time.
     const now = update.step === 0 && Date.parse(live?.metadata.annotations?.[SET_UPDATED_AT] ?? "") || clock.now();
-    const cause = plan.progress.history.findLast(({ step }) => step === update.step);
+    const cause = describeCause(plan, update);
     const pin = listActivePins(set.spec, clock.now()).find(({ step }) => step === update.step);
     const freezeOverride = isFrozen && pin?.overrideFreeze
       ? {
@@ -91,6 +91,19 @@ export class ReleaseWriter {
     const names = formatNames(deleted.map((r) => r.metadata.name));
     events.event(set, "Normal", "Deleted", `Deleted ${formatCount(deleted.length, "Release")}: ${names}`);
   }
+}
+
+function describeCause(
+  { progress }: Plan,
+  { revision, step }: StepRevision,
+): { by: string | undefined; reason: string } {
+  if (step === 0) return { by: undefined, reason: `Fixed at revision ${revision}` };
+  const entry = progress.history.findLast((entry) => entry.step === step && entry.revision === revision);
+  const isPromotion = (entry?.trigger ?? "Promotion") === "Promotion";
+  const change = isPromotion ? progress.revisions.find((other) => other.revision === revision)?.change : undefined;
+  const detail = entry?.reason ?? (isPromotion ? change?.reason : entry?.message);
+  const title = `${entry?.trigger ?? "Promotion"} of step ${entry?.name ?? step}, revision ${revision}`;
+  return { by: entry?.by ?? change?.by, reason: detail ? `${title}: ${detail}` : title };
 }
 
 function listUpdates({ spec }: ReleaseSet, fleet: Fleet, { toUpdate, assignments, progress }: Plan): Update[] {

@@ -23,6 +23,11 @@ const revision = z.object({
   equalSourceRevisions: atomicList(z.string()).optional().describe(
     "The last 10 later source revisions that changed none of its inputs.",
   ),
+  change: z.object({
+    id: int(0).describe("Identifies the change among those of the ReleaseSet."),
+    by: z.string().optional().describe("The user who made the change."),
+    reason: z.string().optional().describe("The reason that the user gave."),
+  }).optional().describe("The change of the ReleaseSet's spec that the revision was the first to contain."),
   passedSteps: int(0).describe("Number of steps that it has passed. A later failure or a rollback lowers it."),
   finishedAt: time().optional().describe("Time when it passed the last step and reached the remaining clusters."),
 });
@@ -89,7 +94,7 @@ const historyEntry = z.object({
   result: z.enum(["Progressing", "Passed", "Skipped", "Deployed", "Failed", "Superseded"]).describe(
     "Deployed is the success of a pin or a rollback, which does not promote the revision.",
   ),
-  by: z.string().optional().describe("The user who approved or pinned."),
+  by: z.string().optional().describe("The user who approved, pinned or unpinned."),
   reason: z.string().optional().describe("The reason that the user gave."),
   approvedAt: time().optional().describe("Time of the approval."),
   message: z.string().optional().describe("The cause of a failure or rollback, or who skipped the step or a check."),

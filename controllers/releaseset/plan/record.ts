@@ -111,16 +111,17 @@ export class StepRecord {
   }
 
   /** A hotfix stays only if it has passed the earlier steps. Otherwise the step returns to its last passed revision. */
-  unpin(): void {
+  unpin(request: Details | undefined): void {
     const { status, revision } = this;
     const { passedRevision } = status;
     const hasEntry = this.entry !== undefined;
+    const details = { by: request?.by, reason: request?.reason, ...(!request && { message: "The pin expired" }) };
     const isHotfix = this.isNewer(status.revision, passedRevision);
     if (revision && isHotfix && this.mayRun(revision) && revision.revision !== status.failedRevision) {
       this.start(revision.revision, undefined, hasEntry);
       return;
     }
-    this.#switchTo(passedRevision, "Unpin", hasEntry && passedRevision ? {} : undefined);
+    this.#switchTo(passedRevision, "Unpin", hasEntry && passedRevision ? details : undefined);
     status.passed = passedRevision !== undefined;
     status.approvedRevision = passedRevision;
   }
@@ -131,7 +132,9 @@ export class StepRecord {
     if (!entry || entry.result === result) return;
     entry.result = result;
     entry.finishedAt = result === "Progressing" ? undefined : rfc3339(this.now);
-    if (message || entry.trigger !== "Rollback") entry.message = message.slice(0, MAX_MESSAGE_LENGTH) || undefined;
+    if (message || entry.trigger === "Promotion" || entry.trigger === "Pin") {
+      entry.message = message.slice(0, MAX_MESSAGE_LENGTH) || undefined;
+    }
   }
 
   #keepFromLaterSteps(revision: SetRevisionStatus): void {

@@ -24,7 +24,13 @@ export function planStep(context: StepContext): StepResult {
   const { status } = record;
   const pin = listActivePins(input.spec, input.now).find(({ step }) => step === status.step);
   if (pin) return planPin(context, pin);
-  if (status.trigger === "Pin") record.unpin();
+  if (status.trigger === "Pin") {
+    const hasExpired = input.spec.pins?.some(({ step }) => step === status.step);
+    const request = input.changes?.findLast(({ trigger, detail }) =>
+      trigger === "Unpin" && detail?.split(",").includes(String(status.step))
+    );
+    record.unpin(hasExpired ? undefined : request ?? {});
+  }
   if (input.isRetryRequested) retry(context);
 
   let result = advance(context);

@@ -1,5 +1,6 @@
 /** The input and the result of the planner. All times are in ms since the epoch. @module */
 import type { ReleaseSetSpec, SetHistoryEntry, SetRevisionStatus, StepStatus } from "../../../shared/api/mod.ts";
+import type { Change } from "../../../shared/api/history/mod.ts";
 import type { StepRevision } from "../../../shared/api/state/mod.ts";
 import type { CheckReader } from "./check_reader.ts";
 import type { SoakTimer } from "./soak_timer.ts";
@@ -67,6 +68,8 @@ export interface Progress {
 
 export interface PlanInput {
   spec: Pick<ReleaseSetSpec, "strategy" | "approvals" | "pins" | "suspend">;
+  /** Who has changed the set. */
+  changes?: readonly Change[];
   /** Has at least one revision. */
   progress: Progress;
   /** Compares the clusters with a revision. Each revision has the same clusters, sorted by name. */

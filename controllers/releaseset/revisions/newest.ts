@@ -1,5 +1,6 @@
 /** Decides whether the current inputs form a new revision, and describes it for the status. @module */
 import type { Cluster, ReleaseSet, ReleaseSetStatus, SetRevisionStatus } from "../../../shared/api/mod.ts";
+import { readChanges } from "../../../shared/api/history/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { sha256 } from "../../common/mod.ts";
@@ -48,12 +49,15 @@ export function addRevision(
     const artifact = source.kind === "GitRepository" ? repositories.get(key)?.status?.artifact : undefined;
     return artifact?.commit && artifact.revision === source.revision ? { ...source, commit: artifact.commit } : source;
   });
+  const change = readChanges(set).findLast(({ trigger }) => trigger === "Creation" || trigger === "SpecChange");
+  const isNewChange = change && progress.revisions.every((other) => (other.change?.id ?? -1) < change.id);
   const before = progress.revisions.find((other) => other.revision === revision);
   const added: SetRevisionStatus = {
     revision,
     createdAt: rfc3339(now),
     renderRef,
     ...(described.length > 0 && { sources: described }),
+    ...(isNewChange && { change: { id: change.id, by: change.by, reason: change.reason } }),
     passedSteps: 0,
   };
   if (before) noteSources(added, before.sources ?? []);

@@ -35,7 +35,9 @@ export function applyRetention(spec: ReleaseSetSpec, { revisions, steps, history
   const perStep = Math.max(2, Math.floor(MAX_HISTORY / new Set(history.map(({ step }) => step)).size));
   const recent = new Set([...Map.groupBy(history, ({ step }) => step).values()].flatMap((own) => own.slice(-perStep)));
   const keptHistory = history.filter((entry) => recent.has(entry));
-  const described = new Set([...ids.slice(0, DESCRIBED), ...keptHistory.map(({ revision }) => revision)]);
+  // Without the last change, the next commit would be attributed to its user again.
+  const changed = revisions.find(({ change }) => change)?.revision;
+  const described = new Set([changed, ...ids.slice(0, DESCRIBED), ...keptHistory.map(({ revision }) => revision)]);
   return {
     steps,
     history: keptHistory,
