@@ -94,11 +94,60 @@ Deno.test("C61: rolling back the canary keeps its revision from production, unti
     await set.hold("a", { pin: { revision: "v1" } });
     await set.settle();
     await set.assertState("False Failed", "a:bad b:bad p:v1 q:v1");
+    await set.patch({ spec: { overrides: [{ clusters: selector("prod"), spec: { timeout: "9m" } }] } });
+    await set.settle();
+    await set.assertState("False Failed", "a:bad b:bad p:v1 q:v1");
     await set.commit("fix");
     await set.hold("a", { pin: null });
     await set.settle();
     await set.assertState("True Succeeded", "a:fix b:fix p:fix q:fix");
   }
+});
+
+Deno.test("C62: a failure with retries left rolls nothing back, and does not hold up its fix", async () => {
+  await using set = await Pipeline.start({ onChange: "Queue", onFailure: "Rollback" });
+  await set.commit("bad");
+  await set.finishRollouts("False", ["a"]);
+  const release = await set.release("a");
+  const nextRetryAt = rfc3339(set.clock.now() + MINUTE);
+  const remediation = {
+    renderRef: "r",
+    revision: "bad",
+    retries: 0,
+    reason: "TimedOut",
+    message: "",
+    nextRetryAt,
+    startedAt: nextRetryAt,
+    settings: "",
+  };
+  await set.client.update(RELEASES, { ...release, status: { ...release.status, remediation } }, {
+    subresource: "status",
+  });
+  await set.runReconciles(2);
+  await set.assertState("Unknown Progressing", "a:bad p:v1 q:v1");
+  await set.commit("fix");
+  assert.equal(await set.paths(), "a:fix p:v1 q:v1");
+});
+
+Deno.test("ReleaseSet: a mutated canary proves nothing, but a mutation in the last step holds nothing up", async () => {
+  await using set = await Pipeline.start();
+  const mutate = async (cluster: string, mutations: object[] | undefined) => {
+    const release = await set.release(cluster);
+    await set.client.update(RELEASES, { ...release, status: { ...release.status, mutations } }, {
+      subresource: "status",
+    });
+  };
+  await set.commit("v2");
+  await set.finishRollouts("True");
+  await mutate("a", [{ name: "image", objects: 1 }]);
+  await set.settle();
+  await set.assertState("Unknown WaitingForClusters", "a:v2 p:v1 q:v1");
+  await mutate("a", undefined);
+  await set.runReconciles();
+  await set.finishRollouts("True");
+  for (const cluster of "pq") await mutate(cluster, [{ name: "image", objects: 1 }]);
+  await set.settle();
+  await set.assertState("True Succeeded", "a:v2 p:v2 q:v2");
 });
 
 Deno.test("U1: held production clusters need the approval when they return", async () => {

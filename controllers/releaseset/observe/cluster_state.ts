@@ -34,6 +34,7 @@ export function groupByCluster(all: readonly ObservedMember[]): ObservedCluster[
       isFailureFinal: existing.some((m) => m.isFailureFinal),
       rolledOutAt: latest(existing.map((m) => m.rolledOutAt)),
       steadySince: latest(existing.map((m) => m.steadySince)),
+      stall: (existing.find((m) => m.stall === "Retrying") ?? existing.find((m) => m.stall))?.stall,
       hasDrifted: existing.some((m) => m.hasDrifted),
       isUnconfirmed: existing.some((m) => m.isUnconfirmed),
       healthOutage: active.find((m) => m.healthOutage)?.healthOutage,

@@ -18,7 +18,7 @@ import type { ReleaseEvidence, RolloutState } from "../plan/mod.ts";
 
 type Rollout = Pick<
   RolloutState,
-  "health" | "isFailureFinal" | "rolledOutAt" | "isUnconfirmed" | "steadySince" | "hasDrifted" | "awaitsSync"
+  "health" | "isFailureFinal" | "rolledOutAt" | "isUnconfirmed" | "steadySince" | "hasDrifted" | "awaitsSync" | "stall"
 >;
 
 /** The first failed condition, or else the first one that is not True. */
@@ -64,7 +64,9 @@ function readRollout(state: ReleaseState): Rollout & { cause?: Cause } {
     ? Math.max(updatedAt, Date.parse(rollout.lastTransitionTime))
     : undefined;
   const conditions = [applied, rollout, rolledOutAt === undefined ? undefined : healthy];
-  const failed = hasRetriesLeft(state) ? undefined : conditions.find((condition) => condition?.status === "False");
+  const failure = conditions.find((condition) => condition?.status === "False");
+  const failed = hasRetriesLeft(state) ? undefined : failure;
+  const isRetrying = hasRetriesLeft(state) && (failure !== undefined || status?.remediation !== undefined);
   const isSucceeded = !failed && hasSucceeded(state);
   const inSync = state.conditions.InSync.current;
   const times = [healthy?.lastTransitionTime, inSync?.lastTransitionTime, status?.history?.at(-1)?.finishedAt];
@@ -75,6 +77,7 @@ function readRollout(state: ReleaseState): Rollout & { cause?: Cause } {
     rolledOutAt,
     isUnconfirmed: !hadRolledOut(state),
     steadySince: isSteady ? Math.max(rolledOutAt ?? 0, ...times.map((time) => Date.parse(time ?? "") || 0)) : undefined,
+    stall: isRetrying ? "Retrying" : isHeldBack ? "HeldBack" : undefined,
     hasDrifted: inSync?.status === "False",
     cause: failed ?? [applied, rollout, healthy].find((condition) => condition && condition.status !== "True"),
   };

@@ -49,9 +49,9 @@ function countFree(result: StepResult, budget: number, unavailable: readonly Una
     return budget - unavailable.filter((other) => other.result === result && counts(other.state)).length;
   }
   const free = budget - unavailable.length - started;
-  // Clusters of other steps that failed under another revision must not block this one, which may fix them.
+  // Clusters of other steps that failed or stalled under another revision must not block this one, which may fix them.
   const hasFailedElsewhere = ({ result: other, state }: Unavailable) =>
-    other !== result && state.health === "Failed" &&
+    other !== result && (state.health === "Failed" || state.stall !== undefined) &&
     (!state.current || other.context.record.status.revision !== revision);
   return free <= 0 && started === 0 && unavailable.every(hasFailedElsewhere) ? 1 : free;
 }

@@ -7,8 +7,11 @@ const SKIP_HINT = "or run convoy approve --skip to continue without this step";
 
 /** Whether no cluster relies on the step: its own deploy nothing, and neither do those of the later steps. */
 export function guardsNothing({ own, later }: Seats): boolean {
-  return own.every(({ excluded }) => excluded === "Observing") &&
-    later.every(({ members }) => members.every(({ deploys }) => !deploys));
+  return own.every(({ excluded }) => excluded === "Observing") && deployNothing(later);
+}
+
+export function deployNothing(clusters: readonly ClusterState[]): boolean {
+  return clusters.every(({ members }) => members.every(({ deploys }) => !deploys));
 }
 
 /** Explains why a step has no cluster that it can update and observe. */

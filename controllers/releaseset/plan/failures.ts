@@ -54,11 +54,13 @@ function listHiddenFailures(
   group: readonly ClusterState[],
   failed: readonly ClusterState[],
 ): string[] {
-  const { status } = context.record;
+  const { record, index } = context;
+  const { status } = record;
+  // A newer revision that leaves the Release unchanged still contains what the user has rejected.
+  const isUnproven = (id: string | undefined) =>
+    id === status.revision || (record.find(id)?.passedSteps ?? Infinity) <= index;
   const isRejected = ({ members }: ClusterState) =>
-    members.some(({ isRejected, current, lastUpdate }) =>
-      isRejected && current && lastUpdate?.revision === status.revision
-    );
+    members.some(({ isRejected, current, lastUpdate }) => isRejected && current && isUnproven(lastUpdate?.revision));
   const isHeld = ({ members }: ClusterState) => members.some(({ excluded }) => excluded === "Held");
   const hasRecovered = (state: ClusterState) =>
     (state.health === "Succeeded" || (context.isFinal && state.health !== "Failed")) && hasRolledOut(state) &&

@@ -10,7 +10,7 @@ import {
   participates,
   type StepContext,
 } from "./context.ts";
-import { checkItems, describeNoClusters, guardsNothing } from "./evidence.ts";
+import { checkItems, deployNothing, describeNoClusters, guardsNothing } from "./evidence.ts";
 import { findFailure, hasFailed } from "./failures.ts";
 import { checkUpdate } from "./gates.ts";
 import { checkSoak, findLateCheckFailure } from "./soak.ts";
@@ -73,7 +73,10 @@ function judge(context: StepContext, seats: Seats): Verdict {
     const message = `Failed on ${formatCount(active.length, "cluster")}: ${formatClusters(active)}`;
     return { reason: "Failed", message, isStuck: true };
   }
-  const missing = checkItems(context, group, healthy, seats.later) ?? checkSoak(context, healthy);
+  const unproven = checkItems(context, group, healthy, seats.later);
+  // Mutated Releases prove nothing, but the last step has nobody to prove the revision to.
+  if (unproven?.reason === "WaitingForClusters" && deployNothing(seats.later)) return DONE;
+  const missing = unproven ?? checkSoak(context, healthy);
   if (missing) return missing;
   pass(context, seats);
   return DONE;
@@ -149,8 +152,10 @@ function update(
     const message = `Waiting for convoy sync of the Releases on ${formatClusters(unfinished)}`;
     return { reason: "WaitingForSync", message, requeueAt };
   }
-  // No timeout ends the wait for a cluster that has become unready after its rollout.
-  const isStuck = unfinished.some((state) => hasRolledOut(state) && state.unreachableSince === undefined);
+  // No timeout ends unlimited retries, or the wait for a cluster that has become unready after its rollout.
+  const isStuck = unfinished.some((state) =>
+    state.stall === "Retrying" || (hasRolledOut(state) && state.unreachableSince === undefined)
+  );
   return {
     reason: "Progressing",
     message: "",

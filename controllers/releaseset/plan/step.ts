@@ -46,7 +46,11 @@ export function planStep(context: StepContext): StepResult {
   const verdict = findSkip(input.spec, status.step, revision) ? undefined : checkStart(context, revision, seats);
   if (verdict) return { ...result, waiting: { revision, verdict, seats } };
   const approval = context.step.approval === "Required" ? findApproval(input.spec, status.step, revision) : undefined;
+  // A failure stands if the new revision changes nothing on that cluster.
+  const unchanged = new Set(input.observe(revision).filter(({ current }) => current).map(({ cluster }) => cluster));
+  const failedClusters = status.failedClusters?.filter((cluster) => unchanged.has(cluster));
   record.start(revision, approval, seats.own.length > 0);
+  status.failedClusters = failedClusters?.length ? failedClusters : undefined;
   status.checks = status.checks?.filter((check) => check.revision === revision);
   return advance(context);
 }

@@ -32,6 +32,8 @@ export interface RolloutState {
   driftOutage?: string | undefined;
   /** Whether the Release waits for a manual sync. It still runs its previous revision, so it is not unavailable. */
   awaitsSync?: boolean | undefined;
+  /** Why the update is not running: it has failed and is being retried, or it waits for something else. */
+  stall?: "Retrying" | "HeldBack" | undefined;
   isFrozen?: boolean | undefined;
   /** The revision and the step that last changed the Release. Step 0 means that its sources were pinned in place. */
   lastUpdate?: StepRevision | undefined;
