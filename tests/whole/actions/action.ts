@@ -130,19 +130,32 @@ export function request(
   }, () => read() !== before);
 }
 
-/** Requires the result when a command with `--wait` has succeeded, and otherwise soon. */
+function countRows(world: World, release: ReleaseModel, trigger: string): number {
+  const rows = world.readRelease(release)?.status?.history?.flatMap((entry) => [entry, ...entry.operations ?? []]) ??
+    [];
+  return rows.filter((row) => row.trigger === trigger && row.by === "admin").length;
+}
+
+/**
+ * Requires the result when a command with `--wait` has succeeded, and otherwise soon.
+ * @param result `trigger` is that of the row which the history must get if the request changes the cluster
+ */
 export async function expectResult(
   world: World,
   release: ReleaseModel,
   [command, ...flags]: readonly string[],
   record: () => void,
-  result: { description: string; isMet(): boolean; isDue?(): boolean },
+  result: { description: string; trigger?: string; isMet(): boolean; isDue?(): boolean },
 ): Promise<void> {
+  const { trigger } = result;
+  const rows = countRows(world, release, trigger ?? "");
   const { code } = await request(world, release, [command!, ...flags], () => {
     record();
-    if (isWritable(world, release) && (result.isDue?.() ?? true)) {
-      world.expect(release, command!, result.description, result.isMet);
-    }
+    if (!isWritable(world, release) || result.isDue?.() === false) return;
+    world.expect(release, command!, result.description, result.isMet);
+    if (!trigger || result.isMet() || world.platform.lagMs > 0) return;
+    const isRecorded = (): boolean => countRows(world, release, trigger) > rows;
+    world.expect(release, `${command}/history`, `its history has a row ${trigger} with the user`, isRecorded);
   });
   if (code !== 0 || !flags.includes("--wait") || await world.runUntil(result.isMet, 2 * world.platform.lagMs)) return;
   const message = `convoy ${command} ${release.name} --wait succeeded, but it is not true that ${result.description}`;

@@ -11,6 +11,7 @@ import {
   isSteady,
   maybeExpire,
   maybeOverride,
+  maybeWait,
   onRelease,
   request,
 } from "./action.ts";
@@ -59,24 +60,26 @@ export function mutate(world: World, release: ReleaseModel, { patch, token, flag
   const isDue = isSteady(world, release);
   return expectResult(world, release, ["mutate", ...flags], () => release.setRequests(changes), {
     description: "the object is patched",
+    trigger: "Mutation",
     isMet: () => release.live[patch] === token,
     isDue: () => isDue && !release.app.head.value.defect?.match(/hook/),
   });
 }
 
 export const MUTATIONS: Record<string, Action> = {
-  /** `mutate RELEASE [config|image|env [SECONDS]] [override]` */
+  /** `mutate RELEASE [config|image|env [SECONDS]] [--wait] [override]` */
   mutate: onRelease({
     weight: 6,
     group: "mutate",
     followers: ["mutate", "preview", "commit", "wait"],
-    vary: (random, release, world) => [...chooseMutation(random), ...maybeOverride(random, release, world)],
+    vary(random, release, world) {
+      const args = chooseMutation(random);
+      return [...args, ...args.length === 1 ? maybeWait(random) : [], ...maybeOverride(random, release, world)];
+    },
     async run(world, release, args) {
-      const mutation = await prepareMutation(world, release, args.filter((word) => word !== "override"));
-      await mutate(world, release, {
-        ...mutation,
-        flags: [...mutation.flags, ...args.filter((word) => word === "override")],
-      });
+      const flags = args.filter((word) => word === "override" || word === "--wait");
+      const mutation = await prepareMutation(world, release, args.filter((word) => !flags.includes(word)));
+      await mutate(world, release, { ...mutation, flags: [...mutation.flags, ...flags] });
     },
   }),
 

@@ -121,6 +121,7 @@ export const REQUESTS: Record<string, Action> = {
     run: (world, release, flags) =>
       expectResult(world, release, ["rollback", ...flags], () => recordPin(world, release), {
         description: "a revision that has been healthy is applied",
+        trigger: "Rollback",
         isMet: () => isAtPin(world, release, true),
         isDue: () => !world.crashing.has(release),
       }),
@@ -193,6 +194,7 @@ export const REQUESTS: Record<string, Action> = {
       const isDue = isSteady(world, release);
       await expectResult(world, release, ["restart", ...flags], () => {}, {
         description: "the pods are replaced",
+        trigger: "Restart",
         isMet: () =>
           release.live.podAnnotations !== before.podAnnotations || !before.objects["web"] || before.replicas === 0,
         isDue: () => isDue,
@@ -209,6 +211,7 @@ export const REQUESTS: Record<string, Action> = {
         Object.assign(release.requests, { suspended: world.step, retired: undefined });
       }, {
         description: "the Deployment is scaled to zero",
+        trigger: "Suspend",
         isMet: () => release.live.replicas === 0 || !release.live.objects["web"] || release.hasOrphans,
         // Nothing of a Render is applied past its failed hook. The command warns about that.
         isDue: () =>
@@ -226,6 +229,7 @@ export const REQUESTS: Record<string, Action> = {
         release.mayUninstall = true;
       }, {
         description: "the objects are deleted",
+        trigger: "Retire",
         isMet: () =>
           release.hasOrphans ||
           Object.keys(release.live.objects).every((name) => name === "extra" && release.app.has("keep")),

@@ -17,6 +17,8 @@ export const REVIEWS: Record<string, Action> = {
       const renderRef = world.readRelease(release)!.status?.history?.at(-1)?.renderRef;
       const preview = await runPreview(world, release, ["mutate", "--dry-run", ...mutation.flags]);
       await mutate(world, release, mutation);
+      // A freeze rejects the request, but not its preview.
+      if (release.requests[mutation.patch]?.token !== mutation.token) return;
       await checkPreview(world, release, preview, renderRef);
     },
   }),

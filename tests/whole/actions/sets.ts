@@ -244,9 +244,12 @@ export const SETS: Record<string, Action> = {
     async run(world, app, [age = "0", number]) {
       const { revision, flags } = nameRevision(app, age);
       const args = ["wait", `releaseset/${app.name}`, "--namespace", app.namespace, ...flags, "--timeout", "20"];
-      const { code } = await world.run([...args, ...number ? ["--step", number] : []]);
+      const { code, out } = await world.run([...args, ...number ? ["--step", number] : []]);
       await world.runUntil(() => false, world.platform.lagMs);
-      const versions = world.listVersions(app).filter((version) => app.isAt(version.revision, revision));
+      const isNewer = out.includes("this is a newer revision");
+      const versions = world.listVersions(app).filter((version) =>
+        app.isAt(version.revision, revision) || isNewer && version.revision.step >= revision.step
+      );
       const numbers = listSteps(app).map((step) => step.number).filter((own) => own <= Number(number ?? Infinity));
       if (code === 0) checkPassed(world, app, "wait releaseset", versions, numbers);
     },
