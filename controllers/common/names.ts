@@ -14,3 +14,8 @@ export function truncateName(name: string, max: number): string {
   const digest = sha256(name).slice(0, 10);
   return `${name.slice(0, max - digest.length - 1).replace(/[^a-z0-9]+$/, "")}-${digest}`;
 }
+
+/** Returns the name of a set's Release: `SET-CLUSTER` or `SET-ITEM-CLUSTER`, truncated if it is too long. */
+export function releaseName(set: string, cluster: string, item?: string): string {
+  return truncateName(item === undefined ? `${set}-${cluster}` : `${set}-${item}-${cluster}`, 253);
+}

@@ -17,8 +17,10 @@ import {
   type OCIRegistry,
   type Release,
   RELEASE_INVENTORIES,
+  RELEASE_SETS,
   type ReleaseInventory,
   RELEASES,
+  type ReleaseSet,
   tenantKey,
 } from "../../shared/api/mod.ts";
 import { SYNC_ANNOTATION } from "../../shared/kube/controller/mod.ts";
@@ -37,6 +39,7 @@ import { ReferenceWatches } from "./render/reference_watches.ts";
 import { Renderer } from "./render/renderer.ts";
 import { addTriggers } from "./triggers/mod.ts";
 import { exportReleaseConditions, pruneDownloads, runRoleController } from "../common/mod.ts";
+import { SetOrder } from "../common/set_order/mod.ts";
 
 // Workers mostly wait for targets. With few workers, a few hanging clusters would block all others.
 const DEFAULT_WORKERS = 64;
@@ -61,6 +64,7 @@ export const releaseRole: Role = {
       },
     };
     addIndexes(informers.releases);
+    const sets = ctx.informers.for<ReleaseSet>(RELEASE_SETS);
     const writer = createWriterDeps(ctx);
     const { clock, logger } = ctx;
     const references = new ReferenceWatches({ clock, logger });
@@ -71,7 +75,12 @@ export const releaseRole: Role = {
       writer,
       listGrants: createGrantLister(informers.grants),
       foreign: ctx.shard && new ForeignReleases(ctx, informers.releases, ctx.shard),
-      peers: new PeerReleases({ ...informers, writeCache: writer.writeCache, sources: informers }),
+      peers: new PeerReleases({
+        ...informers,
+        writeCache: writer.writeCache,
+        sources: informers,
+        sets: new SetOrder({ ...informers, client: ctx.client, sets }),
+      }),
       references,
       referenceOwners: new ReferenceOwners(ctx.client, clock),
       renderer: new Renderer({ ...ctx, references, sops }),
@@ -86,6 +95,7 @@ export const releaseRole: Role = {
         name: "release",
         informer: informers.releases,
         waitForInformers: [
+          sets,
           informers.inventories,
           informers.healthRules,
           informers.clusters,

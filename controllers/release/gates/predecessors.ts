@@ -8,7 +8,7 @@ import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { getRelease } from "../../common/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { formatList } from "../common/format.ts";
-import { releasesOfTenant } from "../common/indexes.ts";
+import { dependencyKeys, releasesOfTenant } from "../common/indexes.ts";
 import { toObjectKey } from "../common/object_key.ts";
 import { activePin } from "../common/queries.ts";
 import { FAST_POLL_MS } from "../common/requeue.ts";
@@ -55,8 +55,9 @@ export async function checkPredecessors(ctx: PredecessorContext, desired: Desire
   const isOrdered = plan.rollout === "Resume" || (plan.rollout === "Start" && !isRollbackTarget(status, rendered));
   if (!isOrdered || (plan.rollout === "Start" && isPinnedInPlace(ctx, desired))) return undefined;
   const releases = relatedReleases(ctx);
+  const behind = new Map<string, string | undefined>();
   const describeUnready: DescribeUnready = (other, until) =>
-    describeNotReady(readReleaseState(other), until) ??
+    describeNotReady(readReleaseState(other), until) ?? behind.get(keyOf(other)) ??
       (!other.spec.observeOnly && peers.isBehind(other, release, rendered, wallTime)
         ? "it has not applied this revision yet"
         : undefined);
@@ -65,9 +66,29 @@ export async function checkPredecessors(ctx: PredecessorContext, desired: Desire
   for (const other of listLowerWaves(release, others)) {
     if (!await awaitsPrune(ctx, other)) lower.push(other);
   }
+  const compared = new Set([...lower, ...dependencyKeys(release).flatMap((key) => releases.get(key) ?? [])]);
+  for (const other of compared) {
+    if (other.spec.observeOnly || activePin(other, wallTime)) continue;
+    behind.set(keyOf(other), await peers.sets?.describeBehind(other, release));
+  }
   return checkDependencies(releases, release, describeUnready) ?? checkLowerWaves(release, lower, describeUnready) ??
+    await checkFutureWaves(ctx, others) ??
     confirmHealth(ctx, lower, listHealthDependencies(releases, release)) ??
     await ctx.foreign?.confirmDependencies(release, ctx.signal);
+}
+
+/** Returns `Blocked` while a ReleaseSet has yet to create a Release of a lower cluster wave. */
+async function checkFutureWaves(
+  { release, peers }: PredecessorContext,
+  existing: readonly Release[],
+): Promise<Blocked | undefined> {
+  const future = await peers.sets?.listFutureLowerWaves(release, existing) ?? [];
+  if (future.length === 0) return undefined;
+  const names = formatList([...new Set(future.map(({ set }) => set.metadata.name))].sort());
+  const message =
+    `Cluster wave ${release.spec.clusterWave} waits for ReleaseSet ${names} to create its Releases of a ` +
+    "lower wave on this cluster";
+  return new Blocked("WaitingForClusterWave", message, FAST_POLL_MS);
 }
 
 /** Whether the child only waits for its parent to prune it. The parent first waits for its other children. */
@@ -85,12 +106,16 @@ async function awaitsPrune(ctx: PredecessorContext, child: Release): Promise<boo
   );
 }
 
-/** Whether a pin selects the Render of an installed application. A new installation still needs its dependencies. */
+/**
+ * Whether a pin, or the pin or rollback of a set's step, selects the Render of an installed application. A new installation
+ * still needs its dependencies.
+ */
 function isPinnedInPlace(
-  { release, status, wallTime }: PredecessorContext,
+  { release, status, peers, wallTime }: PredecessorContext,
   { cluster }: DesiredState | SettledState,
 ): boolean {
-  return activePin(release, wallTime) !== undefined && cluster.change !== "Replaced" &&
+  const isForced = status.renderRef !== undefined && peers.sets?.isForced(release) === true;
+  return (isForced || activePin(release, wallTime) !== undefined) && cluster.change !== "Replaced" &&
     status.interruptedBy !== "Retirement";
 }
 

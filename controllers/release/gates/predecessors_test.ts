@@ -19,6 +19,7 @@ async function checkAfterRemoval(parentSpec: { prune: boolean }): Promise<string
   const ctx = {
     release,
     status: {},
+    peers: {},
     releases: { get: () => parent, byIndex: () => [removed, release] },
     inventories: { get: () => ({ inventory }) },
   };

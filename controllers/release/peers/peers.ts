@@ -12,7 +12,14 @@ import {
   type SourceOverlap,
   sourceOverlap,
 } from "../../common/source_use/mod.ts";
-import { activeRender, getRestoreState, type Release, type ReleaseInventory } from "../../../shared/api/mod.ts";
+import { type Followed, isSameSource, listFollowed, readHead, type SetOrder } from "../../common/set_order/mod.ts";
+import {
+  activeRender,
+  getRestoreState,
+  listSourceUses,
+  type Release,
+  type ReleaseInventory,
+} from "../../../shared/api/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
@@ -24,7 +31,7 @@ import { type AppliedReason, isCurrent } from "../../../shared/api/state/mod.ts"
 import { hasOtherValuesCommit } from "./shared_values.ts";
 
 /** The reason why a peer has not rolled out a revision. Only `NotReadYet` is expected to resolve within moments. */
-export type PeerDelayReason = "NotReadYet" | "OtherRevision" | "Pinned" | AppliedReason;
+export type PeerDelayReason = "NotReadYet" | "OtherRevision" | "NotCreated" | "Pinned" | AppliedReason;
 
 /** The source revision that a Release rendered last. */
 export interface RenderedRevision {
@@ -53,6 +60,8 @@ interface PeerDeps {
   inventories: Pick<Informer<ReleaseInventory>, "get">;
   writeCache: WriteThroughCache;
   sources: SourceDeps;
+  /** Omitted in a preview. */
+  sets?: SetOrder;
 }
 
 /** Tracks the rendered revisions of all Releases and the waits between them. Keys are `namespace/name`. */
@@ -66,6 +75,10 @@ export class PeerReleases {
   readonly #awaitedBy = new Map<string, Set<string>>();
 
   constructor(private readonly deps: PeerDeps) {}
+
+  get sets(): SetOrder | undefined {
+    return this.deps.sets;
+  }
 
   /**
    * Returns the namespace's other Releases on the same cluster, except observe-only ones. Terminating and retired ones are
@@ -86,6 +99,11 @@ export class PeerReleases {
           entries: () => this.#activeEntries(key, other, last),
         };
       });
+  }
+
+  /** Returns every Release of the namespace on the same cluster, including this one. */
+  listAll(release: Release): Release[] {
+    return releasesOfTenant(this.deps.releases, release);
   }
 
   /** Whether the peer has rendered the newest revision of its source with its current spec. */
@@ -124,8 +142,36 @@ export class PeerReleases {
     wallTime: number,
   ): boolean {
     if (rendered.digest === undefined || activePin(other, wallTime)) return false;
-    return hasOtherValuesCommit(other, release, rendered) ||
+    return hasOtherValuesCommit(other, release, rendered) || this.#lagsBehindSnapshot(other, release) ||
       (this.sourceOverlap(release, other) === "object" && !isSameRevision(other.status?.source, rendered));
+  }
+
+  /**
+   * Whether a peer at another revision has rendered everything that the Release's revision changes for it. It may be ahead,
+   * or its set may have had no reason to update it.
+   */
+  async hasCaughtUp(peer: Peer, release: Release): Promise<boolean> {
+    const { sets, sources } = this.deps;
+    const other = peer.release;
+    if (!sets || !peer.lastRendered || !this.isUpToDate(peer)) return false;
+    const [own] = listFollowed(sources, release);
+    const [theirs] = listFollowed(sources, other);
+    if (!sets.haveSameHead(own!, theirs!)) return false;
+    return sets.findSet(other)
+      ? !await sets.describeBehind(other, release, !isSameSource(own!, theirs!))
+      : !isFixed(other, theirs!);
+  }
+
+  /** Only the newest revision of a source is known not to be older than a set's snapshot of it. */
+  #lagsBehindSnapshot(other: Release, release: Release): boolean {
+    const { sources } = this.deps;
+    const uses = listSourceUses(release);
+    const fixed = listFollowed(sources, release).filter((source, i) => isFixed(uses[i]!, source));
+    const { revision, valuesRevision } = other.status?.source ?? {};
+    return listFollowed(sources, other).some((source, i) =>
+      fixed.some((own) => isSameSource(own, source)) && !isFixed(listSourceUses(other)[i]!, source) &&
+      readHead(sources, source) !== [revision, valuesRevision][i]
+    );
   }
 
   isPartial(release: Release): boolean {
@@ -195,4 +241,9 @@ export class PeerReleases {
       this.enqueue(waiter);
     }
   }
+}
+
+/** Whether a set holds a Git or OCI source at one revision. */
+function isFixed({ spec: { source: { git, oci } } }: Release, followed: Followed): boolean {
+  return git ? git.repository !== followed.name : oci?.resolved !== undefined;
 }

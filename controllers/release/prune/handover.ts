@@ -1,5 +1,5 @@
 /** Transfers objects between Releases by changing their owner label. @module */
-import type { Release } from "../../../shared/api/mod.ts";
+import type { Release, ReleaseSet } from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { impersonation, releaseObject } from "../../../shared/cluster/apply/mod.ts";
 import {
@@ -133,7 +133,8 @@ export async function decideHandovers(
   for (const peer of peers.list(release)) {
     const { release: other, lastRendered } = peer;
     const overlap = waits ? peers.sourceOverlap(release, other) : undefined;
-    const isRead = isSameRevision(lastRendered, rendered);
+    const isRead = isSameRevision(lastRendered, rendered) ||
+      (overlap !== undefined && overlap !== "object" && await peers.hasCaughtUp(peer, release));
     // A peer that is about to read the revision delays all objects. A slower one delays only those it might render.
     const awaitsParent = (overlap === "object" || overlap === "ref") && !isRead && mayAwaitParent(other);
     const behind = overlap === "object" && !isRead && !isStuck(other) && !awaitsParent;
@@ -155,6 +156,15 @@ export async function decideHandovers(
     }
     if (behind || next) awaited.push(peer);
     others.push({ name: keyOf(other), ids: listEntryIds(peer), behind, next });
+  }
+  const existing = peers.listAll(release);
+  const isRelevant = (set: ReleaseSet) => waits && peers.sets!.sharesSource(set, release);
+  for (const { set, spec } of await peers.sets?.listFutureReleases(release, existing, isRelevant) ?? []) {
+    if (spec?.source.chart) continue;
+    const future = { spec } as Release;
+    const source = spec && !isPartial ? await readSourceText(future, artifact, artifacts) : undefined;
+    const ids = new Set(stale.filter((entry) => !source || mightRender(future, entryKey(entry), source)).map(entryId));
+    others.push({ name: keyOf(set), ids: [], next: { ids, reason: "NotCreated" } });
   }
   const key = keyOf(release);
   const result = planHandover(new Set(stale.map(entryId)), others, waits);
@@ -200,6 +210,7 @@ function getDelayReason({ metadata, spec, status }: Release): PeerDelayReason {
 const DELAY_MESSAGES: Partial<Record<PeerDelayReason, string>> = {
   NotReadYet: "it has not read that revision yet",
   OtherRevision: "its source is at another revision",
+  NotCreated: "it may still create a Release on this cluster",
   Pinned: "it is pinned",
 };
 
@@ -218,10 +229,11 @@ export function describeWaits(
     if (!decision || "to" in decision) continue;
     const { waitsFor, reason } = decision;
     const cause = DELAY_MESSAGES[reason] ?? `it reports ${reason}`;
+    const kind = reason === "NotCreated" ? "ReleaseSet" : "Release";
     const text =
-      `${names} waits for Release ${waitsFor} to take it over or proceed without it at ${revision} (${cause})`;
+      `${names} waits for ${kind} ${waitsFor} to take it over or proceed without it at ${revision} (${cause})`;
     const fix =
-      "if that Release is stuck, fix or resume it, or set spec.pruneHandover: None to delete the object and any data in it";
+      `if that ${kind} is stuck, fix or resume it, or set spec.pruneHandover: None to delete the object and any data in it`;
     if (reason === "NotReadYet") pending.push(text);
     else held.push(`${text}: ${fix}`);
   }

@@ -34,7 +34,10 @@ export const onClusterWaveChange: Trigger = ({ releases }, enqueue) => {
 
 export const onDependencyChange: Trigger = (deps, enqueue) => {
   if (deps.foreign) deps.foreign.enqueue = (key) => enqueue.add(key);
-  return [enqueueOnDependencyChange(relatedReleases(deps), (key) => enqueue.add(key))];
+  return [
+    enqueueOnDependencyChange(relatedReleases(deps), (key) => enqueue.add(key)),
+    ...deps.peers.sets ? [deps.peers.sets.follow((key) => enqueue.add(key))] : [],
+  ];
 };
 
 /** Enqueues the Releases that a Release manages in the hub. */
