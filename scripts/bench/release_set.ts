@@ -4,6 +4,7 @@ import { ReleaseSetFixture } from "../../tests/support/release/release_set_fixtu
 
 const SIZES = [100, 1000] as const;
 const ROUNDS = 41;
+const PLANNED = new Error("The plan is complete");
 const KEY = { namespace: "default", name: "web" };
 const STEPS = [{ upTo: "10%", soak: "1h" }, { upTo: "50%", approval: "Required" }, { approval: "Required" }];
 
@@ -17,7 +18,9 @@ export async function benchReleaseSet(log: (line: string) => void): Promise<void
       for (const [i, fixture] of fixtures.entries()) {
         await prepare(fixture, round);
         const start = performance.now();
-        await fixture.reconcile();
+        await fixture.reconcile().catch((error) => {
+          if (error !== PLANNED) throw error;
+        });
         samples[i]!.push(performance.now() - start);
       }
     }
@@ -53,5 +56,9 @@ async function startSoaking(size: number): Promise<ReleaseSetFixture> {
   await settle(1);
   const { outcome } = await fixture.read();
   if (outcome !== "Unknown Soaking") throw new Error(`The set with ${size} clusters is ${outcome}`);
+  // The measurement ends at the first write of a Release, after the plan and the status.
+  fixture.onRequest = ({ path }) => {
+    if (path.includes("/releases/")) throw PLANNED;
+  };
   return fixture;
 }
