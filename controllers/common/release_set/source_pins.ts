@@ -1,20 +1,33 @@
 /**
- * Holds each Release of a set at one revision of a moving source. A new revision then changes the Release's spec, so it
- * goes through the set's steps like any template change.
+ * Holds each Release of a set at one revision of each render input. A new revision then changes the Release's spec, so
+ * it goes through the set's steps like any template change.
  *
  * @module
  */
-import { followedArtifact, type Release, type ReleaseSetStatus } from "../../../shared/api/mod.ts";
+import {
+  followedArtifact,
+  type PinnedArtifact,
+  type PinnedInputs,
+  type Release,
+  type ReleaseSetStatus,
+} from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
-import { listValuesPaths } from "../../../shared/render/pipeline/mod.ts";
+import { parseVersion } from "../../../shared/base/semver/mod.ts";
+import { findCondition } from "../../../shared/kube/controller/mod.ts";
+import { getRemoteSettings, listValuesPaths } from "../../../shared/render/pipeline/mod.ts";
 import { sha256, sortByKey } from "../keys.ts";
+import { listHubReferences, referenceId } from "../source_use/mod.ts";
 
-/** The current revision of a source. */
+/** The current revision of an input. It is stored in the revisions of a set, and never contains Secret data. */
 export interface SourcePin {
-  /** The value written to a Release's spec: a GitRepository name, a chart version, or an OCI `TAG@DIGEST`. */
+  /** The value written to a Release's spec: a GitRepository name, a chart version, an OCI `TAG@DIGEST`, a Render name or a digest. */
   value: string;
-  /** The revision that the followed source reports. */
+  /** The revision that the followed source reports, or "" for other inputs. */
   revision: string;
+  /** What a source controller must keep while the pin is retained. */
+  artifact?: PinnedArtifact;
+  /** The name of the original GitRepository, if it has `spec.ref.commit`. */
+  fixedIn?: string;
 }
 
 /** A source error, which blocks only the clusters that use the source. It is hashed into `status.revision`. */
@@ -23,7 +36,7 @@ export interface SourceProblem {
   message: string;
 }
 
-/** Pins by {@link pinKey} and {@link valuesPinKey}. */
+/** Pins by the keys of {@link listPinKeys}. */
 export type SourcePins = ReadonlyMap<string, SourcePin | SourceProblem>;
 
 export interface ResolvedSources {
@@ -34,9 +47,20 @@ export interface ResolvedSources {
   waiting?: string | undefined;
 }
 
+export interface ResolvedRevision extends ResolvedSources {
+  /** The directories whose dependencies have to be fetched, for `status.pinnedArtifacts`. */
+  artifacts: PinnedArtifact[];
+  /** The value of `status.revision` in the last version that pinned only moving sources. */
+  revision: string;
+  /** The same rollout's revision as stored by Convoy versions that pinned neither registries nor signed tags. */
+  legacyRevision: string;
+}
+
 /** Identifies what a Release reads. The key is part of `status.revision`, so its format must stay stable. */
 export function pinKey({ spec }: ReleaseContent): string {
-  const { git, namespace } = spec.source, { helm, kustomize } = spec.render, prefix = namespace ? `${namespace}/` : "";
+  const { git, namespace } = spec.source;
+  const { helm, kustomize } = spec.render;
+  const prefix = namespace ? `${namespace}/` : "";
   if (git) {
     return [prefix + git.repository, git.path, ...kustomize?.components ?? [], ...helm?.valuesFiles ?? []].join("\n");
   }
@@ -50,23 +74,50 @@ export function valuesPinKey({ spec: { source, render: { helm } } }: ReleaseCont
   return ["$values", source.namespace ?? "", helm.valuesRepository, ...listValuesPaths(helm)].join("\n");
 }
 
-/** Lists every key that {@link findPin} looks up for the content. */
-export function listPinKeys(content: ReleaseContent): string[] {
-  return [pinKey(content), valuesPinKey(content)].filter((key) => key !== undefined);
+/** Identifies what a Release reads from ConfigMaps and Secrets in the hub, if anything. */
+export function referencesPinKey({ spec }: ReleaseContent): string | undefined {
+  const ids = listHubReferences(spec).map((from) => referenceId(from) + (from.optional ? "?" : ""));
+  return ids.length === 0 ? undefined : ["$references", ...ids].join("\n");
 }
 
-/** The pins of one Release. A source that does not move has none. */
+/** Identifies the directory whose chart dependencies and remote bases a Release reads. Most have none, and no pin. */
+export function dependenciesPinKey(content: ReleaseContent): string {
+  const { source, render } = content.spec;
+  return ["$dependencies", pinKey(content), source.oci?.path ?? "", JSON.stringify(getRemoteSettings(render))].join(
+    "\n",
+  );
+}
+
+/** The pins of one Release. An input that it lacks or that cannot change has none. */
 export interface ContentPin {
   source: SourcePin | undefined;
   values: SourcePin | undefined;
+  references?: SourcePin | undefined;
+  dependencies?: SourcePin | undefined;
 }
 
-/** Returns the pins of the content, the first problem of its sources, or undefined if nothing is pinned. */
+const keyCache = new WeakMap<ReleaseContent, readonly (string | undefined)[]>();
+
+/** Returns the keys in the order of the fields of {@link ContentPin}. */
+function getPinKeys(content: ReleaseContent): readonly (string | undefined)[] {
+  const keys = keyCache.get(content) ??
+    [pinKey(content), valuesPinKey(content), referencesPinKey(content), dependenciesPinKey(content)];
+  keyCache.set(content, keys);
+  return keys;
+}
+
+/** Lists every key that {@link findPin} looks up for the content. */
+export function listPinKeys(content: ReleaseContent): string[] {
+  return getPinKeys(content).filter((key) => key !== undefined);
+}
+
+/** Returns the pins of the content, the first problem of its inputs, or undefined if nothing is pinned. */
 export function findPin(pins: SourcePins, content: ReleaseContent): ContentPin | SourceProblem | undefined {
-  const source = pins.get(pinKey(content)), values = pins.get(valuesPinKey(content) ?? "");
-  if (source && "message" in source) return source;
-  if (values && "message" in values) return values;
-  return (source ?? values) && { source, values };
+  const found = getPinKeys(content).map((key) => pins.get(key ?? ""));
+  const problem = found.find((pin) => pin && "message" in pin);
+  if (problem || !found.some(Boolean)) return problem as SourceProblem | undefined;
+  const [source, values, references, dependencies] = found as (SourcePin | undefined)[];
+  return { source, values, references, dependencies };
 }
 
 /** Whether the Release has applied the revisions of the pins. */
@@ -78,42 +129,78 @@ export function isAtPin(
   return (!source || source.revision === applied?.revision) && (!values || values.revision === applied?.valuesRevision);
 }
 
-const pinned = new WeakMap<ReleaseContent, { value: string; content: ReleaseContent }>();
-const pinnedValues = new WeakMap<ReleaseContent, { value: string; content: ReleaseContent }>();
-
-/** Returns the content with its source and its values repository held at their pins. */
-export function pinContent(content: ReleaseContent, { source, values }: ContentPin): ReleaseContent {
-  const held = source ? pinSource(content, source) : content;
-  return values ? pinValues(held, values) : held;
+/**
+ * Whether the Release may be waiting for the Release that applies its ConfigMaps and Secrets. Their current data can then
+ * belong to another commit, so pinning it would change the cluster.
+ */
+export function withholdsReferences({ spec, status }: Release): boolean {
+  return listHubReferences(spec).length > 0 &&
+    findCondition(status?.conditions, "Applied")?.reason === "WaitingForDependency";
 }
 
-function pinValues(content: ReleaseContent, { value }: SourcePin): ReleaseContent {
-  const { render } = content.spec;
-  if (value === render.helm!.valuesRepository) return content;
-  let cached = pinnedValues.get(content);
-  if (cached?.value !== value) {
-    const spec = { ...content.spec, render: { ...render, helm: { ...render.helm!, valuesRepository: value } } };
-    const digest = sha256(`${content.digest}\n$values\n${value}`).slice(0, 16);
-    pinnedValues.set(content, cached = { value, content: { ...content, spec, digest } });
-  }
-  return cached.content;
+/** Whether the content names one chart version. Helm reads a partial version such as 1.2 as a range. */
+export function isFixedChart({ spec: { source: { chart } } }: ReleaseContent): boolean {
+  return chart !== undefined && /^v?\d+\.\d+\.\d+/.test(chart.version) && parseVersion(chart.version) !== undefined;
+}
+
+/** Returns the content with all of its inputs held at their pins. */
+export function pinContent(content: ReleaseContent, pin: ContentPin): ReleaseContent {
+  const inputs: PinnedInputs = {
+    ...(pin.references && { references: pin.references.value }),
+    ...(pin.source && content.spec.source.chart && { chart: pin.source.revision }),
+    ...(pin.dependencies && { dependencies: pin.dependencies.value }),
+  };
+  const held = pinSources(content, pin.source, pin.values);
+  if (Object.keys(inputs).length === 0) return held;
+  return derive(held, `$inputs\n${JSON.stringify(inputs)}`, () => ({ pinnedInputs: inputs }));
+}
+
+/** Returns the content as versions wrote it that pinned only branches, tags and version ranges. */
+export function pinMovingSources(content: ReleaseContent, { source, values }: ContentPin): ReleaseContent {
+  return pinSources(content, source?.fixedIn ? undefined : source, values?.fixedIn ? undefined : values);
+}
+
+function pinSources(content: ReleaseContent, source?: SourcePin, values?: SourcePin): ReleaseContent {
+  const held = source ? pinSource(content, source) : content;
+  const { render } = held.spec;
+  if (!values || values.value === render.helm!.valuesRepository) return held;
+  const helm = { ...render.helm!, valuesRepository: values.value };
+  return derive(held, `$values\n${values.value}`, () => ({ render: { ...render, helm } }));
 }
 
 function pinSource(content: ReleaseContent, { value }: SourcePin): ReleaseContent {
   const { git, chart, oci } = content.spec.source;
-  if (value === git?.repository) return content;
-  let cached = pinned.get(content);
-  if (cached?.value !== value) {
-    const source = {
+  if (value === git?.repository || isFixedChart(content)) return content;
+  return derive(content, value, () => ({
+    source: {
       ...content.spec.source,
       ...(git && { git: { ...git, repository: value } }),
       ...(chart && { chart: { ...chart, version: value } }),
       ...(oci && { oci: { ...oci, resolved: value } }),
-    };
-    const digest = sha256(`${content.digest}\n${value}`).slice(0, 16);
-    pinned.set(content, cached = { value, content: { ...content, spec: { ...content.spec, source }, digest } });
+    },
+  }));
+}
+
+/** The most results that are cached for one content. Its pins differ between revisions. */
+const MAX_DERIVED = 4;
+const derived = new WeakMap<ReleaseContent, Map<string, ReleaseContent>>();
+
+/** Returns the content with changed spec fields. `change` identifies the change, and is hashed into the digest. */
+function derive(
+  content: ReleaseContent,
+  change: string,
+  fields: () => Partial<ReleaseContent["spec"]>,
+): ReleaseContent {
+  const cache = derived.get(content) ?? new Map<string, ReleaseContent>();
+  derived.set(content, cache);
+  let result = cache.get(change);
+  if (!result) {
+    const digest = sha256(`${content.digest}\n${change}`).slice(0, 16);
+    result = { ...content, spec: { ...content.spec, ...fields() }, digest };
+    if (cache.size >= MAX_DERIVED) cache.delete(cache.keys().next().value!);
+    cache.set(change, result);
   }
-  return cached.content;
+  return result;
 }
 
 /** Computes `status.revision` from the revision of the set's spec and its pins. */

@@ -1,5 +1,5 @@
 /**
- * Resolves Git branches and tags to commits. For each commit that changes what its Releases read, a set creates a
+ * Resolves Git sources to commits. For each commit that changes what its Releases read, a set creates a
  * snapshot: a copy of the followed GitRepository that is fixed at that commit. It is in the same namespace as the
  * original, whose Secrets it references.
  *
@@ -9,33 +9,27 @@ import {
   getValuesUse,
   GIT_REPOSITORIES,
   type GitRepository,
-  type GrantLister,
   ORIGINAL_REPOSITORY_ANNOTATION,
   type ReleaseSet,
 } from "../../../shared/api/mod.ts";
 import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
-import {
-  digestSourceInputs,
-  digestValuesInputs,
-  type InputStore,
-  selectFileSettings,
-} from "../../../shared/render/pipeline/mod.ts";
+import { digestSourceInputs, digestValuesInputs, selectFileSettings } from "../../../shared/render/pipeline/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
-import { type Condition, hasReason, type Informer, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { type Condition, hasReason, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import {
   findUsableSource,
   pinKey,
   type ResolvedSources,
   type SourcePin,
-  type SourcePins,
   type SourceProblem,
   valuesPinKey,
 } from "../../common/release_set/mod.ts";
 import { listSnapshots } from "../indexes.ts";
 import { SNAPSHOT_OWNER, truncateName } from "../names.ts";
 import { applySetObject } from "../members.ts";
+import type { PinDeps } from "./types.ts";
 import { sha256, sortByKey } from "../../common/mod.ts";
 
 /**
@@ -44,130 +38,128 @@ import { sha256, sortByKey } from "../../common/mod.ts";
  */
 const BASELINE = "convoy.kumodo.io/baseline-commit";
 
-export interface CommitDeps {
-  client: KubeClient;
-  artifacts: InputStore;
-  repositories: Informer<GitRepository>;
-  listGrants: GrantLister;
-}
+/**
+ * Selects the snapshots for the Git sources among `contents`, which has one of `all` for each `pinKey`, and for the
+ * repositories in `values`. Creates those that are missing.
+ */
+export async function resolveCommits(
+  { client, artifacts, repositories, listGrants }: PinDeps,
+  set: ReleaseSet,
+  contents: ReadonlyMap<string, ReleaseContent>,
+  signal: AbortSignal,
+  values: ReadonlyMap<string, ReleaseContent>,
+  all: readonly ReleaseContent[],
+): Promise<ResolvedSources> {
+  // Releases with the same pin can still read different files, for example from other Jsonnet libraries.
+  const readers = Map.groupBy(all, pinKey);
+  // Oldest first, so that a Release whose files did not change keeps its snapshot.
+  const snapshots = listSnapshots(repositories, set).sort((a, b) => creationOrderKey(a) < creationOrderKey(b) ? -1 : 1);
+  const followed = {
+    get(key: string): GitRepository | undefined {
+      const repository = repositories.get(key);
+      return repository && snapshots.includes(repository) ? undefined : repository;
+    },
+  };
+  const findFollowed = (namespace: string | undefined, name: string): GitRepository | string =>
+    findUsableSource(listGrants, set, followed, {
+      resource: GIT_REPOSITORIES,
+      namespace: namespace ?? set.metadata.namespace ?? "",
+      name,
+    });
+  const sources = new Map<string, ResolvedSources["sources"][number]>();
+  const pins = new Map<string, SourcePin | SourceProblem>();
+  const requested = new Set<GitRepository>();
+  let waiting: string | undefined;
 
-/** Selects the snapshots of one set, and creates those that are missing. */
-export class CommitResolver {
-  /** Resolves the Git sources among `contents`, which has one of `all` for each `pinKey`, and the repositories in `values`. */
-  async resolve(
-    { client, artifacts, repositories, listGrants }: CommitDeps,
-    set: ReleaseSet,
-    contents: ReadonlyMap<string, ReleaseContent>,
-    signal: AbortSignal,
-    values: ReadonlyMap<string, ReleaseContent>,
-    all: readonly ReleaseContent[],
-  ): Promise<ResolvedSources> {
-    // Releases with the same pin can still read different files, for example from other Jsonnet libraries.
-    const readers = Map.groupBy(all, pinKey);
-    // Oldest first, so that a Release whose files did not change keeps its snapshot.
-    const snapshots = listSnapshots(repositories, set).sort((a, b) =>
-      creationOrderKey(a) < creationOrderKey(b) ? -1 : 1
-    );
-    const followed = {
-      get(key: string): GitRepository | undefined {
-        const repository = repositories.get(key);
-        return repository && snapshots.includes(repository) ? undefined : repository;
-      },
+  for (const [key, { spec: { source: { git, namespace }, render } }] of [...contents, ...values]) {
+    if (!git) continue;
+    const isValues = values.has(key);
+    const variants = listFileSettings(readers.get(key) ?? []);
+    const computeDigest = async ({ status }: GitRepository, valuesFiles = render.helm?.valuesFiles) => {
+      const artifact = status!.artifact!;
+      if (isValues) return await digestValuesInputs(artifacts, artifact, render.helm);
+      const digests: string[] = [];
+      for (const settings of variants) {
+        digests.push(await digestSourceInputs(artifacts, artifact, git.path, { ...settings, helm: { valuesFiles } }));
+      }
+      return digests.join();
     };
-    const findFollowed = (namespace: string | undefined, name: string): GitRepository | string =>
-      findUsableSource(listGrants, set, followed, {
-        resource: GIT_REPOSITORIES,
-        namespace: namespace ?? set.metadata.namespace ?? "",
-        name,
-      });
-    const sources = new Map<string, ResolvedSources["sources"][number]>();
-    const pins = new Map<string, SourcePin | SourceProblem>();
-    const requested = new Set<GitRepository>();
-    let waiting: string | undefined;
-
-    for (const [key, { spec: { source: { git, namespace }, render } }] of [...contents, ...values]) {
-      if (!git) continue;
-      const isValues = values.has(key);
-      const variants = listFileSettings(readers.get(key) ?? []);
-      const computeDigest = async ({ status }: GitRepository, valuesFiles = render.helm?.valuesFiles) => {
-        const artifact = status!.artifact!;
-        if (isValues) return await digestValuesInputs(artifacts, artifact, render.helm);
-        const digests: string[] = [];
-        for (const settings of variants) {
-          digests.push(await digestSourceInputs(artifacts, artifact, git.path, { ...settings, helm: { valuesFiles } }));
-        }
-        return digests.join();
-      };
-      const block = (message: string) => pins.set(key, { reason: "SourceNotReady", message });
-      const waitFor = (repository: GitRepository | undefined, message: string) => {
-        const ready = repository && findReadyCondition(repository);
-        if (ready?.status === "False") block(`${message}: ${ready.reason}: ${ready.message}`);
-        else waiting ??= message;
-      };
-      const source = findFollowed(namespace, git.repository);
-      const title = `GitRepository ${git.repository}`;
-      if (typeof source === "string") {
-        block(source);
-        continue;
-      }
-      const revision = source.status?.artifact?.revision ?? "";
-      if (source.spec.ref?.commit !== undefined) {
-        pins.set(key, { value: git.repository, revision });
-        continue;
-      }
-      const commit = parseCommit(source);
-      if (!commit) {
-        waitFor(source, `Waiting for ${title} to fetch`);
-        continue;
-      }
-      sources.set(keyOf(source), {
-        kind: "GitRepository",
-        name: git.repository,
-        ...(namespace && { namespace }),
-        revision,
-      });
-      const digest = await computeDigest(source).catch(asArtifactError);
-      if (digest instanceof ArtifactError) {
-        block(digest.message);
-        continue;
-      }
-      const candidates = snapshots.filter((r) =>
-        r.metadata.namespace === source.metadata.namespace &&
-        r.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] === git.repository
-      );
-      let match: GitRepository | undefined;
-      for (const snapshot of candidates) {
-        if (match || !snapshot.status?.artifact) continue;
-        const valuesFiles = (snapshot.metadata.annotations?.[BASELINE] ?? commit) === commit ? [] : undefined;
-        if (
-          await computeDigest(snapshot, valuesFiles).catch(asArtifactError) === await computeDigest(source, valuesFiles)
-        ) {
-          match = snapshot;
-        }
-      }
-      if (isTagUnverified(source)) waitFor(source, `Waiting for ${title} to verify its tag`);
-      else if (match) pins.set(key, { value: match.metadata.name, revision });
-      else {
-        const existing = candidates.find((r) => r.spec.ref?.commit === commit);
-        waitFor(existing, `Waiting for ${title} at ${commit.slice(0, 12)}`);
-        if (existing || requested.has(source)) continue;
-        requested.add(source);
-        await writeSnapshot(client, set, source, commit, undefined, signal);
+    const block = (message: string) => pins.set(key, { reason: "SourceNotReady", message });
+    const waitFor = (repository: GitRepository | undefined, message: string) => {
+      const ready = repository && findReadyCondition(repository);
+      if (ready?.status === "False") block(`${message}: ${ready.reason}: ${ready.message}`);
+      else waiting ??= message;
+    };
+    const source = findFollowed(namespace, git.repository);
+    const title = `GitRepository ${git.repository}`;
+    if (typeof source === "string") {
+      block(source);
+      continue;
+    }
+    const revision = source.status?.artifact?.revision ?? "";
+    // The snapshot of another set never changes.
+    if (source.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) {
+      pins.set(key, { value: git.repository, revision });
+      continue;
+    }
+    const commit = parseCommit(source);
+    if (!commit) {
+      waitFor(source, `Waiting for ${title} to fetch`);
+      continue;
+    }
+    sources.set(keyOf(source), {
+      kind: "GitRepository",
+      name: git.repository,
+      ...(namespace && { namespace }),
+      revision,
+    });
+    const digest = await computeDigest(source).catch(asArtifactError);
+    if (digest instanceof ArtifactError) {
+      block(digest.message);
+      continue;
+    }
+    const candidates = snapshots.filter((r) =>
+      r.metadata.namespace === source.metadata.namespace &&
+      r.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] === git.repository
+    );
+    const isFixed = source.spec.ref?.commit !== undefined;
+    let match: GitRepository | undefined;
+    for (const snapshot of candidates) {
+      if (match || !snapshot.status?.artifact) continue;
+      const isBaseline = (snapshot.metadata.annotations?.[BASELINE] ?? commit) === commit;
+      const valuesFiles = isBaseline && !isFixed && hasSameFiles(snapshot, source) ? [] : undefined;
+      if (
+        await computeDigest(snapshot, valuesFiles).catch(asArtifactError) === await computeDigest(source, valuesFiles)
+      ) {
+        match = snapshot;
       }
     }
-
-    // Snapshots use the current URL and credentials of the followed repository.
-    for (const snapshot of snapshots) {
-      const { namespace, annotations } = snapshot.metadata;
-      const commit = snapshot.spec.ref?.commit;
-      const source = findFollowed(namespace, annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] ?? "");
-      if (typeof source === "string" || !commit) continue;
-      if (!snapshot.metadata.annotations?.[BASELINE] || !equalJson(snapshot.spec, snapshotSpec(source, commit))) {
-        await writeSnapshot(client, set, source, commit, snapshot, signal);
-      }
+    if (isTagUnverified(source)) waitFor(source, `Waiting for ${title} to verify its tag`);
+    else if (match) {
+      pins.set(key, { value: match.metadata.name, revision, ...(isFixed && { fixedIn: git.repository }) });
+    } else {
+      const existing = candidates.find((r) => r.spec.ref?.commit === commit && hasSameFiles(r, source));
+      waitFor(existing, `Waiting for ${title} at ${commit.slice(0, 12)}`);
+      if (existing || requested.has(source)) continue;
+      requested.add(source);
+      const name = chooseSnapshotName(set, source, commit, candidates);
+      await writeSnapshot(client, set, source, commit, name, undefined, signal);
     }
-    return { pins, sources: [...sources.values()], waiting };
   }
+
+  // Snapshots use the current URL and credentials of the followed repository. Neither can change the files of a commit.
+  for (const snapshot of snapshots) {
+    const { namespace, annotations } = snapshot.metadata;
+    const commit = snapshot.spec.ref?.commit;
+    const source = findFollowed(namespace, annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] ?? "");
+    if (typeof source === "string" || !commit) continue;
+    if (
+      !snapshot.metadata.annotations?.[BASELINE] || !equalJson(snapshot.spec, snapshotSpec(source, commit, snapshot))
+    ) {
+      await writeSnapshot(client, set, source, commit, snapshot.metadata.name, snapshot, signal);
+    }
+  }
+  return { pins, sources: [...sources.values()], waiting };
 }
 
 /** Returns one content per `valuesPinKey`, with the values repository as its source. */
@@ -194,25 +186,36 @@ function asArtifactError(error: unknown): ArtifactError {
   throw error;
 }
 
+function chooseSnapshotName(
+  set: ReleaseSet,
+  source: GitRepository,
+  commit: string,
+  existing: readonly GitRepository[],
+): string {
+  const { name: from, namespace = "" } = source.metadata;
+  // Sets of several namespaces can have the same name.
+  const owner = namespace === set.metadata.namespace ? "" : `\n${set.metadata.namespace}`;
+  const files = existing.some((r) => r.spec.ref?.commit === commit) ? canonicalJson(getFileSpec(source)) : "";
+  const id = sha256(`${from}\n${commit}${owner}${files}`).slice(0, 10);
+  return truncateName(`${set.metadata.name}-${from}-${id}`, 253);
+}
+
 async function writeSnapshot(
   client: KubeClient,
   set: ReleaseSet,
   source: GitRepository,
   commit: string,
+  name: string,
   live: GitRepository | undefined,
   signal: AbortSignal,
 ): Promise<void> {
   const { name: from, namespace = "" } = source.metadata;
-  // Sets of several namespaces can have the same name.
-  const owner = namespace === set.metadata.namespace ? "" : `\n${set.metadata.namespace}`;
-  const id = sha256(`${from}\n${commit}${owner}`).slice(0, 10);
-  const name = live?.metadata.name ?? truncateName(`${set.metadata.name}-${from}-${id}`, 253);
-  const spec = snapshotSpec(source, commit);
+  const spec = snapshotSpec(source, commit, live);
   const baseline = live?.metadata.annotations?.[BASELINE] ?? parseCommit(source) ?? commit;
   const annotations = {
     [ORIGINAL_REPOSITORY_ANNOTATION]: from,
     [BASELINE]: baseline,
-    ...(owner && { [SNAPSHOT_OWNER]: keyOf(set) }),
+    ...(namespace !== set.metadata.namespace && { [SNAPSHOT_OWNER]: keyOf(set) }),
   };
   try {
     await applySetObject(client, GIT_REPOSITORIES, { set, name, namespace, annotations, spec, live }, signal);
@@ -224,12 +227,24 @@ async function writeSnapshot(
 
 /**
  * A snapshot has no tag to verify: the followed repository verified the tag that points to this commit. A snapshot is
- * never suspended, because the last commit of a suspended repository can still be rolled out.
+ * never suspended, because the last commit of a suspended repository can still be rolled out. An existing snapshot keeps
+ * the fields that select its files.
  */
-function snapshotSpec({ spec: { verify, ...spec } }: GitRepository, commit: string): GitRepository["spec"] {
-  const snapshot = { ...spec, suspend: false, ref: { commit } };
+function snapshotSpec(source: GitRepository, commit: string, live: GitRepository | undefined): GitRepository["spec"] {
+  const { verify, include: _include, exclude: _exclude, recurseSubmodules: _submodules, ...spec } = source.spec;
+  const snapshot = { ...spec, ...getFileSpec(live ?? source), suspend: false, ref: { commit } };
   if (!verify || verify.mode === "Tag") return snapshot;
   return { ...snapshot, verify: verify.mode === "TagAndHEAD" ? { ...verify, mode: "HEAD" } : verify };
+}
+
+function getFileSpec(
+  { spec: { include, exclude, recurseSubmodules } }: GitRepository,
+): Pick<GitRepository["spec"], "include" | "exclude" | "recurseSubmodules"> {
+  return {
+    ...(include && { include }),
+    ...(exclude && { exclude }),
+    ...(recurseSubmodules !== undefined && { recurseSubmodules }),
+  };
 }
 
 export function verifiesTag({ spec }: GitRepository): boolean {
@@ -251,12 +266,7 @@ function creationOrderKey({ metadata }: GitRepository): string {
   return `${metadata.creationTimestamp} ${metadata.name}`;
 }
 
-/** Returns the set's snapshots that neither a pin nor a Release refers to. */
-export function unusedSnapshots(
-  snapshots: readonly GitRepository[],
-  pins: SourcePins,
-  isReferenced: (key: string) => boolean,
-): GitRepository[] {
-  const pinned = new Set([...pins.values()].flatMap((pin) => "value" in pin ? pin.value : []));
-  return snapshots.filter((snapshot) => !pinned.has(snapshot.metadata.name) && !isReferenced(keyOf(snapshot)));
+/** Whether two repositories provide the same files of a commit. */
+function hasSameFiles(a: GitRepository, b: GitRepository): boolean {
+  return equalJson(getFileSpec(a), getFileSpec(b));
 }

@@ -1,24 +1,42 @@
 /** Deletes the objects that a set created for pins that are no longer used. @module */
 import { GIT_REPOSITORIES, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
-import type { Informer } from "../../../shared/kube/client/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { inParallel } from "../../common/mod.ts";
 import type { SourcePins } from "../../common/release_set/mod.ts";
-import { listRepositoryReleases, listSnapshots } from "../indexes.ts";
+import { listRepositoryReleases, listSetReleases, listSnapshots } from "../indexes.ts";
 import { deleteIfUnchanged } from "../members.ts";
-import { type CommitDeps, type CommitResolver, unusedSnapshots } from "./commits.ts";
+import { setLabel } from "../names.ts";
+import type { PinDeps } from "./types.ts";
 
 /**
- * Deletes the set's snapshots that neither a retained pin nor a Release refers to. Sends no request if there are none.
+ * Deletes the set's Git snapshots and stored references that neither a retained pin nor a Release refers to.
  * @param retained the pins of every retained revision, and the current ones
  */
 export async function deleteUnusedPins(
-  { client, repositories, releases }: CommitDeps & { commits: CommitResolver; releases: Informer<Release> },
+  deps: PinDeps,
   set: ReleaseSet,
   retained: readonly SourcePins[],
   signal: AbortSignal,
 ): Promise<void> {
-  const isReferenced = (key: string): boolean => listRepositoryReleases(releases, key).length > 0;
-  let unused = listSnapshots(repositories, set);
-  for (const pins of [new Map(), ...retained]) unused = unusedSnapshots(unused, pins, isReferenced);
-  await inParallel(unused, (snapshot) => deleteIfUnchanged(client, GIT_REPOSITORIES, snapshot, signal));
+  const { client, repositories, releases, sourceCache: { references, inPlace } } = deps;
+  const { namespace, name } = set.metadata;
+  const pins = [...retained, ...inPlace ? [inPlace.pins] : []].flatMap((all) => [...all.values()]);
+  const pinned = new Set(pins.flatMap((pin) => "value" in pin ? pin.value : []));
+  const snapshots = listSnapshots(repositories, set).filter((snapshot) =>
+    !pinned.has(snapshot.metadata.name) && listRepositoryReleases(releases, keyOf(snapshot)).length === 0
+  );
+  await inParallel(snapshots, (snapshot) => deleteIfUnchanged(client, GIT_REPOSITORIES, snapshot, signal));
+
+  const own = listSetReleases(releases, `${namespace}/${setLabel(name)}`);
+  const isUsed = pinned.values().some((value) => value.startsWith("sha256-")) || listReferences(own).size > 0;
+  if (isUsed) await references.open(deps, signal);
+  let unused = new Set(references.listNames()).difference(pinned);
+  if (unused.size > 0) unused = unused.difference(listReferences(own));
+  // A Release that has left the set keeps its inputs.
+  if (unused.size > 0) unused = unused.difference(listReferences(releases.list()));
+  await inParallel([...unused], (render) => references.delete(client, render, signal));
+}
+
+function listReferences(releases: readonly Release[]): Set<string> {
+  return new Set(releases.flatMap(({ spec }) => spec.pinnedInputs?.references ?? []));
 }

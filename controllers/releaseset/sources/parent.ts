@@ -1,5 +1,6 @@
 /** Keeps a set from starting the rollout of a commit before the Release that manages it has applied that commit's spec. @module */
 import { listSourceUses, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
+import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import type { Child } from "../../common/parent/mod.ts";
 import type { DesiredRelease } from "../../common/release_set/mod.ts";
@@ -12,10 +13,13 @@ export function describeChild(
   desired: readonly DesiredRelease[],
 ): Child | undefined {
   if (!getOwner(set)) return undefined;
-  const uses = desired.flatMap(({ content }) =>
-    "digest" in content ? listSourceUses({ ...set, spec: content.spec, status: {} } as Release) : []
-  );
+  const contents = desired.flatMap(({ content }) => "digest" in content ? content : []);
+  return { kind: "ReleaseSet", object: set, readerUid: set.metadata.uid, reads: listReads(sources, set, contents) };
+}
+
+/** Lists the distinct sources of the contents with their current revisions. */
+export function listReads(sources: SourceDeps, set: ReleaseSet, contents: readonly ReleaseContent[]): Child["reads"] {
+  const uses = contents.flatMap(({ spec }) => listSourceUses({ ...set, spec, status: {} } as Release));
   const distinct = new Map(uses.map((use) => [`${sourceKey(use)} ${JSON.stringify(use.spec.source.oci)}`, use]));
-  const reads = [...distinct.values()].map((use) => ({ use, revision: getSourceArtifact(use, sources)?.revision }));
-  return { kind: "ReleaseSet", object: set, readerUid: set.metadata.uid, reads };
+  return [...distinct.values()].map((use) => ({ use, revision: getSourceArtifact(use, sources)?.revision }));
 }

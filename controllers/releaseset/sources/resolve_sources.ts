@@ -1,68 +1,94 @@
-/** Resolves all sources of a ReleaseSet to the revisions that it rolls out. @module */
-import {
-  getSourceRef,
-  type HelmRegistry,
-  type OCIRegistry,
-  type RequestedArtifact,
-  sourceObjectKey,
-} from "../../../shared/api/mod.ts";
-import type { Informer } from "../../../shared/kube/client/mod.ts";
-import { type CommitDeps, type CommitResolver, listValuesContents, verifiesTag } from "./commits.ts";
+/** Resolves all inputs of a ReleaseSet's renders to the revisions that it rolls out. @module */
+import { type ReleaseSet, sourceObjectKey } from "../../../shared/api/mod.ts";
+import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import {
   type DesiredRelease,
   findPin,
-  findUsableSource,
+  isFixedChart,
+  listPinKeys,
   pinKey,
   type ResolvedReleaseSet,
+  type ResolvedRevision,
   type ResolvedSources,
   setRevision,
+  type SourcePins,
 } from "../../common/release_set/mod.ts";
-import { resolveVersions } from "./versions.ts";
 import { sortByKey } from "../../common/mod.ts";
+import { listValuesContents, resolveCommits, verifiesTag } from "./commits.ts";
+import { pinDependencies } from "./dependencies.ts";
+import { listReads } from "./parent.ts";
+import { readReferences } from "./read_references.ts";
+import { groupReferences, pinReferences } from "./references.ts";
+import type { PinDeps } from "./types.ts";
+import { resolveVersions } from "./versions.ts";
 
-export type Registries = Readonly<Record<RequestedArtifact["kind"], Informer<HelmRegistry | OCIRegistry>>>;
-
-interface ResolvedRevision extends ResolvedSources {
-  /** The value of `status.revision`. */
-  revision: string;
-  /** The same rollout's revision as stored by Convoy versions that pinned neither registries nor signed tags. */
-  legacyRevision: string;
-}
-
-/** Resolves the sources that the set's clusters use. With `strategy.commits: Follow`, nothing is pinned. */
+/** Resolves the inputs that the set's clusters use. With `strategy.commits: Follow`, nothing is pinned. */
 export async function resolveSources(
-  deps: CommitDeps & { commits: CommitResolver; registries: Registries },
+  deps: PinDeps,
   desired: ResolvedReleaseSet,
   releases: readonly DesiredRelease[],
   signal: AbortSignal,
 ): Promise<ResolvedRevision> {
   const { set, revision } = desired;
+  const { sourceCache: cache } = deps;
   if (set.spec.strategy.commits === "Follow") {
-    return { pins: new Map(), sources: [], revision, legacyRevision: revision };
+    return { pins: new Map(), sources: [], artifacts: [], revision, legacyRevision: revision };
   }
   const all = releases.flatMap(({ content }) => "digest" in content ? content : []);
+  const groups = groupReferences(all);
+  const reads = groups.size > 0 ? listReads(deps, set, all) : [];
   // The order must not depend on the cache.
   const contents = new Map(sortByKey(new Map(all.map((content) => [pinKey(content), content]))));
-  const git = await deps.commits.resolve(deps, set, contents, signal, listValuesContents(all), all);
-  const versions = resolveVersions(
-    contents,
-    ({ spec }, kind) => findUsableSource(deps.listGrants, set, deps.registries[kind], getSourceRef({ ...set, spec })),
-  );
+  const git = await resolveCommits(deps, set, contents, signal, listValuesContents(all), all);
+  const versions = resolveVersions(deps, set, contents);
   const pins = new Map([...git.pins, ...versions.pins]);
-  const problems = [...pins.values()].flatMap((pin) => "message" in pin ? pin.message : []);
-  const isBlocked = problems.length > 0 && all.every((content) => "message" in (findPin(pins, content) ?? {}));
+  const revisions = computeRevisions(deps, set, revision, contents, git.pins, versions.pins);
+  const artifacts = [...cache.inPlace?.artifacts ?? []];
+  let waiting = git.waiting ?? versions.waiting;
 
-  const legacyPins = new Map(git.pins);
+  if (waiting === undefined) {
+    const dependencies = await pinDependencies(deps, set, all, pins);
+    for (const [key, pin] of dependencies.pins) pins.set(key, pin);
+    artifacts.push(...dependencies.artifacts);
+    waiting = dependencies.waiting;
+  }
+  const keys = new Set(groups.size > 0 ? all.flatMap(listPinKeys) : []);
+  if (waiting === undefined && groups.size > 0) {
+    const objects = await readReferences(deps, set, all, [...groups.values()].flat(), reads, signal);
+    if (!("message" in objects)) {
+      for (const [key, pin] of await pinReferences(deps, set, groups, objects, signal)) pins.set(key, pin);
+    } else if (objects.isBrief && cache.last?.desired === desired && keys.isSubsetOf(cache.last.keys)) {
+      // The set has not seen the commit yet, as far as its status tells.
+      return cache.last.result;
+    } else waiting = objects.message;
+  }
+  const problems = [...pins.values()].flatMap((pin) => "message" in pin ? pin.message : []);
+  if (problems.length > 0 && all.every((content) => "message" in (findPin(pins, content) ?? {}))) {
+    waiting ??= problems[0];
+  }
+  const result = { pins, sources: [...git.sources, ...versions.sources], artifacts, waiting, ...revisions };
+  cache.last = waiting === undefined ? { desired, keys, result } : undefined;
+  return result;
+}
+
+/** Computes the revisions from the pins that released versions had, because they identify a rollout across an upgrade. */
+function computeRevisions(
+  { repositories }: PinDeps,
+  set: ReleaseSet,
+  specRevision: string,
+  contents: ReadonlyMap<string, ReleaseContent>,
+  gitPins: SourcePins,
+  versionPins: ResolvedSources["pins"],
+): Pick<ResolvedRevision, "revision" | "legacyRevision"> {
+  const git = new Map(
+    [...gitPins].map(([key, pin]) => [key, "value" in pin && pin.fixedIn ? { ...pin, value: pin.fixedIn } : pin]),
+  );
+  const moving = [...versionPins].filter(([key]) => !isFixedChart(contents.get(key)!));
+  const revision = setRevision(specRevision, new Map([...git, ...moving]));
   for (const [key, { spec: { source } }] of contents) {
     const value = source.git?.repository;
-    const repository = value && deps.repositories.get(sourceObjectKey({ ...set, spec: { source } }));
-    if (repository && verifiesTag(repository)) legacyPins.set(key, { value, revision: "" });
+    const repository = value && repositories.get(sourceObjectKey({ ...set, spec: { source } }));
+    if (repository && verifiesTag(repository)) git.set(key, { value, revision: "" });
   }
-  return {
-    pins,
-    sources: [...git.sources, ...versions.sources],
-    waiting: git.waiting ?? versions.waiting ?? (isBlocked ? problems[0] : undefined),
-    revision: setRevision(revision, pins),
-    legacyRevision: setRevision(revision, legacyPins),
-  };
+  return { revision, legacyRevision: setRevision(specRevision, git) };
 }

@@ -67,6 +67,12 @@ export class ChartRepository {
     return archive;
   }
 
+  /** Removes all versions of a chart from the index. */
+  remove(name: string): void {
+    delete this.#versions[name];
+    this.#writeIndex();
+  }
+
   /** Writes the index in the format of `helm repo index`. */
   #writeIndex(): void {
     const lines = ["apiVersion: v1", "entries:"];

@@ -1,0 +1,83 @@
+/**
+ * Pins a Release that is outdated or held to the inputs that it follows now. Until its step updates it, it would otherwise
+ * get every change immediately. Released versions and `strategy.commits: Follow` leave such Releases.
+ *
+ * @module
+ */
+import {
+  getRestoreState,
+  listSourceUses,
+  ORIGINAL_REPOSITORY_ANNOTATION,
+  type Release,
+  type ReleaseSet,
+  SET_REVISION,
+} from "../../../shared/api/mod.ts";
+import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
+import { inParallel } from "../../common/mod.ts";
+import { findPin, pinContent, pinKey, withholdsReferences } from "../../common/release_set/mod.ts";
+import { getSourceObject, listHubReferences } from "../../common/source_use/mod.ts";
+import { amendRelease } from "./amend_release.ts";
+import { listValuesContents, resolveCommits } from "./commits.ts";
+import { pinDependencies } from "./dependencies.ts";
+import { groupReferences, pinReferences } from "./references.ts";
+import type { PinDeps } from "./types.ts";
+import { resolveVersions } from "./versions.ts";
+
+/** @param releases the set's Releases that are outdated or held, and that this reconcile does not write otherwise */
+export async function pinInPlace(
+  deps: PinDeps,
+  set: ReleaseSet,
+  releases: readonly Release[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { sourceCache: cache } = deps;
+  const isEnabled = set.spec.strategy.commits !== "Follow" && !set.spec.suspend;
+  const unpinned = isEnabled ? releases.filter((release) => canPin(release) && followsInputs(deps, release)) : [];
+  if (unpinned.length === 0) return cache.inPlace = undefined;
+  const all = unpinned.map(({ metadata, spec }): ReleaseContent => {
+    return { labels: {}, annotations: {}, spec, digest: metadata.annotations![SET_REVISION]! };
+  });
+  const contents = new Map(all.map((content) => [pinKey(content), content]));
+  const withoutSnapshots = (uses: ReadonlyMap<string, ReleaseContent>): Map<string, ReleaseContent> =>
+    new Map([...uses].filter(([, { spec }]) => !isSnapshot(deps, { ...set, spec, status: {} } as Release)));
+  const values = withoutSnapshots(listValuesContents(all));
+  const git = await resolveCommits(deps, set, withoutSnapshots(contents), signal, values, all);
+  const versions = resolveVersions(deps, set, contents);
+  const pins = new Map([...git.pins, ...versions.pins]);
+  cache.inPlace = { pins, artifacts: [] };
+  if (git.waiting ?? versions.waiting) return;
+  const dependencies = await pinDependencies(deps, set, all, pins);
+  cache.inPlace.artifacts = dependencies.artifacts;
+  if (dependencies.waiting) return;
+  const groups = groupReferences(all);
+  const references = [...groups.values()].flat();
+  const objects = await cache.inPlaceObjects.read(deps, set.metadata.namespace ?? "", references, false, signal);
+  for (const [key, pin] of [...dependencies.pins, ...await pinReferences(deps, set, groups, objects, signal)]) {
+    pins.set(key, pin);
+  }
+  await inParallel([...all.entries()], async ([index, content]) => {
+    const pin = findPin(pins, content);
+    const pinned = pin && !("message" in pin) ? pinContent(content, pin) : content;
+    if (pinned !== content) await amendRelease(deps.client, set, unpinned[index]!, pinned, signal);
+  });
+}
+
+function canPin(release: Release): boolean {
+  const { metadata, spec, status } = release;
+  // Version 0.1.0 stored no appliedSettings. Without it, any spec change reapplies the Release and reverts its drift.
+  const mayRevertDrift = status?.renderRef !== undefined && status.appliedSettings === undefined;
+  return !spec.pinnedInputs && metadata.annotations?.[SET_REVISION] !== undefined && !metadata.deletionTimestamp &&
+    !mayRevertDrift && !getRestoreState(release) && !withholdsReferences(release);
+}
+
+function followsInputs(deps: PinDeps, release: Release): boolean {
+  const { chart, oci } = release.spec.source;
+  return listHubReferences(release.spec).length > 0 || chart !== undefined ||
+    (oci !== undefined && !oci.digest && !oci.resolved) ||
+    listSourceUses(release).some((use) => use.spec.source.git && !isSnapshot(deps, use)) ||
+    Boolean(getSourceObject(deps, release)?.status?.dependencies?.length);
+}
+
+function isSnapshot(deps: PinDeps, use: Release): boolean {
+  return getSourceObject(deps, use)?.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] !== undefined;
+}

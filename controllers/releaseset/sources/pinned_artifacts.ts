@@ -1,0 +1,15 @@
+/** Computes `status.pinnedArtifacts`. @module */
+import type { PinnedArtifact } from "../../../shared/api/mod.ts";
+import { canonicalJson } from "../../../shared/base/json/mod.ts";
+import { sortByKey } from "../../common/mod.ts";
+import type { SourcePins } from "../../common/release_set/mod.ts";
+
+/** Lists the requested artifacts and those of the pins once each, in a stable order. */
+export function listPinnedArtifacts(
+  requested: readonly PinnedArtifact[],
+  retained: readonly SourcePins[],
+): PinnedArtifact[] {
+  const pinned = retained.flatMap((pins) => [...pins.values()]).flatMap((pin) => "value" in pin && pin.artifact || []);
+  const distinct = new Map([...requested, ...pinned].map((artifact) => [canonicalJson(artifact), artifact]));
+  return sortByKey(distinct).map(([, artifact]) => artifact);
+}

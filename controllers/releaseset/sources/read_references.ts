@@ -1,0 +1,72 @@
+/** Reads the ConfigMaps and Secrets that belong to the commits that a set is about to pin. @module */
+import { NAMESPACES, type ReleaseSet } from "../../../shared/api/mod.ts";
+import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
+import { getOwner } from "../../../shared/cluster/target/mod.ts";
+import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
+import { type Child, findParentWait, type ParentWait } from "../../common/parent/mod.ts";
+import { type DataReference, getSourceArtifact, listHubReferences, sourceKey } from "../../common/source_use/mod.ts";
+import { listReads } from "./parent.ts";
+import { type DataObjects, objectId } from "./referenced_objects.ts";
+import type { PinDeps } from "./types.ts";
+
+export type ReferenceWait = Pick<ParentWait, "message" | "isBrief">;
+
+/**
+ * Returns the objects, or a wait if another Release applies them from a different commit than the set reads.
+ * @param reads the revisions of the sources before they were pinned
+ */
+export async function readReferences(
+  deps: PinDeps,
+  set: ReleaseSet,
+  contents: readonly ReleaseContent[],
+  references: readonly DataReference[],
+  reads: Child["reads"],
+  signal: AbortSignal,
+): Promise<DataObjects | ReferenceWait> {
+  const { sourceCache: cache, client } = deps;
+  const { namespace = "", generation } = set.metadata;
+  const read = (refresh: boolean) => cache.objects.read(deps, namespace, references, refresh, signal);
+  // The objects may have been changed together with the set or its sources.
+  const basis = [generation, ...reads.map(({ use, revision }) => `${sourceKey(use)} ${revision}`).sort()].join();
+  let objects = await read(cache.verified?.basis !== basis);
+  if (cache.verified?.basis === basis && cache.verified.objects === objects) return objects;
+
+  if (getOwner(set) || objects.values().some((object) => object && getOwner(object))) {
+    const before = await findWait(deps, set, contents, objects, signal);
+    if (before) return before;
+    // Only data that is read between two successful checks is known to be that of the commit.
+    objects = await read(true);
+    const after = await findWait(deps, set, contents, objects, signal);
+    if (after) return after;
+    if (reads.some(({ use, revision }) => getSourceArtifact(use, deps)?.revision !== revision)) {
+      return { message: "Waiting for the ConfigMaps and Secrets of a new commit", isBrief: true };
+    }
+  }
+  // Deleting a namespace can remove an optional object before the set, which must not roll out without it.
+  if (objects.values().some((object) => !object)) {
+    const live = await ignoreNotFound(client.get(NAMESPACES, { name: namespace }, { signal }));
+    if (live?.metadata.deletionTimestamp) return { message: `Namespace ${namespace} is being deleted`, isBrief: false };
+  }
+  cache.verified = { basis, objects };
+  return objects;
+}
+
+async function findWait(
+  deps: PinDeps,
+  set: ReleaseSet,
+  contents: readonly ReleaseContent[],
+  objects: DataObjects,
+  signal: AbortSignal,
+): Promise<ParentWait | undefined> {
+  const uses = contents.flatMap((content) => listHubReferences(content.spec).map((from) => ({ ...from, content })));
+  for (const [id, readers] of Map.groupBy(uses, objectId)) {
+    const { kind, name } = readers[0]!;
+    // The Release that manages the set may be about to create a missing object.
+    const object = objects.get(id) ?? { metadata: { ...set.metadata, name, uid: "" } };
+    if (!getOwner(object as ReleaseSet)) continue;
+    const reads = listReads(deps, set, readers.map(({ content }) => content));
+    const wait = await findParentWait({ ...deps, signal }, { kind, object, readerUid: set.metadata.uid, reads });
+    if (wait) return wait;
+  }
+  return undefined;
+}

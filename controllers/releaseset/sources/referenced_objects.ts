@@ -1,0 +1,63 @@
+/** Polls the ConfigMaps and Secrets that the Releases of a set reference. @module */
+import { CONFIG_MAPS, SECRETS } from "../../../shared/api/mod.ts";
+import type { Clock } from "../../../shared/base/runtime/mod.ts";
+import { ignoreNotFound, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
+import { inParallel } from "../../common/mod.ts";
+import { type DataReference } from "../../common/source_use/mod.ts";
+
+/** Shorter than the interval of an idle set's reconciles, so that each of them notices a change. */
+const CACHE_MS = 5_000;
+/** More objects of one kind are read with a single list request. */
+const MAX_GETS = 20;
+const RESOURCES = { Secret: SECRETS, ConfigMap: CONFIG_MAPS };
+
+export interface DataObject extends KubeObject {
+  data?: Record<string, string>;
+  binaryData?: Record<string, string>;
+}
+
+/** The objects by {@link objectId}. The value is undefined for a missing one. */
+export type DataObjects = ReadonlyMap<string, DataObject | undefined>;
+
+export function objectId({ kind, name }: Pick<DataReference, "kind" | "name">): string {
+  return `${kind}/${name}`;
+}
+
+export class ReferencedObjects {
+  #objects: DataObjects = new Map();
+  #readAt = -Infinity;
+
+  /** Returns the same map until one of the objects changes. @param refresh bypasses the cache */
+  async read(
+    { client, clock }: { client: KubeClient; clock: Clock },
+    namespace: string,
+    references: readonly DataReference[],
+    refresh: boolean,
+    signal: AbortSignal,
+  ): Promise<DataObjects> {
+    const now = clock.monotonic();
+    const isComplete = references.every((reference) => this.#objects.has(objectId(reference)));
+    if (!refresh && isComplete && now - this.#readAt < CACHE_MS) return this.#objects;
+    const objects = new Map<string, DataObject | undefined>();
+    for (const [kind, group] of Map.groupBy(references, ({ kind }) => kind)) {
+      const names = [...new Set(group.map(({ name }) => name))];
+      const listed = names.length > MAX_GETS && await client.list<DataObject>(RESOURCES[kind], { namespace, signal });
+      const byName = listed && new Map(listed.items.map((object) => [object.metadata.name, object]));
+      await inParallel(names, async (name) => {
+        const object = byName
+          ? byName.get(name)
+          : await ignoreNotFound(client.get<DataObject>(RESOURCES[kind], { namespace, name }, { signal }));
+        objects.set(objectId({ kind, name }), object);
+      });
+    }
+    const isSame = isComplete && objects.size === this.#objects.size &&
+      objects.entries().every(([id, object]) => getVersion(object) === getVersion(this.#objects.get(id)));
+    if (!isSame) this.#objects = objects;
+    this.#readAt = now;
+    return this.#objects;
+  }
+}
+
+function getVersion(object: DataObject | undefined): string | undefined {
+  return object && `${object.metadata.uid} ${object.metadata.resourceVersion}`;
+}

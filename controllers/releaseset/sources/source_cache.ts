@@ -1,0 +1,21 @@
+/** The state that pinning keeps for one set between reconciles. Losing it costs only extra requests. @module */
+import type { PinnedArtifact, ReleaseSet } from "../../../shared/api/mod.ts";
+import type { ResolvedReleaseSet, ResolvedRevision, SourcePins } from "../../common/release_set/mod.ts";
+import { ReferenceStore } from "./reference_store.ts";
+import { type DataObjects, ReferencedObjects } from "./referenced_objects.ts";
+
+export class SourceCache {
+  readonly references: ReferenceStore;
+  readonly objects: ReferencedObjects = new ReferencedObjects();
+  /** The objects that are known to belong to the generation and source revisions in `basis`. */
+  verified: { basis: string; objects: DataObjects } | undefined;
+  /** The last complete result, and the pin keys that it was resolved for. */
+  last: { desired: ResolvedReleaseSet; keys: ReadonlySet<string>; result: ResolvedRevision } | undefined;
+  /** What the Releases that are being pinned in place need. */
+  inPlace: { pins: SourcePins; artifacts: readonly PinnedArtifact[] } | undefined;
+  readonly inPlaceObjects: ReferencedObjects = new ReferencedObjects();
+
+  constructor({ metadata: { namespace = "", name } }: ReleaseSet) {
+    this.references = new ReferenceStore(namespace, name);
+  }
+}
