@@ -10,7 +10,7 @@ import { NS } from "../support/system/system.ts";
 import { FOLLOWING_RELEASES, holdFiles } from "./applications.ts";
 import { allIn, listObjects, waitForSet, waitForStates } from "./state.ts";
 
-interface Recorder {
+export interface Recorder {
   client: KubeClient;
   sim: SimClusters;
   repository: TestRepository;

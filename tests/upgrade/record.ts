@@ -3,7 +3,8 @@
  * Convoy in CHECKOUT and writes `fixtures/NAME.tar.gz`. The archive holds the store, the source artifacts, the objects
  * as that version served them, the simulated target cluster and the Git repository. A NAME that ends in
  * `-unhealthy` records applications that later versions no longer assess as Healthy. One that ends in `-holds` records
- * Releases that are pinned, observed, waiting, stopped or rolled back.
+ * Releases that are pinned, observed, waiting, stopped or rolled back. One that ends in `-steps` records ReleaseSets
+ * that are halfway through their steps.
  *
  * @module
  */
@@ -30,13 +31,15 @@ import { TestRepository } from "../support/sources/repository.ts";
 import { NS, targetResource } from "../support/system/system.ts";
 import { applicationFiles, UNHEALTHY_RELEASES, unhealthyFiles } from "./applications.ts";
 import { deployHolds } from "./deploy_holds.ts";
+import { deploySteps, STEP_CLUSTERS } from "./deploy_steps.ts";
 import { listObjects, STORED_KINDS, waitForCommit } from "./state.ts";
 
 const [checkout, fixtureName] = Deno.args;
 if (!checkout || !fixtureName) throw new Error("Usage: deno run -A tests/upgrade/record.ts CHECKOUT NAME");
 const isUnhealthy = fixtureName.endsWith("-unhealthy");
 const hasHolds = fixtureName.endsWith("-holds");
-const clusterNames = hasHolds ? ["c1", "c2"] : ["c1"];
+const hasSteps = fixtureName.endsWith("-steps");
+const clusterNames = hasSteps ? [...STEP_CLUSTERS] : hasHolds ? ["c1", "c2"] : ["c1"];
 const program = ["run", "-A", "--quiet", resolve(checkout, "mod.ts")];
 // The checkout's own storage code must write the fixture. Release 433a236 has it under shared/server.
 const storageModule = ["apiserver", "shared/server"].map((path) => resolve(checkout, path, "storage/mod.ts")).find(
@@ -130,7 +133,9 @@ async function record(): Promise<void> {
   await withConvoy(
     "all",
     (client) =>
-      hasHolds ? deployHolds({ client, sim, repository, url, convoy, dir }) : deploy(client, sim.cluster("c1"), url),
+      hasHolds || hasSteps
+        ? (hasHolds ? deployHolds : deploySteps)({ client, sim, repository, url, convoy, dir })
+        : deploy(client, sim.cluster("c1"), url),
   );
   await withConvoy("apiserver", async (client) => {
     // Events contain the recording machine's host name.
