@@ -172,6 +172,35 @@ Deno.test("C64 a ReleaseSet starts no rollout until its parent has applied the c
   await assertNoMixedRender(system);
 });
 
+Deno.test("C67 a ReleaseSet pins a commit only with the variables that another Release applies from it", async () => {
+  const commit = (version: string) => ({
+    "shop/config.yaml": shop(version)["shop/config.yaml"]!,
+    "vars/variables.yaml": configMap("shop", { SPEC: `v${version}` }, NS),
+  });
+  const vars = child("vars", 0, { cluster: { name: "convoy-hub" }, hub: {} });
+  await using system = await start({ ...commit("1"), "hub/vars.yaml": vars });
+  const render = { substitute: { variablesFrom: [{ kind: "ConfigMap", name: "shop" }] } };
+  await system.apply(RELEASE_SETS, {
+    apiVersion: API_VERSION,
+    kind: "ReleaseSet",
+    metadata: { namespace: NS, name: "shop" },
+    spec: {
+      clusters: { names: ["c1"] },
+      template: { spec: { source: { git: { repository: "apps", path: "shop" } }, render } },
+    },
+  });
+  await untilShop(system, "v1 v1");
+  await convoy(system, "pause", "vars");
+  await system.repository.commit(commit("2"));
+  await eventually(async () => {
+    const { status } = await system.client.get<ReleaseSet>(RELEASE_SETS, { namespace: NS, name: "shop" });
+    return status?.conditions?.some(({ message }) => /Waiting for Release default\/vars/.test(message));
+  }, { on: "the set to wait", timeout: 60_000 });
+  await convoy(system, "unpause", "vars");
+  await untilShop(system, "v2 v2");
+  await assertNoMixedRender(system);
+});
+
 Deno.test("C64 a Release waits for another one that applies its variables from the same commit", async () => {
   const commit = (version: string) => {
     const { "hub/variables.yaml": _, ...files } = shop(version, { inConfigMap: true });

@@ -38,6 +38,30 @@ test("the highest version in the range is fetched, with the chart at the root", 
   assert.deepEqual(Object.keys(await env.files()), ["Chart.yaml", "charts/db/Chart.yaml", "templates/x.yaml"]);
 });
 
+test(
+  "a pinned chart is kept after it is republished, and no other content replaces it",
+  async (env, charts) => {
+    const revision = `1.0.0@${sha256Digest(await charts.add("web", "1.0.0", { a: "first" }))}`;
+    env.put({ url: charts.url });
+    env.request(chart("web", revision));
+    await env.reconcile();
+    const [first] = env.status.artifacts!;
+    assert.equal(first!.revision, revision);
+
+    charts.remove("web");
+    await charts.add("web", "1.0.0", { a: "second" });
+    env.restart();
+    await env.reconcile();
+    assert.deepEqual(env.status.artifacts, [first]);
+
+    // A new spec requires a new download.
+    env.put({ url: `${charts.url}/` });
+    await env.reconcile();
+    assert.match(env.ready.message, /web 1\.0\.0 was republished as 1\.0\.0@sha256:.* no longer available/);
+    assert.equal(env.status.artifacts![0]!.revision, revision);
+  },
+);
+
 test("an unchanged index causes no download, and a new version is fetched", async (env, charts) => {
   await charts.add("web", "1.0.0");
   await charts.add("other", "1.0.0");
