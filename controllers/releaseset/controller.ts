@@ -27,11 +27,13 @@ import { CheckRunner } from "./checks/mod.ts";
 import { addIndexes, findOwningSets, listInNamespace } from "./indexes.ts";
 import { owningSetKey, SNAPSHOT_OWNER } from "./names.ts";
 import { ReleaseSetReconciler } from "./reconcile.ts";
-import type { Registries } from "./sources/resolve_sources.ts";
+import type { Registries } from "./sources/types.ts";
 import { exportConditions, getAllowedHosts, pruneDownloads, runRoleController } from "../common/mod.ts";
 
 /** Delay that combines a burst of events, such as the initial list of Clusters, into one reconcile. */
 const DEBOUNCE_MS = 200;
+/** The same for the Releases of a deleted set, whose cleanup lists all Releases of the namespace. */
+const CLEANUP_DELAY_MS = 3_000;
 
 interface Informers {
   sets: Informer<ReleaseSet>;
@@ -109,7 +111,11 @@ function addEventHandlers(
     if (key) enqueue.addAfter(key, DEBOUNCE_MS);
   };
   const enqueueOwner = (release: Release) => {
-    enqueueAll(findOwningSets(sets, release));
+    const owners = findOwningSets(sets, release);
+    enqueueAll(owners);
+    // A deleted set is enqueued so that the data which it pinned is deleted with its last Release.
+    const key = owners.length === 0 && release.spec.pinnedInputs?.references && owningSetKey(release);
+    if (key) enqueue.addAfter(key, CLEANUP_DELAY_MS);
     for (const use of listSourceUses(release)) enqueueSnapshotOwner(repositories.get(sourceObjectKey(use)));
   };
   const enqueueNamespace = ({ metadata }: KubeObject) => enqueueAll(listInNamespace(sets, metadata.namespace ?? ""));
@@ -146,6 +152,7 @@ function addEventHandlers(
       onUpdate(old, repository) {
         const isSame = old.metadata.generation === repository.metadata.generation &&
           old.status?.artifact?.digest === repository.status?.artifact?.digest &&
+          equalJson(old.status?.dependencies, repository.status?.dependencies) &&
           equalJson(old.status?.conditions, repository.status?.conditions) &&
           equalJson(old.status?.handledSyncRequests, repository.status?.handledSyncRequests);
         if (!isSame) enqueueNamespace(repository);
@@ -155,7 +162,8 @@ function addEventHandlers(
       informer.addHandler({
         onAdd: enqueueNamespace,
         onUpdate(old, registry) {
-          const [before, after] = [old, registry].map(({ status }) => [status?.artifacts, status?.handledSyncRequests]);
+          const [before, after] = [old, registry]
+            .map(({ status }) => [status?.artifacts, status?.dependencies, status?.handledSyncRequests]);
           if (!equalJson(before, after)) enqueueNamespace(registry);
         },
       })

@@ -7,7 +7,7 @@ import type { ArtifactStore } from "../../shared/render/artifact/mod.ts";
 import type { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
 import type { WriteThroughCache } from "../../shared/status/release/mod.ts";
 import type { CheckRunner } from "./checks/mod.ts";
-import type { Registries } from "./sources/resolve_sources.ts";
+import type { Registries } from "./sources/types.ts";
 
 export interface SetDeps {
   client: KubeClient;

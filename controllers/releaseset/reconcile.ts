@@ -7,12 +7,14 @@ import { equalJson } from "../../shared/base/json/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
 import { RELIST_POLL_MS, updateStatus } from "../common/mod.ts";
 import { findParentWait } from "../common/parent/mod.ts";
+import type { SourcePins } from "../common/release_set/mod.ts";
 import { getSourceArtifact } from "../common/source_use/mod.ts";
 import type { SetDeps } from "./deps.ts";
 import { emitEvents } from "./events.ts";
 import { Fleet } from "./fleet.ts";
 import { checkClusterGrant, listUsableClusters } from "./granted.ts";
 import { listMembers, listSharedSnapshots, listSnapshots } from "./indexes.ts";
+import type { ObservedCluster } from "./observe/cluster_state.ts";
 import { awaitsHeartbeat, getObservedSince, recordOutage } from "./observe/observed_health.ts";
 import { type CheckReader, type Plan, planRollout, SoakTimer } from "./plan/mod.ts";
 import { describeParentLimit } from "./removal/parent_limit.ts";
@@ -24,6 +26,9 @@ import { applyRetention } from "./revisions/retention.ts";
 import { type Revisions, RevisionStore } from "./revisions/store.ts";
 import { deleteAbandonedSnapshots } from "./sources/abandoned_snapshots.ts";
 import { deleteUnusedPins } from "./sources/delete_unused_pins.ts";
+import { pinInPlace } from "./sources/pin_in_place.ts";
+import { listPinnedArtifacts } from "./sources/pinned_artifacts.ts";
+import { deleteAbandonedReferences } from "./sources/reference_store.ts";
 import { awaitsRestore } from "./sources/restore.ts";
 import { nextStatus, waitingStatus } from "./status.ts";
 import { type FetchedSyncRequest, readSyncRequest } from "./sync_request.ts";
@@ -72,6 +77,7 @@ export class ReleaseSetReconciler {
       this.#caches.delete(key);
       this.deps.checks.forget(key);
       await deleteAbandonedSnapshots(client, key, listSharedSnapshots(repositories, key), signal);
+      await deleteAbandonedReferences(client, key, signal);
       return { await: "change" };
     }
     const set = writeCache.newest(cached);
@@ -144,11 +150,17 @@ export class ReleaseSetReconciler {
     const assigned = fleet.assign(plan);
     const removals = fleet.findRemovedItems(assigned).plan(fleet.removal, plan);
     const clusters = fleet.observe(plan.progress.revisions[0]!.revision);
+    const progress = applyRetention(set.spec, { ...plan.progress, steps: addPendingChanges(set, fleet, plan) });
+    const retained = [
+      ...inputs ? [inputs.sources.pins] : [],
+      ...progress.revisions.flatMap(({ revision, renderRef }) =>
+        renderRef && revisions.loaded.get(revision)?.pins || []
+      ),
+    ];
+    const requested = "message" in newest ? newest.artifacts ?? [] : newest.sources.artifacts;
     const status = nextStatus(set, {
-      plan: {
-        ...plan,
-        progress: applyRetention(set.spec, { ...plan.progress, steps: addPendingChanges(set, fleet, plan) }),
-      },
+      plan: { ...plan, progress },
+      pinnedArtifacts: listPinnedArtifacts(requested, retained),
       clusters,
       assigned,
       sources: inputs?.sources.sources ?? set.status?.sources ?? [],
@@ -164,7 +176,8 @@ export class ReleaseSetReconciler {
     // The status is written first, so that a stale set causes a conflict before any Release changes.
     const stored = await this.#writeStatus(set, status, signal);
     const hasUpdated = await cache.writer.execute(set, fleet, plan, removals, signal);
-    await this.#deleteUnused(pass, stored, inputs);
+    await cache.store.deleteUnused(stored);
+    await this.#maintainPins(pass, assigned, inputs && retained);
 
     const isBusy = hasUpdated || status.clusters!.progressing > 0 ||
       plan.progress.steps.some(({ state }) => state === "Progressing") ||
@@ -245,23 +258,23 @@ export class ReleaseSetReconciler {
     return this.deps.checks.reader(set, find);
   }
 
-  /** Deletes the stored revisions and the pins that are no longer retained. */
-  async #deleteUnused(
-    { cache, revisions, signal }: Pass,
-    set: ReleaseSet,
-    inputs: CurrentInputs | undefined,
+  /**
+   * Pins the Releases that the plan leaves behind, and deletes the pins that are no longer retained.
+   * @param retained is undefined while the inputs are being fetched, because their snapshots are not pinned yet
+   */
+  async #maintainPins(
+    { set, cache: { inputs, writer }, signal }: Pass,
+    clusters: readonly ObservedCluster[],
+    retained: readonly SourcePins[] | undefined,
   ): Promise<void> {
-    await cache.store.deleteUnused(set);
-    // While the inputs are being fetched, their snapshots are not pinned yet.
-    if (!inputs) return;
-    const retained = (set.status?.revisions ?? [])
-      .flatMap(({ revision, renderRef }) => renderRef && revisions.loaded.get(revision)?.pins || []);
-    await deleteUnusedPins(
-      { ...this.deps, commits: cache.inputs.commits },
+    const deps = { ...this.deps, sourceCache: inputs.sourceCache };
+    await pinInPlace(
+      deps,
       set,
-      [inputs.sources.pins, ...retained],
+      clusters.flatMap(({ members }) => members).filter(({ key }) => !writer.written.has(key)),
       signal,
     );
+    if (retained) await deleteUnusedPins(deps, set, retained, signal);
   }
 
   async #writeStatus(
@@ -275,14 +288,15 @@ export class ReleaseSetReconciler {
     return stored;
   }
 
-  #getCache(key: string, { metadata: { uid = "" } }: ReleaseSet): SetCache {
+  #getCache(key: string, set: ReleaseSet): SetCache {
+    const { uid = "" } = set.metadata;
     const known = this.#caches.get(key);
     if (known?.uid === uid) return known;
     const store = new RevisionStore(this.deps);
     const cache = {
       uid,
       store,
-      inputs: new InputReader(),
+      inputs: new InputReader(set),
       writer: new ReleaseWriter(this.deps),
       soakTimer: new SoakTimer(),
     };

@@ -7,6 +7,7 @@ import type { Plan, RolloutState } from "./plan/mod.ts";
 import type { Removal } from "./removal/removal.ts";
 import type { ItemRemovalPlan } from "./removal/removed_items.ts";
 import type { InputWait } from "./revisions/current_inputs.ts";
+import { listPinnedArtifacts } from "./sources/pinned_artifacts.ts";
 import { digestLayout } from "./revisions/newest.ts";
 import type { FetchedSyncRequest } from "./sync_request.ts";
 
@@ -21,6 +22,7 @@ interface StatusInput {
   /** The clusters compared with the revision of their step. */
   assigned: readonly ObservedCluster[];
   sources: NonNullable<ReleaseSetStatus["sources"]>;
+  pinnedArtifacts: NonNullable<ReleaseSetStatus["pinnedArtifacts"]>;
   inputsDigest?: string | undefined;
   removal: Removal;
   pending?: ItemRemovalPlan["pending"];
@@ -70,6 +72,7 @@ export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatu
     revision: newest.revision,
     ...(input.inputsDigest && { inputs: { digest: input.inputsDigest, revision: newest.revision } }),
     ...(sources.length > 0 && { sources }),
+    ...(input.pinnedArtifacts.length > 0 && { pinnedArtifacts: input.pinnedArtifacts }),
     startedAt: newest.createdAt,
     ...(finishedAt && { finishedAt }),
     clusters: countClusters(clusters, assigned, plan),
@@ -93,7 +96,14 @@ export function waitingStatus(set: ReleaseSet, wait: InputWait, now: number): Re
   const conditions = setCondition(set.status?.conditions, condition, now);
   const { sources: known = [], ...previous } = set.status ?? {};
   const sources = wait.sources ?? known;
-  return { ...previous, observedGeneration, conditions, ...(sources.length > 0 && { sources }) };
+  const pinnedArtifacts = listPinnedArtifacts([...previous.pinnedArtifacts ?? [], ...wait.artifacts ?? []], []);
+  return {
+    ...previous,
+    observedGeneration,
+    conditions,
+    ...(sources.length > 0 && { sources }),
+    ...(pinnedArtifacts.length > 0 && { pinnedArtifacts }),
+  };
 }
 
 type Result = Pick<Plan, "status" | "message"> & { reason: string };

@@ -42,7 +42,8 @@ for (const { name } of Deno.readDirSync(FIXTURES)) {
         const client = convoy.admin!;
         commit = await repository.commit({ "README.md": start });
         await waitForSet(client, "soaking", commit, "Soaking");
-        for (const set of ["waiting", "paused"]) await waitForSet(client, set, commit, "WaitingForApproval");
+        await waitForSet(client, "waiting", commit, "WaitingForApproval");
+        await waitForSet(client, "paused", commit, "WaitingForClusters");
         for (const set of ["approved", "items"]) await waitForSet(client, set, commit, "Progressing");
         const pinned = ["waiting-c1", "waiting-c2", "waiting-c3", "items-a-c1", "items-a-c3"];
         const read = async () => await listObjects(client, [RELEASES]) as Record<string, Release>;

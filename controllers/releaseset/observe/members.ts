@@ -12,7 +12,7 @@ import { readFreeze, readReleaseState, type StepRevision } from "../../../shared
 import { isOlder } from "../../../shared/kube/client/mod.ts";
 import type { HeartbeatMonitor } from "../../../shared/status/heartbeat/mod.ts";
 import { formatNames } from "../../common/mod.ts";
-import { isAtPin, type PinnedRelease } from "../../common/release_set/mod.ts";
+import { isAtPin, pinMovingSources, type PinnedRelease, withholdsReferences } from "../../common/release_set/mod.ts";
 import { memberKey, releaseName, setLabel } from "../names.ts";
 import type { ReleaseEvidence, RolloutState } from "../plan/mod.ts";
 import { type MemberState, readMemberState, readReachability } from "./member_state.ts";
@@ -196,11 +196,11 @@ function observeRelease(
   member.healthOutage = heartbeats?.describeStale("health", live);
   member.driftOutage = heartbeats?.describeStale("drift", live);
   member.current = isCurrent(live, member.content!);
-  if (!member.current && unpinned && isAtPin(live, unpinned.pin) && isCurrent(live, unpinned.content)) {
+  if (!member.current && unpinned && lacksOnlyPins(live, unpinned)) {
     member.current = true;
     const mayHaveDrifted = member.driftOutage || readReleaseState(live).conditions.InSync.stored?.status === "False";
     // Version 0.1.0 stored no appliedSettings. Without it, any spec change reapplies the Release and reverts its drift.
-    if (mayHaveDrifted && live.status.appliedSettings === undefined) {
+    if (mayHaveDrifted && live.status?.appliedSettings === undefined) {
       const message = `Release ${live.metadata.name} is pinned once the upgraded Release controller has reconciled it`;
       report(member, "SourceNotPinned", message);
     } else member.needsPin = !isHeld && member.unreachableSince === undefined;
@@ -209,6 +209,14 @@ function observeRelease(
   else if (member.current && cause && (state.health === "Failed" || live.spec.observeOnly)) {
     report(member, cause.reason, cause.message);
   }
+}
+
+/** Whether the Release has the desired content, except that it still follows some or all of its inputs. */
+function lacksOnlyPins(live: Release, { content, pin }: NonNullable<PinnedRelease["unpinned"]>): boolean {
+  // A Release that is not being updated would get the data that it withholds ahead of its step.
+  const isSettled = live.status?.appliedGeneration === live.metadata.generation;
+  if (live.spec.pinnedInputs || (isSettled && withholdsReferences(live))) return false;
+  return (isAtPin(live, pin) && isCurrent(live, content)) || isCurrent(live, pinMovingSources(content, pin));
 }
 
 function describeNameConflict({ set, release }: ObserveInput, { cluster, item }: ObservedMember): string | undefined {

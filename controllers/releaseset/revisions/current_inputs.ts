@@ -7,13 +7,14 @@ import {
   type Item,
   ItemLister,
   ResolvedReleaseSet,
+  type ResolvedRevision,
   type ResolvedSources,
   SetRevision,
 } from "../../common/release_set/mod.ts";
 import type { SetDeps } from "../deps.ts";
-import { CommitResolver } from "../sources/commits.ts";
 import { describeChild } from "../sources/parent.ts";
 import { resolveSources } from "../sources/resolve_sources.ts";
+import { SourceCache } from "../sources/source_cache.ts";
 
 /** How long the ConfigMaps that overrides reference are cached. */
 const CONFIG_MAP_TTL_MS = 10_000;
@@ -22,7 +23,7 @@ export interface CurrentInputs {
   candidate: SetRevision;
   resolved: ResolvedReleaseSet;
   desired: readonly DesiredRelease[];
-  sources: Awaited<ReturnType<typeof resolveSources>>;
+  sources: ResolvedRevision;
   /** The set as the Release that manages it must have applied it, if there is such a Release. */
   child: Child | undefined;
   /** The items may be outdated or have the same name, so nothing may be deleted. */
@@ -35,14 +36,20 @@ export interface InputWait {
   message: string;
   /** The new value of `status.sources`, if the sources were resolved. */
   sources?: ResolvedSources["sources"];
+  /** What has to be added to `status.pinnedArtifacts`, so that the wait can end. */
+  artifacts?: ResolvedRevision["artifacts"];
 }
 
 /** Reads the inputs of one set, and caches what is expensive to compute. */
 export class InputReader {
-  readonly commits: CommitResolver = new CommitResolver();
+  readonly sourceCache: SourceCache;
   readonly #items = new ItemLister();
   #resolved: ResolvedReleaseSet | undefined;
   #maps: { at: number; found: Map<string, ConfigMap> } | undefined;
+
+  constructor(set: ReleaseSet) {
+    this.sourceCache = new SourceCache(set);
+  }
 
   /** @param selected the Clusters that `spec.clusters` selects */
   async read(
@@ -57,9 +64,14 @@ export class InputReader {
     const desired = resolved.resolve(selected);
     if (typeof desired === "string") return { reason: "LimitExceeded", message: desired };
     const child = describeChild(deps, set, desired);
-    const sources = await resolveSources({ ...deps, commits: this.commits }, resolved, desired, signal);
+    const sources = await resolveSources({ ...deps, sourceCache: this.sourceCache }, resolved, desired, signal);
     if (sources.waiting !== undefined) {
-      return { reason: "WaitingForSource", message: sources.waiting, sources: sources.sources };
+      return {
+        reason: "WaitingForSource",
+        message: sources.waiting,
+        sources: sources.sources,
+        artifacts: sources.artifacts,
+      };
     }
     return {
       candidate: SetRevision.capture(resolved, selected, desired, sources.pins),

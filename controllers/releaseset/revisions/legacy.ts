@@ -3,7 +3,7 @@ import { durationMs, type ReleaseSet, type StepStatus } from "../../../shared/ap
 import { usesExpressions } from "../../../shared/api/releaseset/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { sha256 } from "../../common/mod.ts";
-import { findPin, pinContent } from "../../common/release_set/mod.ts";
+import { findPin, pinMovingSources } from "../../common/release_set/mod.ts";
 import { memberKey } from "../names.ts";
 import type { CurrentInputs } from "./current_inputs.ts";
 
@@ -23,7 +23,7 @@ export function digestInputs({ desired, sources }: CurrentInputs): string {
     const pinned = !("digest" in content) || (pin && "message" in pin)
       ? undefined
       : pin
-      ? pinContent(content, pin)
+      ? pinMovingSources(content, pin)
       : content;
     return { name, key: memberKey(name, item), text: `${item} ${pinned?.digest}` };
   }).sort((a, b) => (a.name === b.name ? a.key < b.key : a.name < b.name) ? -1 : 1);

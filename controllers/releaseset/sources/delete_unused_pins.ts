@@ -3,9 +3,8 @@ import { GIT_REPOSITORIES, type Release, type ReleaseSet } from "../../../shared
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { inParallel } from "../../common/mod.ts";
 import type { SourcePins } from "../../common/release_set/mod.ts";
-import { listRepositoryReleases, listSetReleases, listSnapshots } from "../indexes.ts";
+import { listMembers, listRepositoryReleases, listSnapshots } from "../indexes.ts";
 import { deleteIfUnchanged } from "../members.ts";
-import { setLabel } from "../names.ts";
 import type { PinDeps } from "./types.ts";
 
 /**
@@ -19,7 +18,6 @@ export async function deleteUnusedPins(
   signal: AbortSignal,
 ): Promise<void> {
   const { client, repositories, releases, sourceCache: { references, inPlace } } = deps;
-  const { namespace, name } = set.metadata;
   const pins = [...retained, ...inPlace ? [inPlace.pins] : []].flatMap((all) => [...all.values()]);
   const pinned = new Set(pins.flatMap((pin) => "value" in pin ? pin.value : []));
   const snapshots = listSnapshots(repositories, set).filter((snapshot) =>
@@ -27,7 +25,7 @@ export async function deleteUnusedPins(
   );
   await inParallel(snapshots, (snapshot) => deleteIfUnchanged(client, GIT_REPOSITORIES, snapshot, signal));
 
-  const own = listSetReleases(releases, `${namespace}/${setLabel(name)}`);
+  const own = listMembers(releases, set);
   const isUsed = pinned.values().some((value) => value.startsWith("sha256-")) || listReferences(own).size > 0;
   if (isUsed) await references.open(deps, signal);
   let unused = new Set(references.listNames()).difference(pinned);
@@ -37,6 +35,6 @@ export async function deleteUnusedPins(
   await inParallel([...unused], (render) => references.delete(client, render, signal));
 }
 
-function listReferences(releases: readonly Release[]): Set<string> {
-  return new Set(releases.flatMap(({ spec }) => spec.pinnedInputs?.references ?? []));
+function listReferences(releases: Iterable<Release>): Set<string> {
+  return new Set([...releases].flatMap(({ spec }) => spec.pinnedInputs?.references ?? []));
 }

@@ -16,22 +16,28 @@ import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import { inParallel } from "../../common/mod.ts";
 import { findPin, pinContent, pinKey, withholdsReferences } from "../../common/release_set/mod.ts";
 import { getSourceObject, listHubReferences } from "../../common/source_use/mod.ts";
-import { amendRelease } from "./amend_release.ts";
+import { amendRelease } from "../members.ts";
+import type { ObservedMember } from "../observe/members.ts";
+import { REMOVED } from "../removal/removed_items.ts";
 import { listValuesContents, resolveCommits } from "./commits.ts";
 import { pinDependencies } from "./dependencies.ts";
 import { groupReferences, pinReferences } from "./references.ts";
 import type { PinDeps } from "./types.ts";
 import { resolveVersions } from "./versions.ts";
 
-/** @param releases the set's Releases that are outdated or held, and that this reconcile does not write otherwise */
+/** @param members compared with the revisions of their steps, without those that were just written */
 export async function pinInPlace(
   deps: PinDeps,
   set: ReleaseSet,
-  releases: readonly Release[],
+  members: readonly ObservedMember[],
   signal: AbortSignal,
 ): Promise<void> {
   const { sourceCache: cache } = deps;
   const isEnabled = set.spec.strategy.commits !== "Follow" && !set.spec.suspend;
+  // A Release that is exactly as its revision specifies stays so, even if that revision pins nothing.
+  const releases = members.flatMap(({ live, content }) =>
+    live && live.metadata.annotations?.[SET_REVISION] !== content?.digest ? live : []
+  );
   const unpinned = isEnabled ? releases.filter((release) => canPin(release) && followsInputs(deps, release)) : [];
   if (unpinned.length === 0) return cache.inPlace = undefined;
   const all = unpinned.map(({ metadata, spec }): ReleaseContent => {
@@ -65,8 +71,9 @@ export async function pinInPlace(
 function canPin(release: Release): boolean {
   const { metadata, spec, status } = release;
   // Version 0.1.0 stored no appliedSettings. Without it, any spec change reapplies the Release and reverts its drift.
-  const mayRevertDrift = status?.renderRef !== undefined && status.appliedSettings === undefined;
-  return !spec.pinnedInputs && metadata.annotations?.[SET_REVISION] !== undefined && !metadata.deletionTimestamp &&
+  const mayRevertDrift = status?.source !== undefined && status.appliedSettings === undefined;
+  return !spec.pinnedInputs && (metadata.annotations?.[SET_REVISION] ?? REMOVED) !== REMOVED &&
+    !metadata.deletionTimestamp &&
     !mayRevertDrift && !getRestoreState(release) && !withholdsReferences(release);
 }
 

@@ -1,5 +1,5 @@
 /** Reads the ConfigMaps and Secrets that belong to the commits that a set is about to pin. @module */
-import { NAMESPACES, type ReleaseSet } from "../../../shared/api/mod.ts";
+import { NAMESPACES, type ReleaseSet, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
@@ -24,10 +24,11 @@ export async function readReferences(
   signal: AbortSignal,
 ): Promise<DataObjects | ReferenceWait> {
   const { sourceCache: cache, client } = deps;
-  const { namespace = "", generation } = set.metadata;
+  const { namespace = "", generation, annotations } = set.metadata;
   const read = (refresh: boolean) => cache.objects.read(deps, namespace, references, refresh, signal);
-  // The objects may have been changed together with the set or its sources.
-  const basis = [generation, ...reads.map(({ use, revision }) => `${sourceKey(use)} ${revision}`).sort()].join();
+  // The objects may have been changed together with the set or its sources, or just before a sync request.
+  const revisions = reads.map(({ use, revision }) => `${sourceKey(use)} ${revision}`).sort();
+  const basis = [generation, annotations?.[SYNC_REQUESTED_AT], ...revisions].join();
   let objects = await read(cache.verified?.basis !== basis);
   if (cache.verified?.basis === basis && cache.verified.objects === objects) return objects;
 

@@ -23,12 +23,20 @@ export class ReferenceStore {
   #stored = new Map<string, string[]>();
   #listedAt = -Infinity;
   #salt: string | undefined;
-  readonly #names = new WeakMap<PinnedReferences["entries"], string>();
+  #names = new WeakMap<PinnedReferences["entries"], string>();
 
   constructor(private readonly namespace: string, private readonly setName: string) {}
 
   listNames(): string[] {
     return [...this.#stored.keys()];
+  }
+
+  /** Discards what is known about the stored Renders, which a restore replaces. */
+  reset(): void {
+    this.#stored.clear();
+    this.#listedAt = -Infinity;
+    this.#salt = undefined;
+    this.#names = new WeakMap();
   }
 
   /** Lists the stored Renders, unless that was done recently. */

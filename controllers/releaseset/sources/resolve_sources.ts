@@ -1,5 +1,5 @@
 /** Resolves all inputs of a ReleaseSet's renders to the revisions that it rolls out. @module */
-import { type ReleaseSet, sourceObjectKey } from "../../../shared/api/mod.ts";
+import { type ReleaseSet, sourceObjectKey, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import {
   type DesiredRelease,
@@ -31,6 +31,7 @@ export async function resolveSources(
 ): Promise<ResolvedRevision> {
   const { set, revision } = desired;
   const { sourceCache: cache } = deps;
+  if (set.status?.restoreRevision !== undefined) cache.references.reset();
   if (set.spec.strategy.commits === "Follow") {
     return { pins: new Map(), sources: [], artifacts: [], revision, legacyRevision: revision };
   }
@@ -57,7 +58,9 @@ export async function resolveSources(
     const objects = await readReferences(deps, set, all, [...groups.values()].flat(), reads, signal);
     if (!("message" in objects)) {
       for (const [key, pin] of await pinReferences(deps, set, groups, objects, signal)) pins.set(key, pin);
-    } else if (objects.isBrief && cache.last?.desired === desired && keys.isSubsetOf(cache.last.keys)) {
+    } else if (
+      objects.isBrief && !isSyncPending(set) && cache.last?.desired === desired && keys.isSubsetOf(cache.last.keys)
+    ) {
       // The set has not seen the commit yet, as far as its status tells.
       return cache.last.result;
     } else waiting = objects.message;
@@ -69,6 +72,11 @@ export async function resolveSources(
   const result = { pins, sources: [...git.sources, ...versions.sources], artifacts, waiting, ...revisions };
   cache.last = waiting === undefined ? { desired, keys, result } : undefined;
   return result;
+}
+
+function isSyncPending({ metadata, status }: ReleaseSet): boolean {
+  const request = metadata.annotations?.[SYNC_REQUESTED_AT];
+  return request !== undefined && request !== status?.lastSyncRequest;
 }
 
 /** Computes the revisions from the pins that released versions had, because they identify a rollout across an upgrade. */
