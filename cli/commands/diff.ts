@@ -1,6 +1,7 @@
 import { type Command, Option } from "commander";
 import { findRender } from "../../apiserver/mod.ts";
-import { type Release, RELEASES } from "../../shared/api/mod.ts";
+import { type Release, RELEASE_SET, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../shared/api/mod.ts";
+import { readAwaitedRevision, type SetPreview } from "../../shared/api/preview/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { formatChangedPaths, type ReleaseDiff } from "../../shared/cluster/diff/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
@@ -18,20 +19,23 @@ import {
   readStoredSide,
   type Side,
 } from "./preview/compare.ts";
+import { diffSet, formatSetting } from "./preview/set_diff.ts";
 import { describeUnrendered } from "./preview/unrendered.ts";
 import { renderFolder } from "../folder_render.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
 import { connectToLiveCluster, type LiveCluster } from "../live_cluster.ts";
 import { ClusterAccessError } from "../target/connection.ts";
 import { ExitCodeError, UsageError } from "../output.ts";
-import { completeNames } from "../targets.ts";
-import { addConnectOptions, createNameParser, type Print, releasePath } from "./shared.ts";
+import { completeNames, parseName } from "../targets.ts";
+import { addConnectOptions, type Print, releasePath } from "./shared.ts";
 
 interface DiffOptions extends ConnectOptions {
   from?: string;
   to?: string;
   folder?: string;
   valuesDir?: string;
+  step?: string;
+  revision?: string;
   output: DiffFormat;
 }
 
@@ -47,7 +51,11 @@ interface Selection {
   isDefault?: boolean;
   /** Whether `to` is the name of the Render that waits for a sync. */
   awaitsSync?: boolean;
+  /** Set if `to` is the preview of the revision that the Release's set rolls out next. */
+  preview?: SetPreview;
 }
+
+const KINDS = [RELEASES, RELEASE_SETS];
 
 const HELP: CommandHelp = {
   group: "inspect",
@@ -56,20 +64,22 @@ const HELP: CommandHelp = {
     "Show drift": "convoy diff web",
     "Show what the last rollout changed": "convoy diff web --from previous --to applied",
     "Preview a local change": "convoy diff web -f ./apps/web",
+    "Review what a ReleaseSet's step waits for": "convoy diff releaseset/web --step prod",
   },
 };
 
 export function addDiff(program: Command, print: Print, printError: Print): void {
-  addConnectOptions(completeNames(addCommand(program, "diff", HELP)))
+  addConnectOptions(completeNames(addCommand(program, "diff", HELP), KINDS))
     .description(
       "Compare two states of a Release, by default the applied Render and the live objects. " +
         "For a Release that only observes or waits for a sync, the default is the live objects and the pending Render. " +
         "With --from live, it shows what a rollout would do to the cluster. " +
+        "For a ReleaseSet, it shows the commits, images and diffs that its steps wait for, with equal diffs grouped. " +
         "The command changes nothing and masks the values of Secret objects. " +
         "If the cluster cannot be read from here, it warns and reports the last observed drift. " +
         "It exits with 0 if there are no differences, 1 if there are, and 2 if the comparison failed or is incomplete.",
     )
-    .argument("<release>", "name of the Release", createNameParser("Release"))
+    .argument("<name>", "name of a Release, or releaseset/NAME", (text: string) => parseName(text, KINDS))
     .option(
       "--from <ref>",
       "old side: live, applied, latest, previous, next, a Render digest prefix or a revision (default: applied)",
@@ -77,11 +87,28 @@ export function addDiff(program: Command, print: Print, printError: Print): void
     .option("--to <ref>", "new side, with the same values as --from (default: live, or applied if --from is set)")
     .option("-f, --folder <dir>", "local directory to render with the Release's settings and use as the new side")
     .option("--values-dir <dir>", "with -f, local checkout of the Release's values repository")
+    .option(
+      "--step <step>",
+      "step of a ReleaseSet: a number, a name, or final for the remaining clusters (default: all steps)",
+    )
+    .option(
+      "--revision <revision>",
+      "commit, version or revision ID of a ReleaseSet (default: whichever each step waits for)",
+    )
     .addOption(
       new Option("-o, --output <format>", "output format; text is a unified diff").choices(["text", "json", "yaml"])
         .default("text"),
     )
-    .action(async (name: string, options: DiffOptions) => {
+    .action(async ({ resource, name }: ReturnType<typeof parseName>, options: DiffOptions) => {
+      const isSet = resource.kind === RELEASE_SETS.kind;
+      const others = isSet ? ["from", "to", "folder", "valuesDir"] as const : ["step", "revision"] as const;
+      const unused = others.find((flag) => options[flag] !== undefined)?.replace("Dir", "-dir");
+      if (unused) {
+        throw new UsageError(
+          `Cannot use --${unused} with a ${resource.kind}: select ${isSet ? "a Release" : "releaseset/NAME"}`,
+        );
+      }
+      if (isSet) return await diffSet(name, options, { print, printError });
       let result: CommandResult;
       try {
         result = await withConnection(options, (convoy) => diff(convoy, name, options, printError));
@@ -109,11 +136,51 @@ async function diff(
     throw new UsageError("Cannot use --values-dir without --folder: stored Renders already contain their values");
   }
   if (options.from === "" || options.to === "") throw new UsageError("Cannot compare: --from or --to is empty");
-  const sides = await selectSides(convoy, name, options);
+  const sides = await selectPreview(convoy, name, await selectSides(convoy, name, options));
   const result = await diffSides(convoy, name, sides, options, printError);
+  if (sides.preview) return addPreviewDetails(result, name, sides.preview);
   if (options.to !== undefined && result.changedObjects === 0) await checkEmptyDiff(convoy, name, sides, printError);
   if (!sides.awaitsSync || options.output !== "text") return result;
   return { ...result, syncCommand: `convoy sync ${name} --revision ${sides.to} -n ${convoy.namespace} --wait` };
+}
+
+/**
+ * Names the preview if `to` selects it. `latest` does so if it would be the applied Render, and the preview is that of
+ * the set's newest revision.
+ */
+async function selectPreview({ client, namespace }: ApiConnection, name: string, sides: Selection): Promise<Selection> {
+  const { from, to } = sides;
+  if (["live", "applied", "previous"].includes(to)) return sides;
+  const release = await ignoreForbidden(client.get<Release>(RELEASES, { namespace, name }));
+  const preview = release && readAwaitedRevision(release)?.preview;
+  if (!preview?.renderRef || !["applied", "live"].includes(from)) return sides;
+  const { metadata: { labels }, status } = release!;
+  if (to === "latest") {
+    const key = { namespace, name: labels?.[RELEASE_SET] ?? "" };
+    const set = await ignoreForbidden(ignoreNotFound(client.get<ReleaseSet>(RELEASE_SETS, key)));
+    if (set?.status?.revision !== preview.setRevision || preview.baseRenderRef !== status?.renderRef) return sides;
+  } else if (findRender(release!, to).renderRef !== preview.renderRef) return sides;
+  return { from: from === "applied" && !status?.renderRef ? "none" : from, to: preview.renderRef, preview };
+}
+
+/** Changed settings count as a difference. @throws Error if an empty diff may hide a change */
+function addPreviewDetails(result: DiffResult, name: string, { settings = [], warning }: SetPreview): DiffResult {
+  const changedObjects = result.changedObjects + settings.length;
+  if (warning && changedObjects === 0) throw new Error(`The preview of Release ${name} has no changes, but ${warning}`);
+  const warnings = [
+    ...result.warnings ?? [],
+    ...settings.map((setting) => `the Release itself changes too: ${formatSetting(setting)}`),
+    ...warning ? [warning] : [],
+  ];
+  return { ...result, changedObjects, warnings };
+}
+
+/** A user may be allowed to read only the diff subresource. */
+function ignoreForbidden<T>(read: Promise<T>): Promise<T | undefined> {
+  return read.catch((error) => {
+    if (hasReason(error, "Forbidden")) return undefined;
+    throw error;
+  });
 }
 
 /** Explains a diff that is empty because it had nothing new to compare. @throws Error if that hides a newer revision */
@@ -124,9 +191,7 @@ async function checkEmptyDiff(
   printError: Print,
 ): Promise<void> {
   if (to === "live" || from === "none") return;
-  const release = await client.get<Release>(RELEASES, { namespace, name }).catch((error) => {
-    if (!hasReason(error, "Forbidden")) throw error;
-  });
+  const release = await ignoreForbidden(client.get<Release>(RELEASES, { namespace, name }));
   if (!release) return;
   const { renderRef, revision } = findRender(release, to);
   const isSame = from !== "live" && findRender(release, from).renderRef === renderRef;
@@ -225,11 +290,7 @@ async function selectSides(
   { from, to, folder }: DiffOptions,
 ): Promise<Selection> {
   if (from !== undefined) return { from, to: to ?? "applied" };
-  // A user may be allowed to read only the diff subresource.
-  const { status } = await client.get<Release>(RELEASES, { namespace, name }).catch((error): Partial<Release> => {
-    if (!hasReason(error, "Forbidden")) throw error;
-    return {};
-  });
+  const status = (await ignoreForbidden(client.get<Release>(RELEASES, { namespace, name })))?.status;
   const awaitsSync = findCondition(status?.conditions, "Applied")?.reason === "WaitingForSync";
   const isPending = status?.next !== undefined && (awaitsSync || status.observedSince !== undefined);
   const isDeployed = status?.renderRef && !status.observedSince;

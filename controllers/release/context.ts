@@ -27,6 +27,7 @@ import type { PeerReleases } from "./peers/peers.ts";
 import type { ReferenceOwners } from "./render/reference_owners.ts";
 import type { ReferenceWatches } from "./render/reference_watches.ts";
 import type { Rendered, Renderer } from "./render/renderer.ts";
+import type { SetPreviews } from "./render/set_previews.ts";
 import type { StatusWriter } from "./common/status_writer.ts";
 
 /** Clients and informers that all reconciles share. */
@@ -44,6 +45,7 @@ export interface ReconcilerDeps {
   foreign?: ForeignReleases | undefined;
   peers: PeerReleases;
   renderer: Renderer;
+  setPreviews: SetPreviews;
   references: ReferenceWatches;
   referenceOwners: Pick<ReferenceOwners, "listManaged">;
   missingDependencies: MissingDependencyCache;

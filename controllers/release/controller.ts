@@ -37,6 +37,7 @@ import { ReleaseReconciler } from "./reconcile.ts";
 import { ReferenceOwners } from "./render/reference_owners.ts";
 import { ReferenceWatches } from "./render/reference_watches.ts";
 import { Renderer } from "./render/renderer.ts";
+import { SetPreviews } from "./render/set_previews.ts";
 import { addTriggers } from "./triggers/mod.ts";
 import { exportReleaseConditions, pruneDownloads, runRoleController } from "../common/mod.ts";
 import { SetOrder } from "../common/set_order/mod.ts";
@@ -84,6 +85,7 @@ export const releaseRole: Role = {
       references,
       referenceOwners: new ReferenceOwners(ctx.client, clock),
       renderer: new Renderer({ ...ctx, references, sops }),
+      setPreviews: new SetPreviews({ ...ctx, sops }, sets),
       missingDependencies: new MissingDependencyCache(ctx.artifacts),
       lostClusters: new Set(),
       waitingForCharts: new Set(),
@@ -121,12 +123,14 @@ export const releaseRole: Role = {
           exportReleaseConditions(deps.metrics, deps.releases, deps.heartbeats),
           observeRolloutDurations(deps.metrics, deps.releases),
           deps.renderer.follow(deps.releases, deps.clusters),
+          deps.setPreviews.renderer.follow(deps.releases, deps.clusters),
           ...addTriggers(deps, enqueue),
         ],
       });
     } finally {
       for (const remove of removers) remove();
       deps.renderer.close();
+      deps.setPreviews.close();
       deps.foreign?.close();
       references.close();
       sops.close();

@@ -91,7 +91,7 @@ export async function replaceNext(
     time: rfc3339(now),
   };
   await onStored?.();
-  if (previous && !status.renders?.some((row) => row.renderRef === previous.renderRef)) {
+  if (previous && ![status.setPreview, ...status.renders ?? []].some((row) => row?.renderRef === previous.renderRef)) {
     await deleteRender(client, release.metadata.namespace ?? "", previous);
   }
   return next;

@@ -6,15 +6,15 @@ import type { Uses } from "./context.ts";
 
 /**
  * Returns the names of the Renders that are exempt from the retention policy: the applied one, the active one, the
- * pinned one and those of a remediation. A pin to a revision protects the newest Render of that revision.
+ * pinned one, the previewed one and those of a remediation. A pin to a revision protects the newest Render of that revision.
  */
 export function protectedRenders(status: ReleaseStatus, pin: Release["spec"]["pin"]): string[] {
   const rows = status.renders ?? [];
   const pinned = pin?.revision === undefined ? undefined : rows.findLast((row) => row.revision === pin.revision);
   const remediation = [status.lastSuccessfulRenderRef, status.remediation?.renderRef];
-  return [status.renderRef, rows.at(-1)?.renderRef, pin?.renderRef, pinned?.renderRef, ...remediation].filter((r) =>
-    r !== undefined
-  );
+  const previewed = status.setPreview?.renderRef;
+  return [previewed, status.renderRef, rows.at(-1)?.renderRef, pin?.renderRef, pinned?.renderRef, ...remediation]
+    .filter((r) => r !== undefined);
 }
 
 /**

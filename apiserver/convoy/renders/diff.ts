@@ -1,5 +1,6 @@
 /** Builds the response that compares two Renders of a Release. @module */
 import type { Release } from "../../../shared/api/mod.ts";
+import { listImageChanges } from "../../../shared/api/preview/mod.ts";
 import {
   compareObjects,
   type DiffRemarks,
@@ -43,8 +44,16 @@ export function respondWithDiff(
     ]);
   }
   const side = ({ renderRef, revision }: RetainedRender) => ({ renderRef, revision });
-  const sides = { from: side(from), to: side(to), ...(valuesHidden ? { valuesHidden } : {}), ...remarks };
-  return streamResponse(format, serializeReport(release, sides, toReportEntries(changes), to.objects.length, format));
+  const listed = [...changes];
+  const images = listImageChanges(listed);
+  const sides = {
+    from: side(from),
+    to: side(to),
+    ...valuesHidden && { valuesHidden },
+    ...images.length > 0 && { images },
+    ...remarks,
+  };
+  return streamResponse(format, serializeReport(release, sides, toReportEntries(listed), to.objects.length, format));
 }
 
 function formatLabel({ renderRef, revision }: RetainedRender): string {

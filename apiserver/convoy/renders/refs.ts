@@ -1,5 +1,6 @@
 /** Resolves a user-supplied reference to one of a Release's Renders, and loads it. @module */
 import { GROUP, type Release } from "../../../shared/api/mod.ts";
+import { describeMissingPreview, readAwaitedRevision } from "../../../shared/api/preview/mod.ts";
 import { failure, type KubeClient, type StatusError } from "../../../shared/kube/client/mod.ts";
 import { getRender, RenderStoreError, type StoredRender } from "../../../shared/render/pipeline/mod.ts";
 import { badRequest } from "../../generic/mod.ts";
@@ -18,7 +19,8 @@ const MAX_LISTED = 5;
 /**
  * Resolves `ref` against the Release status. `ref` is `applied` or "" (the last fully applied Render), `latest` (the
  * last one whose rollout started), `previous` (the one before `applied`), `next`, a Render name or digest, or a
- * revision (its newest Render). Digests and commit hashes may be abbreviated.
+ * revision (its newest Render). Digests and commit hashes may be abbreviated. The preview of a ReleaseSet's revision is
+ * `next` if no other Render is pending.
  * @throws StatusError 404 if nothing matches, 400 if a prefix is ambiguous
  */
 export function findRender(release: Release, ref: string): RetainedRender {
@@ -34,11 +36,17 @@ export function findRender(release: Release, ref: string): RetainedRender {
     return renders[index];
   }
   const next = release.status?.next;
+  const awaited = readAwaitedRevision(release);
+  const { renderRef, revision = "", valuesRevision } = awaited?.preview ?? {};
+  const preview = renderRef === undefined ? undefined : { renderRef, revision, valuesRevision };
+  const missing = awaited && !preview ? describeMissingPreview(awaited) : undefined;
   if (ref === "next") {
-    if (!next) throw notFound(release, "no Render is pending (status.next is not set)");
-    return next;
+    const pending = next ?? preview;
+    if (!pending) throw notFound(release, missing ?? "no Render is pending (status.next is not set)");
+    return pending;
   }
-  const all = next ? [...renders, next] : renders;
+  // The preview comes first, so that a revision selects a Render that can be pinned if it has one.
+  const all: RetainedRender[] = [preview ?? [], renders, next ?? []].flat();
   const digest = ref.replace(/^sha256[-:]/, "");
   const matches = digest.length < MIN_PREFIX_LENGTH
     ? []
@@ -53,8 +61,10 @@ export function findRender(release: Release, ref: string): RetainedRender {
     throw badRequest(`${JSON.stringify(ref)} matches ${commits.size} revisions: use a longer prefix`);
   }
   const found = matches[0] ?? all.findLast((r) => matchesRevision(r.revision, ref)) ??
-    renders.findLast((r) => r.valuesRevision !== undefined && matchesRevision(r.valuesRevision, ref));
-  if (!found) throw notFound(release, `nothing matches ${JSON.stringify(ref.slice(0, 253))}`);
+    all.findLast((r) => r.valuesRevision !== undefined && matchesRevision(r.valuesRevision, ref));
+  if (!found) {
+    throw notFound(release, `nothing matches ${JSON.stringify(ref.slice(0, 253))}${missing ? `, and ${missing}` : ""}`);
+  }
   return found;
 }
 

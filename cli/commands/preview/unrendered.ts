@@ -8,6 +8,7 @@ import {
   type ReleaseSet,
   SET_UPDATED_AT,
 } from "../../../shared/api/mod.ts";
+import { describeMissingPreview, readAwaitedRevision } from "../../../shared/api/preview/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
 
@@ -15,6 +16,11 @@ import { hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
 export async function describeUnrendered(client: KubeClient, release: Release): Promise<string | undefined> {
   const { metadata: { namespace = "", generation, labels, annotations }, status = {} } = release;
   if (status.next) return `${status.next.revision} is pending. Compare it with --to next`;
+  const awaited = readAwaitedRevision(release);
+  if (awaited?.preview?.renderRef) {
+    return `revision ${awaited.revision} of its ReleaseSet is pending. Compare it with --to next`;
+  }
+  if (awaited) return describeMissingPreview(awaited);
   const hint = "Compare a checkout with -f DIR";
   const deployed = status.source?.revision;
   const setName = labels?.[RELEASE_SET];

@@ -2,6 +2,7 @@
 import { onAccessChange, onClusterChange, onConnectionChange } from "./clusters.ts";
 import { onDriftChange, onHealthChange, onHealthMessageChange, onHookChange, onStalenessChange } from "./observer.ts";
 import { onClusterWaveChange, onDependencyChange, onHandoverProgress, onParentApply, onRestore } from "./releases.ts";
+import { onSetPreview } from "./set_preview.ts";
 import { onArtifactChange, onFetchFinished, onReferenceChange, onRemoteDependencyChange } from "./sources.ts";
 import type { Trigger } from "./types.ts";
 
@@ -24,6 +25,7 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   cluster: onClusterChange,
   connection: onConnectionChange,
   access: onAccessChange,
+  setPreview: onSetPreview,
 };
 
 /** Subscribes all triggers. */

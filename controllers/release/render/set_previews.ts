@@ -1,0 +1,56 @@
+/** What the Release controller needs to render the revision that a Release of a ReleaseSet waits for. @module */
+import { LRUCache } from "lru-cache";
+import { type Release, RELEASE_SET, type ReleaseSet } from "../../../shared/api/mod.ts";
+import type { SetPreview } from "../../../shared/api/preview/mod.ts";
+import type { Informer, KubeClient } from "../../../shared/kube/client/mod.ts";
+import { setLabel } from "../../common/mod.ts";
+import { loadRevision, type SetRevision } from "../../common/release_set/mod.ts";
+import { PreviewQueue } from "./preview_queue.ts";
+import { type Rendered, Renderer } from "./renderer.ts";
+
+export interface RenderedPreview extends Pick<SetPreview, "settings" | "warning"> {
+  /** The Release as its set would write it. */
+  release: Release;
+  rendered: Rendered;
+}
+
+type RendererDeps = ConstructorParameters<typeof Renderer>[0];
+type QueueDeps = ConstructorParameters<typeof PreviewQueue>[0];
+
+export class SetPreviews {
+  readonly queue: PreviewQueue<RenderedPreview>;
+  /** It has its own engines and caches, and watches nothing. */
+  readonly renderer: Renderer;
+  readonly #client: KubeClient;
+  /** By set and Render. A revision caches what it has built. */
+  readonly #revisions = new LRUCache<string, SetRevision>({ max: 20 });
+
+  constructor(
+    { artifacts, client, clock, logger, sops }: RendererDeps & QueueDeps,
+    private readonly sets: Informer<ReleaseSet>,
+  ) {
+    this.queue = new PreviewQueue({ clock, logger });
+    this.renderer = new Renderer({ artifacts, client, clock, ...sops && { sops } });
+    this.#client = client;
+  }
+
+  /** Returns a revision of the Release's set, or undefined if the set does not retain it. */
+  async loadRevision({ metadata: { namespace, labels } }: Release, id: string): Promise<SetRevision | undefined> {
+    const label = labels?.[RELEASE_SET];
+    const set = this.sets.get(`${namespace}/${label}`) ??
+      [...this.sets.list()].find(({ metadata }) =>
+        metadata.namespace === namespace && setLabel(metadata.name) === label
+      );
+    const renderRef = set?.status?.revisions?.find(({ revision }) => revision === id)?.renderRef;
+    if (!set || !renderRef) return undefined;
+    const key = `${set.metadata.uid} ${renderRef}`;
+    const revision = this.#revisions.get(key) ?? await loadRevision(this.#client, set, id);
+    if (revision) this.#revisions.set(key, revision);
+    return revision;
+  }
+
+  close(): void {
+    this.queue.close();
+    this.renderer.close();
+  }
+}

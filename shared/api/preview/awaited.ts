@@ -1,0 +1,29 @@
+/** Reads the preview of the revision that a Release of a ReleaseSet waits for. @module */
+import { activeRender } from "../active_render.ts";
+import { SET_NEXT } from "../metadata_keys.ts";
+import type { Release } from "../types.ts";
+import { parseStepRevision, type StepRevision } from "../state/mod.ts";
+
+export type SetPreview = NonNullable<NonNullable<Release["status"]>["setPreview"]>;
+
+export interface AwaitedRevision extends StepRevision {
+  /** The stored preview, if it was made for this revision and for the current state of the Release. */
+  preview: SetPreview | undefined;
+}
+
+/** Returns undefined unless the Release's set has announced a revision to it. */
+export function readAwaitedRevision({ metadata, status }: Release): AwaitedRevision | undefined {
+  const awaited = parseStepRevision(metadata.annotations?.[SET_NEXT]);
+  if (!awaited) return undefined;
+  const stored = status?.setPreview;
+  const isValid = stored?.setRevision === awaited.revision && stored.generation === metadata.generation &&
+    stored.baseRenderRef === activeRender(status)?.renderRef;
+  return { ...awaited, preview: isValid ? stored : undefined };
+}
+
+/** Says why the awaited revision has no Render. */
+export function describeMissingPreview({ revision, preview }: AwaitedRevision): string {
+  return preview?.error
+    ? `revision ${revision} of its ReleaseSet cannot be rendered: ${preview.error}`
+    : `revision ${revision} of its ReleaseSet has not been rendered yet. Try again`;
+}

@@ -1,0 +1,7 @@
+/**
+ * What the next revision of a ReleaseSet changes. These modules are pure and import no schemas, so the web UI can use them.
+ * @module
+ */
+export * from "./awaited.ts";
+export * from "./images.ts";
+export * from "./set_diff.ts";
