@@ -1,4 +1,5 @@
 /** The `releasesets/pin` subresource, which holds steps at a revision, for a rollback or a hotfix. @module */
+import { CHANGE_REASON } from "../../../shared/api/history/mod.ts";
 import type { ReleaseSet } from "../../../shared/api/mod.ts";
 import { getFinalStep, getRevision, type StepPin } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
@@ -10,13 +11,19 @@ const MAX_LISTED_REVISIONS = 5;
 
 /**
  * PUT `{revision, step?, reason?, expiresAt?, overrideFreeze?}` pins one step, by default all of them, to a retained
- * revision. DELETE removes the pin of the step in the query parameter `step`, by default all pins.
+ * revision. DELETE removes the pin of the step in the query parameter `step`, by default all pins, and takes a `reason`.
  */
 export const setPin: ActionHandler = {
   methods: ["PUT", "DELETE"],
   run(ctx) {
     if (ctx.method === "DELETE") {
-      return ctx.modify((set) => removePins(set as unknown as ReleaseSet, ctx.query.get("step")));
+      return ctx.modify((object) => {
+        const set = object as unknown as ReleaseSet;
+        const reason = ctx.query.get("reason");
+        removePins(set, ctx.query.get("step"));
+        // Admission records the reason with the user.
+        if (reason) set.metadata.annotations = { ...set.metadata.annotations, [CHANGE_REASON]: reason };
+      });
     }
     const { step, ...request } = readBody(ctx, (fields) => readRequest(fields, ctx.now), "ReleaseSet");
     return ctx.modify((object) => {

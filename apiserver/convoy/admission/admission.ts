@@ -19,6 +19,7 @@ import { listSecretPermissions } from "./secret_access.ts";
 import { checkReference, type HostReader, listReferences } from "./references.ts";
 import { ReleaseIndex, toIndexedRelease } from "./release_index.ts";
 import { checkSetMember } from "./set_member.ts";
+import { describeSetRequests, voidPinnedApprovals } from "./set_requests.ts";
 import { limitEarlierSyncRequest } from "./sync_policy.ts";
 import { explainUnknown, suggestEnumValues } from "./unknown_fields.ts";
 
@@ -99,9 +100,14 @@ export async function openAdmission(
         ...listSecretPermissions(kind, object, old),
       ]);
       if (kind === "Release" && old) await checkSetMember(storage, object, old, request);
+      if (kind === "ReleaseSet") voidPinnedApprovals(object, old);
       const changes = await recordChanges(object, old, request, authorizer, rfc3339(clock.now()));
-      if (kind === "Release" && options.recordEvent) {
-        for (const { reason, message } of [...describeRequests(object, old, request), ...describePauses(changes)]) {
+      if (options.recordEvent) {
+        const events = [
+          ...kind === "Release" ? [...describeRequests(object, old, request), ...describePauses(changes)] : [],
+          ...kind === "ReleaseSet" ? describeSetRequests(object, old, user.name) : [],
+        ];
+        for (const { reason, message } of events) {
           request.onStored?.((stored) => options.recordEvent!(stored as unknown as Release, reason, message));
         }
       }

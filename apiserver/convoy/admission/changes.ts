@@ -1,4 +1,4 @@
-/** Records who has changed a Release, or paused any object, in an annotation that only the API server writes. @module */
+/** Records who has changed a Release or ReleaseSet, or paused any object, in an annotation that only the API server writes. @module */
 import {
   type Cause,
   type Change,
@@ -14,11 +14,12 @@ import {
   RELEASE_SET,
   SYNC_REQUESTED_AT,
 } from "../../../shared/api/mod.ts";
-import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
+import { equalJson, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
 import { type AdmissionRequest, type Authorizer, objectField, objectItems, stringField } from "../../generic/mod.ts";
 import { requirePermissions } from "./permissions.ts";
 import { SET_MANAGER } from "./set_member.ts";
+import { listRemovedPins } from "./set_requests.ts";
 
 /** Beyond this number, only the latest change of each trigger is retained. */
 const MAX_CHANGES = 8;
@@ -32,6 +33,7 @@ const REQUEST_FIELDS = {
   desiredState: null,
   freezeOverride: null,
 };
+const SET_INPUTS = ["clusters", "template", "overrides", "variables", "items", "where"];
 const STATE_TRIGGERS = { Running: "Resume", Suspended: "Suspend", Retired: "Retire" } as const;
 const LIFECYCLE_TRIGGERS = ["Restart", "Suspend", "Resume", "Rollback", "Retire"] as const;
 
@@ -50,7 +52,9 @@ export async function recordChanges(
     sent[name] === stored[name] ? undefined : stringField(sent, name) || undefined;
   const isMember = request.kind === "Release" && objectField(metadata, "labels")[RELEASE_SET] !== undefined;
   const isSet = isMember && await isSetController(authorizer, object, request);
-  const causes = request.kind === "Release" ? listReleaseCauses(object, old, request, isSet) : listPauses(object, old);
+  const causes = request.kind === "Release"
+    ? listReleaseCauses(object, old, request, isSet)
+    : [...listPauses(object, old), ...request.kind === "ReleaseSet" ? listSetCauses(object, old) : []];
   const before = readChanges({ metadata: { annotations: stored as Record<string, string> } });
   // A dry run is compared with the stored object, so the record would appear as a difference.
   const added = (request.dryRun ? [] : causes).map(({ trigger, reason, detail }, index): Change => ({
@@ -105,6 +109,24 @@ function listPauses(object: JsonObject, old: JsonObject | undefined): Cause[] {
   const isPaused = objectField(object, "spec")["suspend"] === true;
   if (isPaused === (objectField(old ?? {}, "spec")["suspend"] === true)) return [];
   return [{ trigger: isPaused ? "Pause" : "Unpause" }];
+}
+
+/** Lists the changes that start a rollout of a ReleaseSet and leave no user in its spec. */
+function listSetCauses(object: JsonObject, old: JsonObject | undefined): Cause[] {
+  const readInputs = (set: JsonObject): JsonValue[] => {
+    const spec = objectField(set, "spec");
+    const layout = objectItems(objectField(spec, "strategy")["steps"]).map((
+      step,
+    ) => [step["clusters"] ?? null, step["upTo"] ?? null]);
+    return [layout, ...SET_INPUTS.map((field) => spec[field] ?? null)];
+  };
+  const causes: Cause[] = [];
+  if (!old || !equalJson(readInputs(object), readInputs(old))) {
+    causes.push({ trigger: old ? "SpecChange" : "Creation" });
+  }
+  const unpinned = listRemovedPins(object, old).map(({ step }) => step);
+  if (unpinned.length > 0) causes.push({ trigger: "Unpin", detail: unpinned.join() });
+  return causes;
 }
 
 function listReleaseCauses(
