@@ -13,7 +13,7 @@ import {
   type ReleaseSet,
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
-import { isCurrent } from "../../shared/api/state/mod.ts";
+import { findReleaseStep, findRevisions, isCurrent, listSteps } from "../../shared/api/state/mod.ts";
 import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { formatCount, formatNames, sha256 } from "../common/mod.ts";
@@ -78,6 +78,8 @@ export function planCommitStatus(
   const byProgress = Map.groupBy(releases, (release): Progress => {
     const set = inputs.findSet(release);
     const progress = readProgress(inputs, release, set, sha);
+    const verdict = set && readStepVerdict(release, set, sha);
+    if (verdict === "Failed" || (verdict && progress === "Succeeded")) return verdict;
     // A set creates the Releases of a later step only when that step begins.
     const isIncomplete = (set?.status?.clusters?.total ?? 0) > (members.get(set)?.length ?? 0);
     return isIncomplete && progress === "Succeeded" ? "Waiting" : progress;
@@ -116,6 +118,22 @@ function readProgress(inputs: CommitInputs, release: Release, set: ReleaseSet | 
   return Degraded.present && findCondition(status?.conditions, "RolloutSucceeded")?.status === "True"
     ? "Degraded"
     : "Unverified";
+}
+
+/** Returns what a set knows about the commit that the conditions of its Release do not show: a check or a rollback. */
+function readStepVerdict(release: Release, set: ReleaseSet, sha: string): "Failed" | "Waiting" | undefined {
+  const [found] = findRevisions(set, sha);
+  const step = findReleaseStep(set, release);
+  if (!found || found.passedSteps >= (step ?? Infinity)) return undefined;
+  const open = listSteps(set).slice(found.passedSteps, step);
+  const hasFailed = open.some(({ revision, reason, failedRevision, retrying }) =>
+    failedRevision === found.revision ? !retrying : revision === found.revision && reason === "CheckFailed"
+  );
+  if (hasFailed) return "Failed";
+  const hasChecks = open.some(({ step, trigger }) =>
+    trigger !== "Pin" && set.spec.strategy.steps?.[step - 1]?.checks?.some(({ when }) => when === "Soak")
+  );
+  return hasChecks ? "Waiting" : undefined;
 }
 
 /** A set keeps a Release at an older commit while its files are unchanged. Only a finished rollout proves that. */

@@ -61,6 +61,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.kind }} {{ $labels.object_namespace }}/{{ $labels.object_name }} failed to roll out."
+      - alert: ConvoyReleaseSetStalled
+        expr: |
+          max by (job, namespace, kind, object_namespace, object_name) (
+            max_over_time(convoy_object_condition{job="convoy", kind="ReleaseSet", type="RolloutSucceeded", status="Unknown", reason=~"WaitingForClusters|WaitingForChecks|PinOutdated"}[2m])
+          )
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.kind }} {{ $labels.object_namespace }}/{{ $labels.object_name }} cannot continue its rollout."
       - alert: ConvoySourceNotReady
         expr: |
           max by (job, namespace, kind, object_namespace, object_name) (

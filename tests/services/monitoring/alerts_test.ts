@@ -77,6 +77,13 @@ for (const [status, reason] of [["Unknown", "Suspended"], ["Unknown", "Retired"]
   stalled.quiet.push([...stalled.firing[0]!, applied]);
 }
 
+const stalledSet = conditionCase("ReleaseSet", "RolloutSucceeded", "Unknown", "cannot continue its rollout.");
+const waitingSet = (reason: string) => [
+  series("convoy_object_condition", { ...stalledSet.labels, type: "RolloutSucceeded", status: "Unknown", reason }),
+];
+stalledSet.firing = ["WaitingForClusters", "WaitingForChecks", "PinOutdated"].map(waitingSet);
+stalledSet.quiet = ["WaitingForApproval", "Soaking", "Pinned", "Frozen"].map(waitingSet);
+
 const CASES: Record<string, AlertCase> = {
   ConvoyReleaseNotApplied: conditionCase("Release", "Applied", "False", "cannot be applied.", { type: "Healthy" }),
   ConvoyReleaseUnhealthy: conditionCase("Release", "Healthy", "False", "is unhealthy.", { type: "InSync" }),
@@ -84,6 +91,7 @@ const CASES: Record<string, AlertCase> = {
   ConvoyRolloutFailed: conditionCase("Release", "RolloutSucceeded", "False", "failed to roll out.", { type: "InSync" }),
   ConvoyReleaseStalled: stalled,
   ConvoyReleaseSetFailed: conditionCase("ReleaseSet", "RolloutSucceeded", "False", "failed to roll out."),
+  ConvoyReleaseSetStalled: stalledSet,
   ConvoySourceNotReady: conditionCase("GitRepository", "Ready", "False", "cannot be fetched.", { reason: "Suspended" }),
   ConvoyNotificationFailing: conditionCase("Notification", "Ready", "False", "cannot deliver."),
   ConvoyClusterUnreachable: conditionCase("Cluster", "Reachable", "False", "is unreachable.", { reason: "Suspended" }),
