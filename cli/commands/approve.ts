@@ -1,16 +1,37 @@
+/** Implements `convoy approve`. @module */
 import type { Command } from "commander";
 import { RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
-import { type ConnectOptions, withConnection } from "../connect.ts";
+import {
+  describeRevision,
+  describeStep,
+  findApproval,
+  findSkip,
+  getRevision,
+  isNewerRevision,
+  listActivePins,
+  listSteps,
+  selectApproval,
+  type StepRevision,
+} from "../../shared/api/state/mod.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
-import { parseFormat, UsageError } from "../output.ts";
-import { runTargetAction } from "../target_action.ts";
+import { formatRows, UsageError } from "../output.ts";
+import { setPath } from "../set/client.ts";
+import {
+  runSetRequest,
+  type SetOptions,
+  type SetRequestContext,
+  type SetRequestResult,
+  warnIfPaused,
+} from "./set/run.ts";
+import { addStepOption, findOnlyRevision, formatSet, unknownRevision } from "../set/selection.ts";
+import { waitForSet } from "../set/wait.ts";
 import { addTargetArguments, parseSelection, type SelectOptions } from "../targets.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
-import { collectionPath } from "../../shared/kube/client/mod.ts";
 
-interface ApproveOptions extends ConnectOptions, SelectOptions {
-  output: string;
-  step?: string;
+interface ApproveOptions extends SetOptions, SelectOptions {
+  revision?: string;
+  skip?: boolean;
+  waive?: string;
   deletion?: boolean;
   reason?: string;
 }
@@ -20,51 +41,134 @@ const HELP: CommandHelp = {
   summary: "Approve a ReleaseSet's next step",
   examples: {
     "Approve the step that is waiting": "convoy approve web",
+    "Approve the commit that you have reviewed": "convoy approve web --step prod --revision 4f2a9c1 --wait",
     "Approve all steps up to the third": 'convoy approve releaseset/web --step 3 --reason "canary is fine"',
+    "Continue without a check": 'convoy approve web --waive errors --reason "Prometheus is down"',
   },
 };
 
 export function addApprove(program: Command, io: CommandIo): void {
-  addTargetArguments(addConnectOptions(addCommand(program, "approve", HELP)), [RELEASE_SETS])
-    .description("Approve a ReleaseSet's waiting rollout step or its pending deletions.")
-    .option("--step <number>", "last step to approve, counting from 1 (default: the step that is waiting)")
+  const command = addTargetArguments(addConnectOptions(addCommand(program, "approve", HELP)), [RELEASE_SETS]);
+  addStepOption(command, "to approve, together with the steps before it", "the step that is waiting")
+    .description("Approve one revision for a step of a ReleaseSet, skip a step, waive a check, or approve deletions.")
+    .option("--revision <revision>", "commit, version or revision ID to approve (default: the one that is waiting)")
+    .option("--skip", "let the revision pass the step without evidence; needs --reason")
+    .option("--waive <check>", "name of a check that the revision does not have to pass; needs --reason")
     .option(
       "--deletion",
       "approve deleting the Releases of clusters or items that left the set, including their objects and data (DeletionBlocked)",
     )
     .option("--reason <text>", "reason to record with the approval")
+    .option("--wait", "wait until the revision has passed the step; exit with code 1 if it fails")
+    .option("--timeout <seconds>", "time limit of --wait, in seconds or as a duration such as 10m", "300")
     .option("-o, --output <format>", "output format: name|json|yaml", "name")
     .action(async (args: string[], options: ApproveOptions) => {
-      const format = parseFormat(options.output, ["name", "json", "yaml"]);
-      if (options.step !== undefined && !/^[1-9]\d?$/.test(options.step)) {
-        throw new UsageError(`Cannot approve "${options.step}": --step takes a step number from 1 to 99`);
-      }
+      checkOptions(options);
       const selection = parseSelection(args, options, [RELEASE_SETS]);
-      if (options.deletion && options.selector !== undefined) {
-        throw new UsageError("Cannot use --deletion with --selector: it deletes data, so name each ReleaseSet");
-      }
-      await withConnection(options, (api) =>
-        runTargetAction<ReleaseSet>(api, selection, {
-          format,
-          io,
-          async request({ namespace, name }) {
-            // Name the current revision so that the approval cannot apply to one that arrives in the meantime.
-            const { status } = await api.client.get<ReleaseSet>(RELEASE_SETS, { namespace, name });
-            const approval = options.deletion
-              ? { deletion: "confirm" }
-              : { revision: status?.revision, ...(options.step ? { step: Number(options.step) } : {}) };
-            return await api.client.raw<ReleaseSet>({
-              method: "POST",
-              path: `${collectionPath(RELEASE_SETS, namespace)}/${encodeURIComponent(name)}/approve`,
-              body: { ...approval, ...(options.reason ? { reason: options.reason } : {}) },
-            });
-          },
-          describe({ spec }, title) {
-            const { step, deletion } = spec.approvals ?? {};
-            return options.deletion
-              ? `deletions of ${title} approved by ${deletion?.by}`
-              : `${title}: step ${step?.step} of revision ${step?.revision} approved by ${step?.by}`;
-          },
-        }));
+      const request = options.deletion ? approveDeletion : approveStep;
+      await runSetRequest(selection, options, io, (set, context) => request(set, options, context));
     });
+}
+
+/** @throws UsageError */
+function checkOptions({ step, revision, skip, waive, deletion, reason, selector, wait }: ApproveOptions): void {
+  if (step !== undefined && /^[-+\d.]*$/.test(step) && !/^[1-9]\d?$/.test(step)) {
+    throw new UsageError(`Cannot approve "${step}": --step takes a step number from 1 to 99, or the name of a step`);
+  }
+  if (revision === "" || waive === "") {
+    throw new UsageError("Cannot approve: the value of --revision or --waive is empty");
+  }
+  if (skip && waive) throw new UsageError("Cannot use --skip together with --waive: pass only one of them");
+  if (deletion && (revision || skip || waive || wait)) {
+    throw new UsageError("Cannot use --deletion together with --revision, --skip, --waive or --wait");
+  }
+  if (deletion && selector !== undefined) {
+    throw new UsageError("Cannot use --deletion with --selector: it deletes data, so name each ReleaseSet");
+  }
+  if ((skip || waive) && !reason?.trim()) {
+    throw new UsageError(`Cannot ${skip ? "skip a step" : "waive a check"} without a reason: pass --reason`);
+  }
+}
+
+function post({ metadata }: ReleaseSet, body: object, { client }: SetRequestContext): Promise<ReleaseSet> {
+  return client.raw<ReleaseSet>({ method: "POST", path: `${setPath(metadata)}/approve`, body });
+}
+
+async function approveDeletion(
+  before: ReleaseSet,
+  { reason }: ApproveOptions,
+  context: SetRequestContext,
+): Promise<SetRequestResult> {
+  const set = await post(before, { deletion: "confirm", reason: reason || undefined }, context);
+  return { set, describe: (title) => `deletions of ${title} approved by ${set.spec.approvals?.deletion?.by}` };
+}
+
+async function approveStep(
+  before: ReleaseSet,
+  options: ApproveOptions,
+  context: SetRequestContext,
+): Promise<SetRequestResult> {
+  const { skip, waive } = options;
+  const named = options.revision && findOnlyRevision(before, options.revision);
+  if (options.revision && !named) throw unknownRevision(before, options.revision);
+  const target = selectApproval(before, { step: options.step, revision: named, skip, waive }, Date.now());
+  if (typeof target === "string") throw new Error(`The ${formatSet(before)} ${target}`);
+  // The request names the revision, so that it cannot apply to one that arrives in the meantime.
+  const set = await post(before, { ...target, skip, waive, reason: options.reason || undefined }, context);
+  const { step, revision } = target;
+  const isApproval = !skip && !waive;
+  for (const line of listDetails(set, target, isApproval).split("\n")) context.report(line);
+  warnIfHeld(set, target, isApproval, context);
+  const { by } = (isApproval ? findApproval(set.spec, step, revision) : findSkip(set.spec, step, revision, waive)) ??
+    {};
+  const subject = `${waive ? `check ${waive} of ` : ""}step ${step} of revision ${revision}`;
+  const outcome = `${subject} ${skip ? "skipped" : waive ? "waived" : "approved"} by ${by}`;
+  return {
+    set,
+    wait: (wait) => waitForSet(context.client, set, { ...wait, step, revision }),
+    describe: (title, waited) => `${title}: ${outcome}${waited ? `\n${title} ${waited}` : ""}`,
+  };
+}
+
+/** Lists the revisions that the step gets, and its clusters. */
+function listDetails(set: ReleaseSet, { step, revision }: StepRevision, isApproval: boolean): string {
+  const { revision: current, clusterNames = [], ownClusters = 0 } = listSteps(set)[step - 1] ?? {};
+  const included = (set.status?.revisions ?? []).filter((other) =>
+    current !== undefined && isNewerRevision(set, revision, other.revision) &&
+    isNewerRevision(set, other.revision, current)
+  );
+  const earlier = (set.spec.approvals?.steps ?? []).filter((entry) =>
+    isApproval && entry.revision === revision && entry.step < step &&
+    entry.step > (getRevision(set, revision)?.passedSteps ?? 0)
+  );
+  const more = ownClusters > clusterNames.length ? ` and ${ownClusters - clusterNames.length} more` : "";
+  return formatRows([
+    ["Step:", [...earlier.map((entry) => entry.step), step].map((number) => describeStep(set, number)).join(", ")],
+    ["Revision:", describeRevision(set, revision)],
+    ...included.map((other) => ["Includes:", describeRevision(set, other.revision)]),
+    ...current && current !== revision ? [["Replaces:", describeRevision(set, current)]] : [],
+    ...clusterNames.length > 0 ? [["Clusters:", clusterNames.join(", ") + more]] : [],
+  ]);
+}
+
+/** Warns if the step needs another request before it deploys the revision. */
+function warnIfHeld(
+  set: ReleaseSet,
+  { step, revision }: StepRevision,
+  isApproval: boolean,
+  { report }: SetRequestContext,
+): void {
+  const { name } = set.metadata;
+  const title = describeStep(set, step);
+  const { failedRevision, retrying, state } = listSteps(set)[step - 1] ?? {};
+  warnIfPaused(set, report);
+  if (listActivePins(set.spec, Date.now()).some((pin) => pin.step === step)) {
+    report(`warning: ${title} is pinned, so it gets the revision only when the pin is removed or expires`);
+  }
+  if (failedRevision === revision && !retrying) {
+    report(`warning: ${title} has rolled the revision back; "convoy sync releaseset/${name}" tries it again`);
+  }
+  if (!isApproval && state === "WaitingForApproval") {
+    report(`warning: the clusters of ${title} still need "convoy approve ${name} --step ${step}"`);
+  }
 }

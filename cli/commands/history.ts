@@ -5,6 +5,8 @@ import { MIN_HASH_LENGTH, type Release, RELEASES } from "../../shared/api/mod.ts
 import { type ConnectOptions, withConnection } from "../connect.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
 import { formatRows, parseFormat, serialize } from "../output.ts";
+import { formatSetHistory } from "./set/history.ts";
+import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../set/selection.ts";
 import { addTargetArguments, isSingleName, listSelected, parseSelection, type SelectOptions } from "../targets.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
 
@@ -14,6 +16,7 @@ const HELP: CommandHelp = {
   examples: {
     "List a Release's rollouts": "convoy history web",
     "Compare several Releases": "convoy history -l app=web",
+    "List what each step of a ReleaseSet has deployed": "convoy history releaseset/web",
   },
 };
 
@@ -21,13 +24,18 @@ const HEADER = ["STARTED", "FINISHED", "RESULT", "REVISION", "TRIGGER", "BY", "A
 const MAX_SUBJECT_LENGTH = 50;
 
 export function addHistory(program: Command, io: CommandIo): void {
-  addTargetArguments(addConnectOptions(addCommand(program, "history", HELP)))
-    .description("Show who deployed what to a Release, when and why.")
+  addStepOption(
+    addTargetArguments(addConnectOptions(addCommand(program, "history", HELP)), RELEASES_OR_SETS),
+    "to list",
+  )
+    .description("Show who deployed what to a Release or to the steps of a ReleaseSet, when and why.")
     .option("-o, --output <format>", "output format: table|json|yaml", "table")
-    .action(async (args: string[], options: ConnectOptions & SelectOptions & { output: string }) => {
+    .action(async (args: string[], options: ConnectOptions & SelectOptions & StepOptions & { output: string }) => {
       const format = parseFormat(options.output, ["table", "json", "yaml"]);
-      const selection = parseSelection(args, options);
+      const selection = parseSelection(args, options, RELEASES_OR_SETS);
+      const isSet = selectsSets(selection, options);
       await withConnection(options, async (api) => {
+        if (isSet) return io.print(await formatSetHistory(api, selection, options, format));
         const releases = selection.named.length === 0 ? await listSelected<Release>(api, selection) : await Promise.all(
           selection.named.map(({ name }) => api.client.get<Release>(RELEASES, { namespace: api.namespace, name })),
         );

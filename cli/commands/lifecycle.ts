@@ -4,11 +4,13 @@
  */
 import type { Command } from "commander";
 import { findRender } from "../../apiserver/mod.ts";
-import { type Release, RELEASES } from "../../shared/api/mod.ts";
+import { type Release, RELEASE_SET, RELEASES } from "../../shared/api/mod.ts";
 import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { type ConnectOptions, withConnection } from "../connect.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
 import { formatError, parseFormat, UsageError } from "../output.ts";
+import { rollBackSets } from "./set/pin.ts";
+import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../set/selection.ts";
 import { runTargetAction } from "../target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions, type Target } from "../targets.ts";
 import { parseTimeout, poll, type Progress, ReleaseDeletedError, rereadRelease } from "../wait/poll.ts";
@@ -22,7 +24,8 @@ const ACTIONS = {
   Restart: "Restart a Release's workloads, one at a time",
   Suspend: "Scale a Release's workloads to zero and suspend its CronJobs. To stop only reconciling, use `convoy pause`",
   Resume: "Undo `convoy suspend` or `convoy retire`. To undo `convoy pause`, use `convoy unpause`",
-  Rollback: "Roll a Release back to its last successful Render and pin it until `convoy unpin`",
+  Rollback: "Roll a Release back to its last successful Render and pin it until `convoy unpin`. " +
+    "For a ReleaseSet, pin the revision that passed the step, or all steps, before the one that runs",
   Retire: "Delete a Release's objects from its cluster, but keep the Release and its history",
 } as const;
 
@@ -58,6 +61,7 @@ const HELP: Record<Action, CommandHelp> = {
     examples: {
       "Review the changes and the hooks": "convoy rollback web --dry-run",
       "Roll back and wait for it": "convoy rollback web --wait",
+      "Roll back one step of a ReleaseSet": 'convoy rollback releaseset/web --step prod --reason "checkout errors"',
     },
   },
   Retire: {
@@ -84,7 +88,8 @@ const CONSEQUENCES: Partial<Record<Action, string[]>> = {
 };
 const MAX_LISTED = 20;
 
-interface Options extends ConnectOptions, SelectOptions, OverrideOptions {
+interface Options extends ConnectOptions, SelectOptions, OverrideOptions, StepOptions {
+  for?: string;
   output: string;
   reason?: string;
   wait?: boolean;
@@ -95,7 +100,10 @@ interface Options extends ConnectOptions, SelectOptions, OverrideOptions {
 
 export function addLifecycle(program: Command, io: CommandIo): void {
   for (const action of Object.keys(ACTIONS) as Action[]) {
-    const command = addTargetArguments(addConnectOptions(addCommand(program, action.toLowerCase(), HELP[action])))
+    const command = addTargetArguments(
+      addConnectOptions(addCommand(program, action.toLowerCase(), HELP[action])),
+      listKinds(action),
+    )
       .description(`${ACTIONS[action]}.`)
       .option("--reason <text>", "reason to record with the request")
       .option("--wait", "wait for the action to finish; exit with code 1 if it fails")
@@ -104,13 +112,24 @@ export function addLifecycle(program: Command, io: CommandIo): void {
       .action((args: string[], options: Options) => runAction(action, args, options, io));
     addOverrideOption(command);
     if (CONSEQUENCES[action]) command.option("-y, --yes", "do not ask for confirmation on a terminal");
-    if (action === "Rollback") command.option("--dry-run", "print the changes and the hooks without rolling back");
+    if (action !== "Rollback") continue;
+    addStepOption(command, "to roll back")
+      .option("--for <duration>", "duration after which a ReleaseSet's pin expires, such as 2h (default: no expiry)")
+      .option("--dry-run", "print the changes and the hooks without rolling back");
   }
+}
+
+function listKinds(action: Action): typeof RELEASES_OR_SETS {
+  return action === "Rollback" ? RELEASES_OR_SETS : [RELEASES];
 }
 
 async function runAction(action: Action, args: string[], options: Options, io: CommandIo): Promise<void> {
   const format = parseFormat(options.output, ["name", "json", "yaml"]);
-  const selection = parseSelection(args, options);
+  const selection = parseSelection(args, options, listKinds(action));
+  if (selectsSets(selection, options)) return await rollBackSets(selection, options, io);
+  if (options.for !== undefined) {
+    throw new UsageError('Cannot use --for to roll back a Release: use "convoy pin --render previous --for"');
+  }
   const timeoutMs = parseTimeout(options.timeout);
   if (options.dryRun && options.wait) throw new UsageError("Cannot use --wait together with --dry-run");
   await withConnection(options, (api) =>
@@ -138,6 +157,13 @@ async function runAction(action: Action, args: string[], options: Options, io: C
           io.printError(`warning: the Release is paused, so nothing changes until "convoy unpause ${name}"`);
         } else if (action === "Rollback") warnIfInactive(requested, io);
         else if (!warnIfRestored(requested, io) && action === "Suspend") warnIfUnfinished(requested, io);
+        const set = action === "Rollback" && requested.metadata.labels?.[RELEASE_SET];
+        if (set) {
+          io.printError(
+            `warning: this rolls back only Release "${name}". To roll back its step or all clusters, run ` +
+              `"convoy rollback releaseset/${set}", with or without --step`,
+          );
+        }
         if (options.dryRun && format === "name") await printRollbackPreview(api, requested, io);
         return requested;
       },

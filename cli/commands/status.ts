@@ -1,7 +1,8 @@
 import type { Command } from "commander";
-import { CLUSTERS, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
+import { CLUSTERS, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../shared/api/mod.ts";
 import { STATE_WORDS, type StateWord } from "../../shared/api/state/mod.ts";
-import type { ConnectOptions } from "../connect.ts";
+import { hasReason } from "../../shared/kube/client/mod.ts";
+import type { ApiConnection, ConnectOptions } from "../connect.ts";
 import { withWarnedConnection } from "../explain/connection.ts";
 import { findProblems } from "../explain/fleet_problems.ts";
 import { buildFleetReport, formatFleetReport } from "../explain/fleet_report.ts";
@@ -9,6 +10,7 @@ import { readReleaseDetails } from "../explain/objects.ts";
 import { buildReleaseReport, formatReleaseReport } from "../explain/release_report.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
 import { parseFormat, serialize, UsageError } from "../output.ts";
+import { buildPipeline, formatPipeline } from "../explain/set_pipeline.ts";
 import { addTargetArguments, parseSelection, type SelectOptions } from "../targets.ts";
 import { readSourceState } from "../wait/source_state.ts";
 import { addConnectOptions, type Print } from "./shared.ts";
@@ -28,7 +30,7 @@ const HELP: CommandHelp = {
     "List the Releases that are stopped or do not follow their source":
       "convoy status -A --state stopped,pinned,behind",
     "Explain one Release": "convoy status web",
-    "List the problems of a ReleaseSet and its Releases": "convoy status releaseset/web",
+    "Show the steps of a ReleaseSet and the problems of its Releases": "convoy status releaseset/web",
     "List the problems of a Cluster and of this namespace's Releases on it": "convoy status cluster/prod",
   },
 };
@@ -39,6 +41,7 @@ export function addStatus(program: Command, print: Print, printError: Print): vo
       "Without a name, list the Releases, ReleaseSets, Clusters, sources and Notifications that need attention, " +
         "grouped by cause. " +
         "With a name, show a Release's conditions, its failing objects and hooks, and the next command to run. " +
+        "For a ReleaseSet, show each step's version, checks and pin, and what it waits for. " +
         "The exit code is 0 even if there are problems; use convoy wait in pipelines.",
     )
     .option(
@@ -62,8 +65,13 @@ export function addStatus(program: Command, print: Print, printError: Print): vo
       await withWarnedConnection(options, async (api) => {
         const flag = (namespace: string): string =>
           options.namespace || namespace !== api.namespace ? ` -n ${namespace}` : "";
-        for (const [index, target] of (named.length > 0 ? named : [undefined]).entries()) {
+        for (const [index, selected] of (named.length > 0 ? named : [undefined]).entries()) {
           if (index > 0) print("");
+          const isBare = selected?.resource === RELEASES && args.includes(selected.name) &&
+            args.length === named.length;
+          const target = isBare && await isOnlySet(api, selected.name)
+            ? { ...selected, resource: RELEASE_SETS }
+            : selected;
           if (target?.resource === RELEASES) {
             const warn = (): void =>
               printError("warning: objects are not shown, because you may not get releaseinventories");
@@ -77,15 +85,30 @@ export function addStatus(program: Command, print: Print, printError: Print): vo
             const report = buildFleetReport(
               await findProblems(api, { namespace, selector, releaseSet, cluster, states }, flag),
             );
-            print(
-              isData
-                ? serialize(report, format)
-                : formatFleetReport(report, { wide, namespace, selector, cluster, states }),
+            const set = releaseSet &&
+              await api.client.get<ReleaseSet>(RELEASE_SETS, { namespace: api.namespace, name: releaseSet });
+            const pipeline = set ? buildPipeline(set, flag, Date.now()) : undefined;
+            if (isData) {
+              print(serialize({ ...report, ...pipeline && { pipeline } }, format));
+              continue;
+            }
+            if (set) print(`${formatPipeline(set, pipeline!)}\n`);
+            // The pipeline has shown the state of the set itself.
+            const problems = report.problems.filter(({ kind, reason }) =>
+              kind !== "ReleaseSet" || reason !== pipeline?.state
             );
+            print(formatFleetReport({ ...report, problems }, { wide, namespace, selector, cluster, states }));
           }
         }
       });
     });
+}
+
+/** Whether a ReleaseSet has this name and no Release has. */
+async function isOnlySet({ client, namespace }: ApiConnection, name: string): Promise<boolean> {
+  const key = { namespace, name };
+  return await client.get(RELEASES, key).then(() => false, (error) => hasReason(error, "NotFound")) &&
+    await client.get(RELEASE_SETS, key).then(() => true, () => false);
 }
 
 /** @throws UsageError */

@@ -2,15 +2,19 @@ import type { Command } from "commander";
 import {
   activeRender,
   getSourceRef,
+  GIT_REPOSITORIES,
   isRenderName,
   matchesRevision,
   type Release,
   RELEASE_SET,
+  RELEASE_SETS,
   RELEASES,
 } from "../../shared/api/mod.ts";
 import { type ConnectOptions, withConnection } from "../connect.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
 import { parseFormat, UsageError } from "../output.ts";
+import { addStepOption, getSelectedKind, RELEASES_OR_SETS, type StepOptions } from "../set/selection.ts";
+import { MemberFetcher, syncRepositories, syncSets } from "./set/sync.ts";
 import { formatTitle, runTargetAction } from "../target_action.ts";
 import { addTargetArguments, isSingleName, parseSelection, type SelectOptions } from "../targets.ts";
 import { parseTimeout } from "../wait/poll.ts";
@@ -20,7 +24,7 @@ import { readSourceState, type SourceState } from "../wait/source_state.ts";
 import { addOverrideOption, type OverrideOptions, withOverride } from "./freeze.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 
-interface SyncOptions extends ConnectOptions, SelectOptions, OverrideOptions {
+interface SyncOptions extends ConnectOptions, SelectOptions, OverrideOptions, StepOptions {
   output: string;
   fetch: boolean;
   wait?: boolean;
@@ -30,6 +34,8 @@ interface SyncOptions extends ConnectOptions, SelectOptions, OverrideOptions {
   timeout: string;
 }
 
+const KINDS = [...RELEASES_OR_SETS, GIT_REPOSITORIES];
+
 const HELP: CommandHelp = {
   group: "deploy",
   summary: "Fetch and apply now",
@@ -37,12 +43,18 @@ const HELP: CommandHelp = {
     "Deploy the newest revision and wait for it": "convoy sync web --wait",
     "Deploy one commit under syncPolicy Manual": "convoy sync web --revision 4f2a9c1 --wait",
     "Reapply the current revision of several Releases": "convoy sync -l env=prod --no-fetch",
+    "Fetch, and wait until the newest commit has passed a step": "convoy sync releaseset/web --step staging --wait",
+    "Fetch a repository for everything that uses it": "convoy sync gitrepo/apps",
   },
 };
 
 export function addSync(program: Command, io: CommandIo): void {
-  addOverrideOption(addTargetArguments(addConnectOptions(addCommand(program, "sync", HELP))))
-    .description("Fetch a Release's source and apply it immediately.")
+  const command = addTargetArguments(addConnectOptions(addCommand(program, "sync", HELP)), KINDS);
+  addStepOption(addOverrideOption(command), "that --wait waits for")
+    .description(
+      "Fetch a Release's source and apply it immediately. " +
+        "A ReleaseSet fetches its sources, and without a new revision retries one that was rolled back or failed a check.",
+    )
     .option(
       "--wait",
       "wait for the rollout and print the deployed revision; exit with code 1 if fetch or rollout fails",
@@ -61,7 +73,12 @@ export function addSync(program: Command, io: CommandIo): void {
     .option("-o, --output <format>", "output format: name|json|yaml", "name")
     .action(async (args: string[], options: SyncOptions) => {
       const format = parseFormat(options.output, ["name", "json", "yaml"]);
-      const selection = parseSelection(args, options);
+      const selection = parseSelection(args, options, KINDS);
+      const kind = getSelectedKind(selection, options);
+      if (kind !== RELEASES.kind) {
+        rejectReleaseFlags(kind, options);
+        return await (kind === RELEASE_SETS.kind ? syncSets : syncRepositories)(selection, options, io);
+      }
       const timeoutMs = parseTimeout(options.timeout);
       if (options.confirmPrune && options.selector !== undefined) {
         throw new UsageError("Cannot use --confirm-prune with --selector: it deletes data, so name each Release");
@@ -71,8 +88,10 @@ export function addSync(program: Command, io: CommandIo): void {
         throw new UsageError("Invalid --revision: it must not be empty, and cannot be used with --confirm-prune");
       }
       const sources = new Map<string, SourceState | undefined>();
-      await withConnection(options, (api) =>
-        runTargetAction<Release>(api, selection, {
+      const fetchesNewest = options.fetch && revision === undefined && !options.confirmPrune;
+      await withConnection(options, (api) => {
+        const members = new MemberFetcher(api.client);
+        return runTargetAction<Release>(api, selection, {
           format,
           io,
           async request(target) {
@@ -91,6 +110,9 @@ export function addSync(program: Command, io: CommandIo): void {
             });
             const prefix = isSingleName(selection) ? "" : `${formatTitle(target, selection)}: `;
             for (const warning of warningsFor(requested, revision)) io.printError(`warning: ${prefix}${warning}`);
+            const notFetched = fetchesNewest && await members.request(requested);
+            if (notFetched && options.wait) throw new Error(notFetched);
+            if (notFetched) io.printError(`warning: ${prefix}${notFetched}`);
             // With --wait, the wait reports a paused source.
             if (options.wait || !options.fetch) return requested;
             const key = JSON.stringify(getSourceRef(requested));
@@ -105,21 +127,42 @@ export function addSync(program: Command, io: CommandIo): void {
             if (paused) io.printError(`warning: ${prefix}${paused}`);
             return requested;
           },
-          wait: !options.wait ? undefined : (requested, context) =>
-            waitForRollout(api.client, requested, {
+          wait: !options.wait ? undefined : async (requested, context) => {
+            const polling = {
               ...context,
+              timeoutMs,
+              timeoutMessage: `Release "${requested.metadata.name}" was not synced`,
+              onProgress: io.confirm && ((message: string) => context.report(`waiting: ${message}`)),
+            };
+            return await waitForRollout(api.client, await members.wait(requested, polling), {
+              ...polling,
               revision,
               isSynced: true,
               newest: options.fetch,
               allowScaledDown: true,
-              timeoutMs,
-              timeoutMessage: `Release "${requested.metadata.name}" was not synced`,
-              onProgress: io.confirm && ((message) => context.report(`waiting: ${message}`)),
-            }),
+            });
+          },
           describe: ({ status }, title) =>
             options.wait ? `${title} synced\nrevision: ${status!.source!.revision}` : `${title} will be synced`,
-        }));
+        });
+      });
     });
+}
+
+/** @throws UsageError if a flag does not apply to this kind */
+function rejectReleaseFlags(kind: string, options: SyncOptions): void {
+  const flags = {
+    "--revision": options.revision,
+    "--confirm-prune": options.confirmPrune,
+    "--override-freeze": options.overrideFreeze,
+    "--reason": options.reason,
+    "--no-fetch": kind === GIT_REPOSITORIES.kind && !options.fetch || undefined,
+  };
+  const [flag] = Object.entries(flags).find(([, value]) => value !== undefined) ?? [];
+  if (flag) throw new UsageError(`Cannot use ${flag} with a ${kind}: it applies to a Release`);
+  if (options.step !== undefined && !options.wait) {
+    throw new UsageError("Cannot use --step without --wait: a sync applies to all steps");
+  }
 }
 
 /** Confirms the deletions of the current Render only. */

@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { RELEASES } from "../../shared/api/mod.ts";
 import { StatusError, TransportError } from "../../shared/kube/client/mod.ts";
 import type { ApiConnection, ConnectOptions } from "../connect.ts";
 import { withWarnedConnection } from "../explain/connection.ts";
@@ -6,11 +7,13 @@ import { readReleaseDetails, type ReleaseDetails } from "../explain/objects.ts";
 import { buildTree, formatTree } from "../explain/tree.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
 import { parseFormat, serialize } from "../output.ts";
+import { RELEASES_OR_SETS } from "../set/selection.ts";
+import { formatSetTree, readSetTree } from "../explain/set_tree.ts";
 import { ClusterAccessError, connectToTarget, type TargetOptions } from "../target/connection.ts";
 import { addTargetOptions } from "../target/options.ts";
 import { mayOwnPods, Workloads } from "../target/workloads.ts";
-import { completeNames } from "../targets.ts";
-import { addConnectOptions, createNameParser, type Print } from "./shared.ts";
+import { completeNames, parseName } from "../targets.ts";
+import { addConnectOptions, type Print } from "./shared.ts";
 
 interface TreeOptions extends ConnectOptions, TargetOptions {
   pods: boolean;
@@ -22,22 +25,29 @@ const HELP: CommandHelp = {
   summary: "Show a Release's hooks, objects and Pods",
   examples: {
     "Show the objects by wave": "convoy tree web",
+    "Show the Releases of a ReleaseSet by step": "convoy tree releaseset/web",
     "Read the Pods with your own credentials": "convoy tree web --target-context prod-eu",
   },
 };
 
 export function addTree(program: Command, print: Print, printError: Print): void {
-  addTargetOptions(addConnectOptions(completeNames(addCommand(program, "tree", HELP))))
+  addTargetOptions(addConnectOptions(completeNames(addCommand(program, "tree", HELP), RELEASES_OR_SETS)))
     .description(
       "Show a Release's hooks and objects in the order of a rollout, with their health and drift. " +
-        "If the target cluster can be read, each workload also shows its Pods.",
+        "If the target cluster can be read, each workload also shows its Pods. " +
+        "For a ReleaseSet, show its steps and their Releases.",
     )
-    .argument("<release>", "name of the Release", createNameParser("Release"))
+    .argument("<release>", "name of the Release, or releaseset/NAME")
     .option("--no-pods", "do not connect to the target cluster")
     .option("-o, --output <format>", "output format: table|json|yaml", "table")
-    .action(async (name: string, options: TreeOptions) => {
+    .action(async (argument: string, options: TreeOptions) => {
+      const { resource, name } = parseName(argument, RELEASES_OR_SETS);
       const format = parseFormat(options.output, ["table", "json", "yaml"]);
       await withWarnedConnection(options, async (api) => {
+        if (resource !== RELEASES) {
+          const tree = await readSetTree(api, name);
+          return print(format === "table" ? formatSetTree(tree) : serialize(tree, format));
+        }
         const details = await readReleaseDetails(api, name);
         for (const { type, status, message } of details.conditions) {
           if (status === "Stale") printError(`warning: ${type} is stale: ${message}`);

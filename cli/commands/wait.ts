@@ -4,6 +4,8 @@ import { listConditions } from "../../shared/api/state/mod.ts";
 import { type ConnectOptions, withConnection } from "../connect.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
 import { parseFormat, UsageError } from "../output.ts";
+import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../set/selection.ts";
+import { waitForSets } from "./set/wait.ts";
 import { runTargetAction } from "../target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions } from "../targets.ts";
 import { parseTimeout } from "../wait/poll.ts";
@@ -11,7 +13,7 @@ import { isMovingName } from "../wait/revision.ts";
 import { waitForRollout } from "../wait/rollout.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
 
-interface WaitOptions extends ConnectOptions, SelectOptions {
+interface WaitOptions extends ConnectOptions, SelectOptions, StepOptions {
   revision?: string;
   timeout: string;
   output: string;
@@ -23,18 +25,30 @@ const HELP: CommandHelp = {
   examples: {
     "Wait for the commit that you pushed": "convoy wait web --revision 4f2a9c1 --timeout 10m",
     "Wait for several Releases": "convoy wait -l env=prod",
+    "Wait until a commit has passed a step": "convoy wait releaseset/web --step staging --revision 4f2a9c1",
   },
 };
 
 export function addWait(program: Command, io: CommandIo): void {
-  addTargetArguments(addConnectOptions(addCommand(program, "wait", HELP)))
-    .description("Wait until a revision of a Release is rolled out; exit with code 1 and the cause if it fails.")
-    .option("--revision <revision>", "commit, version or digest to wait for (default: the last fetched revision)")
+  addStepOption(
+    addTargetArguments(addConnectOptions(addCommand(program, "wait", HELP)), RELEASES_OR_SETS),
+    "that the revision must pass",
+  )
+    .description(
+      "Wait until a revision of a Release or ReleaseSet is rolled out; exit with code 1 and the cause if it fails.",
+    )
+    .option(
+      "--revision <revision>",
+      "commit, version or digest to wait for (default: the last fetched revision; a ReleaseSet fetches first)",
+    )
     .option("--timeout <seconds>", "time limit, in seconds or as a duration such as 10m", "300")
     .option("-o, --output <format>", "output format: name|json|yaml", "name")
     .action(async (args: string[], options: WaitOptions) => {
-      const format = parseFormat(options.output, ["name", "json", "yaml"]), selection = parseSelection(args, options);
-      const timeoutMs = parseTimeout(options.timeout), { revision } = options;
+      const format = parseFormat(options.output, ["name", "json", "yaml"]);
+      const selection = parseSelection(args, options, RELEASES_OR_SETS);
+      if (selectsSets(selection, options)) return await waitForSets(selection, options, io);
+      const timeoutMs = parseTimeout(options.timeout);
+      const { revision } = options;
       let warnings: string[] = [];
       await withConnection(
         { ...options, onWarnings: (latest) => warnings = latest },

@@ -11,7 +11,6 @@ import {
   OCI_REGISTRIES,
   ORIGINAL_REPOSITORY_ANNOTATION,
   type Release,
-  RELEASE_SET,
   RELEASE_SETS,
   RELEASES,
   type ReleaseSet,
@@ -41,6 +40,8 @@ import {
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { listAll } from "../list_all.ts";
 import type { Table } from "../output.ts";
+import { formatMemberSelector } from "../set/client.ts";
+import { suggestSetCommands } from "./set_next_steps.ts";
 import type { NamespaceFlag } from "./next_steps.ts";
 import type { WarnedConnection } from "./connection.ts";
 import { parseStaleWarnings } from "./stale_warnings.ts";
@@ -120,7 +121,7 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
     }
   }
 
-  const releaseQuery = releaseSet ? { ...query, labelSelector: `${RELEASE_SET}=${releaseSet}` } : query;
+  const releaseQuery = releaseSet ? { ...query, labelSelector: formatMemberSelector(releaseSet) } : query;
   let stale: Map<string, Staleness> | undefined;
   for await (const release of listAll<Release>(api.client, RELEASES, releaseQuery)) {
     if (!stale && api.getWarnings().length > 0) stale = await findStaleReleases(api, releaseQuery);
@@ -179,7 +180,7 @@ function inspectRelease(state: ReleaseState, { overall, cause }: Overview): { pr
 }
 
 /** The warning of a list does not name the stale Releases, but the cells of its table do. */
-async function findStaleReleases(api: WarnedConnection, query: ListOptions): Promise<Map<string, Staleness>> {
+export async function findStaleReleases(api: WarnedConnection, query: ListOptions): Promise<Map<string, Staleness>> {
   const causes = Object.entries(parseStaleWarnings(api.getWarnings()));
   const { columnDefinitions, rows } = await api.client.raw<Table>({
     method: "GET",
@@ -217,10 +218,7 @@ function requireFalse({ status }: Reporter, ...types: string[]): Finding[] {
 
 function inspectReleaseSet(set: ReleaseSet): Finding[] {
   const { name } = set.metadata;
-  const commands: Record<string, string> = {
-    WaitingForApproval: `convoy approve ${name}`,
-    WaitingForObserver: "convoy check",
-  };
+  const next = suggestSetCommands(set, Date.now())[0]?.command ?? `convoy status releaseset/${name}`;
   // No Release reports these, because the set cannot write it.
   const unbuilt = (set.status?.problems ?? []).filter(({ reason }) =>
     ["InvalidTemplate", "InvalidItem"].includes(reason)
@@ -231,11 +229,10 @@ function inspectReleaseSet(set: ReleaseSet): Finding[] {
       message: `Cluster ${cluster}${item ? `, item ${item}` : ""}: ${message}`,
     }));
   return [
-    ...requireTrue(set, "RolloutSucceeded"),
+    ...requireTrue(set, "RolloutSucceeded").map((finding) => ({ ...finding, next })),
     ...unbuilt,
     ...requireFalse(set, "DeletionBlocked", "DeletionPending"),
-  ]
-    .map((finding) => ({ ...finding, ...(commands[finding.reason] && { next: commands[finding.reason]! }) }));
+  ];
 }
 
 function inspectCluster(cluster: Cluster): Finding[] {

@@ -129,7 +129,7 @@ Deno.test("a ReleaseSet rolls each template out to the canary, and to the other 
   assert.deepEqual(await paths(system), { c1: "v2", c2: "v1", c3: "v1" });
   assert.deepEqual([await readData(system, "c1"), await readData(system, "c3")], [{ version: "2" }, { version: "1" }]);
   const convoy = (...args: string[]) => runCli(system, ...args);
-  const confirmation = /^releaseset "web": step 2 of revision \S+ approved by convoy-admin$/;
+  const confirmation = /^releaseset "web": step 2 of revision \S+ approved by convoy-admin$/m;
   assert.match(await convoy("approve", "web", "--reason", "looks good"), confirmation);
   const second = await waitForReason(system, "Succeeded");
   const head =

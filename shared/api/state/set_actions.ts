@@ -42,6 +42,18 @@ export function findReleaseStep(set: Pick<ReleaseSet, "status">, { metadata, spe
     (read(SET_NEXT) || read(SET_ROLLOUT) || undefined);
 }
 
+/** Returns the steps, without the implicit final one if it has neither clusters nor work. */
+export function listShownSteps(set: SetState): StepStatus[] {
+  return listSteps(set).filter(({ step, ownClusters, state }) =>
+    step === 1 || step < getFinalStep(set) || ownClusters !== 0 || !["Pending", "Done", "Pinned"].includes(state)
+  );
+}
+
+/** Returns the state of a step, or its reason where that is more specific. */
+export function formatStepState({ state, reason }: StepStatus): string {
+  return state === "Waiting" || state === "Failed" ? reason ?? state : state;
+}
+
 export function getRevision(
   { status }: Pick<ReleaseSet, "status">,
   id: string | undefined,

@@ -1,0 +1,74 @@
+/** Implements `convoy history` for ReleaseSets. @module */
+import { RELEASE_SETS, type ReleaseSet, type SetHistoryEntry } from "../../../shared/api/mod.ts";
+import { FINAL_STEP_NAME, getFinalStep, getRevision, summarizeRevision } from "../../../shared/api/state/mod.ts";
+import type { ApiConnection } from "../../connect.ts";
+import { formatRows, serialize } from "../../output.ts";
+import { isSingleName, listSelected, type Selection } from "../../targets.ts";
+import { resolveStep, type StepOptions } from "../../set/selection.ts";
+
+const HEADER = [
+  "STEP",
+  "STARTED",
+  "FINISHED",
+  "RESULT",
+  "REVISION",
+  "SOURCE",
+  "TRIGGER",
+  "BY",
+  "AUTHOR",
+  "SUBJECT",
+  "MESSAGE",
+];
+const MAX_SUBJECT_LENGTH = 50;
+
+/** Returns what each step of the selected sets has deployed, by step and then oldest first. */
+export async function formatSetHistory(
+  api: ApiConnection,
+  selection: Selection,
+  options: StepOptions,
+  format: "table" | "json" | "yaml",
+): Promise<string> {
+  const sets = selection.named.length === 0 ? await listSelected<ReleaseSet>(api, selection) : await Promise.all(
+    selection.named.map(({ name }) => api.client.get<ReleaseSet>(RELEASE_SETS, { namespace: api.namespace, name })),
+  );
+  const isSingle = isSingleName(selection);
+  const rows = sets.flatMap((set) => {
+    const step = resolveStep(set, options);
+    const entries = (set.status?.history ?? []).filter((entry) => !step || entry.step === step);
+    return entries.sort((a, b) => a.step - b.step).map((entry) => ({ set, entry }));
+  });
+  if (format !== "table") {
+    const entries = rows.map(({ set, entry }) => ({
+      ...!isSingle && { namespace: set.metadata.namespace, releaseSet: set.metadata.name },
+      ...entry,
+      sources: getRevision(set, entry.revision)?.sources ?? [],
+      change: getRevision(set, entry.revision)?.change,
+    }));
+    return serialize(entries, format);
+  }
+  const lines = rows.map((
+    { set, entry },
+  ) => [set.metadata.namespace ?? "", set.metadata.name, ...formatCells(set, entry)]);
+  const firstColumn = isSingle ? 2 : selection.allNamespaces ? 0 : 1;
+  return formatRows([["NAMESPACE", "RELEASESET", ...HEADER], ...lines].map((cells) => cells.slice(firstColumn)));
+}
+
+function formatCells(set: ReleaseSet, entry: SetHistoryEntry): string[] {
+  const { version, author, subject } = summarizeRevision(set, entry.revision);
+  // Without an approval, the rollout is attributed to the user who changed the set.
+  const change = entry.trigger === "Promotion" ? getRevision(set, entry.revision)?.change : undefined;
+  const name = entry.name ?? (entry.step === getFinalStep(set) ? FINAL_STEP_NAME : "");
+  return [
+    `${entry.step} ${name}`.trim(),
+    entry.startedAt,
+    entry.finishedAt ?? "",
+    entry.result,
+    entry.revision,
+    version,
+    entry.trigger,
+    entry.by ?? change?.by ?? "",
+    author,
+    subject.length > MAX_SUBJECT_LENGTH ? `${subject.slice(0, MAX_SUBJECT_LENGTH - 1)}…` : subject,
+    [entry.by ? entry.reason : change?.reason, entry.message].filter(Boolean).join("; "),
+  ];
+}

@@ -1,0 +1,161 @@
+/** Implements `convoy sync` for ReleaseSets and GitRepositories, and its fetch for the Release of a set. @module */
+import {
+  FETCH_REQUESTED_AT,
+  getOwnSyncRequest,
+  GIT_REPOSITORIES,
+  type GitRepository,
+  type Release,
+  type ReleaseSet,
+  SET_NEXT,
+  SET_ROLLOUT,
+  SYNC_REQUESTED_AT,
+} from "../../../shared/api/mod.ts";
+import {
+  explainHolds,
+  findReleaseStep,
+  findRevisions,
+  isNewerRevision,
+  parseStepRevision,
+  readReleaseState,
+} from "../../../shared/api/state/mod.ts";
+import { hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { findCondition } from "../../../shared/kube/controller/mod.ts";
+import type { CommandIo } from "../shared.ts";
+import { withConnection } from "../../connect.ts";
+import { formatError, parseFormat } from "../../output.ts";
+import { runTargetAction } from "../../target_action.ts";
+import type { Selection } from "../../targets.ts";
+import { parseTimeout, poll, type PollOptions, rereadRelease } from "../../wait/poll.ts";
+import { findOwningSet, requestSetSync, rereadSet } from "../../set/client.ts";
+import { checkStatus, describeRollout, isPlanned, RevisionTracker } from "../../set/progress.ts";
+import { runSetRequest, type SetOptions, warnIfPaused } from "./run.ts";
+import { formatSet, resolveStep } from "../../set/selection.ts";
+import { waitForSet, waitForSetSync } from "../../set/wait.ts";
+
+export function syncSets(selection: Selection, options: SetOptions & { fetch: boolean }, io: CommandIo): Promise<void> {
+  return runSetRequest(selection, options, io, async (before, { client, report }) => {
+    const step = resolveStep(before, options);
+    const set = await requestSetSync(client, before.metadata, { fetch: options.fetch });
+    warnIfPaused(set, report);
+    return {
+      set,
+      wait: async (context) =>
+        await waitForSet(client, await waitForSetSync(client, set, context), { ...context, step }),
+      describe: (title, waited) => `${title} ${waited ?? "will be synced"}`,
+    };
+  });
+}
+
+export async function syncRepositories(selection: Selection, options: SetOptions, io: CommandIo): Promise<void> {
+  const format = parseFormat(options.output, ["name", "json", "yaml"]);
+  const timeoutMs = parseTimeout(options.timeout);
+  await withConnection(options, (api) =>
+    runTargetAction<GitRepository>(api, selection, {
+      format,
+      io,
+      async request(target) {
+        const request = `${new Date().toISOString()} ${crypto.randomUUID().slice(0, 8)}`;
+        const body = { metadata: { annotations: { [SYNC_REQUESTED_AT]: request, [FETCH_REQUESTED_AT]: request } } };
+        return requireActive(await api.client.patch<GitRepository>(GIT_REPOSITORIES, target, { type: "merge", body }));
+      },
+      wait: !options.wait
+        ? undefined
+        : ({ metadata: { namespace = "", name } }, { startedAt }) =>
+          poll<GitRepository>(async (signal) => {
+            const current = await api.client.get<GitRepository>(GIT_REPOSITORIES, { namespace, name }, { signal });
+            const ready = findCondition(requireActive(current).status?.conditions, "Ready");
+            // A later request replaces this one, and its fetch starts later.
+            if (!current.status?.handledSyncRequests?.includes(getOwnSyncRequest(current) ?? "")) {
+              return { pending: "the fetch has not finished" };
+            }
+            if (ready?.status === "True") return { done: current };
+            return { failed: `Cannot fetch GitRepository ${name}: ${ready?.reason}: ${ready?.message}` };
+          }, { startedAt, timeoutMs, timeoutMessage: `GitRepository "${name}" was not fetched` }),
+      describe: ({ status }, title) =>
+        options.wait ? `${title} fetched\nrevision: ${status?.artifact?.revision}` : `${title} will be fetched`,
+    }));
+}
+
+function requireActive(repository: GitRepository): GitRepository {
+  const { name } = repository.metadata;
+  if (!repository.spec.suspend) return repository;
+  throw new Error(`Cannot fetch GitRepository ${name}: it is paused. Run "convoy unpause gitrepo/${name}"`);
+}
+
+/**
+ * Fetches for the Releases of sets. Such a Release uses a fixed revision of its source, so only its set can bring a new one.
+ * Each set gets one request, which retries nothing.
+ */
+export class MemberFetcher {
+  readonly #requests = new Map<string, Promise<ReleaseSet>>();
+  readonly #sets = new Map<string | undefined, ReleaseSet>();
+
+  constructor(private readonly client: KubeClient) {}
+
+  /** Returns why the set's sources cannot be fetched, if the user lacks a permission. */
+  async request(release: Release): Promise<string | undefined> {
+    try {
+      const set = await findOwningSet(this.client, release);
+      if (!set?.status?.sources?.length) return undefined;
+      const { uid = "" } = set.metadata;
+      if (!this.#requests.has(uid)) {
+        this.#requests.set(uid, requestSetSync(this.client, set.metadata, { retry: false }));
+      }
+      this.#sets.set(release.metadata.uid, await this.#requests.get(uid)!);
+      return undefined;
+    } catch (error) {
+      if (!hasReason(error, "Forbidden")) throw error;
+      return `Cannot fetch the sources of its ReleaseSet: ${
+        formatError(error)
+      }. --no-fetch reapplies the current revision`;
+    }
+  }
+
+  /** Waits until the set has given the Release what was fetched, and returns the Release. @throws Error */
+  async wait(release: Release, options: PollOptions): Promise<Release> {
+    const { client } = this;
+    const requested = this.#sets.get(release.metadata.uid);
+    if (!requested) return release;
+    await waitForSetSync(client, requested, options);
+    let tracker: RevisionTracker | undefined;
+    return await poll<Release>(async (signal) => {
+      const set = await rereadSet(client, requested, signal);
+      const current = await rereadRelease(client, release, signal);
+      const [newest] = set.status?.revisions ?? [];
+      const outdated = checkStatus(set);
+      if (outdated) return outdated;
+      if (!tracker && (!newest || !isPlanned(set))) return { pending: describeRollout(set) };
+      tracker ??= new RevisionTracker(newest!);
+      const failure = findObstacle(set, current);
+      if (failure) return { failed: `Release "${release.metadata.name}" does not get the newest revision: ${failure}` };
+      const { annotations = {} } = current.metadata;
+      const { revision: id } = tracker.revision;
+      const given = parseStepRevision(annotations[SET_ROLLOUT])?.revision;
+      if (given === id) return { done: current };
+      const progress = tracker.evaluate(set, findReleaseStep(set, current), Date.now());
+      if (!("done" in progress)) return progress;
+      // The step has passed, so the revision changes nothing in this Release unless it still waits for it.
+      const next = parseStepRevision(annotations[SET_NEXT])?.revision;
+      const isBehind = next !== undefined && !isNewerRevision(set, next, progress.done) && !current.spec.suspend;
+      return isBehind
+        ? { pending: `${formatSet(set)} has not updated it: ${describeRollout(set)}` }
+        : { done: current };
+    }, options);
+  }
+}
+
+/** Returns why the set passes over the Release. */
+function findObstacle(set: ReleaseSet, release: Release): string | undefined {
+  const { status } = set;
+  const { spec } = release;
+  const hold = explainHolds(readReleaseState(release)).find(({ hold }) => hold === "Pinned" || hold === "Stopped");
+  const isNewest = findRevisions(set, release.status?.source?.revision ?? "")[0]?.revision === status?.revision;
+  if (hold && !isNewest) {
+    const end = hold.end ? `Run "${hold.end.command}", or use` : "Use";
+    return `it is ${hold.hold.toLowerCase()}. ${end} --no-fetch to reapply the current revision`;
+  }
+  const problem = status?.problems?.find(({ cluster, reason }) =>
+    cluster === spec.cluster.name && ["InvalidTemplate", "SourceNotReady"].includes(reason)
+  );
+  return problem && `${problem.reason}: ${problem.message}`;
+}

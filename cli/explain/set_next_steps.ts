@@ -1,0 +1,79 @@
+/** Suggests the commands that let a ReleaseSet continue. @module */
+import type { ReleaseSet, StepStatus } from "../../shared/api/mod.ts";
+import { findRollbackTarget, findStep, isCurrent, listSteps } from "../../shared/api/state/mod.ts";
+import type { NextStep } from "./next_steps.ts";
+import { getRolloutCondition } from "../set/progress.ts";
+
+/** The commands have no `-n` flag. Those for the step that the set's condition describes come first. */
+export function suggestSetCommands(set: ReleaseSet, now: number): NextStep[] {
+  const target = `releaseset/${set.metadata.name}`;
+  const condition = getRolloutCondition(set);
+  if (set.spec.suspend) return [{ command: `convoy unpause ${target}`, purpose: "continue the rollout" }];
+  if (!isCurrent(condition, set) || condition!.reason === "WaitingForObserver") {
+    return [{ command: "convoy check", purpose: "if this persists, check that all roles are running" }];
+  }
+  if (condition!.reason === "PinOutdated") {
+    return [{ command: `convoy unpin ${target}`, purpose: "or undo the change of the steps" }];
+  }
+  const rank = ({ reason }: StepStatus): number => reason === condition!.reason ? 0 : 1;
+  const all = listSteps(set).sort((a, b) => rank(a) - rank(b)).flatMap((step) => suggestForStep(set, step, now));
+  return all.filter(({ command }, index) => all.findIndex((other) => other.command === command) === index);
+}
+
+function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): NextStep[] {
+  const { name } = set.metadata;
+  const { step, nextRevision, checks = [] } = status;
+  const isNameUsable = /^[\w.][\w.-]*$/.test(status.name ?? "") && findStep(set, status.name!) === step;
+  const flag = ` --step ${isNameUsable ? status.name : step}`;
+  const run = (verb: string, flags: string, purpose: string): NextStep => ({
+    command: `convoy ${verb} ${verb === "approve" ? name : `releaseset/${name}`}${flags}`,
+    purpose,
+  });
+  const waive = checks.filter(({ state }) => ["Failed", "NoData", "Error"].includes(state))
+    .map((check) => run("approve", `${flag} --waive ${check.name} --reason TEXT`, "continue without this check"));
+  // After a failed pin, another rollback would go back one more revision.
+  const rollBack = status.trigger === "Promotion" && findRollbackTarget(set, step, now)?.renderRef
+    ? [run("rollback", flag, "return to the revision that passed this step before")]
+    : [];
+  const tree = run("tree", "", "show the Releases of each step");
+  switch (status.reason) {
+    case "WaitingForApproval":
+      return [
+        run("approve", `${flag}${nextRevision ? ` --revision ${nextRevision}` : ""}`, "deploy this revision"),
+        run("diff", "", "review what it changes"),
+      ];
+    case "Pinned": {
+      const isWhole = set.spec.pins?.length === listSteps(set).length;
+      return [run("unpin", isWhole ? "" : flag, "promote new revisions again")];
+    }
+    case "RolledBack":
+      return [run("history", flag, "show why it failed"), run("sync", "", "fetch a fix, or try the revision again")];
+    case "CheckFailed":
+      return [...rollBack, run("sync", "", "fetch a fix, or repeat the check"), ...waive];
+    case "WaitingForChecks":
+      return [run("status", "", "show the queries and their results"), ...waive];
+    case "Failed":
+    case "ClustersLost":
+      return [tree, ...rollBack];
+    case "WaitingForClusters":
+    case "ClustersUnreachable":
+      return [tree, run("approve", `${flag} --skip --reason TEXT`, "continue without this step")];
+    case "Frozen":
+      return [
+        { command: "convoy get clusters", purpose: "show the frozen Clusters" },
+        run(
+          "pin",
+          `${flag} --revision ${nextRevision ?? status.revision} --override-freeze REASON`,
+          "deploy it as a hotfix",
+        ),
+      ];
+    case "WaitingForSync":
+      return [tree];
+    case "Progressing":
+    case "Soaking":
+    case "WaitingForWindow":
+      return [run("wait", "", "wait for the result")];
+    default:
+      return [];
+  }
+}

@@ -1,0 +1,114 @@
+/** The pipeline that `convoy status` shows for a ReleaseSet: each step's version, state, checks and pin. @module */
+import type { ReleaseSet, StepStatus } from "../../shared/api/mod.ts";
+import {
+  describeRevision,
+  describeStep,
+  FINAL_STEP_NAME,
+  findUnpinDowngrade,
+  formatStepState,
+  getFinalStep,
+  isCurrent,
+  listActivePins,
+  listShownSteps,
+  type RevisionSummary,
+  type StepPin,
+  summarizeRevision,
+} from "../../shared/api/state/mod.ts";
+import type { NamespaceFlag, NextStep } from "./next_steps.ts";
+import { formatRows } from "../output.ts";
+import { suggestSetCommands } from "./set_next_steps.ts";
+import { getRolloutCondition } from "../set/progress.ts";
+
+interface PipelineStep extends StepStatus, RevisionSummary {
+  pin?: StepPin | undefined;
+}
+
+export interface Pipeline {
+  namespace: string;
+  name: string;
+  /** The reason of `RolloutSucceeded`, or `Outdated` if that describes an earlier spec. */
+  state: string;
+  message: string;
+  revision: string | undefined;
+  steps: PipelineStep[];
+  next: NextStep[];
+}
+
+export function formatStepName(set: ReleaseSet, { step, name }: StepStatus): string {
+  return `${step} ${name ?? (step === getFinalStep(set) ? FINAL_STEP_NAME : "")}`.trim();
+}
+
+export function buildPipeline(set: ReleaseSet, flag: NamespaceFlag, now: number): Pipeline {
+  const { namespace = "", name } = set.metadata;
+  const condition = getRolloutCondition(set);
+  const pins = listActivePins(set.spec, now);
+  const { reason, message } = isCurrent(condition, set)
+    ? condition!
+    : { reason: "Outdated", message: "The controller has not reconciled the current spec" };
+  return {
+    namespace,
+    name,
+    state: reason,
+    message,
+    revision: set.status?.revision,
+    steps: listShownSteps(set).map((status) => ({
+      ...status,
+      ...summarizeRevision(set, status.revision),
+      pin: pins.find(({ step }) => step === status.step),
+    })),
+    next: suggestSetCommands(set, now).filter(({ command }) => !command.startsWith("convoy status"))
+      .map((step) => ({ ...step, command: step.command + flag(namespace) })),
+  };
+}
+
+export function formatPipeline(
+  set: ReleaseSet,
+  { namespace, name, state, message, revision, steps, next }: Pipeline,
+): string {
+  const rows = steps.map((step) => [
+    formatStepName(set, step),
+    formatStepState(step),
+    `${step.ownClusters ?? step.clusters}`,
+    step.revision ?? "<none>",
+    step.version,
+    step.subject,
+  ]);
+  return [
+    formatRows([
+      ["ReleaseSet:", `${namespace}/${name}`],
+      ["State:", `${state}: ${message}`],
+      ["Newest:", revision ? describeRevision(set, revision) : "<none>"],
+    ]),
+    rows.length > 0 ? formatRows([["STEP", "STATE", "CLUSTERS", "REVISION", "SOURCE", "SUBJECT"], ...rows]) : "",
+    ...steps.map((step) => formatDetails(set, step)),
+    next.length > 0 ? `Next:\n${formatRows(next.map((step) => [`  ${step.command}`, `# ${step.purpose}`]))}` : "",
+  ].filter(Boolean).join("\n\n");
+}
+
+function formatDetails(set: ReleaseSet, status: PipelineStep): string {
+  const { step, state, message, nextRevision, approvedBy, pin, checks = [], updated, clusters } = status;
+  const downgrade = pin?.expiresAt && findUnpinDowngrade(set, step);
+  const rows = [
+    ["Status:", message ?? (state === "Progressing" ? `${updated} of ${clusters} clusters updated` : "")],
+    ["Next:", nextRevision && describeRevision(set, nextRevision)],
+    ["Approved:", state !== "Done" && approvedBy && `by ${approvedBy}`],
+    ["Pin:", pin && describePin(set, pin)],
+    ["Warning:", downgrade && `the step goes back to ${describeRevision(set, downgrade)} when the pin expires`],
+    ...checks.flatMap(({ name, state, revision, cluster, message, query, worstValue }) => [
+      [
+        "Check:",
+        `${name} is ${state} for ${revision}${cluster ? ` on ${cluster}` : ""}${message ? `: ${message}` : ""}`,
+      ],
+      ["", query && `query: ${query}`],
+      ["", worstValue && `worst value: ${worstValue}`],
+    ]),
+  ].flatMap(([title, text]) => text ? [[`  ${title}`, text]] : []);
+  return rows.length > 0
+    ? `${formatRows([[describeStep(set, step).replace("step", "Step")]])}\n${formatRows(rows)}`
+    : "";
+}
+
+function describePin(set: ReleaseSet, { revision, by, expiresAt, overrideFreeze, reason }: StepPin): string {
+  const terms = `${expiresAt ? ` until ${expiresAt}` : ""}${overrideFreeze ? ", overriding any freeze" : ""}`;
+  return `${describeRevision(set, revision)}, set by ${by}${terms}${reason ? `: ${reason}` : ""}`;
+}

@@ -1,0 +1,174 @@
+/** Decides from the status of a ReleaseSet whether a revision has passed a step, has failed, or is on its way. @module */
+import { type ReleaseSet, type SetRevisionStatus, SYNC_REQUESTED_AT } from "../../shared/api/mod.ts";
+import {
+  canReachStep,
+  describeRevision,
+  describeStep,
+  getFinalStep,
+  getRevision,
+  isCurrent,
+  isNewerRevision,
+  listActivePins,
+  listSteps,
+} from "../../shared/api/state/mod.ts";
+import type { Condition } from "../../shared/kube/client/mod.ts";
+import { findCondition } from "../../shared/kube/controller/mod.ts";
+import type { Progress } from "../wait/poll.ts";
+import { formatSet } from "./selection.ts";
+
+/** With these reasons the controller has not planned, so the revisions and steps can be older than the sources. */
+const UNPLANNED = ["WaitingForSource", "LimitExceeded", "PinOutdated"];
+/** With these reasons nothing is deployed until a user changes the set. */
+const NEEDS_USER = ["LimitExceeded", "PinOutdated", "ObserveOnly"];
+
+export function getRolloutCondition({ status }: ReleaseSet): Condition | undefined {
+  return findCondition(status?.conditions, "RolloutSucceeded");
+}
+
+export function describeRollout(set: ReleaseSet): string {
+  const condition = getRolloutCondition(set);
+  return condition ? `${condition.reason}: ${condition.message}` : "the controller has not reconciled the ReleaseSet";
+}
+
+export function isPlanned(set: ReleaseSet): boolean {
+  return !UNPLANNED.includes(getRolloutCondition(set)?.reason ?? "");
+}
+
+/** Returns undefined if the status describes the current spec and the last sync request. */
+export function checkStatus(set: ReleaseSet): Progress<never> | undefined {
+  const { metadata, status } = set;
+  const condition = getRolloutCondition(set);
+  if (!isCurrent(condition, set)) return { pending: "the controller has not reconciled the current spec" };
+  if (NEEDS_USER.includes(condition!.reason)) {
+    return { failed: `${formatSet(set)} is stopped: ${describeRollout(set)}` };
+  }
+  const request = metadata.annotations?.[SYNC_REQUESTED_AT];
+  if (request && request !== status?.lastSyncRequest) {
+    return { pending: `the requested fetch and sync have not finished; last status: ${describeRollout(set)}` };
+  }
+  return undefined;
+}
+
+/** Follows one revision through the steps. It remembers the order, because the status drops a superseded revision. */
+export class RevisionTracker {
+  /** The revisions that came before it, by ID. */
+  readonly #older = new Map<string, SetRevisionStatus>();
+  #wasUndone = false;
+
+  constructor(readonly revision: SetRevisionStatus) {}
+
+  /**
+   * Returns the revision that has passed: this one, or a newer one that includes it.
+   * @param step by default the revision must reach the whole set
+   * @param now in ms since the epoch
+   */
+  evaluate(set: ReleaseSet, step: number | undefined, now: number): Progress<string> {
+    const { revision: id } = this.revision;
+    const goal = Math.min(step ?? Infinity, getFinalStep(set));
+    const { revisions = [] } = set.status ?? {};
+    const own = getRevision(set, id);
+    const passedSteps = own?.passedSteps ?? 0;
+    this.#observe(set);
+    if (passedSteps >= goal) return confirmPass(set, id, step);
+
+    const title = `Revision ${describeRevision(set, id)} of ${formatSet(set)}`;
+    const pin = listActivePins(set.spec, now).find((pin) => pin.step > passedSteps && pin.step <= goal);
+    const failure = findFailure(set, id, passedSteps + 1);
+    if (failure) return { failed: `${title} failed in ${describeStep(set, passedSteps + 1)}: ${failure}` };
+    if (pin) {
+      const cause = `${describeStep(set, pin.step)} is pinned to ${describeRevision(set, pin.revision)}`;
+      return {
+        failed: `${title} is not promoted, because ${cause}: run "convoy unpin releaseset/${set.metadata.name}"`,
+      };
+    }
+    const successors = revisions.filter((other) => this.#isIncludedIn(set, other));
+    const passed = successors.findLast((other) => other.passedSteps >= goal);
+    if (passed) return confirmPass(set, passed.revision, step);
+    if (set.spec.suspend) return { failed: `${title} is not promoted: ${describeRollout(set)}` };
+    if (canReachStep(set, id, goal)) return { pending: describeWait(set, passedSteps + 1) };
+
+    const newest = revisions[0]!;
+    const superseded = `${title} was superseded by ${describeRevision(set, newest.revision)}`;
+    if (successors.length === 0) {
+      const cause = this.#wasUndone ? "after a rollback" : "which does not include it";
+      return { failed: `${superseded}, ${cause}` };
+    }
+    const failures = successors.map(({ revision, passedSteps }) =>
+      findFailure(set, revision, passedSteps + 1) ??
+        (canReachStep(set, revision, goal) ? undefined : "it was superseded")
+    );
+    if (failures.every(Boolean)) return { failed: `${superseded}, which has not passed: ${failures[0]}` };
+    const furthest = Math.max(...successors.filter((_, i) => !failures[i]).map(({ passedSteps }) => passedSteps));
+    return { pending: `a newer revision has superseded it; ${describeWait(set, furthest + 1)}` };
+  }
+
+  #observe(set: ReleaseSet): void {
+    const { revision: id, createdAt } = this.revision;
+    const { revisions = [], history = [] } = set.status ?? {};
+    const isListed = getRevision(set, id) !== undefined;
+    for (const other of revisions) {
+      // A revert makes an earlier revision the newest again.
+      const ranBefore = history.some(({ revision, startedAt }) => revision === other.revision && startedAt < createdAt);
+      const isOlder = ranBefore || (isListed && isNewerRevision(set, id, other.revision));
+      if (isOlder && other.revision !== id) this.#older.set(other.revision, other);
+    }
+    this.#wasUndone ||= [...Map.groupBy(history, ({ step }) => step).values()].some((entries) => {
+      const index = entries.findLastIndex(({ revision }) => revision === id);
+      const next = index < 0 ? undefined : entries[index + 1];
+      return next !== undefined && ["Pin", "Rollback"].includes(next.trigger) && this.#older.has(next.revision);
+    });
+  }
+
+  /** Whether the other revision is newer, and each source has stayed or moved on along the same branch or range. */
+  #isIncludedIn(set: ReleaseSet, other: SetRevisionStatus): boolean {
+    const { revision: id, sources = [] } = this.revision;
+    if (this.#wasUndone || other.revision === id || this.#older.has(other.revision)) return false;
+    if (getRevision(set, id) && !isNewerRevision(set, other.revision, id)) return false;
+    const earlier = [...this.#older.values()].flatMap(({ sources = [] }) => sources.map(({ revision }) => revision));
+    return sources.every((source) => {
+      const next = other.sources?.find((candidate) => getLine(candidate) === getLine(source));
+      return next !== undefined && (next.revision === source.revision || !earlier.includes(next.revision));
+    });
+  }
+}
+
+/** Identifies the branch, tag or version range that a source follows. */
+function getLine(source: NonNullable<SetRevisionStatus["sources"]>[number]): string {
+  const { kind, namespace, name, artifact, reference, revision = "" } = source;
+  const ref = kind === "GitRepository" ? revision.slice(0, Math.max(0, revision.lastIndexOf("@"))) : reference;
+  // The tags of a version range differ in their numbers.
+  return [kind, namespace, name, artifact, ref?.replace(/\d+\.\d+\.\d+.*$/, "")].join("\n");
+}
+
+/** Returns why the revision has failed in the first step that it has not passed. */
+function findFailure(set: ReleaseSet, id: string, step: number): string | undefined {
+  const status = listSteps(set)[step - 1];
+  const entries = set.status?.history?.filter((entry) => entry.step === step) ?? [];
+  const entry = entries.findLast(({ revision }) => revision === id);
+  if (status?.failedRevision === id) {
+    return status.retrying ? undefined : `RolledBack: ${entry?.message ?? status.message}`;
+  }
+  if (status?.revision === id && status.state === "Failed") return `${status.reason}: ${status.message}`;
+  // After a revert, the newest revision gets another attempt.
+  const isOver = entry === entries.at(-1) || id !== set.status?.revision;
+  return entry?.result === "Failed" && entry.trigger === "Promotion" && isOver ? entry.message ?? "Failed" : undefined;
+}
+
+/** Passing the last step does not show that every cluster has succeeded. The condition does, for the newest revision. */
+function confirmPass(set: ReleaseSet, id: string, step: number | undefined): Progress<string> {
+  const { status, reason } = getRolloutCondition(set)!;
+  if (reason === "NoClusters") return { pending: describeRollout(set) };
+  if (step !== undefined || id !== set.status?.revision || status === "True") return { done: id };
+  if (reason === "Pinned" && listSteps(set).every(({ revision }) => revision === id)) return { done: id };
+  return status === "False" || reason === "Pinned"
+    ? {
+      failed: `Revision ${describeRevision(set, id)} of ${formatSet(set)} is not rolled out: ${describeRollout(set)}`,
+    }
+    : { pending: describeRollout(set) };
+}
+
+function describeWait(set: ReleaseSet, step: number): string {
+  const { state, reason, message, updated, clusters } = listSteps(set)[step - 1] ?? {};
+  if (!reason || !isPlanned(set)) return describeRollout(set);
+  return `${describeStep(set, step)} is ${state}: ${message ?? `${updated} of ${clusters} clusters updated`}`;
+}

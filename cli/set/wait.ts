@@ -1,0 +1,219 @@
+/** Waits until a revision of a ReleaseSet has passed a step, or has reached all of its clusters. @module */
+import {
+  GIT_REPOSITORIES,
+  type GitRepository,
+  HELM_REGISTRIES,
+  type HelmRegistry,
+  matchesRevision,
+  OCI_REGISTRIES,
+  type Release,
+  type ReleaseSet,
+  type SetRevisionStatus,
+  SYNC_REQUESTED_AT,
+} from "../../shared/api/mod.ts";
+import {
+  describeRevision,
+  describeStep,
+  findReleaseStep,
+  findRevisions,
+  followsSource,
+  getRevision,
+  isCurrent,
+  readReleaseState,
+} from "../../shared/api/state/mod.ts";
+import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { formatList } from "../output.ts";
+import type { WaitContext } from "../target_action.ts";
+import { poll, type PollOptions, type Progress } from "../wait/poll.ts";
+import { waitForRollout } from "../wait/rollout.ts";
+import { listMembers, rereadSet } from "./client.ts";
+import { checkStatus, describeRollout, getRolloutCondition, isPlanned, RevisionTracker } from "./progress.ts";
+import { formatSet } from "./selection.ts";
+
+const SOURCES = { GitRepository: GIT_REPOSITORIES, HelmRegistry: HELM_REGISTRIES, OCIRegistry: OCI_REGISTRIES };
+const MAX_NAMES = 5;
+
+export interface SetWaitOptions extends WaitContext, Pick<PollOptions, "timeoutMs" | "onProgress"> {
+  step?: number | undefined;
+  /** An ID, a commit or a version. By default, the revision with what the sources have fetched last. */
+  revision?: string | undefined;
+}
+
+export interface SetWaitResult {
+  set: ReleaseSet;
+  /** Says what has passed, to follow the set's title. */
+  summary: string;
+}
+
+/** @throws Error with the cause of a failure or timeout */
+export async function waitForSet(client: KubeClient, set: ReleaseSet, options: SetWaitOptions): Promise<SetWaitResult> {
+  let result = await waitForPass(client, set, options, false);
+  const { step, revision } = options;
+  const { onFailure } = result.set.spec.strategy;
+  // Without followed sources, a commit or version is not part of the revision, so only the Releases show it.
+  const isUnpinned = !result.set.status?.sources?.length;
+  // The set reports the failures that it has continued after only for its newest revision.
+  const hidesFailures = onFailure === "Continue" && step === undefined && result.passed !== result.set.status?.revision;
+  const members = await listMembers(client, result.set).catch((error) => {
+    if (isUnpinned || hidesFailures || !hasReason(error, "Forbidden")) throw error;
+    return [];
+  });
+  const relevant = members.filter((release) => !step || (findReleaseStep(result.set, release) ?? 0) <= step);
+  let deployed: string[] = [];
+  if (isUnpinned || hidesFailures) {
+    const expected = isUnpinned && !getRevision(result.set, revision) ? revision : undefined;
+    deployed = await waitForMembers(client, result.set, relevant, { ...options, revision: expected });
+    // The expected version can have arrived as a change of the set, and a cluster can fail without a Release.
+    if (isUnpinned) result = await waitForPass(client, result.set, options, true);
+  }
+  const held = relevant.filter((release) => !isReached(release)).map(({ metadata }) => metadata.name);
+  if (held.length > 0) {
+    options.report(
+      `warning: these Releases are held or unreachable, and may not run it: ${formatList(held, MAX_NAMES)}`,
+    );
+  }
+  return { set: result.set, summary: summarize(result, step, isUnpinned ? deployed : []) };
+}
+
+interface Pass {
+  set: ReleaseSet;
+  /** The IDs of the revision that was awaited, and of the one that has passed. */
+  expected: string;
+  passed: string;
+}
+
+/** @param hasCheckedMembers whether the Releases are known to have rolled out */
+function waitForPass(
+  client: KubeClient,
+  set: ReleaseSet,
+  options: SetWaitOptions,
+  hasCheckedMembers: boolean,
+): Promise<Pass> {
+  const { step, revision } = options;
+  const fetched = new Set<string>();
+  let tracker: RevisionTracker | undefined;
+  return poll<Pass>(async (signal) => {
+    set = await rereadSet(client, set, signal);
+    const outdated = checkStatus(set);
+    if (outdated) return outdated;
+    if (!tracker) {
+      const found = revision === undefined
+        ? await findNewest(client, set, fetched, options.report, signal)
+        : findExpected(set, revision);
+      if (!("done" in found)) return found;
+      tracker = new RevisionTracker(found.done);
+    }
+    const { revision: id } = tracker.revision;
+    let progress = tracker.evaluate(set, step, Date.now());
+    // If the Releases follow a source themselves, this failure can be that of an earlier commit, so they decide.
+    const isFinished = getRevision(set, id)?.finishedAt !== undefined && !set.status?.sources?.length;
+    if ("failed" in progress && isFinished && getRolloutCondition(set)?.status === "False") {
+      progress = hasCheckedMembers ? { pending: describeRollout(set) } : { done: id };
+    }
+    return "done" in progress ? { done: { set, expected: id, passed: progress.done } } : progress;
+  }, { ...options, timeoutMessage: `${formatSet(set)} ${step ? `did not pass step ${step}` : "was not rolled out"}` });
+}
+
+/** Returns the newest revision with this ID, commit or version. */
+function findExpected(set: ReleaseSet, text: string): Progress<SetRevisionStatus> {
+  const { sources = [], revisions: [newest] = [] } = set.status ?? {};
+  const isId = getRevision(set, text) !== undefined;
+  // A commit that changes nothing, or that the set does not hold its Releases at, belongs to the newest revision.
+  const isNewest = !isId && isPlanned(set) &&
+    (sources.length === 0 || sources.some(({ revision }) => matchesRevision(revision, text)));
+  const found = isNewest ? newest : findRevisions(set, text)[0];
+  if (found) return { done: found };
+  const at = sources.map(({ revision }) => revision ?? "no revision").join(", ") || "no revision";
+  return { pending: `revision ${text} has not reached the ReleaseSet, which is at ${at}; ${describeRollout(set)}` };
+}
+
+/**
+ * Returns the newest revision, once the set has seen what its sources have fetched.
+ * @param fetched collects the revisions that the sources have had during the wait
+ */
+async function findNewest(
+  client: KubeClient,
+  set: ReleaseSet,
+  fetched: Set<string>,
+  report: WaitContext["report"],
+  signal: AbortSignal,
+): Promise<Progress<SetRevisionStatus>> {
+  const { sources = [], revisions: [newest] = [] } = set.status ?? {};
+  if (!newest || !isPlanned(set)) return { pending: describeRollout(set) };
+  const paused: string[] = [];
+  for (const { kind, namespace = set.metadata.namespace ?? "", name, artifact, reference, revision } of sources) {
+    const source = await client.get<GitRepository & HelmRegistry>(SOURCES[kind], { namespace, name }, { signal })
+      .catch((error) => {
+        if (!hasReason(error, "NotFound") && !hasReason(error, "Forbidden")) throw error;
+      });
+    if (!source) continue;
+    const { spec, status } = source;
+    if (spec.suspend) paused.push(`${kind} ${name}`);
+    else if (!isCurrent(status, source)) {
+      return { pending: `${kind} ${name} has not been fetched since its spec changed` };
+    }
+    const last = status?.artifact ?? status?.artifacts?.find((a) => a.name === artifact && a.reference === reference);
+    if (!last?.revision) continue;
+    fetched.add(last.revision);
+    if (!fetched.has(revision ?? "")) return { pending: `the ReleaseSet has not seen revision ${last.revision} yet` };
+  }
+  for (const title of paused) report(`warning: ${title} is paused, so no new revision is fetched`);
+  return { done: newest };
+}
+
+/** Whether the Release deploys what its set gives it. A set does not wait for the others. */
+function isReached(release: Release): boolean {
+  const state = readReleaseState(release);
+  const isManual = release.spec.syncPolicy === "Manual" && state.mode === "Manage" && !release.spec.pin &&
+    !release.spec.suspend;
+  const reason = state.conditions.Applied.current?.reason ?? "";
+  return (followsSource(state) || isManual) && !["ClusterUnreachable", "Suspended"].includes(reason);
+}
+
+/** Waits for the rollout of each Release that is not held, and returns their source revisions. */
+async function waitForMembers(
+  client: KubeClient,
+  set: ReleaseSet,
+  members: readonly Release[],
+  options: SetWaitOptions,
+): Promise<string[]> {
+  const revisions = new Set<string>();
+  for (const release of members.filter(isReached)) {
+    const timeoutMessage = `Release "${release.metadata.name}" of ${formatSet(set)} was not rolled out`;
+    const { status } = await waitForRollout(client, release, { ...options, timeoutMessage });
+    revisions.add(status!.source!.revision);
+  }
+  if (revisions.size > 0) return [...revisions];
+  throw new Error(`${formatSet(set)} has no Release that can deploy the revision: ${describeRollout(set)}`);
+}
+
+function summarize({ set, expected, passed }: Pass, step: number | undefined, deployed: readonly string[]): string {
+  const skipped = set.status?.history?.filter((entry) =>
+    entry.revision === passed && entry.result === "Skipped" && entry.step <= (step ?? Infinity)
+  );
+  return [
+    step ? `passed ${describeStep(set, step)}` : "rolled out",
+    `revision: ${describeRevision(set, passed)}`,
+    ...passed === expected ? [] : [`this is a newer revision that includes ${describeRevision(set, expected)}`],
+    ...deployed.length > 0 ? [`source: ${formatList(deployed, MAX_NAMES)}`] : [],
+    ...(skipped ?? []).map((entry) => `${describeStep(set, entry.step)} was not validated: ${entry.message}`),
+  ].join("\n");
+}
+
+/** Waits until the controller has planned with what a sync request has fetched. @throws Error if the fetch fails */
+export function waitForSetSync(
+  client: KubeClient,
+  requested: ReleaseSet,
+  options: Omit<PollOptions, "timeoutMessage">,
+): Promise<ReleaseSet> {
+  const request = requested.metadata.annotations![SYNC_REQUESTED_AT]!;
+  return poll<ReleaseSet>(async (signal) => {
+    const set = await rereadSet(client, requested, signal);
+    const { lastSyncRequest = "", lastSyncError } = set.status ?? {};
+    // A later request inherits the fetch of one that was not handled.
+    if (![request, set.metadata.annotations?.[SYNC_REQUESTED_AT]].includes(lastSyncRequest)) {
+      return checkStatus(set) ?? { pending: getRolloutCondition(set)?.message ?? "" };
+    }
+    return lastSyncError ? { failed: `${formatSet(set)} was not synced. ${lastSyncError}` } : { done: set };
+  }, { ...options, timeoutMessage: `${formatSet(requested)} was not synced` });
+}
