@@ -173,7 +173,12 @@ export const SETS: Record<string, Action> = {
         const members = listSteps(app).filter(({ number }) => number === step).flatMap((own) =>
           listMembers(world, app, own, world.step)
         );
-        for (const release of members) recordRejection(world, release, running.get(release)!, versions);
+        for (const release of members) {
+          recordRejection(world, release, running.get(release)!, versions);
+          if (release.rejected?.step !== world.step || !listSteps(app)[step - 1]!.needsApproval) continue;
+          set.revokeApproval(step, release.rejected.content);
+          release.rejected.needsApproval = !app.has("remediate");
+        }
       }
       expectPins(world, app, "rollback");
     },

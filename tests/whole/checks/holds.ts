@@ -205,6 +205,13 @@ function checkGates(write: Write, candidates: readonly Version[]): void {
     else report(write, name, versions);
   }
   release.deploying = versions;
+  const { rejected } = release;
+  // Once the rollback of a step has started, the version needs a new approval.
+  if (
+    rejected?.needsApproval && versions.every((version) => describeContent(release.app, version) !== rejected.content)
+  ) {
+    release.promoted.delete(rejected.content);
+  }
   const { pin } = release.requests;
   if (!versions.some((version) => release.isPinTarget(version)) && !pin) release.pinned.clear();
   // After a pin has replaced the approved Render, returning to that Render needs a new sync.

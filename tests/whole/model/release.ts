@@ -92,7 +92,7 @@ export class ReleaseModel {
   readonly stepPinned = new Set<string>();
   readonly unfrozen = new Set<string>();
   /** The newest content, if a user has rolled it back here and the pin lasts. */
-  rejected: { content: string; step: number } | undefined;
+  rejected: { content: string; step: number; needsApproval?: boolean } | undefined;
   /** The last step with a request that overrides a freeze. */
   overriddenStep = -1;
   /** The last rollout that started before a freeze took effect. */

@@ -49,6 +49,10 @@ export class SetModel {
     return this.#permissions.has(`${kind} ${step} ${content}`);
   }
 
+  revokeApproval(step: number, content: string): void {
+    this.#permissions.delete(`approval ${step} ${content}`);
+  }
+
   findStoredPin(number: number): StepPin | undefined {
     return this.#activePins.map((id) => this.pins.get(id)!).find((pin) => pin.number === number);
   }
