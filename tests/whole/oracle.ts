@@ -5,7 +5,7 @@ import { checkClaims, type Claim } from "./checks/claims.ts";
 import { checkExpectations } from "./checks/expectations.ts";
 import { checkChanges } from "./checks/holds.ts";
 import { checkStored, checkSubresources, checkText } from "./checks/secrets.ts";
-import { checkSetStatus } from "./checks/set_status.ts";
+import { checkSetStatus, probeSet } from "./checks/set_status.ts";
 import { respondToCheck } from "./model/check_endpoint.ts";
 import { watchCluster } from "./model/cluster_reader.ts";
 import { updateExpiry } from "./model/expiry.ts";
@@ -135,6 +135,9 @@ export class Oracle {
     for (const release of probed) claims.push(...await probeRelease(world, release));
     await world.runUntil(() => false, world.platform.lagMs);
     checkClaims(world, claims, madeAt);
+    for (const app of world.apps) {
+      if (world.readSet(app) && (isLast || world.step % 4 === 0)) await probeSet(world, app);
+    }
     if (isLast || world.step % 8 === 0) await checkSubresources(world);
   }
 }

@@ -14,7 +14,17 @@ test("the oracle reads the successes of every reporter", async () => {
   );
   assertPassed(result);
   assert.deepEqual(result.reporters.toSorted(), [
-    ...["Applied", "Healthy", "InSync", "ReleaseSet", "RolloutSucceeded", "UI"],
-    ...["commit status", "deletion", "status", "sync --wait", "wait", "wait root", "webhook"],
+    ...["Applied", "Healthy", "InSync", "ReleaseSet", "ReleaseSet history", "RolloutSucceeded", "UI"],
+    ...[
+      "commit status",
+      "convoy history",
+      "deletion",
+      "status",
+      "status releaseset",
+      "sync --wait",
+      "wait",
+      "wait root",
+      "webhook",
+    ],
   ]);
 });

@@ -126,6 +126,7 @@ export function request(
   return world.run(args, () => {
     release.lastRequestStep = world.step;
     if (flags.includes("override")) release.overriddenStep = world.step;
+    if (flags.includes("override") && command === "sync") release.overridingSyncStep = world.step;
     record();
   }, () => read() !== before);
 }

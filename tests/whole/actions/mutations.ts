@@ -77,7 +77,7 @@ export const MUTATIONS: Record<string, Action> = {
       return [...args, ...args.length === 1 ? maybeWait(random) : [], ...maybeOverride(random, release, world)];
     },
     async run(world, release, args) {
-      const flags = args.filter((word) => word === "override" || word === "--wait");
+      const flags: string[] = args.filter((word) => word === "override" || word === "--wait");
       const mutation = await prepareMutation(world, release, args.filter((word) => !flags.includes(word)));
       await mutate(world, release, { ...mutation, flags: [...mutation.flags, ...flags] });
     },

@@ -1,10 +1,17 @@
 /** A preview, followed by the request that it describes. @module */
 import { checkPreview, runPreview } from "../checks/previews.ts";
+import type { ReleaseModel } from "../model/release.ts";
 import { readAppliedReason } from "../reporters.ts";
+import type { World } from "../world.ts";
 import { type Action, onRelease, request } from "./action.ts";
 import { chooseMutation, mutate, prepareMutation } from "./mutations.ts";
 import { sync } from "./requests.ts";
 import { approve, awaitsApproval } from "./sets.ts";
+
+function findPending(world: World, release: ReleaseModel): string | undefined {
+  const { next, setPreview } = world.readRelease(release)!.status ?? {};
+  return (next ?? setPreview)?.renderRef;
+}
 
 export const REVIEWS: Record<string, Action> = {
   /** `preview RELEASE [config|image|env [SECONDS]]` runs `convoy mutate` with `--dry-run`, and then without. */
@@ -26,10 +33,10 @@ export const REVIEWS: Record<string, Action> = {
   /** Runs `convoy diff`, and then deploys the Render that waits for a sync, an approval, or the end of a pause or pin. */
   review: onRelease({
     weight: 6,
-    suits: (release, world) => world.readRelease(release)!.status?.next !== undefined,
+    suits: (release, world) => findPending(world, release) !== undefined,
     async run(world, release) {
       const stored = world.readRelease(release)!;
-      const renderRef = stored.status?.next?.renderRef;
+      const renderRef = findPending(world, release);
       const awaitsSync = readAppliedReason(stored) === "WaitingForSync";
       const preview = await runPreview(world, release, [
         "diff",

@@ -62,7 +62,9 @@ const GATES: Record<string, (version: Version, write: Write) => boolean> = {
     const { beforeFreeze, app } = release;
     const hasStarted = app.isAt(version.revision, beforeFreeze?.revision) && version.step <= beforeFreeze!.step;
     return world.findFreeze(release) === undefined || hasStarted || isContinued(version, release) ||
-      version.step <= release.overriddenStep || release.unfrozen.has(describeContent(app, version));
+      version.step <= release.overridingSyncStep ||
+      release.isPinTarget(version) && version.step <= release.overriddenStep ||
+      release.unfrozen.has(describeContent(app, version));
   },
 
   /** A commit to the root's directory uninstalls nothing until a user confirms it. */

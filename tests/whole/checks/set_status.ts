@@ -1,5 +1,5 @@
 /** Part of check 1: what a ReleaseSet reports about its steps and its history is true of the clusters. @module */
-import type { ReleaseSet } from "../../../shared/api/mod.ts";
+import type { ReleaseSet, StepStatus } from "../../../shared/api/mod.ts";
 import type { App } from "../model/app.ts";
 import type { Version } from "../model/expected.ts";
 import { listMembers, listSteps, wasDisturbed } from "../model/steps.ts";
@@ -34,6 +34,24 @@ export function checkPassed(
   }
 }
 
+/** Checks the output of `convoy status` and `convoy history` for a set. */
+export async function probeSet(world: World, app: App): Promise<void> {
+  const read = async (command: string): Promise<string | undefined> => {
+    const { out } = await world.run([command, `releaseset/${app.name}`, "--namespace", app.namespace, "-o", "json"]);
+    return out || undefined;
+  };
+  const { pipeline } = JSON.parse(await read("status") ?? "{}");
+  const history = JSON.parse(await read("history") ?? "[]");
+  const set = world.getSet(app);
+  const isDone = ({ state }: StepStatus): boolean => state === "Done";
+  for (const { step, revision } of (pipeline?.steps as StepStatus[] | undefined)?.filter(isDone) ?? []) {
+    if (revision && set.isNewReport("status", revision, step)) {
+      checkPassed(world, app, "status releaseset", set.listVersions(revision), [step]);
+    }
+  }
+  checkSetStatus(world, app, { status: { history } }, "convoy");
+}
+
 /** Checks each report once, when it appears. */
 export function checkSetStatus(
   world: World,
@@ -42,10 +60,7 @@ export function checkSetStatus(
   reporter = "ReleaseSet",
 ): void {
   const set = world.getSet(app);
-  const isNew = (...parts: unknown[]): boolean => {
-    const key = [reporter, ...parts].join();
-    return !set.checkedReports.has(key) && Boolean(set.checkedReports.add(key));
-  };
+  const isNew = (...parts: unknown[]): boolean => set.isNewReport(reporter, ...parts);
   for (const { revision, passedSteps } of status?.revisions ?? []) {
     const numbers = Array.from({ length: passedSteps }, (_, index) => index + 1).filter((number) =>
       isNew(revision, number)

@@ -95,6 +95,8 @@ export class ReleaseModel {
   rejected: { content: string; step: number; needsApproval?: boolean } | undefined;
   /** The last step with a request that overrides a freeze. */
   overriddenStep = -1;
+  /** The last step with a sync that overrides a freeze. */
+  overridingSyncStep = -1;
   /** The last rollout that started before a freeze took effect. */
   beforeFreeze: { revision: Revision | undefined; step: number } | undefined;
   /** The step of the last request that concerned this Release. */

@@ -31,7 +31,7 @@ export class SetModel {
   /** Whether the check before a step fails. */
   isClosed = false;
   /** The reports in the status that have been checked. */
-  readonly checkedReports = new Set<string>();
+  readonly #checkedReports = new Set<string>();
   /** The numbers of the steps that a user has skipped for any revision. */
   readonly skippedSteps = new Set<number>();
   /** The step that paused the set. */
@@ -47,6 +47,11 @@ export class SetModel {
   /** @param kind `approval`, `skip`, or the name of a waived check */
   permits(kind: string, step: number, content: string): boolean {
     return this.#permissions.has(`${kind} ${step} ${content}`);
+  }
+
+  /** Returns true only for the first call with these arguments. */
+  isNewReport(...parts: unknown[]): boolean {
+    return this.#checkedReports.size < this.#checkedReports.add(parts.join()).size;
   }
 
   revokeApproval(step: number, content: string): void {
