@@ -5,6 +5,7 @@ import { ROOT } from "../../scripts/repository.ts";
 import { runConvoy } from "../support/system/run_convoy.ts";
 import { Application } from "./application.ts";
 import { COMPONENTS, Installation, waitFor } from "./installation.ts";
+import { testPromotion } from "./promotion.ts";
 import type { Tools } from "./tools.ts";
 
 const CLAIM = "data-convoy-apiserver-0";
@@ -117,6 +118,8 @@ export async function testDefaultLayout(t: Deno.TestContext, tools: Tools): Prom
   });
 
   await convoy.step("the restored installation rolls out a new commit", () => app.rollOut());
+
+  await testPromotion(convoy, tools);
 }
 
 /** Acts as three users in the namespace e2e-team, then starts deleting it. */
