@@ -1,7 +1,8 @@
 /** Computes shell completions from the command tree and from the objects on the server. @module */
 import type { Command, Option } from "commander";
 import { kindDefinitions } from "../apiserver/convoy/mod.ts";
-import { CLUSTERS, NAMESPACES } from "../shared/api/mod.ts";
+import { CLUSTERS, NAMESPACES, RELEASE_SETS, type ReleaseSet } from "../shared/api/mod.ts";
+import { FINAL_STEP_NAME } from "../shared/api/state/mod.ts";
 import { collectionPath, type KubeList, type KubeObject, type Resource } from "../shared/kube/client/mod.ts";
 import { type ConnectOptions, findKubeconfigFiles, withConnection } from "./connect.ts";
 import { loadKubeconfig } from "./kubeconfig.ts";
@@ -20,13 +21,15 @@ const PATH = /file|dir|folder/i;
 
 /** Completes the last of `words`, which are the arguments up to the cursor. A server error yields no candidates. */
 export async function complete(program: Command, words: readonly string[]): Promise<Completions> {
-  const line = parseLine(program, words.slice(0, -1)), { command } = line;
-  let current = words.at(-1) ?? "", option = line.pending;
+  const line = parseLine(program, words.slice(0, -1));
+  const { command } = line;
+  let current = words.at(-1) ?? "";
+  let option = line.pending;
   const [, flag, value] = /^(--[^=]+)=(.*)/.exec(current) ?? [];
   if (!option && flag) [option, current] = [findOption(command, flag), value!];
   const help = command.createHelp();
   let found: Completions;
-  if (option) found = await completeValue(option, line.values).catch(() => toCompletions([]));
+  if (option) found = await completeValue(option, line).catch(() => toCompletions([]));
   else if (current.startsWith("-")) {
     const options = help.visibleOptions(command);
     found = { candidates: options.map((o) => ({ value: o.long ?? o.short!, description: o.description })) };
@@ -34,7 +37,8 @@ export async function complete(program: Command, words: readonly string[]): Prom
     const commands = help.visibleCommands(command);
     found = { candidates: commands.map((c) => ({ value: c.name(), description: help.subcommandDescription(c) })) };
   } else {
-    const args = command.registeredArguments, argument = args[line.args.length] ?? args.find((a) => a.variadic);
+    const args = command.registeredArguments;
+    const argument = args[line.args.length] ?? args.find((a) => a.variadic);
     const names = argument && (argument.argChoices ?? await completeArgument(line, current).catch(() => []));
     const unused = (names ?? []).filter((name) => !line.args.includes(name));
     found = { ...toCompletions(unused), files: PATH.test(argument?.name() ?? "") };
@@ -80,7 +84,10 @@ function findOption(command: Command, flag: string): Option | undefined {
   return command.options.find(({ long, short }) => flag === long || flag === short);
 }
 
-async function completeValue(option: Option, values: ConnectOptions): Promise<Completions> {
+async function completeValue(option: Option, { args, values }: Line): Promise<Completions> {
+  if (option.long === "--step" || option.long === "--waive") {
+    return toCompletions(await listStepValues(option, args.at(-1), values));
+  }
   if (option.long === "--namespace") return toCompletions(await listNames(NAMESPACES, values));
   if (option.long === "--cluster") return toCompletions(await listNames(CLUSTERS, values));
   if (option.long === "--context") {
@@ -95,12 +102,32 @@ async function completeArgument({ command, args, values }: Line, current: string
   const kinds = isGet ? kindDefinitions().map(({ plural }) => findKind(plural)!) : getAcceptedKinds(command);
   const accept = (text: string) => kinds.find(({ kind }) => kind === findKind(text)?.kind);
   if (current.includes("/")) {
-    const prefix = current.split("/")[0]!, resource = accept(prefix);
+    const prefix = current.split("/")[0]!;
+    const resource = accept(prefix);
     return resource ? (await listNames(resource, values)).map((name) => `${prefix}/${name}`) : [];
   }
   if (isGet && args.length === 0) return kinds.map(({ plural }) => plural);
   const resource = accept(args[0] ?? "") ?? (isGet ? undefined : kinds[0]);
   return resource ? await listNames(resource, values) : [];
+}
+
+/** Lists the steps, or for `--waive` the checks, of the ReleaseSet that an argument names. */
+async function listStepValues(
+  { long }: Option,
+  argument: string | undefined,
+  options: ConnectOptions,
+): Promise<string[]> {
+  const name = argument?.split("/").at(-1);
+  if (!name) return [];
+  const { spec: { strategy: { steps = [] } } } = await withConnection(
+    options,
+    ({ client, namespace }) =>
+      client.get<ReleaseSet>(RELEASE_SETS, { namespace, name }, { signal: AbortSignal.timeout(TIMEOUT_MS) }),
+  );
+  const values = long === "--waive"
+    ? steps.flatMap(({ checks = [] }) => checks.map((check) => check.name))
+    : [...steps.map((step, i) => step.name ?? `${i + 1}`), FINAL_STEP_NAME];
+  return [...new Set(values)];
 }
 
 function listNames(resource: Resource, options: ConnectOptions): Promise<string[]> {

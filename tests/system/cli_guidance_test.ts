@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { complete } from "../../cli/completion.ts";
 import { createProgram } from "../../cli/program.ts";
-import { API_VERSION, NOTIFICATIONS } from "../../shared/api/mod.ts";
+import { API_VERSION, NOTIFICATIONS, RELEASE_SETS } from "../../shared/api/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import { configMap } from "../support/system/manifests.ts";
 import { type CommandResult, runConvoy } from "../support/system/run_convoy.ts";
@@ -94,5 +94,21 @@ Deno.test("CLI guidance", async (t) => {
     const program = createProgram({ print() {}, printError() {}, version: { convoy: "", deno: "", platform: "" } });
     const words = ["create", "release", "x", "--kubeconfig", system.ready.kubeconfig!, "--cluster", "c"];
     assert.deepEqual((await complete(program, words)).candidates, [{ value: "c1" }]);
+  });
+
+  await t.step("completes a ReleaseSet and its steps", async () => {
+    const template = { spec: { source: { git: { repository: "apps" } } } };
+    await system.apply(RELEASE_SETS, {
+      apiVersion: API_VERSION,
+      kind: "ReleaseSet",
+      metadata: { name: "shop", namespace: "default" },
+      spec: { clusters: { names: ["none"] }, template, strategy: { steps: [{ name: "canary" }, {}] } },
+    });
+    const program = createProgram({ print() {}, printError() {}, version: { convoy: "", deno: "", platform: "" } });
+    const list = async (...words: string[]): Promise<string[]> =>
+      (await complete(program, ["rollback", "--kubeconfig", system.ready.kubeconfig!, ...words])).candidates
+        .map(({ value }) => value);
+    assert.deepEqual(await list("releaseset/sh"), ["releaseset/shop"]);
+    assert.deepEqual(await list("releaseset/shop", "--step", ""), ["canary", "2", "final"]);
   });
 });
