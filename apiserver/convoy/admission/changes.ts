@@ -19,6 +19,7 @@ import { StatusError } from "../../../shared/kube/client/mod.ts";
 import { type AdmissionRequest, type Authorizer, objectField, objectItems, stringField } from "../../generic/mod.ts";
 import { requirePermissions } from "./permissions.ts";
 import { SET_MANAGER } from "./set_member.ts";
+import { protectSetNext } from "./set_next.ts";
 import { listRemovedPins } from "./set_requests.ts";
 
 /** Beyond this number, only the latest change of each trigger is retained. */
@@ -45,13 +46,15 @@ export async function recordChanges(
   authorizer: Authorizer | undefined,
   at: string,
 ): Promise<Change[]> {
+  const isMember = request.kind === "Release" &&
+    objectField(objectField(object, "metadata"), "labels")[RELEASE_SET] !== undefined;
+  const isSet = isMember && await isSetController(authorizer, object, request);
+  if (request.kind === "Release" && !isSet) protectSetNext(object, old);
   const metadata = objectField(object, "metadata");
   const sent = objectField(metadata, "annotations");
   const stored = objectField(objectField(old ?? {}, "metadata"), "annotations");
   const readSent = (name: string): string | undefined =>
     sent[name] === stored[name] ? undefined : stringField(sent, name) || undefined;
-  const isMember = request.kind === "Release" && objectField(metadata, "labels")[RELEASE_SET] !== undefined;
-  const isSet = isMember && await isSetController(authorizer, object, request);
   const causes = request.kind === "Release"
     ? listReleaseCauses(object, old, request, isSet)
     : [...listPauses(object, old), ...request.kind === "ReleaseSet" ? listSetCauses(object, old) : []];
