@@ -1,6 +1,7 @@
 /** Checks that the troubleshooting page explains the condition and event reasons that the loops report. */
 import assert from "node:assert/strict";
 import { findFiles } from "../../scripts/repository.ts";
+import { REASONS } from "../../controllers/releaseset/plan/types.ts";
 import { APPLIED_REASONS } from "../../shared/api/state/mod.ts";
 import { readPage } from "../support/docs/markdown.ts";
 
@@ -17,12 +18,12 @@ const PATTERNS: [example: string, pattern: RegExp][] = [
   ["CRDNotUpgraded", /(?<="Warning",\s+)"\w+"/g],
   ["Drifted", /\breason: [^,;)\n]+/g],
   ["NeedsApproval", /\bsetWarning\("\w+", "\w+"/g],
-  ["NameTaken", /\b(block|report)\([^,)]+,/g],
+  ["NameTaken", /\b(block|report)\((member, )?[^,)]+,/g],
   ["CheckFailed", /\bunknownCondition\(\s*"\w+"/g],
 ];
 
 /** Values of a `reason` property that are internal or belong to Normal events. */
-const EXEMPT = ["Forbidden", "NewArtifact", "NotReadYet", "Pinned"];
+const EXEMPT = ["Forbidden", "NewArtifact", "NotCreated", "NotReadYet", "Pinned"];
 
 /** Returns the reasons in the source that are not in the first column of a table. */
 function findUndocumented(source: string, page: string): string[] {
@@ -33,7 +34,7 @@ function findUndocumented(source: string, page: string): string[] {
 }
 
 Deno.test("troubleshooting: every reason in the code has a table row", () => {
-  const applied = `type AppliedReason = ${JSON.stringify(Object.keys(APPLIED_REASONS))};`;
+  const applied = `type AppliedReason = ${JSON.stringify(Object.keys({ ...APPLIED_REASONS, ...REASONS }))};`;
   assert.deepEqual(findUndocumented(SOURCE + applied, readPage("docs/troubleshooting.md")), []);
 });
 

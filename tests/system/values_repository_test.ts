@@ -155,7 +155,7 @@ Deno.test("a values commit needs a Grant, and reaches only the canary until the 
   await approve();
   await untilSet("Succeeded");
   assert.deepEqual(await readColors(), ["blue", "blue"]);
-  await eventually(async () => await countRepositories() === 2, { timeout: 60_000, on: "the old snapshot's deletion" });
+  assert.equal(await countRepositories(), 3, "a rollback needs the previous snapshot");
 });
 
 Deno.test("under manual sync, the suggested command deploys the reviewed values and no later ones", async () => {
