@@ -1,19 +1,12 @@
 /** Generates the names and labels of a set's objects. @module */
 import { RELEASE_SET } from "../../shared/api/mod.ts";
 import type { KubeObject } from "../../shared/kube/client/mod.ts";
-import { setLabel, truncateName } from "../common/mod.ts";
+import { releaseName, setLabel, truncateName } from "../common/mod.ts";
 
-export { setLabel, truncateName };
+export { releaseName, setLabel, truncateName };
 
 /** Annotation of a snapshot in another namespace: the `namespace/name` of its set. */
 export const SNAPSHOT_OWNER = "convoy.kumodo.io/of-release-set";
-
-const MAX_NAME = 253;
-
-/** Returns the name of a Release: `SET-CLUSTER` or `SET-ITEM-CLUSTER`, truncated if it is too long. */
-export function releaseName(set: string, cluster: string, item?: string): string {
-  return truncateName(item === undefined ? `${set}-${cluster}` : `${set}-${item}-${cluster}`, MAX_NAME);
-}
 
 /** Identifies a Release within its set. */
 export function memberKey(cluster: string, item: string | undefined): string {

@@ -4,6 +4,7 @@ import { readChanges } from "../../shared/api/history/mod.ts";
 import { nextOpening, selectsCluster, usesExpressions, validateWindow } from "../../shared/api/releaseset/mod.ts";
 import { listActivePins } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
+import { getOwner } from "../../shared/cluster/target/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
 import { RELIST_POLL_MS, updateStatus } from "../common/mod.ts";
 import { findParentWait } from "../common/parent/mod.ts";
@@ -16,9 +17,12 @@ import { checkClusterGrant, listUsableClusters } from "./granted.ts";
 import { listMembers, listSharedSnapshots, listSnapshots } from "./indexes.ts";
 import type { ObservedCluster } from "./observe/cluster_state.ts";
 import { awaitsHeartbeat, getObservedSince, recordOutage } from "./observe/observed_health.ts";
+import { StepCycles } from "./observe/step_cycles.ts";
 import { type CheckReader, type Plan, planRollout, SoakTimer } from "./plan/mod.ts";
+import { DelayTimer } from "./removal/delay_timer.ts";
 import { describeParentLimit } from "./removal/parent_limit.ts";
-import { planRemoval, type Removal } from "./removal/removal.ts";
+import { getAddedSince, planRemoval, type Removal } from "./removal/removal.ts";
+import { checkUninstalls } from "./removal/uninstalls.ts";
 import { type CurrentInputs, InputReader, type InputWait } from "./revisions/current_inputs.ts";
 import { digestInputs } from "./revisions/legacy.ts";
 import { digestLayout } from "./revisions/newest.ts";
@@ -49,6 +53,9 @@ interface SetCache {
   store: RevisionStore;
   writer: ReleaseWriter;
   soakTimer: SoakTimer;
+  delayTimer: DelayTimer;
+  /** `status.unmatched.addedSince`, whose first write can be late because a step waits for a heartbeat. */
+  addedSince?: number | undefined;
 }
 
 /** One reconcile of a set. */
@@ -66,8 +73,11 @@ interface Pass {
 
 export class ReleaseSetReconciler {
   readonly #caches = new Map<string, SetCache>();
+  readonly #cycles: StepCycles;
 
-  constructor(private readonly deps: SetDeps) {}
+  constructor(private readonly deps: SetDeps) {
+    this.#cycles = new StepCycles(deps);
+  }
 
   async reconcile(key: string, signal: AbortSignal): Promise<Action> {
     const { client, clock, writeCache, sets, releases, clusters, grants, repositories, registries } = this.deps;
@@ -143,10 +153,12 @@ export class ReleaseSetReconciler {
     const inputs = "message" in newest ? undefined : newest;
     await cache.store.include(revisions, selected);
     const fleet = this.#observe(pass, inputs);
-    fleet.removal = await this.#planRemoval(pass, fleet, inputs?.isOutdated ?? true);
+    fleet.removal = await this.#planRemoval(pass, fleet, inputs);
     const plan = this.#plan(pass, fleet, inputs === undefined);
     if (heartbeats && awaitsHeartbeat(heartbeats, set, plan, (id) => fleet.observe(id))) return { after: BUSY_MS };
 
+    const cycle = await this.#cycles.describe(set);
+    if (cycle) plan.message += `; ${cycle}`;
     const assigned = fleet.assign(plan);
     const removals = fleet.findRemovedItems(assigned).plan(fleet.removal, plan);
     const clusters = fleet.observe(plan.progress.revisions[0]!.revision);
@@ -215,22 +227,40 @@ export class ReleaseSetReconciler {
   }
 
   async #planRemoval(
-    { set, selected, now, signal }: Pass,
+    { set, cache, selected, revisions, signal }: Pass,
     { members, unmatched }: Fleet,
-    isOutdated: boolean,
+    inputs: CurrentInputs | undefined,
   ): Promise<Removal> {
+    const { clock } = this.deps;
+    const isOutdated = inputs?.isOutdated ?? true;
     const matched = members.map(({ key }) => key);
     const membership = { clusters: selected, unmatched, total: matched.length + unmatched.length };
     const parentLimit = await describeParentLimit({ ...this.deps, signal }, set, membership);
     const before = set.status?.unmatched;
     const restored = set.status?.restoreRevision !== undefined;
-    return planRemoval({ spec: set.spec, unmatched, matched, before, restored, isOutdated, parentLimit, now });
+    const now = clock.now();
+    const monotonicNow = clock.monotonic();
+    const measure = (since: string): number => cache.delayTimer.measure(since, now, monotonicNow);
+    const addedSince = Math.min(getAddedSince(set.spec, before, now), cache.addedSince ?? Infinity);
+    cache.addedSince = unmatched.length > 0 ? addedSince : undefined;
+    const uninstalls = inputs && await checkUninstalls(this.deps, {
+      resolved: inputs.resolved,
+      revisions: [...revisions.loaded.values()],
+      selected,
+      members,
+      unmatched,
+      addedSince,
+    }, signal);
+    const guards = { before, restored, isOutdated, parentLimit, uninstalls, addedSince };
+    return planRemoval({ ...guards, spec: set.spec, unmatched, matched, measure, now });
   }
 
   #plan(pass: Pass, fleet: Fleet, isNewestUncertain: boolean): Plan {
     const { set, cache, revisions: { progress, finishedBeforeUpgrade }, sync, now } = pass;
+    // Releases that follow their source wait for the newest template, so a queued step could not finish an older one.
+    const restarts = set.spec.strategy.commits === "Follow" && getOwner(set) !== undefined;
     return planRollout({
-      spec: set.spec,
+      spec: restarts ? { ...set.spec, strategy: { ...set.spec.strategy, onChange: "Restart" } } : set.spec,
       changes: readChanges(set),
       progress,
       observe: (revision) => fleet.observe(revision),
@@ -299,6 +329,7 @@ export class ReleaseSetReconciler {
       inputs: new InputReader(set),
       writer: new ReleaseWriter(this.deps),
       soakTimer: new SoakTimer(),
+      delayTimer: new DelayTimer(),
     };
     this.#caches.set(key, cache);
     return cache;

@@ -162,6 +162,7 @@ export const releaseSetStatus = z.object({
     count: int(0).describe("Number of unmatched Releases."),
     releases: atomicList(z.string()).describe("Names of the first 20 unmatched Releases."),
     since: time().describe("Time when the list of unmatched Releases last changed."),
+    addedSince: time().optional().describe("A Release created after this time may be one of them under a new name."),
     id: z.string().describe("Identifies this list of Releases in a deletion approval."),
   }).optional().describe("Releases whose clusters or items are no longer selected."),
 }).describe("Observed state of the ReleaseSet. Written by Convoy.");

@@ -9,8 +9,11 @@ import {
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { resolveCount } from "../plan/mod.ts";
 import { formatCount, sha256 } from "../../common/mod.ts";
+import type { Uninstalls } from "./uninstalls.ts";
 
 const MAX_LISTED_RELEASES = 20;
+/** A smaller difference between the wall clock and the monotonic clock is not a jump. */
+const MAX_CLOCK_DRIFT_MS = 2_000;
 
 export interface RemovalInput {
   spec: Pick<ReleaseSetSpec, "onUnmatch" | "maxDelete" | "deletionDelay" | "approvals" | "suspend" | "items">;
@@ -26,6 +29,11 @@ export interface RemovalInput {
   isOutdated?: boolean | undefined;
   /** Names the limit of the Release that manages the set, if the deletion exceeds it. */
   parentLimit?: string | undefined;
+  /** The result of {@link getAddedSince}. */
+  addedSince?: number;
+  uninstalls?: Uninstalls | undefined;
+  /** Returns the ms that have passed since a timestamp. @default the difference on the wall clock */
+  measure?(since: string): number;
   /** The current time in ms since the epoch. */
   now: number;
 }
@@ -36,6 +44,8 @@ export interface Removal {
   status?: NonNullable<ReleaseSetStatus["unmatched"]>;
   /** The message of the DeletionBlocked condition, if the deletion requires approval. */
   blocked?: string;
+  /** The Releases that may have been renamed, and wait until that is known. */
+  undecided?: ReadonlySet<Release> | undefined;
   /** When `deletionDelay` ends, in ms since the epoch. */
   requeueAt?: number;
 }
@@ -43,6 +53,7 @@ export interface Removal {
 /** Applies `onUnmatch`, `maxDelete`, `deletionDelay` and any approval to the unmatched Releases. */
 export function planRemoval(input: RemovalInput): Removal {
   const { spec, unmatched, matched, before, restored, isOutdated, now } = input;
+  const { doubt, undecided } = input.uninstalls ?? {};
   if (unmatched.length === 0) return { delete: [] };
   const names = unmatched.map((r) => r.metadata.name).sort();
   const isSame = !restored && before !== undefined && names.length <= before.count &&
@@ -59,9 +70,11 @@ export function planRemoval(input: RemovalInput): Removal {
     count: names.length,
     releases: names.slice(0, MAX_LISTED_RELEASES),
     since,
+    ...(input.addedSince !== undefined && { addedSince: rfc3339(input.addedSince) }),
     id,
     ...(afterRestore && { afterRestore }),
   };
+  const elapsed = input.measure?.(since) ?? now - Date.parse(since);
   // The set never deletes a Release that has its label but that it has never written.
   const deletable = unmatched.filter((r) => !r.metadata.deletionTimestamp && r.metadata.annotations?.[SET_REVISION]);
   if (spec.onUnmatch === "Keep" || deletable.length === 0 || spec.suspend || isOutdated) return { delete: [], status };
@@ -69,25 +82,46 @@ export function planRemoval(input: RemovalInput): Removal {
   const limit = resolveCount(spec.maxDelete, matched.length + unmatched.length);
   // Terminating Releases count toward maxDelete, because an unreachable cluster can delay deletion for a long time.
   const terminating = unmatched.filter((r) => r.metadata.deletionTimestamp).length;
-  if (afterRestore || input.parentLimit || matched.length === 0 || deletable.length + terminating > limit) {
+  if (afterRestore || doubt || input.parentLimit || matched.length === 0 || deletable.length + terminating > limit) {
     const allowed = `spec.maxDelete allows ${limit}${terminating > 0 ? `, and ${terminating} are being deleted` : ""}`;
     const cause = afterRestore
       ? "the set was restored from a backup that may be outdated"
       : matched.length === 0
       ? `no ${spec.items ? "Release" : "cluster"} would be left`
-      : input.parentLimit ?? allowed;
+      : input.parentLimit ?? (deletable.length + terminating > limit ? allowed : undefined);
     const blocked =
       `${formatCount(deletable.length, "Release")} would be deleted, because their clusters${
         spec.items ? " or items" : ""
-      } left the set; ${cause}. ` +
+      } left the set; ${[cause, doubt].filter(Boolean).join("; ")}. ` +
       "Unless deletionPolicy is Orphan, this deletes their objects and the data in them. " +
       `Correct spec.clusters or the clusters' labels${
         spec.items ? ", restore the items" : ""
       }, or approve: convoy approve --deletion, or POST …/approve with deletion: confirm`;
     return { delete: [], status, blocked };
   }
-  const requeueAt = Date.parse(since) + durationMs(spec.deletionDelay);
-  return requeueAt <= now ? { delete: deletable, status } : { delete: [], status, requeueAt };
+  const remaining = durationMs(spec.deletionDelay) - elapsed;
+  if (remaining <= 0) return { delete: deletable.filter((release) => !undecided?.has(release)), status, undecided };
+  // After the clock has jumped forward, the stored start moves too, so that a restart does not end the delay.
+  if (now - Date.parse(since) - elapsed > MAX_CLOCK_DRIFT_MS) {
+    status.since = rfc3339(Math.ceil((now - elapsed) / 1000) * 1000);
+    status.id = computeApprovalId(status.since, matched);
+  }
+  // Rounded, so that the time in the status does not change with each reconcile.
+  return { delete: [], status, undecided, requeueAt: Math.round((now + remaining) / 1000) * 1000 };
+}
+
+/**
+ * Returns the time since which a new Release may be an unmatched one under another name: `deletionDelay` before the first
+ * of them left the set. It stays while any Release is unmatched.
+ */
+export function getAddedSince(
+  { deletionDelay }: Pick<ReleaseSetSpec, "deletionDelay">,
+  before: ReleaseSetStatus["unmatched"],
+  now: number,
+): number {
+  const start = Math.min(now, before ? Date.parse(before.since) : now) - durationMs(deletionDelay);
+  // Timestamps have whole seconds.
+  return Math.min(Math.floor(start / 1000) * 1000, Date.parse(before?.addedSince ?? "") || Infinity);
 }
 
 /**

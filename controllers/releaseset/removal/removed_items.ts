@@ -64,7 +64,8 @@ export class RemovedItems {
     usable: readonly Cluster[],
     private readonly repositories: Pick<Informer<GitRepository>, "get">,
   ) {
-    const { spec } = set, names = new Set(observed.map(({ cluster }) => cluster));
+    const { spec } = set;
+    const names = new Set(observed.map(({ cluster }) => cluster));
     // A set without any desired Release has no rollout. Its deletions always require approval.
     const own = spec.onUnmatch === "Delete" && observed.length > 0
       ? unmatched.filter(({ metadata }) => metadata.annotations?.[SET_REVISION])
@@ -86,14 +87,17 @@ export class RemovedItems {
         return { ...state, current: false, excluded: state.excluded === "Observing" ? undefined : state.excluded };
       }
       if (!releases.some(isMarked) || !state.current || state.members.length === 0 || removal.blocked) return state;
-      if (this.#checkReleases(state)?.needsUser) return state;
+      // The possible successor may belong to a later revision, which the step takes only when it has finished this one.
+      if (this.#checkReleases(state)?.needsUser || releases.some((r) => removal.undecided?.has(r))) return state;
       return { ...state, health: state.health === "Failed" ? "Failed" : "Progressing", rolledOutAt: undefined };
     });
   }
 
   /** Narrows the deletions that `removal` allows to those that the rollout has reached and that are safe. */
   plan(removal: Removal, plan: Plan): ItemRemovalPlan {
-    const toUpdate = new Set(plan.toUpdate), allowed = new Set(removal.delete), waits: Wait[] = [];
+    const toUpdate = new Set(plan.toUpdate);
+    const allowed = new Set(removal.delete);
+    const waits: Wait[] = [];
     const left = removal.delete.filter((release) => !this.#byCluster.has(release.spec.cluster.name));
     const result: ItemRemovalPlan = { mark: [], delete: [{ releases: left }], pending: undefined };
     for (const state of this.clusters) {
@@ -106,15 +110,22 @@ export class RemovedItems {
       // A cluster leaves the rollout with its last Release. Its step must finish first, or it would select another one.
       const wait: Wait | undefined = releases.some((r) => needsMark(r) || isStillDesired(r)) || isLastRelease
         ? { reason: "WaitingForStep", message: `waits for the rollout step of cluster ${state.cluster}` }
-        : this.#checkReleases(state) ?? (allowed.has(releases[0]!) ? undefined : describeGuard(removal));
+        : this.#checkReleases(state) ?? (releases.every((r) => allowed.has(r)) ? undefined : describeGuard(removal));
       const names = formatNames(releases.map(({ metadata }) => metadata.name));
-      const active = state.members.filter((m) => !m.excluded), remaining = active[0]?.live;
+      const active = state.members.filter((m) => !m.excluded);
+      const remaining = active[0]?.live;
       if (wait) waits.push({ ...wait, message: `The deletion of ${names} ${wait.message}` });
       else result.delete.push({ releases, remaining });
       const claimants = active.flatMap((m) => m.health !== "Succeeded" && m.live || []);
       if (wait?.reason === "DeletionDelay" && claimants.length > 0) {
         result.delete.push({ releases, remaining, claimants });
       }
+    }
+    for (const { metadata, spec } of removal.undecided ?? []) {
+      if (this.#byCluster.has(spec.cluster.name)) continue;
+      const message =
+        `The deletion of ${metadata.name} waits until the new Clusters are reachable, because one may be its cluster`;
+      waits.push({ reason: "WaitingForSuccessor", message });
     }
     return { ...result, pending: removal.blocked ? undefined : summarizeWaits(waits) };
   }
@@ -163,7 +174,10 @@ function observeEmptied({ spec }: ReleaseSet, cluster: Cluster, releases: readon
   };
 }
 
-function describeGuard({ requeueAt }: Removal): Wait {
+function describeGuard({ requeueAt, undecided }: Removal): Wait {
+  if (requeueAt === undefined && undecided?.size) {
+    return { reason: "WaitingForSuccessor", message: "waits for a new Release, which may be the same application" };
+  }
   return requeueAt === undefined
     ? { reason: "DeletionPaused", message: "waits while the set is suspended or its items are uncertain" }
     : { reason: "DeletionDelay", message: `waits until ${rfc3339(requeueAt)} (spec.deletionDelay)` };

@@ -35,14 +35,16 @@ class ItemSet extends ReleaseSetFixture {
   }
 
   async report(name: string, status: string, reason: string, fields: object = {}): Promise<void> {
-    const release = await this.release(name), observedGeneration = release.metadata.generation;
+    const release = await this.release(name);
+    const observedGeneration = release.metadata.generation;
     const applied = { type: "Applied", status, reason, message: "", observedGeneration };
     const conditions = [{ ...applied, lastTransitionTime: RENDER.time }];
     await this.client.update(RELEASES, { ...release, status: { conditions, ...fields } }, { subresource: "status" });
   }
 
   async expect(names: string, pending?: RegExp): Promise<void> {
-    const { items } = await this.client.list<Release>(RELEASES, { namespace: NS }), { status } = await this.read();
+    const { items } = await this.client.list<Release>(RELEASES, { namespace: NS });
+    const { status } = await this.read();
     assert.equal(items.map((r) => r.metadata.name.slice(4)).join(" "), names, JSON.stringify(status));
     const condition = findCondition(status?.conditions, "DeletionPending");
     assert.match(condition ? `${condition.reason}: ${condition.message}` : "", pending ?? /^$/);
@@ -200,7 +202,9 @@ Deno.test("ReleaseSet: deletionDelay is skipped only if every object is handed o
   await set.setItems("z", { deletionDelay: "1h", strategy: APPROVAL });
   await set.runReconciles(2);
   await claim("z-a", ["one"]);
-  await set.expect("y-a y-b z-a", /^DeletionDelay/);
+  await set.expect("y-a y-b z-a");
+  const blocked = findCondition((await set.read()).status?.conditions, "DeletionBlocked");
+  assert.match(blocked?.message ?? "", /web-y-a may have been renamed to web-z-a/);
   await claim("z-a", ["one", "two"]);
   await set.expect("y-b z-a", /^WaitingForStep/);
 });

@@ -12,8 +12,8 @@ import {
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import type { Informer, KubeClient } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
-import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
-import { ignoreNotFound } from "../../common/mod.ts";
+import { entryId, entryKey, managedEntries, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
+import { createManifestFinder, ignoreNotFound, loadStoredObjects } from "../../common/mod.ts";
 import type { ObservedMember } from "../observe/members.ts";
 
 /**
@@ -36,36 +36,63 @@ export function checkSuccessor(
   const attempted = status?.attemptedRevision;
   const newest = spec.source.git && repositories.get(sourceObjectKey(live))?.status?.artifact?.revision;
   if (attempted && newest && attempted !== newest) return `has not read ${newest} yet`;
-  const isRendered = ["WaitingForDependency", "WaitingForClusterWave"].includes(applied.reason)
-    ? attempted !== undefined && (nextRender(status) ?? activeRender(status))?.revision === attempted
-    : ["Progressing", "OwnershipConflict"].includes(applied.reason) && activeRender(status) !== undefined;
-  return applied.status === "True" || isRendered ? undefined : `reports ${applied.reason}`;
+  return hasRendered(live) ? undefined : `reports ${applied.reason}`;
 }
 
-/** The result of {@link isFullyClaimed} for a removed Release, and the versions of the successors that it is valid for. */
-const claims = new WeakMap<Release, { versions: string; isClaimed: boolean }>();
+/** Whether the Release has a Render of its current spec that it applies, or will apply without a user's help. */
+export function hasRendered(release: Release): boolean {
+  const { status } = release;
+  const applied = findCondition(status?.conditions, "Applied");
+  if (!applied || !isCurrent(applied, release)) return false;
+  const attempted = status?.attemptedRevision;
+  return applied.status === "True" ||
+    (["WaitingForDependency", "WaitingForClusterWave"].includes(applied.reason)
+      ? attempted !== undefined && (nextRender(status) ?? activeRender(status))?.revision === attempted
+      : ["Progressing", "OwnershipConflict"].includes(applied.reason) && activeRender(status) !== undefined);
+}
 
-/** Whether the successors' active Renders contain every object of the Release, so that deleting it deletes no object. */
-export async function isFullyClaimed(
+interface Claims {
+  /** The number of the removed Release's objects. */
+  total: number;
+  /** How many of them no successor takes over. */
+  unclaimed: number;
+}
+
+/** The claims on a removed Release, and the versions of the successors that they are valid for. */
+const cache = new WeakMap<Release, { versions: string; claims: Claims }>();
+
+/** Whether the successors take over every object of the Release, so that deleting it deletes no object. */
+export async function isFullyClaimed(...args: Parameters<typeof countClaims>): Promise<boolean> {
+  const { total, unclaimed } = await countClaims(...args);
+  return total > 0 && unclaimed === 0;
+}
+
+/** Compares the objects of a Release with the newest Renders of its successors. */
+export async function countClaims(
   client: KubeClient,
   release: Release,
   successors: readonly Release[],
   signal: AbortSignal,
-): Promise<boolean> {
+): Promise<Claims> {
   const versions = successors.map(({ metadata }) => metadata.resourceVersion).join();
-  const cached = claims.get(release);
-  if (cached?.versions === versions) return cached.isClaimed;
-  const read = async ({ metadata: { name, namespace = "" } }: Release) =>
+  const cached = cache.get(release);
+  if (cached?.versions === versions) return cached.claims;
+  const read = async ({ metadata: { name, namespace = "" } }: Release): Promise<ManagedEntry[]> =>
     managedEntries(
       await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, { name, namespace }, { signal })),
     );
-  const unclaimed = new Set((await read(release)).map(entryId));
-  const hasObjects = unclaimed.size > 0;
+  const entries = await read(release);
+  let unclaimed = entries;
   for (const successor of successors) {
-    const active = activeRender(successor.status)?.renderRef;
-    for (const entry of await read(successor)) if (entry.renderRef === active) unclaimed.delete(entryId(entry));
+    const renderRef = (nextRender(successor.status) ?? activeRender(successor.status))?.renderRef;
+    if (unclaimed.length === 0 || !renderRef) continue;
+    // The inventory does not list a Render that waits, and lags behind one that has just started.
+    const objects = await loadStoredObjects(renderRef, successor, client);
+    const find = objects && createManifestFinder(objects, successor);
+    const listed = new Set(find ? [] : (await read(successor)).filter((e) => e.renderRef === renderRef).map(entryId));
+    unclaimed = unclaimed.filter((entry) => !find?.(entryKey(entry)) && !listed.has(entryId(entry)));
   }
-  const isClaimed = hasObjects && unclaimed.size === 0;
-  claims.set(release, { versions, isClaimed });
-  return isClaimed;
+  const claims = { total: entries.length, unclaimed: unclaimed.length };
+  cache.set(release, { versions, claims });
+  return claims;
 }

@@ -34,7 +34,7 @@ export function inGit(path: string): { source: object } {
 /** Registers a test that starts with these files in the repository. */
 export function testFleet(
   name: string,
-  files: Record<string, string>,
+  files: Record<string, string | undefined>,
   run: (fleet: SimulatedFleet) => Promise<void>,
 ): void {
   Deno.test(name, async () => {

@@ -1,0 +1,100 @@
+/** Finds the deletions that may uninstall an application by mistake, and therefore need an approval. @module */
+import { type Cluster, clusterKey, type Release, SET_ITEM, SET_REVISION } from "../../../shared/api/mod.ts";
+import type { Informer, KubeClient } from "../../../shared/kube/client/mod.ts";
+import type { ResolvedReleaseSet, SetRevision } from "../../common/release_set/mod.ts";
+import type { ObservedMember } from "../observe/members.ts";
+import { findMissedProtection } from "./protections.ts";
+import { countClaims, hasRendered } from "./successors.ts";
+
+/** The Releases that one reconcile creates can have timestamps this far apart. */
+const PRECISION_MS = 1_000;
+
+interface UninstallInput {
+  resolved: ResolvedReleaseSet;
+  /** The retained revisions. */
+  revisions: readonly SetRevision[];
+  selected: readonly Cluster[];
+  members: readonly ObservedMember[];
+  unmatched: readonly Release[];
+  /** A Release that was created since this time, in ms since the epoch, may be an unmatched one under a new name. */
+  addedSince: number;
+}
+
+export interface Uninstalls {
+  /** Why a deletion needs an approval. */
+  doubt?: string | undefined;
+  /** The Releases for which that is not known until their possible successors have rendered. */
+  undecided: ReadonlySet<Release>;
+}
+
+/** A rename cannot be told from the replacement of one application by another, so that needs an approval too. */
+export async function checkUninstalls(
+  { client, clusters }: { client: KubeClient; clusters: Pick<Informer<Cluster>, "get"> },
+  input: UninstallInput,
+  signal: AbortSignal,
+): Promise<Uninstalls> {
+  const { resolved, selected, members, unmatched, addedSince } = input;
+  const undecided = new Set<Release>();
+  if (unmatched.length === 0 || resolved.set.spec.onUnmatch !== "Delete") return { undecided };
+  const byCluster = Map.groupBy(members, ({ cluster }) => cluster);
+  const byId = Map.groupBy(selected, ({ status }) => status?.clusterID);
+  const isRecent = ({ live }: ObservedMember): boolean => !live || getCreationTime(live) >= addedSince;
+  const listMembers = (id: string | undefined): ObservedMember[] =>
+    (byId.get(id) ?? []).flatMap(({ metadata }) => byCluster.get(metadata.name) ?? []);
+  // A Cluster that has not been probed yet may be any cluster.
+  const hasUnknownCluster = byId.get(undefined)?.some((cluster) => getCreationTime(cluster) >= addedSince);
+  let doubt: string | undefined;
+  for (const release of unmatched) {
+    const { metadata: { name, deletionTimestamp, annotations }, spec, status } = release;
+    if (deletionTimestamp || !annotations?.[SET_REVISION] || spec.observeOnly || spec.deletionPolicy === "Orphan") {
+      continue;
+    }
+    const cluster = clusters.get(clusterKey(release));
+    const protection = findMissedProtection(resolved, release, cluster);
+    if (protection) {
+      doubt ??= `the set now specifies ${protection}, but ${name} left it before it got that setting`;
+      continue;
+    }
+    const id = status?.clusterIdentity ?? cluster?.status?.clusterID;
+    const siblings = byCluster.get(spec.cluster.name) ?? [];
+    if (id !== undefined && siblings.length === 0) {
+      // A cluster can be registered twice on purpose. Its other Release is then older, and has no conflict with this one.
+      const twin = listMembers(id).find((member) =>
+        member.health !== "Succeeded" || (isRecent(member) && isYounger(input, member, release, undefined))
+      );
+      if (twin) {
+        doubt ??= `the Cluster of ${name} may have been renamed to ${twin.cluster}, which is the same cluster ` +
+          `(to keep the objects, set deletionPolicy: Orphan on ${name})`;
+      } else if (hasUnknownCluster) undecided.add(release);
+    }
+    const added = siblings.filter((member) => isRecent(member) && isYounger(input, member, release, cluster));
+    if (added.length === 0 || doubt) continue;
+    const claimants = siblings.flatMap(({ live, excluded }) => live && !excluded && !live.spec.observeOnly ? live : []);
+    if (!added.every(({ live }) => live) || !claimants.every(hasRendered)) undecided.add(release);
+    else if ((await countClaims(client, release, claimants, signal)).unclaimed > 0) {
+      doubt =
+        `${name} may have been renamed to ${added[0]!.live!.metadata.name}, which does not take over all of its ` +
+        "objects (to keep a chart's installation, set render.helm.releaseName to the old name in an override)";
+    }
+  }
+  return { doubt, undecided };
+}
+
+/** Whether the member joined the set after the Release. */
+function isYounger(
+  { revisions }: UninstallInput,
+  { live, item }: ObservedMember,
+  release: Release,
+  cluster: Cluster | undefined,
+): boolean {
+  const lead = live ? getCreationTime(live) - getCreationTime(release) : Infinity;
+  if (Math.abs(lead) > PRECISION_MS || !cluster) return lead > PRECISION_MS;
+  return revisions.some((revision) => {
+    const items = revision.resolveCluster(cluster).map((other) => other.item);
+    return items.includes(release.metadata.labels?.[SET_ITEM]) && !items.includes(item);
+  });
+}
+
+function getCreationTime({ metadata }: Cluster | Release): number {
+  return Date.parse(metadata.creationTimestamp ?? "");
+}

@@ -1,0 +1,95 @@
+/** No rename, and no edit that also sets a protection, uninstalls an application without an approval. */
+import assert from "node:assert/strict";
+import { CLUSTERS, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
+import { inGit, type SimulatedFleet, testFleet, versioned } from "../support/system/simulated_fleet.ts";
+
+const DELETE = { onUnmatch: "Delete", maxDelete: "100%", deletionDelay: "10s" };
+const ON_C1 = { ...DELETE, clusters: { names: ["c1"] } };
+/** The object in `named` is named after the variable, like that of a chart after its release. */
+const FILES = { "named/app.yaml": versioned("${name}", "1"), "fixed/app.yaml": versioned("fixed", "1") };
+
+const named = (name: string): object => ({ ...inGit("named"), render: { substitute: { variables: { name } } } });
+const blocked = (fleet: SimulatedFleet, set: string): Promise<string> =>
+  fleet.describe(RELEASE_SETS, set, "DeletionBlocked");
+
+function applyItems(fleet: SimulatedFleet, set: string, names: string[], spec: object = {}): Promise<void> {
+  const items = { list: names.map((name) => ({ name })) };
+  return fleet.applySet(set, named(`${set}-\${{ item.name }}`), { ...ON_C1, items, ...spec });
+}
+
+const chart = (directory: string, exists = true): Record<string, string | undefined> => ({
+  [`apps/${directory}/Chart.yaml`]: exists ? "apiVersion: v2\nname: shop\nversion: 1.0.0" : undefined,
+  [`apps/${directory}/templates/db.yaml`]: exists ? versioned("{{ .Release.Name }}-db", "1") : undefined,
+});
+
+testFleet("C65: a renamed chart is uninstalled only with an approval", chart("shop"), async (fleet) => {
+  const items = { git: { repository: "apps", directories: ["apps/*"] } };
+  await fleet.applySet("apps", inGit("${{ item.path }}"), { ...ON_C1, items });
+  await fleet.expect({ "shop-db": "1 -" });
+  await fleet.commit({ ...chart("shop", false), ...chart("store") });
+  await fleet.expect({ "shop-db": "1 -", "store-db": "1 -" }, 20);
+  assert.match(await blocked(fleet, "apps"), /apps-shop-c1 .*apps-store-c1.*releaseName/);
+  await fleet.cli("approve", "apps", "--deletion");
+  await fleet.expect({ "shop-db": "- -", "store-db": "1 -" });
+});
+
+testFleet("every kind of rename needs an approval unless all objects are taken over", FILES, async (fleet) => {
+  for (const set of ["added", "removed", "later"]) await applyItems(fleet, set, ["x", "old"]);
+  await fleet.applySet("itemless", named("itemless-old"), ON_C1);
+  await fleet.applySet("moved", inGit("fixed"), { ...ON_C1, items: { list: [{ name: "old" }] } });
+  await fleet.applySet("cluster", named("cluster"), { ...DELETE, clusters: { names: ["c2"] } });
+  await fleet.apply(CLUSTERS, "again", { spec: { kubeconfigSecretRef: { name: "c2" } } });
+  await fleet.run(5);
+  await applyItems(fleet, "later", ["x", "old", "new"]);
+  await fleet.run(15);
+
+  await applyItems(fleet, "added", ["x", "old", "new"]);
+  await applyItems(fleet, "removed", ["x"]);
+  await fleet.run(6);
+  await applyItems(fleet, "added", ["x", "new"]);
+  for (const set of ["removed", "later"]) await applyItems(fleet, set, ["x", "new"]);
+  await applyItems(fleet, "itemless", ["new"]);
+  await fleet.applySet("moved", inGit("fixed"), { ...ON_C1, items: { list: [{ name: "new" }] } });
+  await fleet.applySet("cluster", named("cluster"), { ...DELETE, clusters: { names: ["again"] } });
+  await fleet.run(15);
+  // Another removal restarts the delay, but must not make the set forget the rename.
+  await applyItems(fleet, "added", ["new"]);
+  await fleet.run(20);
+
+  const kept = { "added-old": "1 -", "removed-old": "1 -", "itemless-old": "1 -", cluster: "- 1", fixed: "1 -" };
+  await fleet.expect({ ...kept, "later-old": "- -" });
+  for (const set of ["added", "removed", "itemless", "cluster"]) assert.match(await blocked(fleet, set), /rename/, set);
+  assert.equal(await fleet.describe(RELEASES, "moved-old-c1", "Applied"), "");
+});
+
+testFleet("C78: an edit that sets a protection uninstalls nothing without an approval", FILES, async (fleet) => {
+  const protections = [{ observeOnly: true }, { deletionPolicy: "Orphan" }, { prune: false }, { syncPolicy: "Manual" }];
+  const sets = [...protections.keys(), "override", "other"].map((name) => `set-${name}`);
+  for (const set of sets) await fleet.applySet(set, named(set), DELETE);
+  await applyItems(fleet, "item", ["x", "old"]);
+  await fleet.expect(Object.fromEntries(sets.map((set) => [set, "1 1"])), 3);
+
+  for (const [i, spec] of protections.entries()) await fleet.applySet(sets[i]!, { ...named(sets[i]!), ...spec }, ON_C1);
+  for (const [set, cluster] of [["set-override", "c2"], ["set-other", "c1"]] as const) {
+    const overrides = [{ clusters: { names: [cluster] }, spec: { deletionPolicy: "Orphan" } }];
+    await fleet.applySet(set, named(set), { ...ON_C1, overrides });
+  }
+  await applyItems(fleet, "item", ["x"], { overrides: [{ items: ["old"], spec: { observeOnly: true } }] });
+  await fleet.run(20);
+  await fleet.expect({ ...Object.fromEntries(sets.map((set) => [set, "1 1"])), "set-other": "1 -", "item-old": "1 -" });
+  assert.match(await blocked(fleet, "set-0"), /observeOnly: true.*set-0-c2/);
+});
+
+testFleet("a clock that jumps forward does not shorten deletionDelay", FILES, async (fleet) => {
+  await fleet.applySet("web", named("web"), DELETE);
+  await fleet.expect({ web: "1 1" }, 3);
+  await fleet.applySet("web", named("web"), { ...ON_C1, deletionDelay: "40s" });
+  await fleet.run(2);
+  fleet.platform.clock.shiftWallClock(3_600_000);
+  await fleet.expect({ web: "1 1" }, 10);
+  fleet.convoy.killProcess("manager");
+  fleet.convoy.startProcess("manager");
+  await fleet.expect({ web: "1 1" }, 20);
+  await fleet.run(15);
+  assert.equal(await fleet.read("web"), "1 -");
+});
