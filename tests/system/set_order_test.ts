@@ -1,6 +1,6 @@
 /** `dependsOn`, cluster waves and handovers between the Releases of sets, and between them and plain Releases. */
 import assert from "node:assert/strict";
-import { RELEASES } from "../../shared/api/mod.ts";
+import { API_VERSION, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../support/system/simulated_fleet.ts";
 
 const CANARY = { clusters: { names: ["c1"] } };
@@ -123,6 +123,25 @@ testFleet("a set waits for a plain Release that has not read the commit", at("1"
   await fleet.expect({ db: "- 2", web: "2 2" });
 });
 
+testFleet("sets whose steps wait for each other say so", at("1", "db", "web"), async (fleet) => {
+  const apply = (name: string, canary: string, other: string) =>
+    fleet.applySet(name, inGit(name), {
+      strategy: { steps: [{ clusters: { names: [canary] } }] },
+      overrides: [{ clusters: { names: [canary] }, spec: { dependsOn: [{ name: `${other}-${canary}` }] } }],
+    });
+  const describe = () => fleet.describe(RELEASE_SETS, "web", "RolloutSucceeded");
+  await apply("db", "c1", "web");
+  await apply("web", "c2", "db");
+  await fleet.until(describe, /wait for each other.*web-c2 -> db-c2 -> db-c1 -> web-c1 -> web-c2/);
+
+  await fleet.applySet("db", inGit("db"));
+  await fleet.until(describe, /^Succeeded/);
+  await apply("db", "c1", "web");
+  await fleet.run(10);
+  await fleet.commit(at("2", "db", "web"));
+  await fleet.until(describe, /wait for each other.*web-c2 -> db-c2 -> db-c1 -> web-c1 -> web-c2/);
+});
+
 const EXTRA = { "web/extra.yaml": versioned("extra", "web"), ...at("1", "db", "web") };
 
 testFleet(
@@ -158,5 +177,34 @@ for (const target of ["items/a", "items/new"]) {
     await fleet.expect({ extra: "db web" }, 15);
     await fleet.approve("db");
     await fleet.expect({ extra: "db db" });
+  });
+}
+
+/** The files and the template both name the version, so a mixed Render shows in the ConfigMap. */
+function underParent(version: string, strategy: object): Record<string, string> {
+  const template = { spec: { ...inGit("web"), render: { substitute: { variables: { spec: `s${version}` } } } } };
+  const spec = { clusters: { names: ["c1", "c2"] }, template, strategy: { commits: "Follow", ...strategy } };
+  return {
+    "web/app.yaml": versioned("web", `f${version}\${spec}`),
+    "hub/web.yaml": JSON.stringify({ apiVersion: API_VERSION, kind: "ReleaseSet", metadata: { name: "web" }, spec }),
+  };
+}
+
+for (const onChange of ["Restart", "Queue"]) {
+  const at = (version: string) => underParent(version, { ...APPROVAL, onChange });
+  testFleet(`with commits: Follow and ${onChange}, a commit waits for its template`, at("1"), async (fleet) => {
+    const { url } = fleet.platform.sources.specs.git as { url: string };
+    await fleet.cli("bootstrap", "root", "--git", url, "--branch", "main", "--path", "hub", "--no-wait");
+    await fleet.expect({ web: "f1s1 -" });
+    await fleet.approve("web");
+    await fleet.expect({ web: "f1s1 f1s1" }, 3);
+    await fleet.commit(at("2"));
+    await fleet.expect({ web: "f2s2 f1s1" }, 10);
+    await fleet.commit(at("3"));
+    await fleet.expect({ web: "f3s3 f1s1" }, 3);
+    await fleet.approve("web");
+    await fleet.expect({ web: "f3s3 f3s3" }, 3);
+    await fleet.commit({ "web/app.yaml": at("4")["web/app.yaml"] });
+    await fleet.expect({ web: "f4s3 f4s3" });
   });
 }

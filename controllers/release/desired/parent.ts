@@ -2,7 +2,9 @@
 import { listSourceUses } from "../../../shared/api/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import { findParentWait, type ParentDeps } from "../../common/parent/mod.ts";
+import { getRelease } from "../../common/mod.ts";
+import { type Child, findParentWait, type ParentDeps } from "../../common/parent/mod.ts";
+import { sourceOverlap } from "../../common/source_use/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { FAST_POLL_MS, SLOW_POLL_MS } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
@@ -10,7 +12,7 @@ import type { FoundSource } from "../render/source.ts";
 
 const BRIEF_POLL_MS = 500;
 
-export type ParentContext = ParentDeps & Uses<"release" | "status" | "referenceOwners">;
+export type ParentContext = ParentDeps & Uses<"release" | "status" | "referenceOwners"> & Partial<Uses<"peers">>;
 
 /** The wait for a parent that is about to read the commit, which a settled child need not report. */
 export class ParentPending extends Blocked {}
@@ -29,6 +31,8 @@ export async function checkParents(
   const own = isNew && getOwner(release) ? [{ kind: "Release" as const, object: release }] : [];
   const revisions = [found.artifact.revision, found.values?.revision];
   const reads = listSourceUses(release).map((use, index) => ({ use, revision: revisions[index] }));
+  const unready = isNew ? await checkTemplate(ctx, found, reads) : undefined;
+  if (unready) return unready;
   for (const managed of [...own, ...references]) {
     const wait = await findParentWait(ctx, { ...managed, readerUid: release.metadata.uid, reads });
     if (!wait) continue;
@@ -38,6 +42,39 @@ export async function checkParents(
     return new (wait.isBrief ? ParentPending : Blocked)("WaitingForDependency", wait.message, requeueAfter);
   }
   return { mayHaveNewValues: isNew && references.length > 0 };
+}
+
+/** With `commits: Follow`, a set's Release reads each commit directly, but gets that commit's template from the set. */
+async function checkTemplate(
+  ctx: ParentContext,
+  { artifact, values }: FoundSource,
+  reads: Child["reads"],
+): Promise<Blocked | undefined> {
+  const { release, status: { source }, signal } = ctx;
+  const sets = ctx.peers?.sets;
+  const set = sets?.findSet(release);
+  const owner = set?.spec.strategy.commits === "Follow" ? getOwner(set) : undefined;
+  const parent = owner && await getRelease(ctx, owner.release, signal);
+  if (!sets || !set || !parent) return undefined;
+  const sharesSource = reads.some(({ use }) =>
+    listSourceUses(parent).some((other) => ["object", "ref"].includes(sourceOverlap(use, other, ctx) ?? ""))
+  );
+  const hasNewFiles = source?.revision !== artifact.revision || source.valuesRevision !== values?.revision;
+  if (!sharesSource || (!hasNewFiles && sets.isForced(release))) return undefined;
+  const wait = await findParentWait(ctx, { kind: "ReleaseSet", object: set, readerUid: release.metadata.uid, reads });
+  if (wait) {
+    const { message } = wait;
+    return wait.isBrief
+      ? new ParentPending("WaitingForDependency", message, BRIEF_POLL_MS)
+      : new Blocked("WaitingForDependency", message, FAST_POLL_MS);
+  }
+  const behind = hasNewFiles && await sets.describeBehind(release, release, true);
+  if (!behind) return undefined;
+  return new Blocked(
+    "WaitingForDependency",
+    `Waiting for the template of ${artifact.revision}: ${behind}`,
+    SLOW_POLL_MS,
+  );
 }
 
 /** Whether these files are applied with the current spec already. */
