@@ -13,8 +13,9 @@ import {
   selectApproval,
   type StepRevision,
 } from "../../shared/api/state/mod.ts";
+import { listApprovedSteps } from "../../shared/api/preview/mod.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
-import { formatRows, UsageError } from "../output.ts";
+import { formatError, formatRows, UsageError } from "../output.ts";
 import { setPath } from "../set/client.ts";
 import {
   runSetRequest,
@@ -26,6 +27,7 @@ import {
 import { addStepOption, findOnlyRevision, formatSet, unknownRevision } from "../set/selection.ts";
 import { waitForSet } from "../set/wait.ts";
 import { addTargetArguments, parseSelection, type SelectOptions } from "../targets.ts";
+import { formatSetDiff, readSetDiff } from "./preview/set_diff.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
 
 interface ApproveOptions extends SetOptions, SelectOptions {
@@ -35,6 +37,9 @@ interface ApproveOptions extends SetOptions, SelectOptions {
   deletion?: boolean;
   reason?: string;
 }
+
+/** The summary of the changes needs a request for each Release. For more, it is shown only by `--dry-run`. */
+const MAX_SUMMARIZED_RELEASES = 50;
 
 const HELP: CommandHelp = {
   group: "deploy",
@@ -59,6 +64,7 @@ export function addApprove(program: Command, io: CommandIo): void {
       "approve deleting the Releases of clusters or items that left the set, including their objects and data (DeletionBlocked)",
     )
     .option("--reason <text>", "reason to record with the approval")
+    .option("--dry-run", "show what would be approved, with its images and changed objects, without approving it")
     .option("--wait", "wait until the revision has passed the step; exit with code 1 if it fails")
     .option("--timeout <seconds>", "time limit of --wait, in seconds or as a duration such as 10m", "300")
     .option("-o, --output <format>", "output format: name|json|yaml", "name")
@@ -71,7 +77,7 @@ export function addApprove(program: Command, io: CommandIo): void {
 }
 
 /** @throws UsageError */
-function checkOptions({ step, revision, skip, waive, deletion, reason, selector, wait }: ApproveOptions): void {
+function checkOptions({ step, revision, skip, waive, deletion, reason, selector, wait, dryRun }: ApproveOptions): void {
   if (step !== undefined && /^[-+\d.]*$/.test(step) && !/^[1-9]\d?$/.test(step)) {
     throw new UsageError(`Cannot approve "${step}": --step takes a step number from 1 to 99, or the name of a step`);
   }
@@ -79,8 +85,8 @@ function checkOptions({ step, revision, skip, waive, deletion, reason, selector,
     throw new UsageError("Cannot approve: the value of --revision or --waive is empty");
   }
   if (skip && waive) throw new UsageError("Cannot use --skip together with --waive: pass only one of them");
-  if (deletion && (revision || skip || waive || wait)) {
-    throw new UsageError("Cannot use --deletion together with --revision, --skip, --waive or --wait");
+  if (deletion && (revision || skip || waive || wait || dryRun)) {
+    throw new UsageError("Cannot use --deletion together with --revision, --skip, --waive, --wait or --dry-run");
   }
   if (deletion && selector !== undefined) {
     throw new UsageError("Cannot use --deletion with --selector: it deletes data, so name each ReleaseSet");
@@ -90,8 +96,17 @@ function checkOptions({ step, revision, skip, waive, deletion, reason, selector,
   }
 }
 
-function post({ metadata }: ReleaseSet, body: object, { client }: SetRequestContext): Promise<ReleaseSet> {
-  return client.raw<ReleaseSet>({ method: "POST", path: `${setPath(metadata)}/approve`, body });
+function post(
+  { metadata }: ReleaseSet,
+  body: object,
+  { client }: SetRequestContext,
+  dryRun = false,
+): Promise<ReleaseSet> {
+  return client.raw<ReleaseSet>({
+    method: "POST",
+    path: `${setPath(metadata)}/approve${dryRun ? "?dryRun=All" : ""}`,
+    body,
+  });
 }
 
 async function approveDeletion(
@@ -108,26 +123,51 @@ async function approveStep(
   options: ApproveOptions,
   context: SetRequestContext,
 ): Promise<SetRequestResult> {
-  const { skip, waive } = options;
+  const { skip, waive, dryRun = false } = options;
+  const isApproval = !skip && !waive;
   const named = options.revision && findOnlyRevision(before, options.revision);
   if (options.revision && !named) throw unknownRevision(before, options.revision);
   const target = selectApproval(before, { step: options.step, revision: named, skip, waive }, Date.now());
   if (typeof target === "string") throw new Error(`The ${formatSet(before)} ${target}`);
+  // The previews end when the step starts.
+  const changes = isApproval ? await describeChanges(before, target, dryRun, context) : [];
   // The request names the revision, so that it cannot apply to one that arrives in the meantime.
-  const set = await post(before, { ...target, skip, waive, reason: options.reason || undefined }, context);
+  const set = await post(before, { ...target, skip, waive, reason: options.reason || undefined }, context, dryRun);
   const { step, revision } = target;
-  const isApproval = !skip && !waive;
-  for (const line of listDetails(set, target, isApproval).split("\n")) context.report(line);
+  for (const line of [listDetails(set, target, isApproval), ...changes].join("\n").split("\n")) context.report(line);
   warnIfHeld(set, target, isApproval, context);
   const { by } = (isApproval ? findApproval(set.spec, step, revision) : findSkip(set.spec, step, revision, waive)) ??
     {};
   const subject = `${waive ? `check ${waive} of ` : ""}step ${step} of revision ${revision}`;
-  const outcome = `${subject} ${skip ? "skipped" : waive ? "waived" : "approved"} by ${by}`;
+  const outcome = `${subject} ${skip ? "skipped" : waive ? "waived" : "approved"} by ${by}${
+    dryRun ? " (dry run)" : ""
+  }`;
   return {
     set,
     wait: (wait) => waitForSet(context.client, set, { ...wait, step, revision }),
     describe: (title, waited) => `${title}: ${outcome}${waited ? `\n${title} ${waited}` : ""}`,
   };
+}
+
+/** Summarizes the images and objects that change. An approval does not depend on that, so a failure is a warning. */
+async function describeChanges(
+  set: ReleaseSet,
+  { step, revision }: StepRevision,
+  isRequested: boolean,
+  { api }: SetRequestContext,
+): Promise<string[]> {
+  const { total = 0 } = set.status?.releases ?? set.status?.clusters ?? {};
+  if (!isRequested && total > MAX_SUMMARIZED_RELEASES) return [];
+  try {
+    const diff = await readSetDiff(api, set, { steps: listApprovedSteps(set, step), revisions: [revision] });
+    const summary = formatSetDiff(set, diff, { withDiffs: false });
+    return [
+      ...summary ? ["", summary, ""] : [],
+      ...[...diff.warnings, ...diff.problems].map((text) => `warning: ${text}`),
+    ];
+  } catch (error) {
+    return [`warning: the changes are not shown: ${formatError(error)}`];
+  }
 }
 
 /** Lists the revisions that the step gets, and its clusters. */

@@ -54,6 +54,10 @@ test("U10: an approval shows and names one revision, and with Queue a new commit
     /Step 1 staging.*\n└─ web-staging .*\nStep 2 prod.*\n└─ web-prod /,
   );
 
+  const review = await system.run("approve web --dry-run");
+  assert.match(review, /=== Cluster prod\nObjects:\n.*ConfigMap\/apps\/web[^]*\(dry run\)$/);
+  await system.advance(10);
+  assert.equal(await system.readVersions(), "3 2");
   await system.run("approve web --wait");
   assert.equal(await system.readVersions(), "3 3");
   assert.match(await system.run(`approve web --step prod --revision ${reviewed}`, 1), /review it before approving/);

@@ -2,7 +2,7 @@
 import { RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import type { CommandIo } from "../shared.ts";
-import { type ConnectOptions, withConnection } from "../../connect.ts";
+import { type ApiConnection, type ConnectOptions, withConnection } from "../../connect.ts";
 import { parseFormat, UsageError } from "../../output.ts";
 import { formatTitle, runTargetAction } from "../../target_action.ts";
 import { isSingleName, type Selection } from "../../targets.ts";
@@ -18,6 +18,7 @@ export interface SetOptions extends ConnectOptions, StepOptions {
 }
 
 export interface SetRequestContext {
+  api: ApiConnection;
   client: KubeClient;
   timeoutMs: number;
   /** Prints to standard error. If several sets are selected, it names the set. */
@@ -50,7 +51,12 @@ export async function runSetRequest(
         const { client } = api;
         const prefix = isSingleName(selection) ? "" : `${formatTitle(target, selection)}: `;
         const report = (text: string): void => io.printError(prefix + text);
-        const result = await request(await client.get<ReleaseSet>(RELEASE_SETS, target), { client, timeoutMs, report });
+        const result = await request(await client.get<ReleaseSet>(RELEASE_SETS, target), {
+          api,
+          client,
+          timeoutMs,
+          report,
+        });
         results.set(keyOf(result.set), result);
         return result.set;
       },
