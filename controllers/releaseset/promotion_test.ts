@@ -150,6 +150,20 @@ Deno.test("ReleaseSet: a mutated canary proves nothing, but a mutation in the la
   await set.assertState("True Succeeded", "a:v2 p:v2 q:v2");
 });
 
+Deno.test("ReleaseSet: a set that is created before its Clusters gives no step an empty revision", async () => {
+  await using set = new Pipeline();
+  await set.push("1".repeat(40), "web=1");
+  await set.set({ strategy: { commits: "Step", onChange: "Queue", steps: [{ upTo: 1 }, APPROVAL] } }, "web");
+  await set.runReconciles();
+  await set.applyClusters(["a", "p"]);
+  await set.runReconciles();
+  await set.fetch();
+  await set.settle();
+  await set.assertState("Unknown WaitingForApproval", "a:web");
+  const { clusters, problems, steps } = (await set.read()).status!;
+  assert.deepEqual([clusters?.failed, problems, steps![1]!.revision], [0, undefined, undefined]);
+});
+
 Deno.test("U1: held production clusters need the approval when they return", async () => {
   await using set = await Pipeline.start({}, {}, APPROVAL);
   await set.hold("p", { suspend: true });

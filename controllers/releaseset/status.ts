@@ -172,7 +172,7 @@ function countClusters(
     let category = state.members.some(({ excluded }) => excluded === "Blocked") ? "failed" : classify(state);
     // A step can be busy with an older revision.
     const step = progress.steps[(assignments.get(state.cluster)?.step ?? 0) - 1];
-    const own = step && step.state !== "Pending" && classify(assigned.get(state.cluster)!);
+    const own = step && step.state !== "Pending" && !step.nextRevision && classify(assigned.get(state.cluster)!);
     if (category === "pending" && (own === "failed" || own === "progressing")) category = own;
     counts[category]++;
   }

@@ -35,6 +35,7 @@ export function groupByCluster(all: readonly ObservedMember[]): ObservedCluster[
       rolledOutAt: latest(existing.map((m) => m.rolledOutAt)),
       steadySince: latest(existing.map((m) => m.steadySince)),
       stall: (existing.find((m) => m.stall === "Retrying") ?? existing.find((m) => m.stall))?.stall,
+      stallCause: existing.find((m) => m.stallCause)?.stallCause,
       hasDrifted: existing.some((m) => m.hasDrifted),
       isUnconfirmed: existing.some((m) => m.isUnconfirmed),
       healthOutage: active.find((m) => m.healthOutage)?.healthOutage,

@@ -18,7 +18,15 @@ import type { ReleaseEvidence, RolloutState } from "../plan/mod.ts";
 
 type Rollout = Pick<
   RolloutState,
-  "health" | "isFailureFinal" | "rolledOutAt" | "isUnconfirmed" | "steadySince" | "hasDrifted" | "awaitsSync" | "stall"
+  | "health"
+  | "isFailureFinal"
+  | "rolledOutAt"
+  | "isUnconfirmed"
+  | "steadySince"
+  | "hasDrifted"
+  | "awaitsSync"
+  | "stall"
+  | "stallCause"
 >;
 
 /** The first failed condition, or else the first one that is not True. */
@@ -78,6 +86,7 @@ function readRollout(state: ReleaseState): Rollout & { cause?: Cause } {
     isUnconfirmed: !hadRolledOut(state),
     steadySince: isSteady ? Math.max(rolledOutAt ?? 0, ...times.map((time) => Date.parse(time ?? "") || 0)) : undefined,
     stall: isRetrying ? "Retrying" : isHeldBack ? "HeldBack" : undefined,
+    stallCause: isHeldBack ? applied?.message.slice(0, 300) : undefined,
     hasDrifted: inSync?.status === "False",
     cause: failed ?? [applied, rollout, healthy].find((condition) => condition && condition.status !== "True"),
   };

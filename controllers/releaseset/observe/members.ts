@@ -205,6 +205,8 @@ function observeRelease(
       report(member, "SourceNotPinned", message);
     } else member.needsPin = !isHeld && member.unreachableSince === undefined;
   }
+  // A Release that waits for this update still runs its previous revision, so it must not count as unavailable.
+  if (!member.current && awaitsTemplate(live)) member.awaitsSync = true;
   if (isHeld) member.excluded = "Held";
   else if (member.current && cause && (state.health === "Failed" || live.spec.observeOnly)) {
     report(member, cause.reason, cause.message);
@@ -235,4 +237,11 @@ function isCurrent(release: Release, content: ReleaseContent): boolean {
   if (release.metadata.annotations?.[SET_REVISION] !== content.digest) return false;
   if (!compared.has(release)) compared.set(release, specContains(release.spec, content.spec));
   return compared.get(release)!;
+}
+
+/** Whether a Release has rolled out its spec, and holds back a newer commit of the source that it follows. */
+function awaitsTemplate(release: Release): boolean {
+  const { Applied, RolloutSucceeded } = readReleaseState(release).conditions;
+  return release.status?.appliedGeneration === release.metadata.generation &&
+    Applied.current?.reason === "WaitingForDependency" && RolloutSucceeded.stored?.status === "True";
 }

@@ -156,9 +156,10 @@ function update(
   const isStuck = unfinished.some((state) =>
     state.stall === "Retrying" || (hasRolledOut(state) && state.unreachableSince === undefined)
   );
+  const heldBack = unfinished.filter(({ stall }) => stall === "HeldBack");
   return {
     reason: "Progressing",
-    message: "",
+    message: heldBack.length > 0 ? `The Releases on ${formatClusters(heldBack)} wait: ${heldBack[0]!.stallCause}` : "",
     wanted: outdated.filter(({ isFrozen }) => !isFrozen),
     requeueAt,
     isStuck,

@@ -127,6 +127,8 @@ function isFree(context: StepContext, running: Verdict | undefined): boolean {
 function selectNext({ input, record, step }: StepContext): SetRevisionStatus | undefined {
   const { spec, progress: { revisions } } = input;
   const { status } = record;
+  // A set without any Release has nothing to promote.
+  if (input.observe(revisions[0]!.revision).length === 0) return undefined;
   // After a rollback, a revert makes the step's own revision the newest again.
   const isNewEnough = (id: string) =>
     status.trigger === "Rollback"

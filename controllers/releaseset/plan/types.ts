@@ -34,6 +34,7 @@ export interface RolloutState {
   awaitsSync?: boolean | undefined;
   /** Why the update is not running: it has failed and is being retried, or it waits for something else. */
   stall?: "Retrying" | "HeldBack" | undefined;
+  stallCause?: string | undefined;
   isFrozen?: boolean | undefined;
   /** The revision and the step that last changed the Release. Step 0 means that its sources were pinned in place. */
   lastUpdate?: StepRevision | undefined;
