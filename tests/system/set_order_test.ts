@@ -1,6 +1,7 @@
 /** `dependsOn`, cluster waves and handovers between the Releases of sets, and between them and plain Releases. */
 import assert from "node:assert/strict";
 import { API_VERSION, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
+import { deployment } from "../support/system/manifests.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../support/system/simulated_fleet.ts";
 
 const CANARY = { clusters: { names: ["c1"] } };
@@ -208,3 +209,13 @@ for (const onChange of ["Restart", "Queue"]) {
     await fleet.expect({ web: "f4s3 f4s3" });
   });
 }
+
+testFleet("Releases that wait for their template keep to maxUnavailable", underParent("1", {}), async (fleet) => {
+  const { url } = fleet.platform.sources.specs.git as { url: string };
+  await fleet.cli("bootstrap", "root", "--git", url, "--branch", "main", "--path", "hub", "--no-wait");
+  await fleet.expect({ web: "f1s1 f1s1" }, 3);
+  const broken = deployment("broken", { image: "img:1", namespace: "default" });
+  fleet.platform.clusters["c1"]!.crash!(["broken"]);
+  await fleet.commit({ ...underParent("2", { maxUnavailable: 1 }), "web/broken.yaml": broken });
+  await fleet.expect({ web: "f2s2 f1s1" }, 10);
+});
