@@ -177,6 +177,7 @@ export class ReleaseSetReconciler {
       assigned,
       sources: inputs?.sources.sources ?? set.status?.sources ?? [],
       inputsDigest: inputs && usesExpressions(set.spec) ? digestInputs(inputs) : set.status?.inputs?.digest,
+      itemsRevision: inputs ? inputs.itemsRevision : set.status?.itemsRevision,
       removal: fleet.removal,
       pending: removals.pending,
       sync: inputs || pass.sync?.error ? pass.sync : undefined,
@@ -258,7 +259,8 @@ export class ReleaseSetReconciler {
   #plan(pass: Pass, fleet: Fleet, isNewestUncertain: boolean): Plan {
     const { set, cache, revisions: { progress, finishedBeforeUpgrade }, sync, now } = pass;
     // Releases that follow their source wait for the newest template, so a queued step could not finish an older one.
-    const restarts = set.spec.strategy.commits === "Follow" && getOwner(set) !== undefined;
+    const restarts = set.spec.strategy.commits === "Follow" &&
+      (getOwner(set) ?? set.spec.items?.git?.files) !== undefined;
     return planRollout({
       spec: restarts ? { ...set.spec, strategy: { ...set.spec.strategy, onChange: "Restart" } } : set.spec,
       changes: readChanges(set),

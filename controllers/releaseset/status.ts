@@ -24,6 +24,7 @@ interface StatusInput {
   sources: NonNullable<ReleaseSetStatus["sources"]>;
   pinnedArtifacts: NonNullable<ReleaseSetStatus["pinnedArtifacts"]>;
   inputsDigest?: string | undefined;
+  itemsRevision?: string | undefined;
   removal: Removal;
   pending?: ItemRemovalPlan["pending"];
   /** Why the current inputs are not a revision yet. */
@@ -79,6 +80,7 @@ export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatu
     ...(set.spec.items && { releases: { total: releases.length, succeeded } }),
     ...(steps.length > 1 && { steps: steps.slice(0, -1) }),
     finalStep: steps.at(-1)!,
+    ...(input.itemsRevision && { itemsRevision: input.itemsRevision }),
     stepLayout: digestLayout(set),
     revisions: finishedAt && newest.finishedAt ? revisions.with(0, { ...newest, finishedAt }) : revisions,
     ...(history.length > 0 && { history }),

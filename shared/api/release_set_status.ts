@@ -144,6 +144,7 @@ export const releaseSetStatus = z.object({
     "The revisions that a step, a pin or the history names, newest first.",
   ),
   history: atomicList(historyEntry).optional().describe("What each step has deployed, oldest first."),
+  itemsRevision: z.string().optional().describe("The revision of the repository that the items were last read from."),
   stepLayout: z.string().optional().describe("Digest of the clusters and upTo of the steps. A change restarts them."),
   lastSyncRequest: z.string().optional().describe("The last sync request that the controller has handled."),
   lastSyncError: z.string().optional().describe("Why a source could not be fetched for that request."),

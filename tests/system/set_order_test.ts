@@ -219,3 +219,23 @@ testFleet("Releases that wait for their template keep to maxUnavailable", underP
   await fleet.commit({ ...underParent("2", { maxUnavailable: 1 }), "web/broken.yaml": broken });
   await fleet.expect({ web: "f2s2 f1s1" }, 10);
 });
+
+const withItem = (version: string) => ({
+  "web/app.yaml": versioned("web", `f${version}\${spec}`),
+  "items/web.yaml": `spec: s${version}`,
+});
+
+testFleet("with commits: Follow, a commit waits for the item file that it changes", withItem("1"), async (fleet) => {
+  const template = { ...inGit("web"), render: { substitute: { variables: { spec: "${{ item.data.spec }}" } } } };
+  const items = { git: { repository: inGit("web").source.git.repository, files: ["items/*.yaml"] } };
+  await fleet.applySet("web", template, { items, strategy: { commits: "Follow", ...APPROVAL } });
+  await fleet.expect({ web: "f1s1 -" });
+  await fleet.approve("web");
+  await fleet.expect({ web: "f1s1 f1s1" }, 3);
+  await fleet.commit(withItem("2"));
+  await fleet.expect({ web: "f2s2 f1s1" }, 10);
+  await fleet.approve("web");
+  await fleet.expect({ web: "f2s2 f2s2" }, 3);
+  await fleet.commit({ "web/app.yaml": withItem("3")["web/app.yaml"] });
+  await fleet.expect({ web: "f3s2 f3s2" });
+});

@@ -38,6 +38,8 @@ export type ItemListing = { error: string } | {
   items?: readonly Item[];
   /** The items come from the last artifact of a repository that is not ready. */
   isOutdated?: boolean;
+  /** The revision of that artifact. */
+  revision?: string;
 };
 
 interface ItemDeps {
@@ -85,7 +87,7 @@ export class ItemLister {
       async () => await readGitItems(git, await artifacts.files(artifact, ".")),
     );
     const isFetched = source.spec.suspend || isCurrent(ready, source);
-    return { ...listing, isOutdated: ready?.status !== "True" || !isFetched };
+    return { ...listing, revision: artifact.revision, isOutdated: ready?.status !== "True" || !isFetched };
   }
 }
 

@@ -32,6 +32,13 @@ export function qualify({ metadata }: ReleaseSet, sources: ReleaseSetStatus["sou
   return sources.map((source) => ({ ...source, namespace: source.namespace ?? metadata.namespace ?? "" }));
 }
 
+/** Returns the repository of the set's items, at the revision that the set has read last. */
+export function getItemsSource(set: ReleaseSet): Followed | undefined {
+  const { git } = set.spec.items ?? {};
+  const revision = set.status?.itemsRevision;
+  return git && qualify(set, [{ kind: "GitRepository", name: git.repository, namespace: git.namespace, revision }])[0];
+}
+
 export function isSameSource(a: Followed, b: Followed): boolean {
   return (["kind", "namespace", "name", "artifact", "reference"] as const).every((field) => a[field] === b[field]);
 }

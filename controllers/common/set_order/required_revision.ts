@@ -3,7 +3,7 @@ import type { ReleaseSet } from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import type { SourceDeps } from "../source_use/mod.ts";
-import { isSameSource, qualify, readHead } from "./followed.ts";
+import { getItemsSource, isSameSource, qualify, readHead } from "./followed.ts";
 
 /** Two sets can record the same change this far apart, because each fetches its sources first. */
 const MAX_SKEW_MS = 30_000;
@@ -22,7 +22,9 @@ export function hasReadInputs(sources: SourceDeps, set: ReleaseSet): boolean {
   const reason = findCondition(status?.conditions, "RolloutSucceeded")?.reason ?? "";
   return status?.revisions !== undefined && isCurrent(status, set) &&
     !["WaitingForSource", "LimitExceeded", "PinOutdated"].includes(reason) &&
-    qualify(set, status.sources).every((source) => source.revision === (readHead(sources, source) ?? source.revision));
+    [...qualify(set, status.sources), getItemsSource(set) ?? []].flat().every((source) =>
+      source.revision === (readHead(sources, source) ?? source.revision)
+    );
 }
 
 /**

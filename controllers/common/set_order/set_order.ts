@@ -19,7 +19,7 @@ import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { releaseName, setLabel } from "../names.ts";
 import { loadRevision, type PinnedRelease, type SetRevision } from "../release_set/mod.ts";
 import { isSameRevision, type SourceDeps } from "../source_use/mod.ts";
-import { type Followed, isSameSource, listFollowed, qualify, readHead } from "./followed.ts";
+import { type Followed, getItemsSource, isSameSource, listFollowed, qualify, readHead } from "./followed.ts";
 import { findRequiredRevision, type Position } from "./required_revision.ts";
 
 const BY_LABEL = "set-order-by-label";
@@ -60,6 +60,7 @@ export class SetOrder {
       set.status?.observedGeneration ?? 0,
       set.status?.sources?.map(({ revision = "" }) => revision) ?? [],
       set.status?.revision ?? "",
+      set.status?.itemsRevision ?? "",
       findCondition(set.status?.conditions, "RolloutSucceeded")?.reason ?? "",
       listSteps(set).map(({ revision, trigger }) => `${revision} ${trigger}`),
     ];
@@ -172,6 +173,12 @@ export class SetOrder {
   sharesSource(set: ReleaseSet, release: Release): boolean {
     const [source] = listFollowed(this.deps, release);
     return source!.kind !== "HelmRegistry" && listSetSources(set).some((other) => this.haveSameHead(source!, other));
+  }
+
+  /** Whether a commit that the Release reads can also change the data of the set's items. */
+  sharesItemFiles(set: ReleaseSet, release: Release): boolean {
+    const items = set.spec.items?.git?.files && getItemsSource(set);
+    return items !== undefined && listFollowed(this.deps, release).some((source) => this.haveSameHead(source, items));
   }
 
   /** Whether the sources are the same, or have fetched the same commit last. */

@@ -44,7 +44,7 @@ export async function checkParents(
   return { mayHaveNewValues: isNew && references.length > 0 };
 }
 
-/** With `commits: Follow`, a set's Release reads each commit directly, but gets that commit's template from the set. */
+/** With `commits: Follow`, a set's Release reads each commit directly, but gets that commit's template and item from the set. */
 async function checkTemplate(
   ctx: ParentContext,
   { artifact, values }: FoundSource,
@@ -53,15 +53,19 @@ async function checkTemplate(
   const { release, status: { source }, signal } = ctx;
   const sets = ctx.peers?.sets;
   const set = sets?.findSet(release);
-  const owner = set?.spec.strategy.commits === "Follow" ? getOwner(set) : undefined;
+  if (!sets || set?.spec.strategy.commits !== "Follow") return undefined;
+  const owner = getOwner(set);
   const parent = owner && await getRelease(ctx, owner.release, signal);
-  if (!sets || !set || !parent) return undefined;
-  const sharesSource = reads.some(({ use }) =>
-    listSourceUses(parent).some((other) => ["object", "ref"].includes(sourceOverlap(use, other, ctx) ?? ""))
-  );
+  const sharesSource = parent &&
+    reads.some(({ use }) =>
+      listSourceUses(parent).some((other) => ["object", "ref"].includes(sourceOverlap(use, other, ctx) ?? ""))
+    );
   const hasNewFiles = source?.revision !== artifact.revision || source.valuesRevision !== values?.revision;
-  if (!sharesSource || (!hasNewFiles && sets.isForced(release))) return undefined;
-  const wait = await findParentWait(ctx, { kind: "ReleaseSet", object: set, readerUid: release.metadata.uid, reads });
+  if (!(sharesSource || sets.sharesItemFiles(set, release)) || (!hasNewFiles && sets.isForced(release))) {
+    return undefined;
+  }
+  const wait = sharesSource &&
+    await findParentWait(ctx, { kind: "ReleaseSet", object: set, readerUid: release.metadata.uid, reads });
   if (wait) {
     const { message } = wait;
     return wait.isBrief

@@ -28,6 +28,7 @@ export interface CurrentInputs {
   child: Child | undefined;
   /** The items may be outdated or have the same name, so nothing may be deleted. */
   isOutdated: boolean;
+  itemsRevision: string | undefined;
 }
 
 /** Why the set cannot record a new revision. */
@@ -79,6 +80,7 @@ export class InputReader {
       desired,
       sources,
       child,
+      itemsRevision: listing.revision,
       isOutdated: listing.isOutdated === true || desired.some(({ content }) => "isCollision" in content),
     };
   }
