@@ -1,7 +1,14 @@
 import { type Command, Option } from "commander";
 import { findRender } from "../../apiserver/mod.ts";
-import { type Release, RELEASE_SET, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../shared/api/mod.ts";
-import { readAwaitedRevision, type SetPreview } from "../../shared/api/preview/mod.ts";
+import {
+  matchesRevision,
+  type Release,
+  RELEASE_SET,
+  RELEASE_SETS,
+  RELEASES,
+  type ReleaseSet,
+} from "../../shared/api/mod.ts";
+import { describeMissingPreview, readAwaitedRevision, type SetPreview } from "../../shared/api/preview/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { formatChangedPaths, type ReleaseDiff } from "../../shared/cluster/diff/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
@@ -159,7 +166,12 @@ async function selectPreview({ client, namespace }: ApiConnection, name: string,
     const key = { namespace, name: labels?.[RELEASE_SET] ?? "" };
     const set = await ignoreForbidden(ignoreNotFound(client.get<ReleaseSet>(RELEASE_SETS, key)));
     if (set?.status?.revision !== preview.setRevision || preview.baseRenderRef !== status?.renderRef) return sides;
-  } else if (findRender(release!, to).renderRef !== preview.renderRef) return sides;
+  } else {
+    const { renderRef } = findRender(release!, to);
+    // A revision of the set can change the template without changing the commit.
+    const isSameCommit = renderRef === status?.renderRef && matchesRevision(preview.revision, to);
+    if (renderRef !== preview.renderRef && !isSameCommit) return sides;
+  }
   return { from: from === "applied" && !status?.renderRef ? "none" : from, to: preview.renderRef, preview };
 }
 
@@ -195,6 +207,10 @@ async function checkEmptyDiff(
   if (!release) return;
   const { renderRef, revision } = findRender(release, to);
   const isSame = from !== "live" && findRender(release, from).renderRef === renderRef;
+  const awaited = isSame && to !== "applied" ? readAwaitedRevision(release) : undefined;
+  if (awaited && !awaited.preview?.renderRef) {
+    throw new Error(`Cannot show the changes to Release ${name}: ${describeMissingPreview(awaited)}`);
+  }
   const unrendered = to === "latest" ? await describeUnrendered(client, release) : undefined;
   if (unrendered) {
     throw new Error(`Cannot show the changes to Release ${name}: "latest" is still ${revision}, and ${unrendered}`);

@@ -74,8 +74,6 @@ export interface SimulationOptions {
   withHeartbeats?: boolean;
   /** Admits writes as a real server does, which records their users. Every user has every permission. */
   withAdmission?: boolean;
-  /** Runs in the manager's process in addition to the Cluster and Release controllers. */
-  extraRoles?: readonly Role[];
 }
 
 export class Simulation {
@@ -203,7 +201,7 @@ export class Simulation {
     const { clock, injector: tap, artifacts, options } = this;
     const process = new ConvoyProcess({
       name,
-      roles: [...ROLES[name] ?? [], ...name === "manager" ? options.extraRoles ?? [] : []],
+      roles: ROLES[name]!,
       clock,
       injector: tap,
       artifacts,

@@ -64,7 +64,9 @@ function attributeFreeze(
 /** The ReleaseSet controller writes the overrides of a pin with its own identity. */
 function listPinPermissions(set: JsonObject, old: JsonObject | undefined, request: AdmissionRequest): Permission[] {
   const spec = objectField(set, "spec");
-  const stored = objectItems(objectField(old ?? {}, "spec")["pins"]);
+  const before = objectField(old ?? {}, "spec");
+  // Another selector would extend a stored pin to further Clusters.
+  const stored = equalJson(spec["clusters"], before["clusters"]) ? objectItems(before["pins"]) : [];
   const isNew = (pin: JsonObject): boolean => pin["overrideFreeze"] === true && !stored.some((p) => equalJson(p, pin));
   if (!objectItems(spec["pins"]).some(isNew)) return [];
   return [describePermission(objectField(spec, "clusters"), request, "overrideFreeze in spec.pins")];
