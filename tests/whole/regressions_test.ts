@@ -26,7 +26,21 @@ const SCRIPTS = {
     "app a set; sleep 18; pause a-c1; commit a:own; sleep 18",
   "U1 holding the Releases of a step keeps its approval":
     "app a approval; sleep 18; approve a; sleep 18; pause a-c2; commit a:own; sleep 18; unpause a-c2; sleep 18",
+  "C67 a changed ConfigMap goes through the steps":
+    "app a approval configmap; sleep 18; approve a; sleep 18; configmap a; sleep 3",
+  "C63 dependsOn orders an upgrade between two sets":
+    "app a approval; app b set depends; sleep 18; approve a; sleep 40; commit a:own b:own; sleep 40",
+  "a set's Release prunes while a Release with computed names is up to date at another commit":
+    "app a set; app b set helm; sleep 30; commit a:extra; sleep 18",
+  "a set's Release deploys its revision after the sibling that applies its values has a newer commit":
+    "app a approval sibling; app b; sleep 18; commit b:own; sleep 3; approve a; sleep 18",
   "a set updates a Release whose pin has expired": "app a set; sleep 18; pin a-c1 applied 10; sleep 18; commit a:own",
+  "C65 renaming the directory of a chart item does not uninstall the chart":
+    "app a item; sleep 30; commit a:rename; sleep 60",
+  "C78 an edit that makes a set observe-only and drops a cluster uninstalls nothing":
+    "app a set; sleep 30; narrow a observe; sleep 40",
+  "a child set that follows its source does not combine the files of a commit with an earlier template":
+    "app a follow child; sleep 18; commit a:own a:option",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

@@ -229,7 +229,10 @@ export const SETS: Record<string, Action> = {
     async run(world, app) {
       if (app.isRenamed) return;
       await world.run(["approve", app.name, "--namespace", app.namespace, "--deletion"], () => {
-        for (const release of world.listReleases(app)) if (release.isUnmatched) allowDeletion(world, release);
+        for (const release of world.listReleases(app).filter(({ isUnmatched }) => isUnmatched)) {
+          allowDeletion(world, release);
+          release.mayUninstall ||= !app.has("orphan");
+        }
       });
     },
     finish: finishSets(
