@@ -28,6 +28,8 @@ export interface SourcePin {
   artifact?: PinnedArtifact;
   /** The name of the original GitRepository, if it has `spec.ref.commit`. */
   fixedIn?: string;
+  /** Whether a Release applies one of the ConfigMaps and Secrets. */
+  isManaged?: boolean;
 }
 
 /** A source error, which blocks only the clusters that use the source. It is hashed into `status.revision`. */
@@ -133,8 +135,8 @@ export function isAtPin(
  * Whether the Release may be waiting for the Release that applies its ConfigMaps and Secrets. Their current data can then
  * belong to another commit, so pinning it would change the cluster.
  */
-export function withholdsReferences({ spec, status }: Release): boolean {
-  return listHubReferences(spec).length > 0 &&
+export function withholdsReferences({ status }: Release, { references }: ContentPin): boolean {
+  return references?.isManaged === true &&
     findCondition(status?.conditions, "Applied")?.reason === "WaitingForDependency";
 }
 

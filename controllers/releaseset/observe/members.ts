@@ -10,6 +10,7 @@ import {
 import { type ReleaseContent, specContains } from "../../../shared/api/releaseset/mod.ts";
 import { readFreeze, readReleaseState, type StepRevision } from "../../../shared/api/state/mod.ts";
 import { isOlder } from "../../../shared/kube/client/mod.ts";
+import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import type { HeartbeatMonitor } from "../../../shared/status/heartbeat/mod.ts";
 import { formatNames } from "../../common/mod.ts";
 import { isAtPin, pinMovingSources, type PinnedRelease, withholdsReferences } from "../../common/release_set/mod.ts";
@@ -193,6 +194,8 @@ function observeRelease(
   if (!state || live.spec.pin?.expiresAt) memberStates.set(live, state = readMemberState(live, now));
   const { isHeld, cause, ...rollout } = state;
   Object.assign(member, rollout);
+  const result = findCondition(live.status?.conditions, "RolloutSucceeded");
+  member.isResultStale = result?.status === "True" && result.observedGeneration !== live.metadata.generation;
   member.healthOutage = heartbeats?.describeStale("health", live);
   member.driftOutage = heartbeats?.describeStale("drift", live);
   member.current = isCurrent(live, member.content!);
@@ -215,9 +218,7 @@ function observeRelease(
 
 /** Whether the Release has the desired content, except that it still follows some or all of its inputs. */
 function lacksOnlyPins(live: Release, { content, pin }: NonNullable<PinnedRelease["unpinned"]>): boolean {
-  // A Release that is not being updated would get the data that it withholds ahead of its step.
-  const isSettled = live.status?.appliedGeneration === live.metadata.generation;
-  if (live.spec.pinnedInputs || (isSettled && withholdsReferences(live))) return false;
+  if (live.spec.pinnedInputs || withholdsReferences(live, pin)) return false;
   return (isAtPin(live, pin) && isCurrent(live, content)) || isCurrent(live, pinMovingSources(content, pin));
 }
 

@@ -17,15 +17,20 @@ export function selectUpdates(
 ): { chosen: string[]; unavailable: number } {
   const total = results.flatMap(({ context, seats }) => seats.own.filter((state) => participates(context, state)));
   const budget = Math.max(1, resolveCount(input.spec.strategy.maxUnavailable, total.length));
+  // These may or may not be available, so they need budget, and get it before the others.
+  const uncertain = new Set(results.flatMap(({ running }) => running?.wanted ?? []).filter(mayBeAvailable));
   const unavailable = results.flatMap((result) =>
-    result.seats.own.filter((state) => isUnavailable(result, state)).map((state) => ({ result, state }))
+    result.seats.own.filter((state) => !uncertain.has(state) && isUnavailable(result, state))
+      .map((state) => ({ result, state }))
   );
   const isCounted = new Set(unavailable.map(({ state }) => state));
   const chosen: string[] = [];
   let started = 0;
   // Later steps come first, so that frequent commits cannot use up the budget in the first one.
   for (const result of results.toReversed()) {
-    const wanted = result.running?.wanted ?? [];
+    const wanted = (result.running?.wanted ?? []).toSorted((a, b) =>
+      Number(uncertain.has(b)) - Number(uncertain.has(a))
+    );
     let free = wanted.length > 0 ? countFree(result, budget, unavailable, started) : 0;
     for (const state of wanted) {
       // Updating a cluster that is already unavailable uses none of the budget.
@@ -38,6 +43,10 @@ export function selectUpdates(
     }
   }
   return { chosen: chosen.sort(), unavailable: unavailable.length };
+}
+
+function mayBeAvailable({ health, stall, members }: ClusterState): boolean {
+  return health !== "Failed" && stall === undefined && members.some(({ isResultStale }) => isResultStale);
 }
 
 function countFree(result: StepResult, budget: number, unavailable: readonly Unavailable[], started: number): number {

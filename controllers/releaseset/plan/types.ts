@@ -46,6 +46,8 @@ export interface RolloutState {
 }
 
 export interface ReleaseEvidence extends Pick<RolloutState, "current" | "excluded" | "lastUpdate"> {
+  /** Its last rollout succeeded, and there is no result yet for a later change of its spec, such as a pin of its inputs. */
+  isResultStale?: boolean;
   item: string | undefined;
   /** Whether the Release applies objects in this revision, instead of only observing them. */
   deploys: boolean;

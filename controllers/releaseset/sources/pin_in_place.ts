@@ -63,7 +63,8 @@ export async function pinInPlace(
   }
   await inParallel([...all.entries()], async ([index, content]) => {
     const pin = findPin(pins, content);
-    const pinned = pin && !("message" in pin) ? pinContent(content, pin) : content;
+    if (!pin || "message" in pin || withholdsReferences(unpinned[index]!, pin)) return;
+    const pinned = pinContent(content, pin);
     if (pinned !== content) await amendRelease(deps.client, set, unpinned[index]!, pinned, signal);
   });
 }
@@ -74,7 +75,7 @@ function canPin(release: Release): boolean {
   const mayRevertDrift = status?.source !== undefined && status.appliedSettings === undefined;
   return !spec.pinnedInputs && (metadata.annotations?.[SET_REVISION] ?? REMOVED) !== REMOVED &&
     !metadata.deletionTimestamp &&
-    !mayRevertDrift && !getRestoreState(release) && !withholdsReferences(release);
+    !mayRevertDrift && !getRestoreState(release);
 }
 
 function followsInputs(deps: PinDeps, release: Release): boolean {

@@ -2,6 +2,7 @@
 import { Buffer } from "node:buffer";
 import type { ReleaseSet } from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
+import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import {
   type DataReference,
   listHubReferences,
@@ -42,7 +43,10 @@ export async function pinReferences(
     const data = cache.get(key) ?? selectData(namespace, references, objects);
     cache.set(key, data);
     const store = deps.sourceCache.references;
-    pins.set(key, isProblem(data) ? data : { value: await store.put(deps, data, signal), revision: "" });
+    const isManaged = references.map((from) => objects.get(objectId(from))).some((object) =>
+      object && getOwner(object)
+    );
+    pins.set(key, isProblem(data) ? data : { value: await store.put(deps, data, signal), revision: "", isManaged });
   }
   return pins;
 }
