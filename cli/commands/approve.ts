@@ -24,6 +24,7 @@ import {
   type SetRequestResult,
   warnIfPaused,
 } from "./set/run.ts";
+import { findFailure } from "../set/progress.ts";
 import { addStepOption, findOnlyRevision, formatSet, unknownRevision } from "../set/selection.ts";
 import { waitForSet } from "../set/wait.ts";
 import { addTargetArguments, parseSelection, type SelectOptions } from "../targets.ts";
@@ -204,6 +205,16 @@ function warnIfHeld(
   warnIfPaused(set, report);
   if (listActivePins(set.spec, Date.now()).some((pin) => pin.step === step)) {
     report(`warning: ${title} is pinned, so it gets the revision only when the pin is removed or expires`);
+  }
+  const unpassed = listSteps(set).slice(getRevision(set, revision)?.passedSteps ?? step, step - 1)[0];
+  if (unpassed) {
+    const failure = findFailure(set, revision, unpassed.step);
+    const earlier = describeStep(set, unpassed.step);
+    report(
+      failure
+        ? `warning: the revision has failed in ${earlier}, so ${title} gets it only if a retry passes there: ${failure}`
+        : `warning: the revision has not passed ${earlier} yet, and ${title} gets it only after that`,
+    );
   }
   if (failedRevision === revision && !retrying) {
     report(`warning: ${title} has rolled the revision back; "convoy sync releaseset/${name}" tries it again`);

@@ -141,7 +141,7 @@ function getLine(source: NonNullable<SetRevisionStatus["sources"]>[number]): str
 }
 
 /** Returns why the revision has failed in the first step that it has not passed. */
-function findFailure(set: ReleaseSet, id: string, step: number): string | undefined {
+export function findFailure(set: ReleaseSet, id: string, step: number): string | undefined {
   const status = listSteps(set)[step - 1];
   const entries = set.status?.history?.filter((entry) => entry.step === step) ?? [];
   const entry = entries.findLast(({ revision }) => revision === id);

@@ -123,6 +123,7 @@ function findExpected(set: ReleaseSet, text: string): Progress<SetRevisionStatus
     (sources.length === 0 || sources.some(({ revision }) => matchesRevision(revision, text)));
   const found = isNewest ? newest : findRevisions(set, text)[0];
   if (found) return { done: found };
+  if (sources.some(({ revision }) => matchesRevision(revision, text))) return { pending: describeRollout(set) };
   const at = sources.map(({ revision }) => revision ?? "no revision").join(", ") || "no revision";
   return { pending: `revision ${text} has not reached the ReleaseSet, which is at ${at}; ${describeRollout(set)}` };
 }

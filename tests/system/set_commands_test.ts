@@ -67,6 +67,7 @@ test("U10: an approval shows and names one revision, and with Queue a new commit
     body: { spec: { template: { spec: { render: { commonAnnotations: { team: "shop" } } } } } },
   });
   await system.run("wait releaseset/web --step staging");
+  await system.run("sync web-prod --wait --timeout 20");
   assert.match(
     await system.run(`approve web --revision ${newest}`, 1),
     /Pass one of these IDs:\n {2}\w{12} .*\n {2}\w{12} /,
@@ -135,7 +136,7 @@ test("U11: after a push, a sync never succeeds at the old commit", async () => {
   assert.match(await system.run("wait releaseset/web --revision main", 2), /could match the previous content/);
   assert.match(await system.run("sync web-staging --wait"), new RegExp(`revision: sha1:${commit}`));
   assert.equal(await system.readVersions(), "2 1");
-  assert.match(await system.run("sync web-prod --wait --timeout 20", 1), /WaitingForApproval/);
+  assert.match(await system.run("sync web-prod --wait --timeout 20", 1), /WaitingForApproval.*--no-fetch$/);
   await system.run("sync web-prod --no-fetch --wait");
   await system.run("approve web --wait");
 
@@ -240,6 +241,7 @@ test("a failed check ends the wait and the commit's status, and only a sync with
   assert.deepEqual(states.filter((state) => state !== "pending"), ["failure"]);
   assert.match(await system.run("status web"), /1 staging +RolledBack[^]*convoy sync releaseset\/web/);
 
+  assert.match(await system.run("approve web --step prod --dry-run"), /warning: the revision has failed in step 1/);
   await system.run("sync web-staging --wait", 1);
   await system.run("pin releaseset/web --revision 0123456789", 1);
   assert.equal(await countAttempts(), 1, "a fetch for another command retries nothing");

@@ -8,13 +8,17 @@ import {
   type ReleaseSet,
   SET_NEXT,
   SET_ROLLOUT,
+  type SetRevisionStatus,
   SYNC_REQUESTED_AT,
 } from "../../../shared/api/mod.ts";
 import {
+  describeRevision,
   explainHolds,
   findReleaseStep,
   findRevisions,
+  getRevision,
   isNewerRevision,
+  listSteps,
   parseStepRevision,
   readReleaseState,
 } from "../../../shared/api/state/mod.ts";
@@ -23,7 +27,7 @@ import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import type { CommandIo } from "../shared.ts";
 import { withConnection } from "../../connect.ts";
 import { formatError, parseFormat } from "../../output.ts";
-import { runTargetAction } from "../../target_action.ts";
+import { runTargetAction, type WaitContext } from "../../target_action.ts";
 import type { Selection } from "../../targets.ts";
 import { parseTimeout, poll, type PollOptions, rereadRelease } from "../../wait/poll.ts";
 import { findOwningSet, requestSetSync, rereadSet } from "../../set/client.ts";
@@ -31,6 +35,8 @@ import { checkStatus, describeRollout, isPlanned, RevisionTracker } from "../../
 import { runSetRequest, type SetOptions, warnIfPaused } from "./run.ts";
 import { formatSet, resolveStep } from "../../set/selection.ts";
 import { waitForSet, waitForSetSync } from "../../set/wait.ts";
+
+const NO_FETCH = "To reapply the current revision instead, pass --no-fetch";
 
 export function syncSets(selection: Selection, options: SetOptions & { fetch: boolean }, io: CommandIo): Promise<void> {
   return runSetRequest(selection, options, io, async (before, { client, report }) => {
@@ -111,13 +117,14 @@ export class MemberFetcher {
     }
   }
 
-  /** Waits until the set has given the Release what was fetched, and returns the Release. @throws Error */
-  async wait(release: Release, options: PollOptions): Promise<Release> {
+  /** Waits until the set has given the Release the source revisions that were fetched, and returns the Release. @throws Error */
+  async wait(release: Release, options: PollOptions & WaitContext): Promise<Release> {
     const { client } = this;
     const requested = this.#sets.get(release.metadata.uid);
     if (!requested) return release;
     await waitForSetSync(client, requested, options);
     let tracker: RevisionTracker | undefined;
+    let hasExplained = false;
     return await poll<Release>(async (signal) => {
       const set = await rereadSet(client, requested, signal);
       const current = await rereadRelease(client, release, signal);
@@ -128,12 +135,16 @@ export class MemberFetcher {
       tracker ??= new RevisionTracker(newest!);
       const failure = findObstacle(set, current);
       if (failure) return { failed: `Release "${release.metadata.name}" does not get the newest revision: ${failure}` };
+      if (hasSourcesOf(set, current, tracker.revision)) return { done: current };
       const { annotations = {} } = current.metadata;
-      const { revision: id } = tracker.revision;
-      const given = parseStepRevision(annotations[SET_ROLLOUT])?.revision;
-      if (given === id) return { done: current };
       const progress = tracker.evaluate(set, findReleaseStep(set, current), Date.now());
-      if (!("done" in progress)) return progress;
+      if ("failed" in progress) return { failed: `${progress.failed}. ${NO_FETCH}` };
+      if ("pending" in progress) {
+        const revision = describeRevision(set, tracker.revision.revision);
+        if (!hasExplained) options.report(`waiting for ${formatSet(set)} to bring revision ${revision}. ${NO_FETCH}`);
+        hasExplained = true;
+        return { pending: `${progress.pending}. ${NO_FETCH}` };
+      }
       // The step has passed, so the revision changes nothing in this Release unless it still waits for it.
       const next = parseStepRevision(annotations[SET_NEXT])?.revision;
       const isBehind = next !== undefined && !isNewerRevision(set, next, progress.done) && !current.spec.suspend;
@@ -142,6 +153,21 @@ export class MemberFetcher {
         : { done: current };
     }, options);
   }
+}
+
+/** Whether the source revisions of the set's revision change nothing in the Release. Its other inputs can still wait. */
+function hasSourcesOf(set: ReleaseSet, release: Release, { revision: id, sources = [] }: SetRevisionStatus): boolean {
+  const step = listSteps(set)[(findReleaseStep(set, release) ?? 0) - 1];
+  const isNext = [step?.revision, step?.nextRevision].includes(id) || set.spec.strategy.onChange !== "Queue";
+  const { clusterNames = [], ownClusters = 0 } = step ?? {};
+  const isInStep = clusterNames.includes(release.spec.cluster.name) || ownClusters > clusterNames.length;
+  if (isInStep && !step!.pending && isNext && id === set.status?.revision) return true;
+  const given = parseStepRevision(release.metadata.annotations?.[SET_ROLLOUT])?.revision;
+  const { sources: own = [], equalSourceRevisions = [] } = getRevision(set, given) ?? {};
+  const known = [...own.map(({ revision }) => revision), ...equalSourceRevisions];
+  // The status describes only the first sources of a revision.
+  const isComplete = sources.length === set.status?.sources?.length;
+  return given === id || (isComplete && sources.every(({ revision }) => known.includes(revision)));
 }
 
 /** Returns why the set passes over the Release. */
