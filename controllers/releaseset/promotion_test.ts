@@ -164,6 +164,23 @@ Deno.test("ReleaseSet: a set that is created before its Clusters gives no step a
   assert.deepEqual([clusters?.failed, problems, steps![1]!.revision], [0, undefined, undefined]);
 });
 
+Deno.test("ReleaseSet: after a revert, the history still names the commit that was deployed earlier", async () => {
+  await using set = new Pipeline();
+  await set.applyClusters(["a"]);
+  await set.set({ strategy: { commits: "Step" } }, "web");
+  for (const [digit, content] of ["web=1", "web=2", "web=1"].entries()) {
+    await set.push(String(digit).repeat(40), content);
+    await set.runReconciles();
+    await set.fetch();
+    await set.settle();
+  }
+  const { history = [], revisions = [] } = (await set.read()).status!;
+  const sources = history.map((entry) =>
+    entry.sources ?? revisions.find((r) => r.revision === entry.revision)!.sources
+  );
+  assert.deepEqual(sources.map((list) => list![0]!.revision!.at(-1)), ["0", "1", "2"]);
+});
+
 Deno.test("U1: held production clusters need the approval when they return", async () => {
   await using set = await Pipeline.start({}, {}, APPROVAL);
   await set.hold("p", { suspend: true });
@@ -296,6 +313,7 @@ Deno.test("ReleaseSet: onFailure: Rollback returns the step, and only a sync or 
   await set.fail("a");
   await set.settle();
   await set.assertState("False RolledBack", "a:v1 p:v1 q:v1");
+  assert.match((await set.read()).status!.steps![0]!.message!, /Failed on 1 cluster: a; ApplyFailed: set by the test/);
   await set.patch({ metadata: { annotations: { [SYNC_REQUESTED_AT]: "1" } } });
   assert.equal(await set.paths(), "a:bad p:v1 q:v1");
   await set.fail("a");

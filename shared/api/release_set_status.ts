@@ -15,11 +15,13 @@ const source = z.object({
   revision: z.string().optional().describe("Revision of the source."),
 });
 
+const committedSource = source.extend({ commit: commit() });
+
 const revision = z.object({
   revision: z.string().describe("Identifies the revision."),
   createdAt: time().describe("Time when the controller first saw the revision."),
   renderRef: z.string().optional().describe("The Render that stores its inputs. Without one, it cannot be deployed."),
-  sources: atomicList(source.extend({ commit: commit() })).optional().describe("The revisions of its first 5 sources."),
+  sources: atomicList(committedSource).optional().describe("The revisions of its first 5 sources."),
   equalSourceRevisions: atomicList(z.string()).optional().describe(
     "The last 10 later source revisions that changed none of its inputs.",
   ),
@@ -90,6 +92,9 @@ const historyEntry = z.object({
   step: int(1).describe("Number of the step."),
   name: z.string().optional().describe("Display name of the step at that time."),
   revision: z.string().describe("The revision that the step deployed."),
+  sources: atomicList(committedSource).optional().describe(
+    "The sources that the revision had then. It is set only if a revert has given the revision other ones since.",
+  ),
   trigger: trigger.describe("Why the step deployed it."),
   result: z.enum(["Progressing", "Passed", "Skipped", "Deployed", "Failed", "Superseded"]).describe(
     "Deployed is the success of a pin or a rollback, which does not promote the revision.",

@@ -27,10 +27,13 @@ export function findFailure(context: StepContext, seats: Seats, group: readonly 
   const hidden = finishedAt === undefined ? listHiddenFailures(context, seats, group, failed) : [];
   if (loss) return loss;
   if (failed.length > 0) {
+    const summary = `Failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}`;
+    const problem = failed[0]!.members.find(({ problem }) => problem)?.problem;
+    const detail = problem ? `; ${problem.reason}: ${problem.message}` : "";
     return {
       reason: "Failed",
-      message: `Failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}; ` +
-        "further updates are paused until the failure is resolved",
+      message: `${summary}; further updates are paused until the failure is resolved`,
+      cause: summary + detail,
       isStuck: true,
       isFinalFailure: failed.some((state) => state.isFailureFinal && state.lastUpdate?.revision === revision),
     };

@@ -7,7 +7,7 @@ import type { Progress } from "./types.ts";
 type Trigger = SetHistoryEntry["trigger"];
 type Details = Pick<SetHistoryEntry, "by" | "reason" | "approvedAt" | "message">;
 
-const MAX_MESSAGE_LENGTH = 300;
+const MAX_MESSAGE_LENGTH = 500;
 
 /** The progress of one step. Its methods change `progress` in place. */
 export class StepRecord {
@@ -107,7 +107,10 @@ export class StepRecord {
       status.passedRevision = hasPassed ? revision : undefined;
       delete status.previousRevision;
     }
-    this.#switchTo(revision, "Pin", hasClusters ? { by, reason } : undefined);
+    const message = this.isNewer(status.revision, revision) || isRollback
+      ? `Rollback from ${status.revision}`
+      : undefined;
+    this.#switchTo(revision, "Pin", hasClusters ? { by, reason, message } : undefined);
   }
 
   /** A hotfix stays only if it has passed the earlier steps. Otherwise the step returns to its last passed revision. */
@@ -129,10 +132,10 @@ export class StepRecord {
   /** Sets the result in the history. */
   conclude(result: SetHistoryEntry["result"], message = ""): void {
     const { entry } = this;
-    if (!entry || entry.result === result) return;
+    if (!entry || (entry.result === result && !message)) return;
+    if (entry.result !== result) entry.finishedAt = result === "Progressing" ? undefined : rfc3339(this.now);
     entry.result = result;
-    entry.finishedAt = result === "Progressing" ? undefined : rfc3339(this.now);
-    if (message || entry.trigger === "Promotion" || entry.trigger === "Pin") {
+    if (message || entry.trigger === "Promotion") {
       entry.message = message.slice(0, MAX_MESSAGE_LENGTH) || undefined;
     }
   }

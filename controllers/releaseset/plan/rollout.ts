@@ -31,7 +31,7 @@ export function advanceRollout(context: StepContext, seats: Seats): Verdict {
   }
   if (verdict === DONE) record.conclude("Passed");
   else if (["Failed", "CheckFailed", "ClustersLost"].includes(verdict.reason)) {
-    record.conclude("Failed", verdict.message);
+    record.conclude("Failed", verdict.cause ?? verdict.message);
   } else record.conclude("Progressing");
   if (!KEEPS_SOAK.includes(verdict.reason)) delete status.soak;
   return verdict;

@@ -35,7 +35,9 @@ export function planStep(context: StepContext): StepResult {
 
   let result = advance(context);
   if (mustRollBack(context, result.running)) {
-    record.rollBack(result.running?.message || "It failed in a later step that uses these clusters");
+    record.rollBack(
+      result.running?.cause || result.running?.message || "It failed in a later step that uses these clusters",
+    );
     result = advance(context);
   }
   const next = isFree(context, result.running) ? selectNext(context) : undefined;

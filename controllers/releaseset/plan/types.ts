@@ -53,6 +53,7 @@ export interface ReleaseEvidence extends Pick<RolloutState, "current" | "exclude
   deploys: boolean;
   /** Why its health says nothing about the revision, such as "web-eu is paused". */
   doubt?: string | undefined;
+  problem?: { reason: string; message: string };
   /** Whether a user has pinned or rolled it back, or holds it after a failure. */
   isRejected?: boolean | undefined;
 }
@@ -123,6 +124,8 @@ export type Reason = keyof typeof REASONS;
 export interface Verdict {
   reason: Reason;
   message: string;
+  /** The failure for the history, if the message has advice that will not stay true. */
+  cause?: string;
   /** The clusters to update, as far as maxUnavailable allows. */
   wanted?: readonly ClusterState[];
   /** Waiting may never end it, so the step takes a newer revision without finishing this one. */

@@ -60,7 +60,10 @@ export function addRevision(
     ...(isNewChange && { change: { id: change.id, by: change.by, reason: change.reason } }),
     passedSteps: 0,
   };
-  if (before) noteSources(added, before.sources ?? []);
+  if (before?.sources) {
+    noteSources(added, before.sources);
+    for (const entry of progress.history) if (entry.revision === revision) entry.sources ??= before.sources;
+  }
   progress.revisions = [added, ...progress.revisions.filter((other) => other !== before)];
 }
 
