@@ -1,10 +1,17 @@
 /** Builds the demo's Git repository and Convoy objects from `examples/`. @module */
 import { dirname, join, relative } from "node:path";
+import { CLUSTERS, GIT_REPOSITORIES, GRANTS, NAMESPACES, RELEASE_SETS, RELEASES, SECRETS } from "../shared/api/mod.ts";
+import type { KubeClient } from "../shared/kube/client/mod.ts";
 import { listAssets, readAsset } from "../shared/base/runtime/mod.ts";
 import { parseDocuments } from "../shared/base/yaml/mod.ts";
 
 /** The application whose image cannot be pulled. */
 export const FAILING_PATH = "apps/search";
+/** The application that a ReleaseSet promotes. */
+export const PROMOTED_PATH = "apps/checkout";
+
+const AUTHOR = ["-c", "user.name=Convoy demo", "-c", "user.email=demo@convoy.invalid"];
+const RESOURCES = [NAMESPACES, SECRETS, CLUSTERS, GIT_REPOSITORIES, GRANTS, RELEASES, RELEASE_SETS];
 
 export interface DemoObject {
   apiVersion: string;
@@ -20,27 +27,41 @@ export async function createDemoRepository(folder: string): Promise<void> {
   await Deno.mkdir(folder, { recursive: true });
   const isNew = !await exists(join(folder, ".git"));
   if (isNew) await git(folder, "init", "--quiet", "--initial-branch=main");
-  // Do not overwrite an existing repository, which the user may have edited. An earlier version had no failing example.
+  // Do not overwrite an existing repository, which the user may have edited. Earlier versions had fewer examples.
   if (isNew) await writeExamples(folder, "examples/apps");
-  else if (!await exists(join(folder, FAILING_PATH))) await writeExamples(folder, `examples/${FAILING_PATH}`);
+  for (const path of [FAILING_PATH, PROMOTED_PATH]) {
+    if (!await exists(join(folder, path))) await writeExamples(folder, `examples/${path}`);
+  }
   await git(folder, "add", "--all");
   const changes = await git(folder, "status", "--porcelain");
-  if (changes.trim() !== "") {
-    const author = ["-c", "user.name=Convoy demo", "-c", "user.email=demo@convoy.invalid"];
-    await git(folder, ...author, "commit", "--quiet", "-m", "Examples");
+  if (changes.trim() !== "") await git(folder, ...AUTHOR, "commit", "--quiet", "-m", "Examples");
+}
+
+export async function commitFile(repository: string, path: string, text: string, subject: string): Promise<void> {
+  await Deno.writeTextFile(join(repository, path), text);
+  await git(repository, ...AUTHOR, "commit", "--quiet", "-m", subject, "--", path);
+}
+
+export async function hasCommit(repository: string, subject: string): Promise<boolean> {
+  return (await git(repository, "log", "--format=%s")).split("\n").includes(subject);
+}
+
+export function readManifests(file: string): DemoObject[] {
+  return parseDocuments(new TextDecoder().decode(readAsset(file)), { file })
+    .map(({ value }) => value as unknown as DemoObject);
+}
+
+export async function applyDemoObjects(client: KubeClient, objects: readonly DemoObject[]): Promise<void> {
+  for (const object of objects) {
+    const resource = RESOURCES.find(({ kind }) => kind === object.kind)!;
+    await client.apply(resource, object, { fieldManager: "convoy-demo", force: true });
   }
 }
 
 /** Reads the manifests in `examples/convoy` and sets their namespace. */
 export function readDemoObjects(namespace: string): DemoObject[] {
-  const objects: DemoObject[] = [];
-  for (const file of listAssets("examples/convoy").filter((path) => path.endsWith(".yaml"))) {
-    for (const { value } of parseDocuments(new TextDecoder().decode(readAsset(file)), { file })) {
-      const object = value as unknown as DemoObject;
-      objects.push({ ...object, metadata: { ...object.metadata, namespace } });
-    }
-  }
-  return objects;
+  return listAssets("examples/convoy").filter((path) => path.endsWith(".yaml")).flatMap(readManifests)
+    .map((object) => ({ ...object, metadata: { ...object.metadata, namespace } }));
 }
 
 export function clusterNames(objects: readonly DemoObject[]): string[] {
@@ -78,10 +99,10 @@ export function bindDemoObjects(
 
 async function git(cwd: string, ...args: string[]): Promise<string> {
   const { success, stdout, stderr } = await new Deno.Command("git", { args, cwd }).output().catch((error) => {
-    throw new Error(`Cannot create the demo repository: failed to run git: ${error.message}`);
+    throw new Error(`Cannot write the demo repository: failed to run git: ${error.message}`);
   });
   if (!success) {
-    throw new Error(`Cannot create the demo repository: git ${args[0]}: ${new TextDecoder().decode(stderr).trim()}`);
+    throw new Error(`Cannot write the demo repository: git ${args[0]}: ${new TextDecoder().decode(stderr).trim()}`);
   }
   return new TextDecoder().decode(stdout);
 }

@@ -10,7 +10,8 @@ import {
 import { FAILING_PATH } from "./demo_objects.ts";
 import { waitForRollout } from "./wait/rollout.ts";
 
-export const DRIFTED = "north-web", FAILING = "west-search";
+export const DRIFTED = "north-web";
+export const FAILING = "west-search";
 
 const NAMESPACE = "default";
 const DEPLOYMENTS = { group: "apps", version: "v1", plural: "deployments", kind: "Deployment", namespaced: true };

@@ -4,18 +4,18 @@ import process from "node:process";
 import { pathToFileURL } from "node:url";
 import { startSimClusters } from "../../apiserver/simcluster/mod.ts";
 import { startLoopbackUi } from "../../apiserver/ui/mod.ts";
-import { type KubeClient, kubeconfigFileTransport, type Resource } from "../../shared/kube/client/mod.ts";
+import { kubeconfigFileTransport } from "../../shared/kube/client/mod.ts";
 import { createLogger, stopOnSignals, systemClock } from "../../shared/base/runtime/mod.ts";
-import { CLUSTERS, GIT_REPOSITORIES, RELEASES, SECRETS } from "../../shared/api/mod.ts";
 import {
+  applyDemoObjects,
   bindDemoObjects,
   clusterNames,
   createDemoRepository,
-  type DemoObject,
   FAILING_PATH,
   readDemoObjects,
 } from "../demo_objects.ts";
 import { createProblems, DRIFTED, FAILING, revertDrift } from "../demo_problems.ts";
+import { preparePromotion, type PromotionOptions } from "../demo_promotion.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
 import { showUntilReady } from "../live_table.ts";
 import { UsageError } from "../output.ts";
@@ -105,7 +105,7 @@ async function runDemo(flags: DemoFlags, timeoutMs: number, print: Print): Promi
         })),
       );
       const objects = bindDemoObjects(manifests, { repositoryUrl: pathToFileURL(repository).href, kubeconfigs });
-      await applyAll(running.admin!, objects);
+      await applyDemoObjects(running.admin!, objects);
       await revertDrift(running.admin!);
       const releases = new Set(objects.filter((x) => x.kind === "Release").map((x) => x.metadata.name));
       await showUntilReady(running.admin!, NAMESPACE, releases, {
@@ -117,7 +117,11 @@ async function runDemo(flags: DemoFlags, timeoutMs: number, print: Print): Promi
       print(`\nAll ${releases.size} Releases are Applied, InSync, Healthy and rolled out after ${seconds} s.`);
       if (flags.once) return;
       await createProblems(running.admin!, kubeconfigs);
-      await printHintsAndWait(dir, running, print);
+      await printHintsAndWait(running, print, {
+        repository: relativeIfInside(repository),
+        timeoutMs,
+        signal: stop.signal,
+      });
     } finally {
       await running.stop();
     }
@@ -130,7 +134,11 @@ async function runDemo(flags: DemoFlags, timeoutMs: number, print: Print): Promi
   }
 }
 
-async function printHintsAndWait(dir: string, running: RunningProcess, print: Print): Promise<void> {
+async function printHintsAndWait(
+  running: RunningProcess,
+  print: Print,
+  options: Omit<PromotionOptions, "uiUrl">,
+): Promise<void> {
   const transport = await kubeconfigFileTransport(running.ready.kubeconfig!);
   const ui = startLoopbackUi({ transport });
   const convoy = formatConvoyCommand();
@@ -148,12 +156,19 @@ Drift: the Deployment of ${DRIFTED} was scaled by hand. Show it, then undo it:
 Failing rollout: ${FAILING} has a wrong image tag. Show it, then fix it:
   ${convoy} status ${FAILING}
   ${convoy} tree ${FAILING}
-  Commit another tag in ${join(relativeIfInside(dir), "repository", FAILING_PATH)}
+  Commit another tag in ${join(options.repository, FAILING_PATH)}
 
 Web UI:
   ${ui.url}
-Press Ctrl-C to stop. The next run resumes from this state.`);
+Press Ctrl-C to stop. The next run resumes from this state.
+
+Promoting the application checkout through staging, which takes about half a minute…`);
+  const promotion = preparePromotion(running.admin!, { ...options, uiUrl: ui.url })
+    // The rest of the demo is still usable.
+    .catch((error) => `Cannot prepare the promotion: ${error.message}`)
+    .then((text) => options.signal.aborted || print(text));
   await running.done.finally(() => ui.close().finally(() => transport.close()));
+  if (options.signal.aborted) await promotion;
 }
 
 /** A table can be redrawn only if none of its lines wrap or scroll out of view. A size of 0 is unknown. */
@@ -166,16 +181,4 @@ function canRedraw(releases: number): boolean {
 function relativeIfInside(path: string): string {
   const short = relative(Deno.cwd(), path);
   return short.startsWith("..") ? path : short;
-}
-
-async function applyAll(client: KubeClient, objects: readonly DemoObject[]): Promise<void> {
-  const resources: Record<string, Resource> = {
-    Secret: SECRETS,
-    Cluster: CLUSTERS,
-    GitRepository: GIT_REPOSITORIES,
-    Release: RELEASES,
-  };
-  for (const object of objects) {
-    await client.apply(resources[object.kind]!, object, { fieldManager: "convoy-demo", force: true });
-  }
 }

@@ -2,10 +2,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { allConditionsTrue } from "../../cli/live_table.ts";
+import { runCommandLine } from "../../cli/program.ts";
 import { convoyCommand } from "../../cli/self.ts";
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
 import { createKubeClient, kubeconfigFileTransport } from "../../shared/kube/client/mod.ts";
 import { eventually } from "../support/base/mod.ts";
+import { DEPLOYMENTS } from "../support/system/system.ts";
 import { kubectl } from "../kube/binaries.ts";
 
 function startDemo(dir: string, ...extraArgs: string[]): Deno.ChildProcess {
@@ -17,7 +19,45 @@ function startDemo(dir: string, ...extraArgs: string[]): Deno.ChildProcess {
   }).spawn();
 }
 
-Deno.test("demo --once resumes after SIGKILL and exits with 0 when all Releases are rolled out", async () => {
+/** Reads the version of the promoted application on north, south and west. */
+function readVersions(dir: string): Promise<string[]> {
+  return Promise.all(["north", "south", "west"].map(async (cluster) => {
+    const client = createKubeClient(await kubeconfigFileTransport(join(dir, `${cluster}.kubeconfig`)));
+    const live = await client.get(DEPLOYMENTS, { namespace: "shop", name: "checkout" }).finally(() => client.close());
+    return /"image":"[^"]*checkout:([^"]*)"/.exec(JSON.stringify(live))![1]!;
+  }));
+}
+
+/** Runs the commands that the demo prints for the promotion. */
+async function approvePromotion(demo: Deno.ChildProcess, dir: string): Promise<void> {
+  let output = "";
+  const reader = demo.stdout.getReader();
+  while (!/\/ui\/releasesets\/payments\/checkout#token=/.test(output)) {
+    const { value } = await reader.read();
+    output += new TextDecoder().decode(value);
+    assert.ok(value && !output.includes("Cannot prepare"), output);
+  }
+  async function runPrinted(verb: string): Promise<string> {
+    let text = "";
+    const [printed] = new RegExp(`${verb} releaseset/.*`).exec(output) ?? assert.fail(output);
+    const args = [...printed.split(" "), "--kubeconfig", join(dir, "kubeconfig")];
+    const print = (line: string) => void (text += `${line}\n`);
+    const code = await runCommandLine(args, { print, printError: print, version: getVersion() });
+    // A diff exits with 1 if there are differences.
+    assert.ok(code === 0 || (verb === "diff" && code === 1), text);
+    return text;
+  }
+  assert.deepEqual(await readVersions(dir), ["1.1.0", "1.0.0", "1.0.0"]);
+  assert.match(await runPrinted("status"), /WaitingForApproval/);
+  await eventually(async () => /^\+.*checkout:1\.1\.0/m.test(await runPrinted("diff")), { on: "the preview" });
+  await runPrinted("approve");
+  await eventually(async () => (await readVersions(dir)).every((version) => version === "1.1.0"), {
+    timeout: 60_000,
+    on: "the approved version in production",
+  });
+}
+
+Deno.test("the demo resumes after SIGKILL, promotes a version on approval, and exits with 0 under --once", async () => {
   const dir = await Deno.makeTempDir({ prefix: "convoy-demo-" });
   try {
     const killed = startDemo(dir);
@@ -62,13 +102,14 @@ Deno.test("demo --once resumes after SIGKILL and exits with 0 when all Releases 
       assert.equal(text.trim().split("\n").length, 14);
       assert.match((await runKubectl("describe", "release", "north-web")).text, /RolloutSucceeded/);
       assert.match((await runKubectl("explain", "release.spec.clusterWave")).text, /lower\s+clusterWave/);
+      await approvePromotion(running, dir);
     } finally {
       running.kill("SIGTERM");
       assert.equal((await running.status).code, 0, "SIGTERM ends the demo cleanly");
     }
 
-    const { code, stdout } = await startDemo(dir, "--once").output(),
-      lines = new TextDecoder().decode(stdout).split("\n");
+    const { code, stdout } = await startDemo(dir, "--once").output();
+    const lines = new TextDecoder().decode(stdout).split("\n");
     assert.equal(code, 0, "the two problems do not keep the next run from becoming ready");
     assert.ok(lines.length < 20 && lines.every((line) => line.length <= 80), lines.join("\n"));
   } finally {
