@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { allConditionsTrue } from "../../cli/live_table.ts";
-import { runCommandLine } from "../../cli/program.ts";
 import { convoyCommand } from "../../cli/self.ts";
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
 import { createKubeClient, kubeconfigFileTransport } from "../../shared/kube/client/mod.ts";
 import { eventually } from "../support/base/mod.ts";
+import { runConvoy } from "../support/system/run_convoy.ts";
 import { DEPLOYMENTS } from "../support/system/system.ts";
 import { kubectl } from "../kube/binaries.ts";
 
@@ -38,14 +38,11 @@ async function approvePromotion(demo: Deno.ChildProcess, dir: string): Promise<v
     assert.ok(value && !output.includes("Cannot prepare"), output);
   }
   async function runPrinted(verb: string): Promise<string> {
-    let text = "";
     const [printed] = new RegExp(`${verb} releaseset/.*`).exec(output) ?? assert.fail(output);
-    const args = [...printed.split(" "), "--kubeconfig", join(dir, "kubeconfig")];
-    const print = (line: string) => void (text += `${line}\n`);
-    const code = await runCommandLine(args, { print, printError: print, version: getVersion() });
+    const { code, out, err } = await runConvoy(join(dir, "kubeconfig"), ...printed.split(" "));
     // A diff exits with 1 if there are differences.
-    assert.ok(code === 0 || (verb === "diff" && code === 1), text);
-    return text;
+    assert.ok(code === 0 || (verb === "diff" && code === 1), out + err);
+    return out;
   }
   assert.deepEqual(await readVersions(dir), ["1.1.0", "1.0.0", "1.0.0"]);
   assert.match(await runPrinted("status"), /WaitingForApproval/);

@@ -4,7 +4,8 @@ import { ClusterPage, ClustersPage } from "./pages/clusters.tsx";
 import type { ObjectKey } from "./pages/common/layout.tsx";
 import { FleetPage } from "./pages/fleet.tsx";
 import { ReleasePage } from "./pages/release/release_page.tsx";
-import { ReleaseSetPage, ReleaseSetsPage } from "./pages/release_sets.tsx";
+import { ReleaseSetsPage } from "./pages/release_set/set_list.tsx";
+import { ReleaseSetPage } from "./pages/release_set/set_page.tsx";
 import { SOURCE_RESOURCES, SourcePage, SourcesPage } from "./pages/sources.tsx";
 
 export interface Route {

@@ -83,9 +83,16 @@ export async function canI({ resource: { group, plural }, ...attributes }: Acces
   return status.allowed;
 }
 
+/** The reviews in progress. The buttons of a page share a few permissions. */
+const reviews = new Map<string, Promise<boolean>>();
+
 /** Returns whether the user has a permission, or undefined until that is known. */
 export function useCanI(access: Access): boolean | undefined {
-  return useLoaded<boolean>(JSON.stringify(access), async (_, set) => set({ data: await canI(access) })).data;
+  const key = JSON.stringify(access);
+  return useLoaded<boolean>(key, async (_, set) => {
+    if (!reviews.has(key)) reviews.set(key, canI(access).finally(() => reviews.delete(key)));
+    set({ data: await reviews.get(key) });
+  }).data;
 }
 
 /** The causes of stale results, by condition type. */

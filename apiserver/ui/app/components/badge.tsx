@@ -26,8 +26,9 @@ export function Badge(
 
 export function conditionTone(type: string, condition: SignalCondition | undefined): Tone {
   if (condition?.status === "True") return "ok";
-  if (/^(Progressing|Applying|Waiting.*|.*InProgress)$/.test(condition?.reason ?? "")) return "progress";
-  if (/^(Suspended|Paused|Retired|ObserveOnly)$/.test(condition?.reason ?? "")) return "paused";
+  if (/^(WaitingForApproval|PinOutdated)$/.test(condition?.reason ?? "")) return "warn";
+  if (/^(Progressing|Applying|Soaking|Waiting.*|.*InProgress)$/.test(condition?.reason ?? "")) return "progress";
+  if (/^(Suspended|Paused|Retired|ObserveOnly|Pinned|Frozen)$/.test(condition?.reason ?? "")) return "paused";
   if (condition?.status !== "False") return "unknown";
   return type === "InSync" ? "warn" : "bad";
 }

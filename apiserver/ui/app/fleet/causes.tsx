@@ -4,11 +4,13 @@ import type { Release, ReleaseSet } from "../../../../shared/api/mod.ts";
 import { explainHolds, readReleaseState, summarizeRelease } from "../../../../shared/api/state/mod.ts";
 import { useGet, useList } from "../api/hooks.ts";
 import { apiPath, RELEASE_SETS, RELEASES } from "../api/resources.ts";
-import { Badge } from "../components/badge.tsx";
+import { Badge, conditionTone } from "../components/badge.tsx";
 import { objectHref } from "../router.ts";
 import { type FleetRelease, isNotable, TONES } from "./model.ts";
 
 const SHOWN = 3;
+/** The reasons of a ReleaseSet that is held back, most urgent first. */
+const SET_GATES = ["WaitingForApproval", "PinOutdated", "WaitingForClusters", "WaitingForChecks", "Frozen", "Pinned"];
 
 export function Causes({ releases }: { releases: FleetRelease[] }): JSX.Element | null {
   // The page's banner explains stale results.
@@ -40,24 +42,29 @@ function Cause({ release: { metadata, state } }: { release: FleetRelease }): JSX
   );
 }
 
-/** Lists the ReleaseSets that wait for an approval. Their Releases are ready, so the grid does not show that. */
-export function PendingApprovals({ namespace }: { namespace: string }): JSX.Element | null {
+/** Lists the ReleaseSets that have failed or wait at a gate. Their Releases can be ready, so the grid does not show that. */
+export function StoppedSets({ namespace }: { namespace: string }): JSX.Element | null {
   const { data = [] } = useList<ReleaseSet>(RELEASE_SETS, { namespace });
-  const waiting = data.flatMap(({ metadata, status }) => {
-    const condition = status?.conditions?.find(({ reason }) => reason === "WaitingForApproval");
-    return condition ? [{ metadata, message: condition.message }] : [];
-  });
-  if (waiting.length === 0) return null;
+  const stopped = data.flatMap(({ metadata, status }) => {
+    const condition = status?.conditions?.find(({ type }) => type === "RolloutSucceeded");
+    const gate = SET_GATES.indexOf(condition?.reason ?? "");
+    return condition && (condition.status === "False" || gate >= 0) ? [{ metadata, condition, gate }] : [];
+  }).sort((a, b) => a.gate - b.gate);
+  if (stopped.length === 0) return null;
   return (
-    <ul class="causes" aria-label="ReleaseSets that wait for approval">
-      {waiting.slice(0, SHOWN).map(({ metadata: { uid, namespace = "", name }, message }) => (
+    <ul class="causes" aria-label="ReleaseSets that need attention">
+      {stopped.slice(0, SHOWN).map(({ metadata: { uid, namespace = "", name }, condition }) => (
         <li key={uid}>
-          <Badge tone={TONES.Waiting}>WaitingForApproval</Badge>
+          <Badge tone={conditionTone(condition.type, condition)}>{condition.reason}</Badge>
           <a class="truncate" href={objectHref(RELEASE_SETS, namespace, name)}>ReleaseSet {name}</a>
-          <span class="cause muted" title={message}>{message}</span>
+          <span class="cause muted" title={condition.message}>{condition.message}</span>
         </li>
       ))}
-      {waiting.length > SHOWN && <li class="muted">{waiting.length - SHOWN} more ReleaseSets wait for approval</li>}
+      {stopped.length > SHOWN && (
+        <li>
+          <a href="/ui/releasesets">{stopped.length - SHOWN} more</a>
+        </li>
+      )}
     </ul>
   );
 }

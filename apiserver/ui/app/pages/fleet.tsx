@@ -9,7 +9,7 @@ import { Icon } from "../components/icon.tsx";
 import { PageHeader } from "../components/page_header.tsx";
 import { Await, Empty } from "../components/states.tsx";
 import { type Column, Table } from "../components/table.tsx";
-import { Causes, PendingApprovals } from "../fleet/causes.tsx";
+import { Causes, StoppedSets } from "../fleet/causes.tsx";
 import { Grid } from "../fleet/grid.tsx";
 import {
   buildGrid,
@@ -65,7 +65,7 @@ export function FleetPage(): JSX.Element {
           </span>
         </p>
       ))}
-      <PendingApprovals namespace={namespace} />
+      <StoppedSets namespace={namespace} />
       {list.error?.code === 403
         ? (
           <Empty icon="lock" title="You do not have access">

@@ -1,6 +1,6 @@
 /** Offers actions to the users who may perform them, and previews each one before it is sent. @module */
-import type { ComponentChildren, JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { type ComponentChildren, createContext, type JSX } from "preact";
+import { useContext, useEffect, useState } from "preact/hooks";
 import { request, type RequestOptions } from "../../api/client.ts";
 import { type Access, useCanI } from "../../api/hooks.ts";
 import { apiPath } from "../../api/resources.ts";
@@ -21,20 +21,24 @@ export interface Preview {
   /** What the action does in addition to its purpose. */
   sideEffect?: Pick<Preview, "summary" | "list">;
   diff?: DiffRequest | undefined;
+  /** Content that loads itself. The action cannot be confirmed until it has called `onLoaded`. */
+  review?(onLoaded: () => void): ComponentChildren;
 }
 
 export interface Action {
   /** Opposite actions share an ID, so that their button keeps the focus. */
   id: string;
   label: string;
+  /** The title of the dialog. By default, it consists of the label and the name of the object. */
+  title?: string;
   /** The permission that the action needs. It also determines the path and method of the request. */
   access: Access & { verb: keyof typeof METHODS };
   style?: "primary" | "danger";
   /** The state that the preview depends on. If it changes, the user has to review the action again. */
   basis: unknown;
-  hasReason?: boolean;
+  hasReason?: boolean | "required";
   preview(form: Form): Preview;
-  query?: Record<string, string>;
+  query?(form: Form): Record<string, string>;
   body?(form: Form): unknown;
 }
 
@@ -44,15 +48,27 @@ const METHODS = { create: "POST", update: "PUT", patch: "PATCH", delete: "DELETE
 >;
 const NOTICE_MS = 6000;
 
+const ShowAction = createContext<(action: Action) => void>(() => {});
+
 export function ActionBar({ actions }: { actions: Action[] }): JSX.Element {
-  const [shown, setShown] = useState<Action>(), [notice, setNotice] = useState("");
+  return (
+    <ActionDialogs actions={actions}>
+      <ActionButtons actions={actions} />
+    </ActionDialogs>
+  );
+}
+
+/** Shows the dialog for any `ActionButtons` inside it. A dialog stays open when its button disappears. */
+export function ActionDialogs({ actions, children }: { actions: Action[]; children: ComponentChildren }): JSX.Element {
+  const [shown, setShown] = useState<Action>();
+  const [notice, setNotice] = useState("");
   useEffect(() => {
     const timer = setTimeout(() => setNotice(""), NOTICE_MS);
     return () => clearTimeout(timer);
   }, [notice]);
   return (
-    <>
-      {actions.map((action) => <ActionButton key={action.id} action={action} onClick={() => setShown(action)} />)}
+    <ShowAction.Provider value={setShown}>
+      {children}
       <div class="notice" role="status">
         {notice && (
           <div>
@@ -62,11 +78,14 @@ export function ActionBar({ actions }: { actions: Action[] }): JSX.Element {
         )}
       </div>
       {shown && (
-        <Dialog title={`${shown.label}: ${shown.access.name}`} onClose={() => setShown(undefined)}>
+        <Dialog
+          title={shown.title ?? `${shown.label}: ${shown.access.name}`}
+          onClose={() => setShown(undefined)}
+        >
           {(close) => (
             <ActionForm
               shown={shown}
-              current={actions.find(({ label }) => label === shown.label)}
+              current={actions.find(({ id, label }) => id === shown.id && label === shown.label)}
               onReview={setShown}
               onCancel={close}
               onDone={() => {
@@ -77,13 +96,28 @@ export function ActionBar({ actions }: { actions: Action[] }): JSX.Element {
           )}
         </Dialog>
       )}
-    </>
+    </ShowAction.Provider>
   );
 }
 
-function ActionButton({ action, onClick }: { action: Action; onClick(): void }): JSX.Element | null {
+export function ActionButtons({ actions }: { actions: Action[] }): JSX.Element {
+  return <>{actions.map((action) => <ActionButton key={action.id} action={action} />)}</>;
+}
+
+function ActionButton({ action }: { action: Action }): JSX.Element | null {
+  const show = useContext(ShowAction);
   if (!useCanI(action.access)) return null;
-  return <button type="button" class={action.style} aria-haspopup="dialog" onClick={onClick}>{action.label}</button>;
+  return (
+    <button
+      type="button"
+      class={action.style}
+      title={action.title}
+      aria-haspopup="dialog"
+      onClick={() => show(action)}
+    >
+      {action.label}
+    </button>
+  );
 }
 
 function AffectedObjects({ list }: { list: Preview["list"] }): JSX.Element | null {
@@ -107,19 +141,23 @@ interface ActionFormProps {
 }
 
 function ActionForm({ shown, current, onReview, onCancel, onDone }: ActionFormProps): JSX.Element {
-  const [form, setForm] = useState<Form>({}),
-    [isSending, setSending] = useState(false),
-    [error, setError] = useState("");
-  const preview = shown.preview(form), diff = useDiff(preview.diff);
+  const [form, setForm] = useState<Form>({});
+  const [isSending, setSending] = useState(false);
+  const [error, setError] = useState("");
+  const [reviewed, setReviewed] = useState<Action>();
+  const preview = shown.preview(form);
+  const diff = useDiff(preview.diff);
   const isOutdated = !isSending && (!current || JSON.stringify(current.basis) !== JSON.stringify(shown.basis));
   // A failed preview does not block the action, because a rollback may be needed exactly then.
-  const isBlocked = isSending || isOutdated || (preview.diff !== undefined && !diff.data && !diff.error);
+  const isBlocked = isSending || isOutdated || (preview.diff !== undefined && !diff.data && !diff.error) ||
+    (preview.review !== undefined && reviewed !== shown);
 
   async function submit(event: Event): Promise<void> {
     event.preventDefault();
     if (isBlocked) return;
     const { access: { resource, namespace, name, subresource, verb }, query, body } = current!;
-    const path = apiPath(resource, namespace, name, subresource) + (query ? `?${new URLSearchParams(query)}` : "");
+    const path = apiPath(resource, namespace, name, subresource) +
+      (query ? `?${new URLSearchParams(query(form))}` : "");
     setSending(true);
     try {
       await (await request(path, { method: METHODS[verb], body: body?.(form) })).text();
@@ -142,6 +180,7 @@ function ActionForm({ shown, current, onReview, onCancel, onDone }: ActionFormPr
         <AffectedObjects list={preview.list} />
         {preview.sideEffect && <p class="message">{preview.sideEffect.summary}</p>}
         <AffectedObjects list={preview.sideEffect?.list} />
+        {preview.review?.(() => setReviewed(shown))}
         {diff.error
           ? <Banner tone="warn">The changes cannot be shown: {diff.error.message}</Banner>
           : preview.diff && <Await value={diff}>{(data) => <DiffView diff={data} />}</Await>}
@@ -160,7 +199,8 @@ function ActionForm({ shown, current, onReview, onCancel, onDone }: ActionFormPr
           <input
             name="reason"
             aria-label="Reason"
-            placeholder="Reason (optional)"
+            placeholder={`Reason (${shown.hasReason === "required" ? "required" : "optional"})`}
+            required={shown.hasReason === "required"}
             maxLength={1024}
             autocomplete="off"
           />

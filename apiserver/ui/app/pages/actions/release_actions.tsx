@@ -7,10 +7,11 @@ import type { DiffRequest } from "../common/diff.tsx";
 import { formatObject } from "../common/format.ts";
 import { activePin, describeRender } from "../common/renders.ts";
 import type { Action, Form } from "./action_bar.tsx";
+import { ExpirySelect, readExpiry } from "./expiry.tsx";
+import { withFreezeOverride } from "./freeze_override.tsx";
 import { SourceRevision } from "./source_revision.tsx";
 import { suspendAction } from "./suspend_action.ts";
 
-const PIN_HOURS = { "Never": "", "In 1 hour": "1", "In 8 hours": "8", "In 1 day": "24", "In 7 days": "168" };
 const PAUSED = "The Release is paused. Nothing is applied until you unpause it.";
 
 /** Returns the actions that apply to the Release's state. `entries` is undefined if the inventory is unavailable. */
@@ -29,7 +30,8 @@ export function releaseActions(release: Release, entries: InventoryEntry[] | und
     target && rollBack(release, target),
     active && release.spec.desiredState === "Running" && restart(release, active, entries),
   ].filter((action) => !!action)
-    .map((action) => active && reapplies(release, action) ? withDrift(action, entries) : action);
+    .map((action) => active && reapplies(release, action) ? withDrift(action, entries) : action)
+    .map((action) => withFreezeOverride(action, release));
 }
 
 /** Every subresource requests a sync. Unpause continues whatever the pause has blocked. */
@@ -198,19 +200,14 @@ function pin(release: Release, active: RenderRow): Action {
               ))}
             </select>
           </label>
-          <label>
-            Expires
-            <select name="hours">
-              {Object.entries(PIN_HOURS).map(([text, hours]) => <option key={text} value={hours}>{text}</option>)}
-            </select>
-          </label>
+          <ExpirySelect />
         </div>
       ),
     }),
     body: (form) => ({
       renderRef: selected(form).renderRef,
       reason: form.reason,
-      expiresAt: form.hours && new Date(Date.now() + Number(form.hours) * 3_600_000).toISOString(),
+      expiresAt: readExpiry(form),
     }),
   };
 }
@@ -236,7 +233,7 @@ function unpin(release: Release, active: RenderRow): Action {
           ),
           diff: diffTo(release, renderRef),
         },
-    query: { renderRef },
+    query: () => ({ renderRef }),
   };
 }
 

@@ -37,7 +37,7 @@ export function findCondition(object: WithConditions, type: string): Condition |
 export function toneOf(condition: Condition | undefined): Tone {
   if (!condition) return "unknown";
   if (WARNINGS.includes(condition.type)) return "warn";
-  return condition.reason === "Soaking" ? "progress" : conditionTone(condition.type, condition);
+  return conditionTone(condition.type, condition);
 }
 
 export function ConditionBadge({ condition }: { condition: Condition | undefined }): JSX.Element {

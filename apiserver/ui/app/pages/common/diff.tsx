@@ -43,17 +43,22 @@ export function useDiff(diff: DiffRequest | undefined): Loaded<Diff> {
     if (!path) return;
     const abort = new AbortController();
     request(path, { signal: abort.signal }).then((response) => response.text()).then((text) => {
-      const lines = text.split("\n");
-      const objects = parsePatch(lines.filter((line) => !line.startsWith("#")).join("\n"))
-        .filter((patch) => patch.oldFileName);
-      // A comment before the first object announces hidden values. The remarks follow the last one.
-      const valuesHidden = objects.length > 0 && text.startsWith("#");
-      const remarks = lines.slice(valuesHidden ? 1 : 0).flatMap((line) => line.startsWith("#") ? line.slice(2) : []);
-      setState({ path, data: { objects, valuesHidden, remarks } });
+      setState({ path, data: parseDiff(text) });
     }).catch((error) => abort.signal.aborted || setState({ path, error: toApiError(error) }));
     return () => abort.abort();
   }, [path]);
   return state.path === path ? state : {};
+}
+
+/** Parses the text format of `releases/NAME/diff`. */
+export function parseDiff(text: string): Diff {
+  const lines = text.split("\n");
+  const objects = parsePatch(lines.filter((line) => !line.startsWith("#")).join("\n"))
+    .filter((patch) => patch.oldFileName);
+  // A comment before the first object announces hidden values. The remarks follow the last one.
+  const valuesHidden = objects.length > 0 && text.startsWith("#");
+  const remarks = lines.slice(valuesHidden ? 1 : 0).flatMap((line) => line.startsWith("#") ? line.slice(2) : []);
+  return { objects, valuesHidden, remarks };
 }
 
 function changeOf({ oldFileName, newFileName }: StructuredPatch): "Added" | "Removed" | "Changed" {

@@ -10,7 +10,11 @@ type Request = Pick<NonNullable<Release["spec"]["pin"]>, "by" | "at" | "reason" 
 
 export function Overrides({ release }: { release: Release }): JSX.Element | null {
   useNow();
-  const pin = activePin(release), mutations = release.spec.mutations?.filter(isActive) ?? [];
+  const pin = activePin(release);
+  // An applied mutation outlasts its expiry while the Cluster is frozen.
+  const mutations = (release.spec.mutations ?? []).filter((mutation) =>
+    isActive(mutation) || release.status?.mutations?.some(({ name }) => name === mutation.name)
+  );
   if (!pin && mutations.length === 0) return null;
   const pinned = release.status?.renders?.findLast((row) =>
     row.renderRef === pin?.renderRef || row.revision === pin?.revision
@@ -27,7 +31,8 @@ export function Overrides({ release }: { release: Release }): JSX.Element | null
           />
         )}
         {mutations.map((mutation) => {
-          const { name, target } = mutation, result = release.status?.mutations?.find((m) => m.name === name);
+          const { name, target } = mutation;
+          const result = release.status?.mutations?.find((m) => m.name === name);
           const effect = result
             ? result.message ?? `Patches ${formatCount(result.objects, "object")}`
             : "Not applied yet";

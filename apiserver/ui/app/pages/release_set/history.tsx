@@ -1,0 +1,52 @@
+/** Lists what each step of a ReleaseSet has deployed, newest first. @module */
+import type { JSX } from "preact";
+import type { ReleaseSet, SetHistoryEntry } from "../../../../../shared/api/mod.ts";
+import { Badge, type Tone } from "../../components/badge.tsx";
+import { Empty } from "../../components/states.tsx";
+import { type Column, Table } from "../../components/table.tsx";
+import { ActionButtons } from "../actions/action_bar.tsx";
+import { Time } from "../common/time.tsx";
+import { Revision } from "./revision.tsx";
+import { selectActions, type SetAction } from "./set_action.ts";
+import { formatStepName } from "./steps.ts";
+
+const TONES: Record<SetHistoryEntry["result"], Tone> = {
+  Progressing: "progress",
+  Passed: "ok",
+  Deployed: "ok",
+  Skipped: "warn",
+  Failed: "bad",
+  Superseded: "paused",
+};
+
+export function History({ set, actions }: { set: ReleaseSet; actions: SetAction[] }): JSX.Element {
+  const rows = set.status?.history?.toReversed() ?? [];
+  if (rows.length === 0) return <Empty title="No history">An entry appears when a step starts a revision.</Empty>;
+  const columns: Column<SetHistoryEntry>[] = [
+    { title: "Step", cell: (entry) => <bdi>{formatStepName(set, entry)}</bdi> },
+    { title: "Revision", width: "30%", cell: ({ revision }) => <Revision set={set} id={revision} /> },
+    { title: "Result", cell: ({ result }) => <Badge tone={TONES[result]}>{result}</Badge> },
+    { title: "Started", cell: ({ startedAt }) => <Time at={startedAt} /> },
+    { title: "Trigger", cell: ({ trigger }) => trigger },
+    { title: "By", cell: ({ by }) => <bdi>{by}</bdi> },
+    {
+      title: "Message",
+      width: "24%",
+      cell: ({ reason, message }) => <div class="message">{[reason, message].filter(Boolean).join("\n")}</div>,
+    },
+    {
+      title: "Actions",
+      cell: ({ step, revision }) => <ActionButtons actions={selectActions(actions, `history/${step}/${revision}`)} />,
+    },
+  ];
+  return (
+    <div class="set-history">
+      <Table
+        label="History"
+        columns={columns}
+        rows={rows}
+        rowKey={({ step, revision, trigger, startedAt }) => `${step} ${revision} ${trigger} ${startedAt}`}
+      />
+    </div>
+  );
+}

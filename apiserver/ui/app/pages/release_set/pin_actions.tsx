@@ -1,0 +1,182 @@
+/** The actions that hold steps at a revision or release them: roll back, pin and unpin. @module */
+import type { ComponentChildren, JSX } from "preact";
+import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
+import {
+  describeRevision,
+  describeStep,
+  findRollbackTarget,
+  findUnpinDowngrade,
+  getRevision,
+  isNewerRevision,
+  listActivePins,
+  listShownSteps,
+  listSteps,
+} from "../../../../../shared/api/state/mod.ts";
+import type { Action, Form } from "../actions/action_bar.tsx";
+import { ExpirySelect, readExpiry } from "../actions/expiry.tsx";
+import { Fields } from "../common/layout.tsx";
+import { Revision } from "./revision.tsx";
+import { getAccess, type SetAction } from "./set_action.ts";
+import { formatNames } from "./steps.ts";
+
+const PAUSED = "The ReleaseSet is paused. No cluster changes until you unpause it.";
+
+export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
+  const pins = listActivePins(set.spec, now);
+  // With `commits: Follow`, a revision contains no commit, so a rollback would undo none.
+  const canRollBack = set.spec.strategy.commits !== "Follow";
+  function rollBackOnce(step: number | undefined): SetAction[] {
+    const target = canRollBack ? findRollbackTarget(set, step, now) : undefined;
+    if (!target?.renderRef) return [];
+    const action = rollBack(set, step, target.revision);
+    return step === undefined
+      ? [{ ...action, id: "rollback", location: "header", label: "Roll back all" }]
+      : [{ ...action, id: `rollback/${step}`, location: `step/${step}`, label: "Roll back" }];
+  }
+  return [
+    ...rollBackOnce(undefined),
+    ...pins.length > 0 ? [unpin(set, undefined, pins.map(({ step }) => step))] : [],
+    ...listShownSteps(set).flatMap((status) => [
+      ...rollBackOnce(status.step),
+      ...pins.some(({ step }) => step === status.step) ? [unpin(set, status.step, [status.step])] : pin(set, status),
+      ...canRollBack ? listHistoryActions(set, status) : [],
+    ]),
+  ];
+}
+
+/** Offers a return to each older revision that the step has run successfully. */
+function listHistoryActions(set: ReleaseSet, { step, revision: current }: StepStatus): SetAction[] {
+  const good = (set.status?.history ?? []).filter((entry) =>
+    entry.step === step && ["Passed", "Deployed"].includes(entry.result) &&
+    getRevision(set, entry.revision)?.renderRef && isNewerRevision(set, current, entry.revision)
+  );
+  return [...new Set(good.map(({ revision }) => revision))].map((revision) => ({
+    ...rollBack(set, step, revision),
+    id: `rollback/${step}/${revision}`,
+    location: `history/${step}/${revision}`,
+    label: "Roll back",
+  }));
+}
+
+function rollBack(set: ReleaseSet, step: number | undefined, revision: string): Omit<Action, "id" | "label"> {
+  return {
+    ...requestPin(set, step, () => revision),
+    title: `Roll back ${step === undefined ? "all steps" : describeStep(set, step)}`,
+  };
+}
+
+function pin(set: ReleaseSet, { step, revision: current }: StepStatus): SetAction[] {
+  const retained = (set.status?.revisions ?? []).filter(({ renderRef }) => renderRef).map(({ revision }) => revision);
+  const initial = retained.find((id) => id === current) ?? retained[0];
+  if (initial === undefined) return [];
+  const select = (
+    <label>
+      Revision
+      <select name="revision">
+        {[initial, ...retained.filter((id) => id !== initial)].map((id) => (
+          <option key={id} value={id}>{id === current ? "Current: " : ""}{describeRevision(set, id)}</option>
+        ))}
+      </select>
+    </label>
+  );
+  return [{
+    ...requestPin(set, step, (form) => form.revision ?? initial, select),
+    id: `pin/${step}`,
+    location: `step/${step}`,
+    label: "Pin",
+    title: `Pin ${describeStep(set, step)}`,
+  }];
+}
+
+/** @param step by default all steps */
+function requestPin(
+  set: ReleaseSet,
+  step: number | undefined,
+  getTarget: (form: Form) => string,
+  select?: ComponentChildren,
+): Omit<Action, "id" | "label"> {
+  const steps = listShownSteps(set).filter((status) => step === undefined || status.step === step);
+  return {
+    access: getAccess(set, "update", "pin"),
+    basis: [getTarget({}), steps.map(({ revision }) => revision), set.status?.stepLayout],
+    hasReason: true,
+    preview: (form) => ({
+      summary: "The clusters get this revision immediately, without approval, checks or windows. " +
+        "They get no other revision until the pin is removed or expires.",
+      warning: warnAboutPin(set, steps, getTarget(form)),
+      inputs: (
+        <>
+          <div class="form-row">
+            {select}
+            <ExpirySelect />
+          </div>
+          <label class="check">
+            <input type="checkbox" name="overrideFreeze" /> Also update frozen Clusters (needs a reason)
+          </label>
+          {steps.map((status) => <Change key={status.step} set={set} status={status} to={getTarget(form)} />)}
+        </>
+      ),
+    }),
+    body: (form) => ({
+      step,
+      revision: getTarget(form),
+      reason: form.reason,
+      expiresAt: readExpiry(form),
+      overrideFreeze: form.overrideFreeze ? true : undefined,
+    }),
+  };
+}
+
+function Change({ set, status, to }: { set: ReleaseSet; status: StepStatus; to: string }): JSX.Element {
+  const { step, revision, clusterNames = [], ownClusters } = status;
+  const isChange = revision !== to;
+  return (
+    <div class="revision-change">
+      <h3>{describeStep(set, step)}: {formatNames(clusterNames, ownClusters) || "no clusters"}</h3>
+      <Fields
+        values={{
+          From: isChange && revision && <Revision set={set} id={revision} />,
+          [isChange ? "To" : "Stays at"]: <Revision set={set} id={to} />,
+        }}
+      />
+    </div>
+  );
+}
+
+function warnAboutPin(set: ReleaseSet, steps: readonly StepStatus[], id: string): string {
+  const passedSteps = getRevision(set, id)?.passedSteps ?? 0;
+  const isUntested = steps.some(({ step, revision }) => passedSteps < step - 1 && revision !== id);
+  return [
+    isUntested && "This revision has not passed the earlier steps.",
+    set.spec.strategy.commits === "Follow" && "With commits: Follow, new commits are still deployed.",
+    set.spec.suspend && PAUSED,
+  ].filter(Boolean).join("\n");
+}
+
+/** @param pinned the steps whose pins the request removes */
+function unpin(set: ReleaseSet, step: number | undefined, pinned: number[]): SetAction {
+  const downgrades = pinned.flatMap((step) => {
+    const older = findUnpinDowngrade(set, step);
+    if (!older) return [];
+    const hotfix = describeRevision(set, listSteps(set)[step - 1]!.revision!);
+    return `${describeStep(set, step)} goes back to the older revision ${describeRevision(set, older)}, ` +
+      `because ${hotfix} has not passed the earlier steps.`;
+  });
+  return {
+    id: `pin/${step ?? "all"}`,
+    location: step === undefined ? "header" : `step/${step}`,
+    label: step === undefined ? "Unpin all" : "Unpin",
+    title: `Unpin ${step === undefined ? "all steps" : describeStep(set, step)}`,
+    access: getAccess(set, "delete", "pin"),
+    basis: [set.spec.pins, downgrades],
+    hasReason: true,
+    preview: () => ({
+      summary: "Newer revisions are promoted again, through their approvals and checks. " +
+        "That includes a revision that you rolled back, unless a newer one replaces it.",
+      warning: [...downgrades.map((text) => `Downgrade: ${text}`), set.spec.suspend && PAUSED].filter(Boolean).join(
+        "\n",
+      ),
+    }),
+    query: ({ reason }) => ({ ...step && { step: `${step}` }, ...reason && { reason } }),
+  };
+}

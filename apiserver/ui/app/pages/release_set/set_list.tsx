@@ -1,0 +1,44 @@
+/** The list of ReleaseSets. @module */
+import type { JSX } from "preact";
+import type { ReleaseSet } from "../../../../../shared/api/mod.ts";
+import { useList } from "../../api/hooks.ts";
+import { RELEASE_SETS } from "../../api/resources.ts";
+import { PageHeader } from "../../components/page_header.tsx";
+import type { Column } from "../../components/table.tsx";
+import { useNamespace } from "../../namespace.ts";
+import { ConditionBadge, findCondition } from "../common/conditions.tsx";
+import { ObjectList } from "../common/object_list.tsx";
+import { ClusterBar } from "./cluster_bar.tsx";
+import { StaleBanner } from "./stale_banner.tsx";
+
+const ROLLOUT = "RolloutSucceeded";
+
+const COLUMNS: Column<ReleaseSet>[] = [
+  { title: "Rollout", width: "12rem", cell: (set) => <ConditionBadge condition={findCondition(set, ROLLOUT)} /> },
+  {
+    title: "Clusters",
+    width: "16rem",
+    cell: ({ status }) =>
+      status?.clusters && (
+        <div class="inline-progress">
+          <ClusterBar status={status} />
+          {status.clusters.succeeded} of {status.clusters.total} succeeded
+        </div>
+      ),
+  },
+  { title: "Status", cell: (set) => <span class="muted">{findCondition(set, ROLLOUT)?.message}</span> },
+];
+
+export function ReleaseSetsPage(): JSX.Element {
+  const namespace = useNamespace();
+  const sets = useList<ReleaseSet>(RELEASE_SETS, { namespace });
+  return (
+    <>
+      <PageHeader title="ReleaseSets" subtitle="Rollouts across many clusters" />
+      <StaleBanner namespace={namespace} />
+      <ObjectList label="ReleaseSets" value={sets} resourceOf={() => RELEASE_SETS} columns={COLUMNS}>
+        A ReleaseSet rolls out one application to many clusters in steps.
+      </ObjectList>
+    </>
+  );
+}

@@ -1,0 +1,180 @@
+/** Shows one step of a ReleaseSet: its revision, what it waits for, and its actions. @module */
+import type { JSX } from "preact";
+import type { Cluster, ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
+import {
+  describeRevision,
+  describeStep,
+  findUnpinDowngrade,
+  formatStepState,
+  getFinalStep,
+  listActivePins,
+  readFreeze,
+  type StepPin,
+} from "../../../../../shared/api/state/mod.ts";
+import { Badge, conditionTone, type Tone } from "../../components/badge.tsx";
+import { ActionButtons } from "../actions/action_bar.tsx";
+import { Bar, Fields } from "../common/layout.tsx";
+import { formatDuration, Time, useNow } from "../common/time.tsx";
+import { Checks } from "./checks.tsx";
+import { Revision } from "./revision.tsx";
+import { selectActions, type SetAction } from "./set_action.ts";
+import { describeSelection, formatNames, formatStepName } from "./steps.ts";
+
+interface StepProps {
+  set: ReleaseSet;
+  step: StepStatus;
+}
+
+export function getStepTone({ state, reason }: StepStatus): Tone {
+  const status = state === "Done" ? "True" : state === "Failed" || state === "RolledBack" ? "False" : "Unknown";
+  return conditionTone("RolloutSucceeded", { status, reason: reason ?? state });
+}
+
+/** `clusters` needs to contain only the Clusters that have a freeze. */
+export function StepCard(
+  { set, step, actions, clusters }: StepProps & { actions: SetAction[]; clusters: Cluster[] },
+): JSX.Element {
+  const spec = set.spec.strategy.steps?.[step.step - 1];
+  const tone = getStepTone(step);
+  const pin = listActivePins(set.spec, Date.now()).find((pin) => pin.step === step.step);
+  const { state, revision, nextRevision, failedRevision, clusterNames = [], ownClusters = step.clusters } = step;
+  const isActive = state !== "Done" && state !== "Pending";
+  const message = describeState(set, step);
+  const selection = step.step === getFinalStep(set) ? "" : describeSelection(set, step.step);
+  return (
+    <div
+      class={`step-card tone-${tone} ${isActive ? "active" : ""}`}
+      role="group"
+      aria-label={describeStep(set, step.step)}
+    >
+      <div class="step-title">
+        <h2>
+          <span class="step-number">{step.step}</span> <bdi>{formatStepName(set, step)}</bdi>
+        </h2>
+        <Badge tone={tone}>{formatStepState(step)}</Badge>
+      </div>
+      {revision ? <Revision set={set} id={revision} /> : <p class="muted">No revision yet</p>}
+      {nextRevision && (
+        <div class={`step-note tone-${tone}`}>
+          <h3>Next</h3>
+          <Revision set={set} id={nextRevision} />
+        </div>
+      )}
+      {state === "RolledBack" && failedRevision && (
+        <div class="step-note tone-bad">
+          <h3>Failed</h3>
+          <Revision set={set} id={failedRevision} />
+        </div>
+      )}
+      {pin && <PinNote set={set} pin={pin} />}
+      <FreezeNote clusters={clusters.filter(({ metadata }) => clusterNames.includes(metadata.name))} />
+      {message && <p class="message step-message">{message}</p>}
+      {state === "Progressing" && (
+        <Progress tone={tone} done={step.updated} total={step.clusters}>
+          {`${Math.min(step.updated, step.clusters)} of ${step.clusters} updated`}
+        </Progress>
+      )}
+      <SoakProgress set={set} step={step} />
+      <Checks set={set} step={step} actions={actions} />
+      <Fields
+        values={{
+          Clusters: ownClusters > 0 ? formatNames(clusterNames, ownClusters) : "None of its own",
+          Selects: (spec?.clusters?.selector || ownClusters === 0) && selection,
+          "Up to": spec?.upTo !== "100%" && spec?.upTo,
+          Soak: state !== "Soaking" && spec?.soak,
+          Approval: step.approvedBy
+            ? (
+              <>
+                By <bdi>{step.approvedBy}</bdi> <Time at={step.approvedAt} />
+              </>
+            )
+            : spec?.approval === "Required" && "Required",
+          Finished: step.finishedAt && <Time at={step.finishedAt} />,
+        }}
+      />
+      <div class="toolbar step-actions">
+        <ActionButtons actions={selectActions(actions, `step/${step.step}`)} />
+      </div>
+    </div>
+  );
+}
+
+/** Returns the step's message, unless the other parts of the card already contain it. */
+function describeState({ status }: ReleaseSet, { step, state, message }: StepStatus): string | undefined {
+  if (state === "WaitingForApproval" || state === "Soaking") return undefined;
+  if (state === "Pending") return "Waiting for the earlier steps";
+  const isDeployed = status?.history?.findLast((entry) => entry.step === step)?.result === "Deployed";
+  return state === "Pinned" && isDeployed ? undefined : message;
+}
+
+function Progress(
+  { tone, done, total, children }: { tone: Tone; done: number; total: number; children: string },
+): JSX.Element {
+  return (
+    <div class="step-progress small">
+      {children}
+      <Bar total={Math.max(done, total)} parts={[[tone, done]]} />
+    </div>
+  );
+}
+
+function SoakProgress({ set, step: { step, soak, soakEndsAt } }: StepProps): JSX.Element | null {
+  const now = useNow();
+  if (!soak || !soakEndsAt) return null;
+  const end = Date.parse(soakEndsAt);
+  const start = Date.parse(soak.startedAt);
+  return (
+    <Progress tone="progress" done={now - start} total={end - start}>
+      {`Soak: ${formatDuration(end - now)} left of ${set.spec.strategy.steps?.[step - 1]?.soak}`}
+    </Progress>
+  );
+}
+
+function PinNote({ set, pin }: { set: ReleaseSet; pin: StepPin }): JSX.Element {
+  const older = pin.expiresAt && findUnpinDowngrade(set, pin.step);
+  return (
+    <div class="step-note tone-paused">
+      <h3>
+        Pinned{pin.by && (
+          <>
+            by <bdi>{pin.by}</bdi>
+          </>
+        )} <Time at={pin.at} />
+      </h3>
+      {pin.reason && <p class="message">{pin.reason}</p>}
+      <p class="small">
+        {pin.expiresAt
+          ? (
+            <>
+              Expires <Time at={pin.expiresAt} />
+            </>
+          )
+          : "Does not expire"}
+        {older && `, and the step then goes back to ${describeRevision(set, older)}`}
+        {pin.overrideFreeze && ". Overrides any freeze"}
+      </p>
+    </div>
+  );
+}
+
+function FreezeNote({ clusters }: { clusters: Cluster[] }): JSX.Element {
+  const now = useNow();
+  const frozen = clusters.filter((cluster) => readFreeze(cluster, now));
+  const groups = Map.groupBy(frozen, ({ spec: { freeze } }) => `${freeze!.expiresAt} ${freeze!.reason}`);
+  return (
+    <>
+      {[...groups].map(([key, group]) => {
+        const { reason, expiresAt } = group[0]!.spec.freeze!;
+        return (
+          <div key={key} class="step-note tone-paused">
+            <h3>Frozen: {formatNames(group.map(({ metadata }) => metadata.name))}</h3>
+            <p class="message">{reason}</p>
+            <p class="small">
+              Ends <Time at={expiresAt} />
+            </p>
+          </div>
+        );
+      })}
+    </>
+  );
+}

@@ -1,0 +1,25 @@
+/** Names the steps of a ReleaseSet and their clusters. @module */
+import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
+import { FINAL_STEP_NAME, getFinalStep } from "../../../../../shared/api/state/mod.ts";
+
+export function formatStepName(set: ReleaseSet, { step, name }: Pick<StepStatus, "step" | "name">): string {
+  return name ?? (step === getFinalStep(set) ? FINAL_STEP_NAME : `step ${step}`);
+}
+
+/** Joins the first names of a list, and counts the others. */
+export function formatNames(names: readonly string[], total: number = names.length): string {
+  const shown = names.slice(0, 10);
+  return shown.join(", ") + (total > shown.length ? ` and ${total - shown.length} more` : "");
+}
+
+/** Describes the clusters that a step selects from. */
+export function describeSelection({ spec }: ReleaseSet, step: number): string {
+  const { names = [], selector } = spec.strategy.steps?.[step - 1]?.clusters ?? {};
+  const labels = [
+    ...Object.entries(selector?.matchLabels ?? {}).map((label) => label.join("=")),
+    ...(selector?.matchExpressions ?? []).map(({ key, operator, values }) =>
+      `${key} ${operator} ${values ?? ""}`.trim()
+    ),
+  ].join(", ");
+  return (selector && !labels ? "" : [labels, ...names].filter(Boolean).join(", ")) || "all clusters";
+}
