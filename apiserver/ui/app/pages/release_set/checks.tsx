@@ -29,16 +29,20 @@ export function Checks(
         const other = result && result.revision !== step.revision ? result.revision : undefined;
         return (
           <li key={name}>
-            <details open={result && !["Passed", "Waived"].includes(result.state)}>
+            <details open={["Failed", "NoData", "Error"].includes(result?.state ?? "")}>
               <summary>
                 <strong>{name}</strong>{" "}
                 <Badge tone={result ? TONES[result.state] : "unknown"}>{result?.state ?? "Not run"}</Badge>
-                {other && <span class="muted">{" "}for {summarizeRevision(set, other).version || other}</span>}
+                {other && <span class="muted">{` for ${summarizeRevision(set, other).version || other}`}</span>}
+                {result?.worstValue && (
+                  <span class="worst">
+                    Worst value <strong>{result.worstValue}</strong>
+                  </span>
+                )}
               </summary>
               {result?.message && <p class="message">{result.message}</p>}
               <Fields
                 values={{
-                  "Worst value": result?.worstValue && <strong>{result.worstValue}</strong>,
                   "Passes if": <code>{pass}</code>,
                   Cluster: result?.cluster,
                   Runs: when === "Before" && "Before the step",
