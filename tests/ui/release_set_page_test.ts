@@ -16,16 +16,20 @@ import { DEPLOYMENTS, NS, startSystem, type System } from "../support/system/sys
 import { checkAccessibility, type Page, startBrowser } from "../support/ui/browser.ts";
 import { adminKubeconfig, confirm, openSection, openTab, preview, see } from "../support/ui/pages.ts";
 
-/** Waits until the Deployment has this image on each of the clusters. */
+async function hasImage(system: System, cluster: string, image: string): Promise<boolean> {
+  const client = await system.cluster(cluster).client();
+  const live = await client.get(DEPLOYMENTS, { namespace: "apps", name: "web" }).finally(() => client.close());
+  return JSON.stringify(live).includes(`"image":"${image}"`);
+}
+
+/** Waits until the Deployment has these images, by cluster. */
 async function untilImages(system: System, images: Record<string, string>): Promise<void> {
   for (const [cluster, image] of Object.entries(images)) {
-    const client = await system.cluster(cluster).client();
-    await eventually(async () => {
-      assert.ok(
-        JSON.stringify(await client.get(DEPLOYMENTS, { namespace: "apps", name: "web" })).includes(`"${image}"`),
-      );
-      return true;
-    }, { timeout: 60_000, every: 100, on: `${image} on ${cluster}` }).finally(() => client.close());
+    await eventually(() => hasImage(system, cluster, image), {
+      timeout: 60_000,
+      every: 100,
+      on: `${image} on ${cluster}`,
+    });
   }
 }
 
@@ -71,7 +75,7 @@ Deno.test("the ReleaseSet, Cluster and source pages show their state, and steps 
   await checkAccessibility(page, "releasesets");
   await page.getByRole("link", { name: "shop" }).click();
   await preview(page, "Approve", "Starts step 2 (staging), which has 1 cluster: c2");
-  await see(page, "Installs 1 Release, for which there is no diff: shop-c2");
+  await see(page, "Installs 2 Releases, for which there is no diff: shop-c2, shop-c3");
   await checkAccessibility(page, "action-approve");
   await confirm(page, "Approve");
   await see(page, /(1h|59m.*) left of 1h/);
@@ -173,8 +177,8 @@ Deno.test("U10: the pipeline approves the reviewed revision, and rolls back, pin
   assert.equal(await page.getByRole("list", { name: "Pipeline" }).getByRole("heading", { level: 2 }).count(), 3);
 
   // A diff that cannot be loaded is not an empty diff.
-  await commit("shop:2", "Add a <b>cart</b>");
-  await production.getByText("Add a <b>cart</b>").waitFor();
+  await commit("shop:2", "Add a shopping cart");
+  await production.getByText("Add a shopping cart").waitFor();
   await checkAccessibility(page, "pipeline-waiting");
   await page.route("**/diff?*", (route) => route.fulfill({ status: 403, json: { message: "Diffs are forbidden" } }));
   await open(production, "Approve");
@@ -187,8 +191,8 @@ Deno.test("U10: the pipeline approves the reviewed revision, and rolls back, pin
   await dialog.getByText("2 Releases: c2, c3").waitFor();
   await dialog.getByText("shop:1 → shop:2").waitFor();
   await checkAccessibility(page, "pipeline-review");
-  await commit("shop:3", "Accept vouchers");
-  await dialog.getByText(/Accept vouchers.* has arrived since you opened this review/).waitFor();
+  await commit("shop:3", "Accept <b>vouchers</b>");
+  await dialog.getByText(/Accept <b>vouchers<\/b>.* has arrived since you opened this review/).waitFor();
   assert.doesNotMatch(await dialog.innerText(), /shop:3/);
   await confirm(page, "Approve");
   await untilImages(system, { c1: "shop:3", c2: "shop:2", c3: "shop:2" });
@@ -205,7 +209,11 @@ Deno.test("U10: the pipeline approves the reviewed revision, and rolls back, pin
   await perform(page, production, "Unpin", "The cause is known");
   await untilState(production, "WaitingForApproval");
 
-  prometheus.values = () => ({ a: 0.31 });
+  prometheus.respond = async () => {
+    const errors = await hasImage(system, "c1", "shop:4") ? 0.31 : 0;
+    prometheus.values = () => ({ a: errors });
+    return undefined;
+  };
   await commit("shop:4", "Cache the prices");
   await untilState(staging, "RolledBack");
   await staging.getByText("0.31", { exact: true }).waitFor();
@@ -237,7 +245,7 @@ Deno.test("U10: the pipeline approves the reviewed revision, and rolls back, pin
   await confirm(page, "Unpin");
   await untilImages(system, { c2: "shop:1", c3: "shop:1" });
 
-  prometheus.values = () => ({});
+  prometheus.respond = () => new Response(null, { status: 503 });
   await preview(page, "Sync", /step 1 \(staging\) deploys .*Cache the prices.* again/);
   await confirm(page, "Sync");
   await untilState(staging, "WaitingForChecks");

@@ -1,5 +1,6 @@
 /** The actions that let a revision past a gate: approve a step, skip it, or waive a check. @module */
 import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
+import { listApprovedSteps } from "../../../../../shared/api/preview/mod.ts";
 import {
   canReachStep,
   describeRevision,
@@ -7,13 +8,14 @@ import {
   findApproval,
   findSkip,
   isNewerRevision,
+  listShownSteps,
   listSteps,
   selectApproval,
 } from "../../../../../shared/api/state/mod.ts";
 import { formatCount } from "../common/format.ts";
 import { Review } from "./review.tsx";
 import { getAccess, type SetAction } from "./set_action.ts";
-import { formatNames } from "./steps.ts";
+import { formatNames, formatStepName } from "./steps.ts";
 
 export function listGateActions(set: ReleaseSet, now: number): SetAction[] {
   return listSteps(set).flatMap((status) => [
@@ -35,7 +37,10 @@ function listApprovable(set: ReleaseSet, { step, state, revision: current, nextR
 
 function approve(set: ReleaseSet, status: StepStatus, revision: string): SetAction {
   const { step, ownClusters = 0, clusterNames = [] } = status;
-  const basis = [status.revision, ownClusters, clusterNames, set.status?.stepLayout];
+  const covered = listApprovedSteps(set, step);
+  const later = listShownSteps(set).filter((other) => other.step > step && covered.includes(other.step))
+    .map((other) => formatStepName(set, other));
+  const basis = [status.revision, ownClusters, clusterNames, later, set.status?.stepLayout];
   return {
     id: `approve/${step}/${revision}`,
     location: revision === status.nextRevision ? `step/${step}` : "none",
@@ -48,7 +53,8 @@ function approve(set: ReleaseSet, status: StepStatus, revision: string): SetActi
     preview: () => ({
       summary: `Starts ${describeStep(set, step)}, which has ${formatCount(ownClusters, "cluster")}` +
         `${ownClusters > 0 ? `: ${formatNames(clusterNames, ownClusters)}` : ""}. ` +
-        `The approval applies only to revision ${revision}.`,
+        (later.length > 0 ? `These steps follow without another approval: ${later.join(", ")}. ` : "") +
+        "The approval applies only to this revision:",
       review: (onLoaded) => <Review key={JSON.stringify(basis)} step={step} revision={revision} onLoaded={onLoaded} />,
     }),
     body: ({ reason }) => ({ step, revision, reason }),

@@ -28,10 +28,10 @@ export function History({ set, actions }: { set: ReleaseSet; actions: SetAction[
     { title: "Result", cell: ({ result }) => <Badge tone={TONES[result]}>{result}</Badge> },
     { title: "Started", cell: ({ startedAt }) => <Time at={startedAt} /> },
     { title: "Trigger", cell: ({ trigger }) => trigger },
-    { title: "By", cell: ({ by }) => <bdi>{by}</bdi> },
+    { title: "By", width: "9rem", cell: ({ by }) => <bdi>{by}</bdi> },
     {
       title: "Message",
-      width: "24%",
+      width: "18%",
       cell: ({ reason, message }) => <div class="message">{[reason, message].filter(Boolean).join("\n")}</div>,
     },
     {

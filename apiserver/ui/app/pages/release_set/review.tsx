@@ -70,7 +70,11 @@ function Changes({ diff: { commits, groups, installed, removed } }: { diff: Revi
           <ul>
             {commits.map(({ source, revision, subject, author }) => (
               <li key={`${source} ${revision}`}>
-                <code>{formatRevision(revision)}</code> <bdi>{subject}</bdi> <bdi class="muted">{author}</bdi>
+                <code>{formatRevision(revision)}</code> <bdi>{subject}</bdi> {author && (
+                  <span class="muted">
+                    by <bdi>{author}</bdi>
+                  </span>
+                )}
               </li>
             ))}
           </ul>
@@ -92,7 +96,7 @@ function Group({ group, isOpen }: { group: DiffGroup; isOpen: boolean }): JSX.El
       <div class="stack">
         <Values
           title="Images"
-          rows={images.map((image) => ({ ...image, name: `${image.object}, ${image.container}` }))}
+          rows={images.map((image) => ({ ...image, name: `${image.object}, container ${image.container}` }))}
         />
         <Values title="Release settings" rows={settings.map((setting) => ({ ...setting, name: setting.path }))} />
         <DiffView diff={parseDiff(text)} />
