@@ -24,7 +24,7 @@ export function History({ set, actions }: { set: ReleaseSet; actions: SetAction[
   if (rows.length === 0) return <Empty title="No history">An entry appears when a step starts a revision.</Empty>;
   const columns: Column<SetHistoryEntry>[] = [
     { title: "Step", cell: (entry) => <bdi>{formatStepName(set, entry)}</bdi> },
-    { title: "Revision", width: "30%", cell: ({ revision }) => <Revision set={set} id={revision} /> },
+    { title: "Revision", width: "30%", cell: (entry) => <DeployedRevision set={set} entry={entry} /> },
     { title: "Result", cell: ({ result }) => <Badge tone={TONES[result]}>{result}</Badge> },
     { title: "Started", cell: ({ startedAt }) => <Time at={startedAt} /> },
     { title: "Trigger", cell: ({ trigger }) => trigger },
@@ -49,4 +49,11 @@ export function History({ set, actions }: { set: ReleaseSet; actions: SetAction[
       />
     </div>
   );
+}
+
+/** An entry has its own sources if a revert has since given the revision another commit. */
+function DeployedRevision({ set, entry }: { set: ReleaseSet; entry: SetHistoryEntry }): JSX.Element {
+  const { revision, sources, startedAt } = entry;
+  const status = sources && { revisions: [{ revision, sources, createdAt: startedAt, passedSteps: 0 }] };
+  return <Revision set={status ? { status } : set} id={revision} />;
 }

@@ -4,7 +4,7 @@ import type { ReleaseSet } from "../../../../../shared/api/mod.ts";
 import { summarizeRevision } from "../../../../../shared/api/state/mod.ts";
 
 /** The ID is shown too, because messages use it and because revisions can share a commit. */
-export function Revision({ set, id }: { set: ReleaseSet; id: string }): JSX.Element {
+export function Revision({ set, id }: { set: Pick<ReleaseSet, "status">; id: string }): JSX.Element {
   const { version, subject, author } = summarizeRevision(set, id);
   return (
     <div class="revision">

@@ -135,11 +135,7 @@ function PinNote({ set, pin }: { set: ReleaseSet; pin: StepPin }): JSX.Element {
   return (
     <div class="step-note tone-paused">
       <h3>
-        Pinned{pin.by && (
-          <>
-            by <bdi>{pin.by}</bdi>
-          </>
-        )} <Time at={pin.at} />
+        Pinned by <bdi>{pin.by ?? "an unknown user"}</bdi> <Time at={pin.at} />
       </h3>
       {pin.reason && <p class="message">{pin.reason}</p>}
       <p class="small">
