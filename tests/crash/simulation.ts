@@ -335,7 +335,8 @@ export class Simulation {
       metadata: { name: "apps", namespace: NS },
       spec: { url: "https://example.test/apps.git" },
     });
-    const { generation } = source.metadata, lastUpdateTime = "2026-01-01T00:00:00Z";
+    const { generation } = source.metadata;
+    const lastUpdateTime = "2026-01-01T00:00:00Z";
     const ready = { type: "Ready", status: "True", reason: "Fetched", message: revision };
     await this.client.update(GIT_REPOSITORIES, {
       ...source,
