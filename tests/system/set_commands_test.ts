@@ -209,7 +209,7 @@ test("under endless commits a wait ends with a newer revision that includes its 
   assert.ok(Number((await system.readVersions()).split(" ")[1]) > 3);
 
   await system.applySet({ steps });
-  await push("good");
+  const good = await push("good");
   await system.run("wait releaseset/web");
   const reverted = await push("bad");
   await push("good");
@@ -218,6 +218,7 @@ test("under endless commits a wait ends with a newer revision that includes its 
     await system.run(`wait releaseset/web --revision ${reverted}`, 1),
     /superseded by .* does not include it/,
   );
+  assert.ok((await system.run("history releaseset/web --step prod")).includes(good.slice(0, 7)));
 });
 
 test("a failed check ends the wait and the commit's status, and only a sync without a fix retries it", async () => {
@@ -241,7 +242,7 @@ test("a failed check ends the wait and the commit's status, and only a sync with
   assert.deepEqual(states.filter((state) => state !== "pending"), ["failure"]);
   assert.match(await system.run("status web"), /1 staging +RolledBack[^]*convoy sync releaseset\/web/);
 
-  assert.match(await system.run("approve web --step prod --dry-run"), /warning: the revision has failed in step 1/);
+  assert.match(await system.run("approve web --step prod", 1), /which has failed in step 1 \(staging\)/);
   await system.run("sync web-staging --wait", 1);
   await system.run("pin releaseset/web --revision 0123456789", 1);
   assert.equal(await countAttempts(), 1, "a fetch for another command retries nothing");

@@ -41,7 +41,7 @@ export async function formatSetHistory(
     const entries = rows.map(({ set, entry }) => ({
       ...!isSingle && { namespace: set.metadata.namespace, releaseSet: set.metadata.name },
       ...entry,
-      sources: getRevision(set, entry.revision)?.sources ?? [],
+      sources: entry.sources ?? getRevision(set, entry.revision)?.sources ?? [],
       change: getRevision(set, entry.revision)?.change,
     }));
     return serialize(entries, format);
@@ -54,9 +54,9 @@ export async function formatSetHistory(
 }
 
 function formatCells(set: ReleaseSet, entry: SetHistoryEntry): string[] {
-  const { version, author, subject } = summarizeRevision(set, entry.revision);
+  const { version, author, subject } = summarizeRevision(set, entry.revision, entry.sources);
   // Without an approval, the rollout is attributed to the user who changed the set.
-  const change = entry.trigger === "Promotion" ? getRevision(set, entry.revision)?.change : undefined;
+  const change = entry.trigger === "Promotion" && !entry.sources ? getRevision(set, entry.revision)?.change : undefined;
   const name = entry.name ?? (entry.step === getFinalStep(set) ? FINAL_STEP_NAME : "");
   return [
     `${entry.step} ${name}`.trim(),

@@ -79,8 +79,13 @@ export interface RevisionSummary {
   author: string;
 }
 
-export function summarizeRevision(set: Pick<ReleaseSet, "status">, id: string | undefined): RevisionSummary {
-  const { sources = [] } = getRevision(set, id) ?? {};
+/** @param recorded the `sources` of a history entry, which precede a revert */
+export function summarizeRevision(
+  set: Pick<ReleaseSet, "status">,
+  id: string | undefined,
+  recorded?: SetRevisionStatus["sources"],
+): RevisionSummary {
+  const sources = recorded ?? getRevision(set, id)?.sources ?? [];
   const versions = sources.flatMap(({ kind, revision }) => {
     const [, name, hash] = /^(?:(.*)@)?sha\d+:([0-9a-f]+)$/.exec(revision ?? "") ?? [];
     return (kind === "HelmRegistry" ? name : hash?.slice(0, MIN_HASH_LENGTH)) ?? revision ?? [];

@@ -2,7 +2,7 @@
 import type { StepCheck } from "../release_set_check.ts";
 import type { ReleaseSet } from "../types.ts";
 import { listActivePins, listSteps, type StepRevision } from "./promotion.ts";
-import { canReachStep, describeStep, findStep, getFinalStep } from "./set_actions.ts";
+import { canReachStep, describeStep, findStep, getFinalStep, getRevision } from "./set_actions.ts";
 
 type SetState = Pick<ReleaseSet, "spec" | "status">;
 type Selected = { step: number; revision: string | undefined } | string;
@@ -28,9 +28,21 @@ export function selectApproval(set: SetState, request: ApprovalRequest, now: num
   const { step } = selected;
   const revision = request.revision ?? selected.revision ?? set.status?.revision;
   if (revision === undefined) return "has no revision yet";
+  const failed = request.skip || request.waive !== undefined ? undefined : findFailedStep(set, revision, step);
+  if (failed) {
+    return `cannot promote revision "${revision}", which has failed in ${describeStep(set, failed)}; ` +
+      "approve a fix, or this revision after a retry";
+  }
   if (canReachStep(set, revision, step)) return { step, revision };
   const next = listSteps(set)[step - 1]?.nextRevision ?? set.status?.revision ?? "";
   return `is rolling out revision "${next}", not "${revision}"; review it before approving`;
+}
+
+/** Returns the step before `step` in which the revision has failed. */
+function findFailedStep(set: SetState, id: string, step: number): number | undefined {
+  return listSteps(set).slice(getRevision(set, id)?.passedSteps ?? step, step - 1).find((
+    { revision, state, trigger, failedRevision, retrying },
+  ) => failedRevision === id ? !retrying : revision === id && state === "Failed" && trigger === "Promotion")?.step;
 }
 
 function selectStep(set: SetState, request: ApprovalRequest): Selected {
