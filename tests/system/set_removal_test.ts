@@ -1,6 +1,6 @@
 /** No rename, and no edit that also sets a protection, uninstalls an application without an approval. */
 import assert from "node:assert/strict";
-import { CLUSTERS, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
+import { CLUSTERS, CONFIG_MAPS, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../support/system/simulated_fleet.ts";
 
 const DELETE = { onUnmatch: "Delete", maxDelete: "100%", deletionDelay: "10s" };
@@ -92,4 +92,27 @@ testFleet("a clock that jumps forward does not shorten deletionDelay", FILES, as
   await fleet.expect({ web: "1 1" }, 20);
   await fleet.run(15);
   assert.equal(await fleet.read("web"), "1 -");
+});
+
+testFleet("a rename that moves every object needs no approval, and neither does its rollback", FILES, async (fleet) => {
+  const apply = (name: string, version: string) =>
+    fleet.applySet("web", { ...inGit("fixed"), render: { commonLabels: { version } } }, {
+      ...ON_C1,
+      maxDelete: 0,
+      items: { list: [{ name }] },
+    });
+  const applied = (name: string) => () => fleet.describe(RELEASES, `web-${name}-c1`, "Applied");
+  const readUid = async () =>
+    (await fleet.platform.clusters.c1.client.get(CONFIG_MAPS, { namespace: "default", name: "fixed" })).metadata.uid;
+  await apply("old", "1");
+  await fleet.until(applied("old"), /^Applied/);
+  await fleet.run(10);
+  const uid = await readUid();
+  await apply("new", "2");
+  await fleet.until(applied("new"), /^Applied/);
+  await fleet.run(10);
+  await fleet.cli("rollback", "releaseset/web");
+  await fleet.until(applied("old"), /^Applied/);
+  await fleet.until(applied("new"), /^$/);
+  assert.equal(await readUid(), uid);
 });

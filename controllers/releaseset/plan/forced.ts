@@ -54,7 +54,7 @@ function deploy(context: StepContext, { own }: Seats, overridesFreeze: boolean):
       ? " (frozen)"
       : missing.every((state) => !participates(context, state))
       ? " (held or unreachable)"
-      : "";
+      : " (convoy status shows why)";
     return `, not yet on ${formatClusters(missing)}${cause}`;
   };
   const wanted = input.spec.suspend ? [] : outdated.filter(({ isFrozen }) => overridesFreeze || !isFrozen);

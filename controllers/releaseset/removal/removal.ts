@@ -44,6 +44,8 @@ export interface Removal {
   status?: NonNullable<ReleaseSetStatus["unmatched"]>;
   /** The message of the DeletionBlocked condition, if the deletion requires approval. */
   blocked?: string;
+  /** Only a limit blocks the deletion. It does not apply to a Release whose objects are all taken over. */
+  isOnlyLimited?: boolean;
   /** The Releases that may have been renamed, and wait until that is known. */
   undecided?: ReadonlySet<Release> | undefined;
   /** When `deletionDelay` ends, in ms since the epoch. */
@@ -97,7 +99,7 @@ export function planRemoval(input: RemovalInput): Removal {
       `Correct spec.clusters or the clusters' labels${
         spec.items ? ", restore the items" : ""
       }, or approve: convoy approve --deletion, or POST …/approve with deletion: confirm`;
-    return { delete: [], status, blocked };
+    return { delete: [], status, blocked, isOnlyLimited: !afterRestore && !doubt && matched.length > 0 };
   }
   const remaining = durationMs(spec.deletionDelay) - elapsed;
   if (remaining <= 0) return { delete: deletable.filter((release) => !undecided?.has(release)), status, undecided };

@@ -44,7 +44,7 @@ export interface ItemRemovalPlan {
     releases: Release[];
     /** A Release that stays on the cluster. Its soak time restarts first. */
     remaining?: Release | undefined;
-    /** Set during `deletionDelay`. A Release is then deleted only if these Releases take over all of its objects. */
+    /** If set, a Release is deleted only if these Releases take over all of its objects. */
     claimants?: Release[];
   }[];
   /** The `DeletionPending` condition. */
@@ -117,7 +117,9 @@ export class RemovedItems {
       if (wait) waits.push({ ...wait, message: `The deletion of ${names} ${wait.message}` });
       else result.delete.push({ releases, remaining });
       const claimants = active.flatMap((m) => m.health !== "Succeeded" && m.live || []);
-      if (wait?.reason === "DeletionDelay" && claimants.length > 0) {
+      const isOnlyGuarded = wait?.reason === "DeletionDelay" ||
+        (wait?.reason === "DeletionPaused" && removal.isOnlyLimited);
+      if (isOnlyGuarded && claimants.length > 0) {
         result.delete.push({ releases, remaining, claimants });
       }
     }
