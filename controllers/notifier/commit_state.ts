@@ -131,7 +131,7 @@ function readStepVerdict(release: Release, set: ReleaseSet, sha: string): "Faile
   );
   if (hasFailed) return "Failed";
   const hasChecks = open.some(({ step, trigger }) =>
-    trigger !== "Pin" && set.spec.strategy.steps?.[step - 1]?.checks?.some(({ when }) => when === "Soak")
+    trigger !== "Pin" && set.spec.strategy.steps?.[step - 1]?.checks?.some((check) => check.when === "Soak")
   );
   return hasChecks ? "Waiting" : undefined;
 }

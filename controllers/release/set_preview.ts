@@ -120,7 +120,9 @@ async function renderPreview(
     const warning = describeUnfixedInputs(next, revision!.inputs.pinKeys === undefined);
     return { value: { release: next, rendered, settings: listChangedSettings(release, next), warning } };
   } catch (error) {
-    if (error instanceof StatusError || error instanceof ArtifactPendingError) return { error: error.message };
+    // The message of a rejected request may quote Secret data.
+    if (error instanceof StatusError) return { error: `a request failed with status ${error.code}` };
+    if (error instanceof ArtifactPendingError) return { error: error.message };
     throw error;
   }
 }

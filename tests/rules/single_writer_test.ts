@@ -4,6 +4,8 @@ import { buildReleaseContent } from "../../shared/api/releaseset/mod.ts";
 import { walkSource } from "./source_files.ts";
 import { sendOwned, writeHealth, writeInSync, writeReleaseStatus } from "../../shared/status/release/mod.ts";
 
+const PREVIEW = "controllers/release/set_preview.ts";
+
 /** Maps each field manager to the only files that may contain its name. */
 const OWNERS: Record<string, readonly string[]> = {
   "convoy-release-controller": ["shared/status/release/release_controller.ts"],
@@ -13,7 +15,7 @@ const OWNERS: Record<string, readonly string[]> = {
   "convoy-release-hooks": ["shared/status/inventory/hooks.ts"],
   // The ReleaseSet controller writes the spec and metadata of its Releases, never their status.
   // Admission only compares the name, to recognize those writes.
-  "convoy-releaseset": ["controllers/releaseset/members.ts", "apiserver/convoy/admission/set_member.ts"],
+  "convoy-releaseset": ["controllers/releaseset/members.ts", "apiserver/convoy/admission/set_member.ts", PREVIEW],
 };
 
 /** Maps each resource that several loops share to the only files that may write it. */
@@ -30,6 +32,7 @@ const WRITERS: Record<string, readonly string[]> = {
     // A ReleaseSet creates, updates and deletes its Releases.
     "controllers/releaseset/members.ts",
     "controllers/releaseset/writes.ts",
+    PREVIEW,
   ],
   RELEASE_INVENTORIES: [
     "shared/status/inventory/membership.ts",
@@ -40,6 +43,12 @@ const WRITERS: Record<string, readonly string[]> = {
     "controllers/release/modes/delete.ts",
   ],
 };
+
+Deno.test("the preview of a set's revision sends only a dry run", async () => {
+  const { text } = (await walkSource()).find(({ path }) => path === PREVIEW)!;
+  assert.deepEqual(text.match(/client\.\w+.*RELEASES.*/g)?.map((call) => call.includes("body, options")), [true]);
+  assert.match(text, /const options = \{.*dryRun: true/);
+});
 
 const LOOPS = /^(controllers|observer|shared)\//;
 

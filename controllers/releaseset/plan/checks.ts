@@ -8,18 +8,18 @@ import type { ClusterState } from "./types.ts";
 /** Returns the checks that have neither passed nor been waived. */
 export function readOpenChecks(
   { input, step, record: { status } }: StepContext,
-  when: StepCheck["when"],
+  phase: StepCheck["when"],
   revision: string,
   states: readonly ClusterState[],
   soak?: CheckRequest["soak"],
 ): CheckStatus[] {
-  if (!step.checks?.some((check) => check.when === when)) return [];
+  if (!step.checks?.some((check) => check.when === phase)) return [];
   const clusters = states.map(({ cluster }) => cluster);
   const open: CheckStatus[] = [];
   status.checks = step.checks.flatMap((check) => {
     const { name } = check;
     const last = status.checks?.find((result) => result.name === name);
-    if (check.when !== when) return last ?? [];
+    if (check.when !== phase) return last ?? [];
     const waiver = findSkip(input.spec, status.step, revision, name);
     if (waiver) return { name, revision, state: "Waived" as const, message: `Waived by ${waiver.by}` };
     const stored = last?.revision === revision ? last : undefined;

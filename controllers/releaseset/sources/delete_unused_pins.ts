@@ -32,7 +32,7 @@ export async function deleteUnusedPins(
   if (unused.size > 0) unused = unused.difference(listReferences(own));
   // A Release that has left the set keeps its inputs.
   if (unused.size > 0) unused = unused.difference(listReferences(releases.list()));
-  await inParallel([...unused], (render) => references.delete(client, render, signal));
+  await inParallel([...unused], (render) => references.remove(client, render, signal));
 }
 
 function listReferences(releases: Iterable<Release>): Set<string> {

@@ -62,7 +62,7 @@ export class ReferenceStore {
     return name;
   }
 
-  async delete(client: KubeClient, name: string, signal: AbortSignal): Promise<void> {
+  async remove(client: KubeClient, name: string, signal: AbortSignal): Promise<void> {
     const chunks = this.#stored.get(name) ?? [];
     // A Render whose deletion fails must not count as stored. The next listing finds what is left of it.
     this.#stored.delete(name);
