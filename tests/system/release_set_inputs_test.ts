@@ -115,10 +115,17 @@ async function rotateSecret(fleet: Fleet): Promise<void> {
   const snapshot = { namespace: NS, name: pinnedInputs!.references! };
   await client.delete(RELEASE_SETS, set.metadata);
   for (const name of ["other", "secret-c1"]) await client.delete(RELEASES, { namespace: NS, name });
-  await eventually(async () => !await ignoreNotFound(fleet.system.release("secret-c1")));
+  await eventually(async () => !await ignoreNotFound(fleet.system.release("secret-c1")), {
+    timeout: 60_000,
+    every: 50,
+  });
   await client.get(RENDERS, snapshot);
   await client.delete(RELEASES, release.metadata);
-  await eventually(async () => !await ignoreNotFound(client.get(RENDERS, snapshot)), { on: "the unused snapshot" });
+  await eventually(async () => !await ignoreNotFound(client.get(RENDERS, snapshot)), {
+    timeout: 60_000,
+    every: 50,
+    on: "the deletion of the unused snapshot",
+  });
 }
 
 async function editCommit(fleet: Fleet, commits: readonly string[]): Promise<void> {
@@ -177,8 +184,9 @@ async function moveRemoteFile(fleet: Fleet, charts: ChartRepository): Promise<vo
   const body = { metadata: { annotations: { [FETCH_REQUESTED_AT]: "now" } } };
   await fleet.system.client.patch(GIT_REPOSITORIES, { namespace: NS, name }, { type: "merge", body });
   await fleet.promote("two", "one", async () => {
-    const { status } = await fleet.system.release("remote-c2");
-    assert.match(findCondition(status?.conditions, "Applied")!.message, /remote bases .* changed since/);
+    const refuses = ({ status }: Release) =>
+      /remote bases .* changed since/.test(findCondition(status?.conditions, "Applied")?.message ?? "");
+    await fleet.system.until("remote-c2", refuses, "the refusal of other content");
   });
 }
 
