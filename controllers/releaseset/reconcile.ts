@@ -20,7 +20,7 @@ import { awaitsHeartbeat, getObservedSince, recordOutage } from "./observe/obser
 import { StepCycles } from "./observe/step_cycles.ts";
 import { type CheckReader, type Plan, planRollout, SoakTimer } from "./plan/mod.ts";
 import { DelayTimer } from "./removal/delay_timer.ts";
-import { listDisplaced } from "./removal/displaced.ts";
+import { describeDisplaced, listDisplaced } from "./removal/displaced.ts";
 import { describeParentLimit } from "./removal/parent_limit.ts";
 import { getAddedSince, planRemoval, type Removal } from "./removal/removal.ts";
 import { checkUninstalls } from "./removal/uninstalls.ts";
@@ -162,7 +162,8 @@ export class ReleaseSetReconciler {
     if (cycle) plan.message += `; ${cycle}`;
     const assigned = fleet.assign(plan);
     const removals = fleet.findRemovedItems(assigned).plan(fleet.removal, plan);
-    removals.delete.push(...listDisplaced(set, fleet.members, assigned, this.deps.repositories));
+    const displaced = listDisplaced(set, fleet.members, assigned, this.deps.repositories);
+    removals.delete.push(...displaced);
     const clusters = fleet.observe(plan.progress.revisions[0]!.revision);
     const progress = applyRetention(set.spec, { ...plan.progress, steps: addPendingChanges(set, fleet, plan) });
     const retained = [
@@ -181,7 +182,7 @@ export class ReleaseSetReconciler {
       inputsDigest: inputs && usesExpressions(set.spec) ? digestInputs(inputs) : set.status?.inputs?.digest,
       itemsRevision: inputs ? inputs.itemsRevision : set.status?.itemsRevision,
       removal: fleet.removal,
-      pending: removals.pending,
+      pending: describeDisplaced(displaced) ?? removals.pending,
       sync: inputs || pass.sync?.error ? pass.sync : undefined,
       wait: "message" in newest ? newest : undefined,
       now,

@@ -1,6 +1,7 @@
 /** Undoes the rename of an item when a step returns to a revision from before it. @module */
 import type { GitRepository, ReleaseSet } from "../../../shared/api/mod.ts";
 import type { Informer } from "../../../shared/kube/client/mod.ts";
+import { formatNames } from "../../common/mod.ts";
 import type { ObservedCluster } from "../observe/cluster_state.ts";
 import type { ObservedMember } from "../observe/members.ts";
 import type { ItemRemovalPlan } from "./removed_items.ts";
@@ -29,4 +30,15 @@ export function listDisplaced(
     );
     return claimants.length > 0 ? [{ releases, claimants }] : [];
   });
+}
+
+/** Returns the `DeletionPending` condition for those Releases, because only a user can delete one that keeps an object. */
+export function describeDisplaced(groups: ItemRemovalPlan["delete"]): ItemRemovalPlan["pending"] {
+  const names = groups.flatMap(({ releases }) => releases.map(({ metadata }) => metadata.name));
+  if (names.length === 0) return undefined;
+  const message =
+    `The revision that its step has returned to does not have ${formatNames(names)}. The set deletes such a ` +
+    "Release only if others take over all its objects. If another Release keeps waiting for a handover, run " +
+    `kubectl delete release ${names[0]}, which also deletes the objects that are not taken over`;
+  return { reason: "NotInStepRevision", message };
 }
