@@ -55,7 +55,7 @@ const SET_THEMES = [
   ["commit", "commit", "pause", "pin", "rollback", "mutate", "suspend", "pausecluster", "relabel", "narrow", "approve"],
   ["commit", "commit", "pinstep", "rollbackset", "unpinstep", "skip", "approve", "waitset", "syncset", "freeze"],
   ["commit", "commit", "configmap", "secret", "option", "crash", "drift", "kill", "network", "clock", "approve"],
-  ["commit", "stream", "fail", "review", "approve", "waitset", "rollbackset", "endpoint", "close"],
+  ["commit", "stream", "fail", "review", "reviewset", "approve", "waitset", "rollbackset", "endpoint", "close"],
 ];
 
 export interface Limits {

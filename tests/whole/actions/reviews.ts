@@ -1,12 +1,13 @@
 /** A preview, followed by the request that it describes. @module */
 import { checkPreview, runPreview } from "../checks/previews.ts";
 import type { ReleaseModel } from "../model/release.ts";
+import { listMembers, listSteps } from "../model/steps.ts";
 import { readAppliedReason } from "../reporters.ts";
 import type { World } from "../world.ts";
-import { type Action, onRelease, request } from "./action.ts";
+import { type Action, isSteady, onRelease, request } from "./action.ts";
 import { chooseMutation, mutate, prepareMutation } from "./mutations.ts";
 import { sync } from "./requests.ts";
-import { approve, awaitsApproval } from "./sets.ts";
+import { approve, awaitsApproval, onSet } from "./sets.ts";
 
 function findPending(world: World, release: ReleaseModel): string | undefined {
   const { next, setPreview } = world.readRelease(release)!.status ?? {};
@@ -27,6 +28,29 @@ export const REVIEWS: Record<string, Action> = {
       // A freeze rejects the request, but not its preview.
       if (release.requests[mutation.patch]?.token !== mutation.token) return;
       await checkPreview(world, release, preview, renderRef);
+    },
+  }),
+
+  /** Runs `convoy diff` for a set's step that has one cluster, and then approves the step. */
+  reviewset: onSet({
+    weight: 6,
+    suits: (app, world) => awaitsApproval(world, app),
+    async run(world, app) {
+      const step = listSteps(app).find(({ needsApproval }) => needsApproval);
+      const [release, ...others] = step ? listMembers(world, app, step, world.step) : [];
+      if (!release || !world.readRelease(release)) return;
+      const renderRef = world.readRelease(release)!.status?.setPreview?.renderRef;
+      // The command compares Renders, so it shows neither drift nor the rest of an unfinished rollout.
+      const isComparable = others.length === 0 && !release.isHeld && release.lastMutatedStep < 0 &&
+        !release.live.isDrifted && !app.has("keep") && !release.hasOrphans && isSteady(world, release);
+      const preview = await runPreview(
+        world,
+        release,
+        ["diff", "--step", String(step!.number)],
+        `releaseset/${app.name}`,
+      );
+      await approve(world, app);
+      if (isComparable && renderRef) await checkPreview(world, release, preview, renderRef);
     },
   }),
 

@@ -54,10 +54,11 @@ export async function runPreview(
   world: World,
   release: ReleaseModel,
   [command, ...flags]: readonly string[],
+  target = release.name,
 ): Promise<Preview> {
   const { now, writes } = world;
   const before = await readLines(world, release);
-  const { code, out, err } = await world.run([command!, release.name, "--namespace", release.app.namespace, ...flags]);
+  const { code, out, err } = await world.run([command!, target, "--namespace", release.app.namespace, ...flags]);
   // In real time, the controllers continue during the command.
   if (world.writes !== writes && world.now === now) {
     world.report({
@@ -66,7 +67,9 @@ export async function runPreview(
       release,
     });
   }
-  if (world.writes !== writes || code > (command === "diff" ? 1 : 0) || err.includes("instead")) return undefined;
+  if (world.writes !== writes || code > (command === "diff" ? 1 : 0) || /instead|incomplete/.test(err)) {
+    return undefined;
+  }
   return { command: command!, lines: applyDiff(before, out), expired: listExpired(release) };
 }
 

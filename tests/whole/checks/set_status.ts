@@ -2,7 +2,8 @@
 import type { ReleaseSet, StepStatus } from "../../../shared/api/mod.ts";
 import type { App } from "../model/app.ts";
 import type { Version } from "../model/expected.ts";
-import { listMembers, listSteps, wasDisturbed } from "../model/steps.ts";
+import type { ReleaseModel } from "../model/release.ts";
+import { findSteps, listMembers, listSteps, wasDisturbed } from "../model/steps.ts";
 import type { World } from "../world.ts";
 import { findMissingEvidence } from "./evidence.ts";
 
@@ -21,6 +22,18 @@ export function checkPassed(
   for (const step of listSteps(app).filter(({ number }) => numbers.includes(number))) {
     const members = listMembers(world, app, step, since);
     if (members.every((release) => release.cluster === "c2" && app.hasLostCluster)) continue;
+    // A mutated Release proves nothing for later clusters, but it can finish the last step.
+    const isLast = listSteps(app).slice(step.number).every((later) =>
+      listMembers(world, app, later, since).length === 0
+    );
+    const isMutatedRun = (release: ReleaseModel): boolean =>
+      release.lastMutatedStep >= since && versions.some((version) => release.hasRun(version));
+    if (
+      isLast &&
+      world.listReleases(app).some((release) =>
+        findSteps(world, release, since).some(({ number }) => number === step.number) && isMutatedRun(release)
+      )
+    ) continue;
     const reasons = versions.map((version) => findMissingEvidence(world, app, version, step));
     if (reasons.includes(undefined)) continue;
     // A revision that does not render can be skipped too.
