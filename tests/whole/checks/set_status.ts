@@ -18,6 +18,7 @@ export function checkPassed(
   world.reporters.add(reporter);
   const since = Math.min(world.step, ...versions.map(({ step }) => step));
   // A step passes without evidence if no cluster from there on deploys anything.
+  if (versions.some(({ settings }) => settings.observeOnly)) return;
   if (world.listReleases(app).some(({ lastObservedStep }) => lastObservedStep >= since)) return;
   for (const step of listSteps(app).filter(({ number }) => numbers.includes(number))) {
     const members = listMembers(world, app, step, since);

@@ -207,7 +207,12 @@ export class App {
   /** Whether the application's own files are equal in both revisions. */
   hasSameFiles(revision: Revision, other: Revision | undefined): boolean {
     const describe = ({ value }: Revision): string =>
-      JSON.stringify([value.own, this.has("values") || (value.override ?? value.lib), value.hasExtra, value.directory]);
+      value.defect === "syntax" || value.defect === "template" ? value.defect : JSON.stringify([
+        value.own,
+        this.has("values") || (value.override ?? value.lib),
+        value.hasExtra,
+        value.directory,
+      ]);
     return other !== undefined && describe(revision) === describe(other);
   }
 
