@@ -16,7 +16,7 @@ export function checkPassed(
   numbers: readonly number[],
 ): void {
   world.reporters.add(reporter);
-  const since = Math.min(world.step, ...versions.map(({ step }) => step));
+  const since = versions.length > 0 ? Math.min(...versions.map(({ step }) => step)) : 0;
   // A step passes without evidence if no cluster from there on deploys anything.
   if (versions.some(({ settings }) => settings.observeOnly)) return;
   if (world.listReleases(app).some(({ lastObservedStep }) => lastObservedStep >= since)) return;
