@@ -19,7 +19,7 @@ const selector = (env: string) => ({ selector: { matchLabels: { env } } });
 
 /** A set with the staging cluster `a` and the production clusters `p` and `q`. Each version is a source path. */
 class Pipeline extends ReleaseSetFixture {
-  #spec: object = {};
+  #spec: Record<string, unknown> = {};
 
   static async start(strategy: object = {}, staging: object = {}, prod: object = {}, spec: object = {}) {
     const set = new Pipeline();

@@ -37,7 +37,16 @@ Deno.test("ReleaseSet writes on kube-apiserver preserve other managers' changes 
       [],
     );
     assert.ok("digest" in content, String(content));
-    return writeRelease(client, { set, cluster: "a", item: undefined, content, live, now: Date.now() }, signal);
+    const step = {
+      update: { revision: "a1", step: 1 },
+      cause: { by: "ann", reason: "test" },
+      freezeOverride: undefined,
+    };
+    return writeRelease(
+      client,
+      { set, cluster: "a", item: undefined, content, live, now: Date.now(), ...step },
+      signal,
+    );
   };
   const isConflict = (error: unknown) => hasReason(error, "Conflict");
 

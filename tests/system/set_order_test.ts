@@ -227,7 +227,7 @@ const withItem = (version: string) => ({
 
 testFleet("with commits: Follow, a commit waits for the item file that it changes", withItem("1"), async (fleet) => {
   const template = { ...inGit("web"), render: { substitute: { variables: { spec: "${{ item.data.spec }}" } } } };
-  const items = { git: { repository: inGit("web").source.git.repository, files: ["items/*.yaml"] } };
+  const items = { git: { repository: "apps", files: ["items/*.yaml"] } };
   await fleet.applySet("web", template, { items, strategy: { commits: "Follow", ...APPROVAL } });
   await fleet.expect({ web: "f1s1 -" });
   await fleet.approve("web");

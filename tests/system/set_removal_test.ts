@@ -103,7 +103,8 @@ testFleet("a rename that moves every object needs no approval, and neither does 
     });
   const applied = (name: string) => () => fleet.describe(RELEASES, `web-${name}-c1`, "Applied");
   const readUid = async () =>
-    (await fleet.platform.clusters.c1.client.get(CONFIG_MAPS, { namespace: "default", name: "fixed" })).metadata.uid;
+    (await fleet.platform.clusters["c1"]!.client.get(CONFIG_MAPS, { namespace: "default", name: "fixed" })).metadata
+      .uid;
   await apply("old", "1");
   await fleet.until(applied("old"), /^Applied/);
   await fleet.run(10);

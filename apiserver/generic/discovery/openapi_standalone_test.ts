@@ -27,7 +27,12 @@ Deno.test("the standalone server's OpenAPI documents list every subresource of R
           diff: ["get"],
           source: ["get"],
         });
-        assert.deepEqual(listSubresources("releasesets"), { status: ["get", "patch", "put"], approve: ["post"] });
+        assert.deepEqual(listSubresources("releasesets"), {
+          status: ["get", "patch", "put"],
+          approve: ["post"],
+          pin: ["delete", "put"],
+          sync: ["post"],
+        });
       }
     } finally {
       transport.close();

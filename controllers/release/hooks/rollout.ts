@@ -80,9 +80,10 @@ export function getHooksEndTime(
     const { timeoutSeconds } = record;
     if (!runsToCompletion(record)) return startedAt;
     const timeout = timeoutSeconds ? timeoutSeconds * 1000 : durationMs(spec.timeout);
-    // The health loop records the end by the wall clock.
     const finishedAt = finishTime(record);
-    return Math.min(now, finishedAt === undefined ? startedAt + timeout : finishedAt + now - wallTime);
+    if (finishedAt === undefined) return Math.min(now, startedAt + timeout);
+    // The health loop records the end by the wall clock. An end in the future was recorded before that was set back.
+    return Math.min(now, finishedAt > wallTime ? finishedAt : finishedAt + now - wallTime);
   };
   const started = recordedHooks(inventory).filter((r) => r.renderRef === renderRef && r.startedAt);
   return Math.max(0, ...started.filter((record) => phases.includes(record.phase)).map(getEndTime));

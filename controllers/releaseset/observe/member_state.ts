@@ -99,12 +99,12 @@ function hasRetriesLeft({ release: { spec, status }, conditions }: ReleaseState)
   return status?.remediation?.nextRetryAt !== undefined || (isRunning && (spec.remediation?.retries ?? 0) !== 0);
 }
 
-/** Whether the revision is the cause. A missing source or cluster, for example, may come back and says nothing about it. */
+/** Whether the revision is the cause. A missing source or cluster, or an object that is being handed over, is not. */
 function isAboutRevision(applied: Cause, hasRolloutFailed: boolean): boolean {
   const reason = applied?.reason ?? "";
   if (["RenderFailed", "EmptyRender"].includes(reason) || isRollbackReason(reason)) return true;
   return hasRolloutFailed &&
-    ["Applied", "Progressing", "ApplyFailed", "HookFailed", "OwnershipConflict"].includes(reason);
+    ["Applied", "Progressing", "ApplyFailed", "HookFailed"].includes(reason);
 }
 
 /** Says why the Release may run something other than its spec. It reads the spec, so a request counts at once. */

@@ -272,7 +272,7 @@ Deno.test("planRollout() passes no gate without evidence, and a fix reaches ever
       simulation.commit();
       // Whatever has failed stays broken until it gets the fix.
       const fails = ({ health, revision }: SimulatedCluster) => health === "Failed" && revision !== simulation.newest;
-      simulation.plan = undefined;
+      simulation.reconcile();
       for (let minute = 0; minute < 200 && simulation.plan?.status !== "True"; minute++) {
         simulation.approve();
         simulation.runMinute(fails);

@@ -34,8 +34,9 @@ export function digestInputs({ desired, sources }: CurrentInputs): string {
 
 /** Converts the steps. Those that were finished or soaking keep their approval and their soak time. */
 export function convertLegacySteps({ spec, status }: ReleaseSet, now: number): StepStatus[] {
-  const { revision, steps = [] } = status!;
-  return steps.map((stored, i) => {
+  const { revision, finishedAt, steps = [] } = status!;
+  const final: StepStatus = { step: steps.length + 1, clusters: 0, updated: 0, state: "Pending", finishedAt };
+  return [...steps, final].map((stored, i) => {
     if (stored.finishedAt === undefined && stored.state !== "Soaking") return stored;
     const soakMs = durationMs(spec.strategy.steps?.[i]?.soak ?? "0s");
     const leftMs = stored.finishedAt ? 0 : Date.parse(stored.soakEndsAt ?? "") - now;

@@ -1,7 +1,7 @@
 /** Selects the step and the revision of an approval, a skip or a waiver, for the server and for its clients. @module */
 import type { StepCheck } from "../release_set_check.ts";
 import type { ReleaseSet } from "../types.ts";
-import { listActivePins, listSteps, type StepRevision } from "./promotion.ts";
+import { findSkip, listActivePins, listSteps, type StepRevision } from "./promotion.ts";
 import { canReachStep, describeStep, findStep, getFinalStep, getRevision } from "./set_actions.ts";
 
 type SetState = Pick<ReleaseSet, "spec" | "status">;
@@ -32,6 +32,9 @@ export function selectApproval(set: SetState, request: ApprovalRequest, now: num
   if (failed) {
     return `cannot promote revision "${revision}", which has failed in ${describeStep(set, failed)}; ` +
       "approve a fix, or this revision after a retry";
+  }
+  if (request.skip && (getRevision(set, revision)?.passedSteps ?? 0) >= step && !findSkip(set.spec, step, revision)) {
+    return `has no need to skip ${describeStep(set, step)}, which revision "${revision}" has passed`;
   }
   if (canReachStep(set, revision, step)) return { step, revision };
   const next = listSteps(set)[step - 1]?.nextRevision ?? set.status?.revision ?? "";
