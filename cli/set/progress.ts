@@ -158,6 +158,12 @@ export function findFailure(set: ReleaseSet, id: string, step: number): string |
 function confirmPass(set: ReleaseSet, id: string, step: number | undefined): Progress<string> {
   const { status, reason } = getRolloutCondition(set)!;
   if (reason === "NoClusters") return { pending: describeRollout(set) };
+  if (step === undefined && id !== set.status?.revision && getRevision(set, id)?.incomplete) {
+    const title = `Revision ${describeRevision(set, id)} of ${formatSet(set)}`;
+    return {
+      failed: `${title} passed its steps without reaching every cluster, and a newer revision has superseded it`,
+    };
+  }
   if (step !== undefined || id !== set.status?.revision || status === "True") return { done: id };
   if (reason === "Pinned" && listSteps(set).every(({ revision }) => revision === id)) return { done: id };
   return status === "False" || reason === "Pinned"

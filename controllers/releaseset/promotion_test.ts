@@ -9,7 +9,9 @@ import {
   SET_NEXT,
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
-import { listSteps } from "../../shared/api/state/mod.ts";
+import { failure } from "../../shared/kube/client/mod.ts";
+import { RevisionTracker } from "../../cli/set/progress.ts";
+import { getRevision, listSteps } from "../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { ReleaseSetFixture } from "../../tests/support/release/release_set_fixture.ts";
 
@@ -179,6 +181,27 @@ Deno.test("ReleaseSet: after a revert, the history still names the commit that w
     entry.sources ?? revisions.find((r) => r.revision === entry.revision)!.sources
   );
   assert.deepEqual(sources.map((list) => list![0]!.revision!.at(-1)), ["0", "1", "2"]);
+});
+
+Deno.test("ReleaseSet: waiting for a superseded revision fails if a cluster could not get it", async () => {
+  await using set = await Pipeline.start({ onChange: "Queue" });
+  const v1 = (await set.read()).status!.revision!;
+  set.onRequest = ({ method, path }) => {
+    if (method === "PATCH" && path.includes("web-q")) throw failure(403, "Forbidden", "quota exceeded");
+  };
+  const v2 = await set.commit("v2");
+  await set.runReconciles();
+  await set.finishRollouts("True");
+  await set.runReconciles(2);
+  await set.finishRollouts("True");
+  await set.runReconciles();
+  await set.assertState("False Failed", "a:v2 p:v2 q:v1");
+  set.onRequest = () => {};
+  await set.commit("v3");
+  const stored = await set.read();
+  const evaluate = (id: string) => new RevisionTracker(getRevision(stored, id)!).evaluate(stored, undefined, 0);
+  assert.deepEqual(evaluate(v1), { done: v1 });
+  assert.match(JSON.stringify(evaluate(v2)), /failed.*without reaching every cluster/);
 });
 
 Deno.test("U1: held production clusters need the approval when they return", async () => {

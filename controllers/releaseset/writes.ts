@@ -41,7 +41,12 @@ export class ReleaseWriter {
     const updated = new Set(updates.map(({ member }) => member.live));
     await inParallel(
       listAnnouncements(fleet, plan).filter(([release]) => !updated.has(release)),
-      async ([release, next]) => void await annotateRelease(client, release, { [SET_NEXT]: next }, signal),
+      async ([release, next]) => {
+        // A rejection costs only the preview, which its readers report as missing.
+        await annotateRelease(client, release, { [SET_NEXT]: next }, signal).catch((error) => {
+          if (!isRejection(error)) throw error;
+        });
+      },
     );
     return updates.length + removals.mark.length > 0;
   }
@@ -68,7 +73,7 @@ export class ReleaseWriter {
     } catch (error) {
       // The cached Release is stale. The next reconcile retries with the current one.
       if (hasReason(error, "Conflict")) return;
-      if (!(error instanceof StatusError) || error.code >= 500 || error.code === 429) throw error;
+      if (!isRejection(error)) throw error;
       this.rejected.set(key, { digest, message: error.message, at: clock.monotonic() });
     }
   }
@@ -91,6 +96,10 @@ export class ReleaseWriter {
     const names = formatNames(deleted.map((r) => r.metadata.name));
     events.event(set, "Normal", "Deleted", `Deleted ${formatCount(deleted.length, "Release")}: ${names}`);
   }
+}
+
+function isRejection(error: unknown): error is StatusError {
+  return error instanceof StatusError && error.code < 500 && error.code !== 429;
 }
 
 function describeCause(

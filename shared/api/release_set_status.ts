@@ -30,6 +30,9 @@ const revision = z.object({
     by: z.string().optional().describe("The user who made the change."),
     reason: z.string().optional().describe("The reason that the user gave."),
   }).optional().describe("The change of the ReleaseSet's spec that the revision was the first to contain."),
+  incomplete: z.boolean().optional().describe(
+    "Whether a step passed it although a reachable cluster had failed, could not be updated or was skipped.",
+  ),
   passedSteps: int(0).describe("Number of steps that it has passed. A later failure or a rollback lowers it."),
   finishedAt: time().optional().describe("Time when it passed the last step and reached the remaining clusters."),
 });

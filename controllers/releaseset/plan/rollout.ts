@@ -91,6 +91,10 @@ function pass({ input, step, record }: StepContext, { own }: Seats, skip?: StepS
   const { revision, step: number } = record.status;
   const waivers = (step.checks ?? []).flatMap(({ name }) => findSkip(input.spec, number, revision!, name) ?? []);
   const hasChanged = own.some(({ members }) => members.some(({ lastUpdate }) => lastUpdate?.revision === revision));
+  const isMissed = (state: ClusterState) =>
+    state.members.some(({ excluded }) => excluded === "Blocked") ||
+    (!state.excluded && state.unreachableSince === undefined && !hasRolledOut(state, record.revision!.finishedAt));
+  if (own.some(isMissed)) record.revision!.incomplete = true;
   record.pass(hasChanged || own.length === 0, skip ? [skip] : waivers);
 }
 
