@@ -24,7 +24,7 @@ export class Oracle {
   async start(signal: AbortSignal): Promise<void> {
     const { world } = this;
     const { clock, clusters, noteActivity } = world.platform;
-    world.platform.receiver.respond = (path) => respondToCheck(world, path);
+    world.platform.receiver.serveCheck = (path) => respondToCheck(world, path);
     await world.convoy.watchStorage((event) => {
       noteActivity();
       this.#onStored(event);

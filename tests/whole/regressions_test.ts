@@ -41,6 +41,8 @@ const SCRIPTS = {
     "app a set; sleep 30; narrow a observe; sleep 40",
   "a child set that follows its source does not combine the files of a commit with an earlier template":
     "app a follow child; sleep 18; commit a:own a:option",
+  "a rollout with a hook times out after the clock is set back":
+    "app a hook queue; sleep 18; commit a:hook; sleep 1; clock 3600; sleep 3; commit a:image; sleep 8",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

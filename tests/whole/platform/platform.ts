@@ -38,8 +38,12 @@ export interface Platform extends AsyncDisposable {
   dir: string;
   clusters: Record<string, TargetCluster>;
   sources: Sources;
-  /** Receives the requests of the notifier. In a simulation, `respond` serves the checks of ReleaseSets. */
-  receiver: { url: string; requests: { path: string; text: string }[]; respond?(path: string): Response | undefined };
+  /** Receives the requests of the notifier. In a simulation, `serveCheck` serves the checks of ReleaseSets. */
+  receiver: {
+    url: string;
+    requests: { path: string; text: string }[];
+    serveCheck?(path: string): Response | undefined;
+  };
   /** Returns a function that runs a command against the server. */
   connectCli(server: RunningApiServer): Promise<(args: readonly string[]) => Promise<CommandResult>>;
   /** Resolves when all work that is due has been done. */

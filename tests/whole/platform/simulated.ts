@@ -57,7 +57,7 @@ export async function startSimulatedPlatform(names: readonly string[], usesRegis
   stack.defer(() => time.settle());
   const receiver: Platform["receiver"] = { url: "http://receiver.invalid", requests: [] };
   stack.use(patch(HttpSession.prototype, "send", () => async (url, request) => {
-    const response = receiver.respond?.(url.pathname);
+    const response = receiver.serveCheck?.(url.pathname);
     if (response) return response;
     receiver.requests.push({ path: url.pathname, text: String(request?.body) });
     return new Response(null, { status: 204 });
