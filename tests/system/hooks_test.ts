@@ -185,7 +185,7 @@ Deno.test("a failed hook blocks the apply and reports the cause, and a sync reru
 
   system.cluster().faults.set({});
   await request(system, "POST", "sync");
-  await system.until("web", succeeded(1), "the retry to succeed");
+  await system.until("web", succeeded(2), "the retry to succeed");
   assert.deepEqual(recorder.next(), ["-Job/migrate", "+Job/migrate", "*Job/migrate", "+ConfigMap/app"]);
 });
 
