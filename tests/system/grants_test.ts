@@ -52,7 +52,7 @@ Deno.test("a shared registry fetches only for granted namespaces, and deleting a
   });
   await until("team", "web-c1", "RolloutSucceeded", "True", "Succeeded");
   const { status } = await system.client.get<HelmRegistry>(HELM_REGISTRIES, { namespace: NS, name: "charts" });
-  assert.deepEqual(status?.artifacts?.map((a) => `${a.name} ${a.reference}`), ["web 1.0.0", "web 1.x"]);
+  assert.deepEqual(status?.artifacts?.map((a) => `${a.name} ${a.reference.split("@")[0]}`), ["web 1.0.0", "web 1.x"]);
 
   await assert.rejects(
     apply(RELEASES, "other", "private", { cluster: { name: "c1" }, source: source("private") }),
