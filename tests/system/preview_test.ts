@@ -366,7 +366,7 @@ Deno.test("U6: a rollback's preview lists the hooks that it then runs", async ()
   ]);
 });
 
-Deno.test("diff --to latest fails for a Release whose newest revision waits for a ReleaseSet's approval", async () => {
+Deno.test("diff --to latest shows the revision that waits for a ReleaseSet's approval", async () => {
   await using system = await startSystem({ clusters: ["c1", "c2"] });
   const convoy = createCli(system);
   await system.repository.commit({ "web/all.yaml": join(namespace(), config("app", "1")) });
@@ -392,8 +392,12 @@ Deno.test("diff --to latest fails for a Release whose newest revision waits for 
   await until("Succeeded");
   await system.repository.commit({ "web/all.yaml": join(namespace(), config("app", "2")) });
   await until("WaitingForApproval");
-  const waiting = await convoy("diff", "web-c2", "--to", "latest");
-  assert.deepEqual([waiting.code, /ReleaseSet web has not updated it yet/.test(waiting.err)], [2, true]);
+  // Until the preview is rendered, the command fails instead of reporting no change.
+  const waiting = await eventually(async () => {
+    const result = await convoy("diff", "web-c2", "--to", "latest");
+    return result.code !== 2 && result;
+  }, { timeout: 60_000, on: "the preview" });
+  assert.deepEqual([waiting.code, /^\+ .*"2"/m.test(waiting.out)], [1, true]);
   const updated = await convoy("diff", "web-c1", "--to", "latest");
   assert.deepEqual([updated.code, /are the same Render/.test(updated.err)], [0, true]);
 });
