@@ -22,7 +22,9 @@ async function waitUntilUnhealthy(client: KubeClient, commit: string): Promise<v
 
 function rolloutResult(release: Release): unknown[] {
   const { status, reason, lastTransitionTime } = condition(release, "RolloutSucceeded")!;
-  return [status, reason, lastTransitionTime, release.metadata.generation, release.status?.history];
+  // A drift correction is recorded in the entry of the last rollout, and is not a rollout itself.
+  const history = release.status?.history?.map(({ operations: _, ...entry }) => entry);
+  return [status, reason, lastTransitionTime, release.metadata.generation, history];
 }
 
 for (const { name: fixture } of Deno.readDirSync(FIXTURES)) {
