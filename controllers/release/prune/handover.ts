@@ -1,5 +1,5 @@
 /** Transfers objects between Releases by changing their owner label. @module */
-import type { Release, ReleaseSet } from "../../../shared/api/mod.ts";
+import { type Release, RELEASE_SET, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { impersonation, releaseObject } from "../../../shared/cluster/apply/mod.ts";
 import {
@@ -255,8 +255,24 @@ export function awaitPendingHandovers(
       applyCache.results.set(id, { state: "waiting", detail: `waits for Release ${owner} to hand it over` });
       // The owner may be idle, waiting for its own objects to become healthy.
       peers.enqueue(owner);
+    } else if (!other && mayHaveJustLeft(release, applyCache, id, owner)) {
+      applyCache.results.set(id, { state: "waiting", detail: `waits for Release ${owner} to hand it over` });
     }
   }
+}
+
+/** How often an object is read again if its owner is a deleted Release of the same set. */
+const MAX_REREADS = 2;
+const rereads = new WeakMap<object, Map<string, number>>();
+
+/** A set deletes a renamed Release at once, so its handover can finish between the read of an object and this check. */
+function mayHaveJustLeft({ metadata }: Release, applyCache: object, id: string, owner: string): boolean {
+  const set = metadata.labels?.[RELEASE_SET];
+  if (set === undefined || !owner.startsWith(`${metadata.namespace}/${set}-`)) return false;
+  const counts = rereads.get(applyCache) ?? new Map<string, number>();
+  const key = `${id} ${owner}`;
+  rereads.set(applyCache, counts.set(key, (counts.get(key) ?? 0) + 1));
+  return counts.get(key)! <= MAX_REREADS;
 }
 
 function willHandOver(id: string, other: Peer, overlap: SourceOverlap | undefined, rendered: Revision): boolean {
