@@ -395,7 +395,7 @@ Deno.test("diff --to latest shows the revision that waits for a ReleaseSet's app
   // Until the preview is rendered, the command fails instead of reporting no change.
   const waiting = await eventually(async () => {
     const result = await convoy("diff", "web-c2", "--to", "latest");
-    return result.code !== 2 && result;
+    return result.code === 2 ? undefined : result;
   }, { timeout: 60_000, on: "the preview" });
   assert.deepEqual([waiting.code, /^\+ .*"2"/m.test(waiting.out)], [1, true]);
   const updated = await convoy("diff", "web-c1", "--to", "latest");
