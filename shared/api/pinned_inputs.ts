@@ -27,8 +27,8 @@ const pinnedArtifact = z.object({
   dependenciesOf: z.object({
     path: z.string().describe("Directory in the artifact."),
     type: render.shape.type,
-    include: render.shape.include,
-    exclude: render.shape.exclude,
+    include: atomicList(z.string()).optional().describe("Glob patterns of the files that are read."),
+    exclude: atomicList(z.string()).optional().describe("Glob patterns of the files that are skipped."),
     recurse: render.shape.recurse,
     components: atomicList(z.string()).optional().describe("Directories of Kustomize components."),
   }).optional().describe("The directory whose chart dependencies and remote bases are needed, and how it is read."),
