@@ -230,7 +230,8 @@ Deno.test("rollouts, pins, mutations and lifecycle actions on a real control pla
     await callSubresource(system, "DELETE", "pin");
     await system.until(
       "app",
-      (r) => results(r).length === 7 && results(r).at(-1) === "Succeeded",
+      // The mutation and its expiry have entries of their own.
+      (r) => results(r).length === 9 && results(r).at(-1) === "Succeeded",
       "unpinned",
       TIMEOUT_MS,
     );
