@@ -244,8 +244,8 @@ spec: {group: ${name}.example.com, scope: Namespaced, names: {kind: Thing, plura
     await team.git.commit({ "web/a.yaml": configMap("a", { v: "2" }, app) });
     await team.expectData("a", { v: "2" });
     await until(
-      "the cleanup of the first commit's copy",
-      async () => (await world.hub.list(GIT_REPOSITORIES, { namespace: platform })).items.length === 2,
+      "a copy for each commit, which a rollback needs",
+      async () => (await world.hub.list(GIT_REPOSITORIES, { namespace: platform })).items.length === 3,
     );
     await team.git.commit({ "web/b.yaml": configMap("b", {}, team.other) });
     await team.expect("web-prod", DENIED, /does not allow namespace/);
