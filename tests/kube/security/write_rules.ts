@@ -155,6 +155,15 @@ export const WRITE_RULES: Record<string, Rule> = {
     [set.spec.approvals?.step, set.spec.approvals?.deletion].forEach(expectAuthor);
   },
 
+  async Freezes(world) {
+    const team = await world.addTeam();
+    const editor = await team.addUser("edit");
+    const spec = team.spec("web", { freezeOverride: { id: "1", reason: "hotfix" } });
+    const write = (user: KubeClient) => apply<Release>(user, RELEASES, team.name, "web", { spec });
+    await assert.rejects(write(editor), { code: 403, message: /cannot use resource "clusters\/freeze-override"/ });
+    assert.equal((await write(world.hub)).spec.freezeOverride?.reason, "hotfix");
+  },
+
   async "In-cluster"(world) {
     const team = await world.addTeam(), name = `${team.name}-owner`, owner = world.as(name);
     await bind(world.hub, name, "cluster-admin", team.name);
