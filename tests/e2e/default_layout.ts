@@ -26,7 +26,9 @@ export async function testDefaultLayout(t: Deno.TestContext, tools: Tools): Prom
   function undisturbedStep(name: string, fn: () => Promise<void>): Promise<void> {
     async function snapshot(): Promise<unknown> {
       const { metadata, status } = await app.release();
-      return { uid: metadata.uid, history: status?.history, containers: await app.containers() };
+      // The step's own drift correction is recorded in the last entry.
+      const history = status?.history?.map(({ operations: _, ...entry }) => entry);
+      return { uid: metadata.uid, history, containers: await app.containers() };
     }
     return convoy.step(name, async () => {
       const before = await snapshot();
