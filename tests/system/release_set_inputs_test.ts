@@ -19,6 +19,7 @@ import { eventually } from "../support/base/mod.ts";
 import { ChartRepository } from "../support/sources/chart_repository.ts";
 import { configMap } from "../support/system/manifests.ts";
 import { CONFIG_MAPS, NS, startSystem, type System } from "../support/system/system.ts";
+import { RESTART_MODE } from "../support/system/restarts.ts";
 
 /** A set with the canary c1 and an approval before c2. It deploys a ConfigMap of its own name with a `version`. */
 class Fleet {
@@ -190,7 +191,10 @@ async function moveRemoteFile(fleet: Fleet, charts: ChartRepository): Promise<vo
   });
 }
 
-Deno.test("C67: every input of a render reaches only the canary until the next step is approved", async () => {
+// The scenarios run concurrently, so with restarts each change of one would interrupt the work of all others.
+const options = { ignore: RESTART_MODE !== undefined };
+
+Deno.test("C67: every input of a render reaches only the canary until the next step is approved", options, async () => {
   await using charts = await ChartRepository.start();
   await using system = await startSystem({ clusters: ["c1", "c2"] });
   const dependencies = `dependencies: [{name: library, version: 1.x, repository: "${charts.url}"}]\n`;
