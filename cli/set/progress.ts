@@ -6,6 +6,7 @@ import {
   describeStep,
   getFinalStep,
   getRevision,
+  hasUnrecordedInputs,
   isCurrent,
   isNewerRevision,
   listActivePins,
@@ -16,8 +17,6 @@ import { findCondition } from "../../shared/kube/controller/mod.ts";
 import type { Progress } from "../wait/poll.ts";
 import { formatSet } from "./selection.ts";
 
-/** With these reasons the controller has not planned, so the revisions and steps can be older than the sources. */
-const UNPLANNED = ["WaitingForSource", "LimitExceeded", "PinOutdated"];
 /** With these reasons nothing is deployed until a user changes the set. */
 const NEEDS_USER = ["LimitExceeded", "PinOutdated", "ObserveOnly"];
 
@@ -28,10 +27,6 @@ export function getRolloutCondition({ status }: ReleaseSet): Condition | undefin
 export function describeRollout(set: ReleaseSet): string {
   const condition = getRolloutCondition(set);
   return condition ? `${condition.reason}: ${condition.message}` : "the controller has not reconciled the ReleaseSet";
-}
-
-export function isPlanned(set: ReleaseSet): boolean {
-  return !UNPLANNED.includes(getRolloutCondition(set)?.reason ?? "");
 }
 
 /** Returns undefined if the status describes the current spec and the last sync request. */
@@ -175,6 +170,6 @@ function confirmPass(set: ReleaseSet, id: string, step: number | undefined): Pro
 
 function describeWait(set: ReleaseSet, step: number): string {
   const { state, reason, message, updated, clusters } = listSteps(set)[step - 1] ?? {};
-  if (!reason || !isPlanned(set)) return describeRollout(set);
+  if (!reason || hasUnrecordedInputs(set)) return describeRollout(set);
   return `${describeStep(set, step)} is ${state}: ${message ?? `${updated} of ${clusters} clusters updated`}`;
 }

@@ -18,6 +18,7 @@ import {
   findRevisions,
   followsSource,
   getRevision,
+  hasUnrecordedInputs,
   isCurrent,
   readReleaseState,
 } from "../../shared/api/state/mod.ts";
@@ -27,7 +28,7 @@ import type { WaitContext } from "../target_action.ts";
 import { poll, type PollOptions, type Progress } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
 import { listMembers, rereadSet } from "./client.ts";
-import { checkStatus, describeRollout, getRolloutCondition, isPlanned, RevisionTracker } from "./progress.ts";
+import { checkStatus, describeRollout, getRolloutCondition, RevisionTracker } from "./progress.ts";
 import { formatSet } from "./selection.ts";
 
 const SOURCES = { GitRepository: GIT_REPOSITORIES, HelmRegistry: HELM_REGISTRIES, OCIRegistry: OCI_REGISTRIES };
@@ -119,7 +120,7 @@ function findExpected(set: ReleaseSet, text: string): Progress<SetRevisionStatus
   const { sources = [], revisions: [newest] = [] } = set.status ?? {};
   const isId = getRevision(set, text) !== undefined;
   // A commit that changes nothing, or that the set does not hold its Releases at, belongs to the newest revision.
-  const isNewest = !isId && isPlanned(set) &&
+  const isNewest = !isId && !hasUnrecordedInputs(set) &&
     (sources.length === 0 || sources.some(({ revision }) => matchesRevision(revision, text)));
   const found = isNewest ? newest : findRevisions(set, text)[0];
   if (found) return { done: found };
@@ -140,7 +141,7 @@ async function findNewest(
   signal: AbortSignal,
 ): Promise<Progress<SetRevisionStatus>> {
   const { sources = [], revisions: [newest] = [] } = set.status ?? {};
-  if (!newest || !isPlanned(set)) return { pending: describeRollout(set) };
+  if (!newest || hasUnrecordedInputs(set)) return { pending: describeRollout(set) };
   const paused: string[] = [];
   for (const { kind, namespace = set.metadata.namespace ?? "", name, artifact, reference, revision } of sources) {
     const source = await client.get<GitRepository & HelmRegistry>(SOURCES[kind], { namespace, name }, { signal })

@@ -17,6 +17,7 @@ import {
   findReleaseStep,
   findRevisions,
   getRevision,
+  hasUnrecordedInputs,
   isNewerRevision,
   listSteps,
   parseStepRevision,
@@ -31,7 +32,7 @@ import { runTargetAction, type WaitContext } from "../../target_action.ts";
 import type { Selection } from "../../targets.ts";
 import { parseTimeout, poll, type PollOptions, rereadRelease } from "../../wait/poll.ts";
 import { findOwningSet, requestSetSync, rereadSet } from "../../set/client.ts";
-import { checkStatus, describeRollout, isPlanned, RevisionTracker } from "../../set/progress.ts";
+import { checkStatus, describeRollout, RevisionTracker } from "../../set/progress.ts";
 import { runSetRequest, type SetOptions, warnIfPaused } from "./run.ts";
 import { formatSet, resolveStep } from "../../set/selection.ts";
 import { waitForSet, waitForSetSync } from "../../set/wait.ts";
@@ -131,7 +132,7 @@ export class MemberFetcher {
       const [newest] = set.status?.revisions ?? [];
       const outdated = checkStatus(set);
       if (outdated) return outdated;
-      if (!tracker && (!newest || !isPlanned(set))) return { pending: describeRollout(set) };
+      if (!tracker && (!newest || hasUnrecordedInputs(set))) return { pending: describeRollout(set) };
       tracker ??= new RevisionTracker(newest!);
       const failure = findObstacle(set, current);
       if (failure) return { failed: `Release "${release.metadata.name}" does not get the newest revision: ${failure}` };

@@ -1,7 +1,6 @@
 /** Finds the revision of one set that a revision of another set builds on. @module */
 import type { ReleaseSet } from "../../../shared/api/mod.ts";
-import { isCurrent } from "../../../shared/api/state/mod.ts";
-import { findCondition } from "../../../shared/kube/controller/mod.ts";
+import { hasUnrecordedInputs, isCurrent } from "../../../shared/api/state/mod.ts";
 import type { SourceDeps } from "../source_use/mod.ts";
 import { getItemsSource, isSameSource, qualify, readHead } from "./followed.ts";
 
@@ -19,9 +18,7 @@ export interface Position {
 /** Whether the set's newest revision contains its current spec and the newest revisions of its sources. */
 export function hasReadInputs(sources: SourceDeps, set: ReleaseSet): boolean {
   const { status } = set;
-  const reason = findCondition(status?.conditions, "RolloutSucceeded")?.reason ?? "";
-  return status?.revisions !== undefined && isCurrent(status, set) &&
-    !["WaitingForSource", "LimitExceeded", "PinOutdated"].includes(reason) &&
+  return status?.revisions !== undefined && isCurrent(status, set) && !hasUnrecordedInputs(set) &&
     [...qualify(set, status.sources), getItemsSource(set) ?? []].flat().every((source) =>
       source.revision === (readHead(sources, source) ?? source.revision)
     );

@@ -1,7 +1,14 @@
 /** Collects the previews of a ReleaseSet's waiting Releases, and groups the equal ones. @module */
 import { SET_ITEM } from "../metadata_keys.ts";
 import type { StepStatus } from "../release_set_status.ts";
-import { describeStep, isCurrent, isHeldFromSet, listSteps, readReleaseState } from "../state/mod.ts";
+import {
+  describeStep,
+  hasUnrecordedInputs,
+  isCurrent,
+  isHeldFromSet,
+  listSteps,
+  readReleaseState,
+} from "../state/mod.ts";
 import type { Release, ReleaseSet } from "../types.ts";
 import { describeMissingPreview, readAwaitedRevision, type SetPreview } from "./awaited.ts";
 import type { ImageChange } from "./images.ts";
@@ -86,8 +93,6 @@ export interface SetDiffOptions {
 type FindingType = "problem" | "incomplete" | "held";
 type PendingStep = StepStatus & { pending: NonNullable<StepStatus["pending"]> };
 
-/** The reasons of `RolloutSucceeded` with which a set's current inputs may be newer than its newest revision. */
-const UNPLANNED_REASONS = ["WaitingForSource", "LimitExceeded", "PinOutdated"];
 const CONCURRENCY = 6;
 const MAX_LISTED = 5;
 
@@ -151,7 +156,7 @@ function listSetProblems(set: ReleaseSet, steps: readonly StepStatus[], { revisi
   if (!isCurrent(set.status, set) || !rollout) return ["The controller has not reconciled the current spec. Try again"];
   if (steps.length === 0) return [`The ReleaseSet has not planned these steps: ${rollout.message}`];
   if (!revisions) {
-    const isUnplanned = UNPLANNED_REASONS.includes(rollout.reason);
+    const isUnplanned = hasUnrecordedInputs(set);
     return isUnplanned ? [`The ReleaseSet has not recorded its newest inputs as a revision: ${rollout.message}`] : [];
   }
   if (steps.some(({ pending }) => pending && revisions.includes(pending.revision))) return [];

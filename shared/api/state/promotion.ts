@@ -63,3 +63,9 @@ export function parseStepRevision(text: string | undefined): StepRevision | unde
   const [, revision, step] = /^([0-9a-f]+)\/(\d+)$/.exec(text ?? "") ?? [];
   return revision === undefined ? undefined : { revision, step: Number(step) };
 }
+
+/** Whether the set cannot record its inputs as a revision, so that its revisions and steps can be older than them. */
+export function hasUnrecordedInputs({ status }: Pick<ReleaseSet, "status">): boolean {
+  const reason = status?.conditions?.find(({ type }) => type === "RolloutSucceeded")?.reason ?? "";
+  return ["WaitingForSource", "LimitExceeded", "PinOutdated"].includes(reason);
+}
