@@ -4,6 +4,7 @@ import {
   canReachStep,
   describeRevision,
   describeStep,
+  findRevisions,
   getFinalStep,
   getRevision,
   hasUnrecordedInputs,
@@ -46,14 +47,18 @@ export function checkStatus(set: ReleaseSet): Progress<never> | undefined {
 
 /** Follows one revision through the steps. It remembers the order, because the status drops a superseded revision. */
 export class RevisionTracker {
-  /** The revisions that came before it, by ID. */
-  readonly #older = new Map<string, SetRevisionStatus>();
+  /** The IDs of the revisions that came before it. */
+  readonly #older = new Set<string>();
   #wasUndone = false;
 
-  constructor(readonly revision: SetRevisionStatus) {}
+  /**
+   * @param required the ID, commit or version that the user named. A newer revision then counts only if it has that too,
+   * because a force push or a revert can have removed the commit's changes.
+   */
+  constructor(readonly revision: SetRevisionStatus, private readonly required?: string) {}
 
   /**
-   * Returns the revision that has passed: this one, or a newer one that includes it.
+   * Returns the revision that has passed: this one, or a successor.
    * @param step by default the revision must reach the whole set
    * @param now in ms since the epoch
    */
@@ -76,7 +81,7 @@ export class RevisionTracker {
         failed: `${title} is not promoted, because ${cause}: run "convoy unpin releaseset/${set.metadata.name}"`,
       };
     }
-    const successors = revisions.filter((other) => this.#isIncludedIn(set, other));
+    const successors = revisions.filter((other) => this.#isSuccessor(set, other));
     const passed = successors.findLast((other) => other.passedSteps >= goal);
     if (passed) return confirmPass(set, passed.revision, step);
     if (set.spec.suspend) return { failed: `${title} is not promoted: ${describeRollout(set)}` };
@@ -85,8 +90,8 @@ export class RevisionTracker {
     const newest = revisions[0]!;
     const superseded = `${title} was superseded by ${describeRevision(set, newest.revision)}`;
     if (successors.length === 0) {
-      const cause = this.#wasUndone ? "after a rollback" : "which does not include it";
-      return { failed: `${superseded}, ${cause}` };
+      const cause = this.#wasUndone ? "after a rollback" : `before it passed ${describeStep(set, passedSteps + 1)}`;
+      return { failed: [`${superseded} ${cause}`, ...describeOtherRevisions(set, id, step)].join("; ") };
     }
     const failures = successors.map(({ revision, passedSteps }) =>
       findFailure(set, revision, passedSteps + 1) ??
@@ -105,7 +110,7 @@ export class RevisionTracker {
       // A revert makes an earlier revision the newest again.
       const ranBefore = history.some(({ revision, startedAt }) => revision === other.revision && startedAt < createdAt);
       const isOlder = ranBefore || (isListed && isNewerRevision(set, id, other.revision));
-      if (isOlder && other.revision !== id) this.#older.set(other.revision, other);
+      if (isOlder && other.revision !== id) this.#older.add(other.revision);
     }
     this.#wasUndone ||= [...Map.groupBy(history, ({ step }) => step).values()].some((entries) => {
       const index = entries.findLastIndex(({ revision }) => revision === id);
@@ -114,25 +119,22 @@ export class RevisionTracker {
     });
   }
 
-  /** Whether the other revision is newer, and each source has stayed or moved on along the same branch or range. */
-  #isIncludedIn(set: ReleaseSet, other: SetRevisionStatus): boolean {
-    const { revision: id, sources = [] } = this.revision;
+  /** Whether the other revision is newer, and may pass in place of this one. */
+  #isSuccessor(set: ReleaseSet, other: SetRevisionStatus): boolean {
+    const { revision: id } = this.revision;
     if (this.#wasUndone || other.revision === id || this.#older.has(other.revision)) return false;
     if (getRevision(set, id) && !isNewerRevision(set, other.revision, id)) return false;
-    const earlier = [...this.#older.values()].flatMap(({ sources = [] }) => sources.map(({ revision }) => revision));
-    return sources.every((source) => {
-      const next = other.sources?.find((candidate) => getLine(candidate) === getLine(source));
-      return next !== undefined && (next.revision === source.revision || !earlier.includes(next.revision));
-    });
+    return this.required === undefined || findRevisions(set, this.required).includes(other);
   }
 }
 
-/** Identifies the branch, tag or version range that a source follows. */
-function getLine(source: NonNullable<SetRevisionStatus["sources"]>[number]): string {
-  const { kind, namespace, name, artifact, reference, revision = "" } = source;
-  const ref = kind === "GitRepository" ? revision.slice(0, Math.max(0, revision.lastIndexOf("@"))) : reference;
-  // The tags of a version range differ in their numbers.
-  return [kind, namespace, name, artifact, ref?.replace(/\d+\.\d+\.\d+.*$/, "")].join("\n");
+/** Describes the revision of `step`, or by default of each step with clusters, unless it is `id`. */
+export function describeOtherRevisions(set: ReleaseSet, id: string, step: number | undefined): string[] {
+  return listSteps(set).flatMap(({ step: number, revision, state, ownClusters }) => {
+    if (revision === undefined || revision === id || (step ? number !== step : ownClusters === 0)) return [];
+    const verb = state === "Progressing" ? "is being updated to" : "is at";
+    return `${describeStep(set, number)} ${verb} revision ${describeRevision(set, revision)}`;
+  });
 }
 
 /** Returns why the revision has failed in the first step that it has not passed. */

@@ -28,7 +28,13 @@ import type { WaitContext } from "../target_action.ts";
 import { poll, type PollOptions, type Progress } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
 import { listMembers, rereadSet } from "./client.ts";
-import { checkStatus, describeRollout, getRolloutCondition, RevisionTracker } from "./progress.ts";
+import {
+  checkStatus,
+  describeOtherRevisions,
+  describeRollout,
+  getRolloutCondition,
+  RevisionTracker,
+} from "./progress.ts";
 import { formatSet } from "./selection.ts";
 
 const SOURCES = { GitRepository: GIT_REPOSITORIES, HelmRegistry: HELM_REGISTRIES, OCIRegistry: OCI_REGISTRIES };
@@ -102,7 +108,9 @@ function waitForPass(
         ? await findNewest(client, set, fetched, options.report, signal)
         : findExpected(set, revision);
       if (!("done" in found)) return found;
-      tracker = new RevisionTracker(found.done);
+      // If the set holds its Releases at no commit or version, they are checked for it afterward.
+      const isInRevision = set.status?.sources?.length || getRevision(set, revision);
+      tracker = new RevisionTracker(found.done, isInRevision ? revision : undefined);
     }
     const { revision: id } = tracker.revision;
     let progress = tracker.evaluate(set, step, Date.now());
@@ -196,7 +204,8 @@ function summarize({ set, expected, passed }: Pass, step: number | undefined, de
   return [
     step ? `passed ${describeStep(set, step)}` : "rolled out",
     `revision: ${describeRevision(set, passed)}`,
-    ...passed === expected ? [] : [`this is a newer revision that includes ${describeRevision(set, expected)}`],
+    ...passed === expected ? [] : [`this revision has superseded ${describeRevision(set, expected)}`],
+    ...describeOtherRevisions(set, passed, step),
     ...deployed.length > 0 ? [`source: ${formatList(deployed, MAX_NAMES)}`] : [],
     ...(skipped ?? []).map((entry) => `${describeStep(set, entry.step)} was not validated: ${entry.message}`),
   ].join("\n");

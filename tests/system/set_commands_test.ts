@@ -192,7 +192,7 @@ test("with commits: Follow, a wait checks the commit on each Release", async () 
   assert.equal(await system.readVersions(), "3 3");
 });
 
-test("under endless commits a wait ends with a newer revision that includes its commit, but not with a revert", async () => {
+test("a wait for a commit that was superseded before it passed fails, and names the revision that runs", async () => {
   const steps = [step("staging", { soak: "30s" }), step("prod")];
   await using system = await startDeployed({ steps, onChange: "Queue" });
   const push = async (version: string): Promise<string> => {
@@ -201,14 +201,35 @@ test("under endless commits a wait ends with a newer revision that includes its 
     await system.advance(8);
     return commit;
   };
-  await push("2");
-  const waiting = system.begin(`wait releaseset/web --revision ${await push("3")}`);
-  for (let version = 4; !waiting.result; version++) await push(`${version}`);
-  assert.equal(waiting.result.code, 0, waiting.result.err);
-  assert.match(waiting.result.out, /this is a newer revision that includes/);
+  const passed = await push("2");
+  const superseded = await push("3");
+  const forCommit = system.begin(`wait releaseset/web --revision ${superseded}`);
+  const forNewest = system.begin("wait releaseset/web");
+  await system.advance(2);
+  let newest = "";
+  for (let version = 4; !forNewest.result; version++) newest = await push(`${version}`);
+  assert.equal(forCommit.result?.code, 1, forCommit.result?.out);
+  assert.match(forCommit.result.err, /was superseded by .*; step 2 \(prod\) is/);
+  assert.equal(forNewest.result.code, 0, "without --revision, endless commits do not starve the wait");
+  assert.match(forNewest.result.out, /this revision has superseded/);
   assert.ok(Number((await system.readVersions()).split(" ")[1]) > 3);
+  await system.run("wait releaseset/web");
+  const running = `step 2 \\(prod\\) is at revision \\w+ \\(${newest.slice(0, 7)}`;
+  assert.match(await system.run(`wait releaseset/web --revision ${superseded}`, 1), new RegExp(running));
+  assert.match(await system.run(`wait releaseset/web --revision ${passed}`), new RegExp(running));
 
+  // An edit of the template starts a revision that still has the commit.
   await system.applySet({ steps });
+  const forEdited = system.begin(`wait releaseset/web --revision ${await push("edited")}`);
+  await system.advance(2);
+  await system.client.patch(RELEASE_SETS, SET, {
+    type: "merge",
+    body: { spec: { template: { spec: { render: { commonAnnotations: { team: "shop" } } } } } },
+  });
+  while (!forEdited.result) await system.advance(5);
+  assert.equal(forEdited.result.code, 0, forEdited.result.err);
+  assert.equal(await system.readVersions(), "edited edited");
+
   const good = await push("good");
   await system.run("wait releaseset/web");
   const reverted = await push("bad");
@@ -216,7 +237,7 @@ test("under endless commits a wait ends with a newer revision that includes its 
   await system.run("wait releaseset/web");
   assert.match(
     await system.run(`wait releaseset/web --revision ${reverted}`, 1),
-    /superseded by .* does not include it/,
+    /was superseded by/,
   );
   assert.ok((await system.run("history releaseset/web --step prod")).includes(good.slice(0, 7)));
 });
