@@ -265,8 +265,10 @@ Deno.test("ReleaseSet: the deletion guards cover removed directories, and an unk
   const key = { namespace: NS, name: "apps" };
   const expect = async (expected: string) => {
     await fixture.runReconciles();
-    await fixture.clock.advance(60_000);
-    await fixture.runReconciles();
+    for (let i = 0; i < 4; i++) {
+      await fixture.clock.advance(15_000);
+      await fixture.runReconciles();
+    }
     assert.equal(await names(fixture), expected);
   };
 

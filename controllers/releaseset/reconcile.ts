@@ -22,7 +22,7 @@ import { type CheckReader, type Plan, planRollout, SoakTimer } from "./plan/mod.
 import { DelayTimer } from "./removal/delay_timer.ts";
 import { describeDisplaced, listDisplaced } from "./removal/displaced.ts";
 import { describeParentLimit } from "./removal/parent_limit.ts";
-import { getAddedSince, planRemoval, type Removal } from "./removal/removal.ts";
+import { planRemoval, type Removal } from "./removal/removal.ts";
 import { checkUninstalls } from "./removal/uninstalls.ts";
 import { type CurrentInputs, InputReader, type InputWait } from "./revisions/current_inputs.ts";
 import { digestInputs } from "./revisions/legacy.ts";
@@ -38,7 +38,7 @@ import { awaitsRestore } from "./sources/restore.ts";
 import { nextStatus, waitingStatus } from "./status.ts";
 import { type FetchedSyncRequest, readSyncRequest } from "./sync_request.ts";
 import { addPendingChanges } from "./upcoming.ts";
-import { ReleaseWriter } from "./writes.ts";
+import { listUpdates, ReleaseWriter } from "./writes.ts";
 
 /**
  * Requeue delays with and without running updates. Release status changes trigger no reconcile, so the controller
@@ -55,8 +55,6 @@ interface SetCache {
   writer: ReleaseWriter;
   soakTimer: SoakTimer;
   delayTimer: DelayTimer;
-  /** `status.unmatched.addedSince`, whose first write can be late because a step waits for a heartbeat. */
-  addedSince?: number | undefined;
 }
 
 /** One reconcile of a set. */
@@ -156,6 +154,10 @@ export class ReleaseSetReconciler {
     const fleet = this.#observe(pass, inputs);
     fleet.removal = await this.#planRemoval(pass, fleet, inputs);
     const plan = this.#plan(pass, fleet, inputs === undefined);
+    const addedSince = cache.delayTimer.retainAddedSince(set, now, {
+      removes: fleet.unmatched.length > 0,
+      adds: listUpdates(set, fleet, plan).some(({ member }) => !member.live),
+    });
     if (heartbeats && awaitsHeartbeat(heartbeats, set, plan, (id) => fleet.observe(id))) return { after: BUSY_MS };
 
     const cycle = await this.#cycles.describe(set);
@@ -182,6 +184,7 @@ export class ReleaseSetReconciler {
       inputsDigest: inputs && usesExpressions(set.spec) ? digestInputs(inputs) : set.status?.inputs?.digest,
       itemsRevision: inputs ? inputs.itemsRevision : set.status?.itemsRevision,
       removal: fleet.removal,
+      addedSince,
       pending: describeDisplaced(displaced) ?? removals.pending,
       sync: inputs || pass.sync?.error ? pass.sync : undefined,
       wait: "message" in newest ? newest : undefined,
@@ -243,19 +246,18 @@ export class ReleaseSetReconciler {
     const before = set.status?.unmatched;
     const restored = set.status?.restoreRevision !== undefined;
     const now = clock.now();
-    const monotonicNow = clock.monotonic();
-    const measure = (since: string): number => cache.delayTimer.measure(since, now, monotonicNow);
-    const addedSince = Math.min(getAddedSince(set.spec, before, now), cache.addedSince ?? Infinity);
-    cache.addedSince = unmatched.length > 0 ? addedSince : undefined;
+    const { delayTimer } = cache;
+    delayTimer.advanceTo(clock.monotonic(), isOutdated);
+    const measure = (checkpointMs: number | undefined): number => delayTimer.measure(checkpointMs);
     const uninstalls = inputs && await checkUninstalls(this.deps, {
       resolved: inputs.resolved,
-      revisions: [...revisions.loaded.values()],
+      revisions: revisions.progress.revisions.flatMap(({ revision }) => revisions.loaded.get(revision) ?? []),
       selected,
       members,
       unmatched,
-      addedSince,
+      addedSince: delayTimer.getAddedSince(set, now),
     }, signal);
-    const guards = { before, restored, isOutdated, parentLimit, uninstalls, addedSince };
+    const guards = { before, restored, isOutdated, parentLimit, uninstalls };
     return planRemoval({ ...guards, spec: set.spec, unmatched, matched, measure, now });
   }
 

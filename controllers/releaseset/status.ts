@@ -26,6 +26,8 @@ interface StatusInput {
   inputsDigest?: string | undefined;
   itemsRevision?: string | undefined;
   removal: Removal;
+  /** In ms since the epoch. */
+  addedSince?: number | undefined;
   pending?: ItemRemovalPlan["pending"];
   /** Why the current inputs are not a revision yet. */
   wait?: InputWait | undefined;
@@ -87,6 +89,7 @@ export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatu
     ...(sync.request !== undefined && { lastSyncRequest: sync.request }),
     ...(sync.error !== undefined && { lastSyncError: sync.error }),
     ...(problems.length > 0 && { problems }),
+    ...(input.addedSince !== undefined && { addedSince: rfc3339(input.addedSince) }),
     ...(removal.status && { unmatched: removal.status }),
   };
 }

@@ -115,7 +115,8 @@ function describeCause(
   return { by: entry?.by ?? change?.by, reason: detail ? `${title}: ${detail}` : title };
 }
 
-function listUpdates({ spec }: ReleaseSet, fleet: Fleet, { toUpdate, assignments, progress }: Plan): Update[] {
+/** Returns the Releases that the plan creates or updates. */
+export function listUpdates({ spec }: ReleaseSet, fleet: Fleet, { toUpdate, assignments, progress }: Plan): Update[] {
   const updates = toUpdate.flatMap((cluster) => {
     const { revision, step } = assignments.get(cluster)!;
     const outdated = fleet.find(revision, cluster)!.members.filter(({ current, excluded }) => !current && !excluded);

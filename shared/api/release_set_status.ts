@@ -164,6 +164,10 @@ export const releaseSetStatus = z.object({
       message: z.string().describe("Human-readable details of the problem."),
     }),
   ).optional().describe("The first 20 problems of clusters or their Releases."),
+  addedSince: time().optional().describe(
+    "A Release created after this time may be another one under a new name. Set for spec.deletionDelay after the set " +
+      "has created a Release, and while any is unmatched.",
+  ),
   unmatched: z.object({
     afterRestore: z.boolean().optional().describe(
       "Whether Releases were unmatched after a restore. Deletion then requires approval.",
@@ -171,7 +175,7 @@ export const releaseSetStatus = z.object({
     count: int(0).describe("Number of unmatched Releases."),
     releases: atomicList(z.string()).describe("Names of the first 20 unmatched Releases."),
     since: time().describe("Time when the list of unmatched Releases last changed."),
-    addedSince: time().optional().describe("A Release created after this time may be one of them under a new name."),
+    waitedSeconds: int(0).optional().describe("The part of spec.deletionDelay that is known to have passed."),
     id: z.string().describe("Identifies this list of Releases in a deletion approval."),
   }).optional().describe("Releases whose clusters or items are no longer selected."),
 }).describe("Observed state of the ReleaseSet. Written by Convoy.");

@@ -90,8 +90,46 @@ testFleet("a clock that jumps forward does not shorten deletionDelay", FILES, as
   fleet.convoy.killProcess("manager");
   fleet.convoy.startProcess("manager");
   await fleet.expect({ web: "1 1" }, 20);
-  await fleet.run(15);
+  // The restart has lost the time since the last checkpoint.
+  await fleet.run(25);
   assert.equal(await fleet.read("web"), "1 -");
+});
+
+const HOUR_MS = 3_600_000;
+
+/** Lets the second commit of a rename arrive after an interruption, in one set for each order of the two commits. */
+function testInterruptedRename(name: string, interrupt: (fleet: SimulatedFleet) => unknown): void {
+  testFleet(`a rename in two commits needs an approval after ${name}`, FILES, async (fleet) => {
+    const apply = (set: string, names: string[]) => applyItems(fleet, set, names, { deletionDelay: "20s" });
+    for (const set of ["added", "removed"]) await apply(set, ["x", "old"]);
+    await fleet.run(30);
+    await apply("added", ["x", "old", "new"]);
+    await apply("removed", ["x"]);
+    await fleet.run(3);
+    await interrupt(fleet);
+    await fleet.run(3);
+    for (const set of ["added", "removed"]) await apply(set, ["x", "new"]);
+    await fleet.run(30);
+    await fleet.expect({ "added-old": "1 -", "removed-old": "1 -" });
+    for (const set of ["added", "removed"]) assert.match(await blocked(fleet, set), /rename/, set);
+  });
+}
+
+testInterruptedRename("the clock has jumped forward", (fleet) => fleet.platform.clock.shiftWallClock(HOUR_MS));
+testInterruptedRename("an outage", async (fleet) => {
+  fleet.convoy.killProcess("manager");
+  await fleet.run(30);
+  fleet.convoy.startProcess("manager");
+  await fleet.run(5);
+});
+
+testFleet("a rename needs an approval after the clock was set back", FILES, async (fleet) => {
+  await applyItems(fleet, "web", ["old"]);
+  await fleet.expect({ "web-old": "1 -" }, 15);
+  fleet.platform.clock.shiftWallClock(-HOUR_MS);
+  await applyItems(fleet, "web", ["new"]);
+  await fleet.expect({ "web-old": "1 -", "web-new": "1 -" }, 20);
+  assert.match(await blocked(fleet, "web"), /rename/);
 });
 
 testFleet("a rename that moves every object needs no approval, and neither does its rollback", FILES, async (fleet) => {

@@ -1,11 +1,54 @@
-/** Measures `deletionDelay` on the monotonic clock. @module */
+/**
+ * Measures `deletionDelay` before and after a removal. Only time during which a running Convoy could have seen the other
+ * half of a rename counts, so neither a clock change nor an outage shortens the delay.
+ * @module
+ */
+import { durationMs, type ReleaseSet } from "../../../shared/api/mod.ts";
+
+/** A longer gap between two reconciles is an outage. */
+const MAX_GAP_MS = 10_000;
 
 export class DelayTimer {
-  #start: { since: string; at: number } | undefined;
+  /** The observed time in ms. The two start times are on this scale. */
+  #observed = 0;
+  #removedAt: number | undefined;
+  #addedAt = 0;
+  #lastTick: number | undefined;
+  /** `status.addedSince`, whose first write can be late because a step waits for a heartbeat. */
+  #addedSince: number | undefined;
 
-  /** Returns the ms since a timestamp. Only the time before its first call is taken from the wall clock. */
-  measure(since: string, now: number, monotonicNow: number): number {
-    if (this.#start?.since !== since) this.#start = { since, at: monotonicNow - (now - Date.parse(since)) };
-    return monotonicNow - this.#start.at;
+  /** Starts a reconcile. Time does not count while the set's inputs may be outdated. */
+  advanceTo(monotonicNow: number, isOutdated: boolean): void {
+    if (!isOutdated) this.#observed += Math.min(monotonicNow - (this.#lastTick ?? monotonicNow), MAX_GAP_MS);
+    this.#lastTick = monotonicNow;
+  }
+
+  /** Returns the observed ms since the last removal. Without a checkpoint from the status, the delay starts again. */
+  measure(checkpointMs: number | undefined): number {
+    if (checkpointMs === undefined) this.#removedAt = this.#observed;
+    this.#removedAt ??= this.#observed - (checkpointMs ?? 0);
+    return this.#observed - this.#removedAt;
+  }
+
+  /** Returns the time since which a new Release may be an unmatched one under another name, in ms since the epoch. */
+  getAddedSince({ spec, status }: ReleaseSet, now: number): number {
+    // Timestamps have whole seconds.
+    const start = Math.floor((now - durationMs(spec.deletionDelay)) / 1000) * 1000;
+    return Math.min(start, this.#addedSince ?? Infinity, Date.parse(status?.addedSince ?? "") || Infinity);
+  }
+
+  /**
+   * Returns the next `status.addedSince`. It stays while any Release is unmatched, and until the set has created no
+   * Release for `deletionDelay`. A restart of Convoy starts that period again.
+   * @param change whether Releases are unmatched, or are about to be created
+   */
+  retainAddedSince(set: ReleaseSet, now: number, change: { removes: boolean; adds: boolean }): number | undefined {
+    const { spec, status } = set;
+    const adds = change.adds && (spec.items !== undefined || spec.onUnmatch === "Delete");
+    if (adds) this.#addedAt = this.#observed;
+    const isRecent = status?.addedSince !== undefined &&
+      this.#observed - this.#addedAt < durationMs(spec.deletionDelay);
+    this.#addedSince = change.removes || adds || isRecent ? this.getAddedSince(set, now) : undefined;
+    return this.#addedSince;
   }
 }

@@ -12,8 +12,8 @@ import { formatCount, sha256 } from "../../common/mod.ts";
 import type { Uninstalls } from "./uninstalls.ts";
 
 const MAX_LISTED_RELEASES = 20;
-/** A smaller difference between the wall clock and the monotonic clock is not a jump. */
-const MAX_CLOCK_DRIFT_MS = 2_000;
+/** How many times the status records the progress of `deletionDelay`. */
+const CHECKPOINTS = 4;
 
 export interface RemovalInput {
   spec: Pick<ReleaseSetSpec, "onUnmatch" | "maxDelete" | "deletionDelay" | "approvals" | "suspend" | "items">;
@@ -29,11 +29,9 @@ export interface RemovalInput {
   isOutdated?: boolean | undefined;
   /** Names the limit of the Release that manages the set, if the deletion exceeds it. */
   parentLimit?: string | undefined;
-  /** The result of {@link getAddedSince}. */
-  addedSince?: number;
   uninstalls?: Uninstalls | undefined;
-  /** Returns the ms that have passed since a timestamp. @default the difference on the wall clock */
-  measure?(since: string): number;
+  /** Returns the ms of the delay that have passed. The checkpoint is undefined if the delay starts again. */
+  measure(checkpointMs: number | undefined): number;
   /** The current time in ms since the epoch. */
   now: number;
 }
@@ -63,20 +61,20 @@ export function planRemoval(input: RemovalInput): Removal {
       ? names.every((name) => before.releases.includes(name))
       // The stored list of Releases is truncated, so compare the selected clusters instead.
       : before.id === computeApprovalId(before.since, matched));
-  // The delay starts again if the clock was set back to before its start.
-  const since = isSame && Date.parse(before.since) <= now ? before.since : rfc3339(now);
+  const since = isSame ? before.since : rfc3339(now);
   const id = computeApprovalId(since, matched);
   // The labels, the selector and any approval in a backup may have been corrected after it was taken.
   const afterRestore = restored || before?.afterRestore;
-  const status = {
+  const waitedSeconds = isSame ? before.waitedSeconds ?? 0 : undefined;
+  const status: Removal["status"] = {
     count: names.length,
     releases: names.slice(0, MAX_LISTED_RELEASES),
     since,
-    ...(input.addedSince !== undefined && { addedSince: rfc3339(input.addedSince) }),
+    ...(waitedSeconds && { waitedSeconds }),
     id,
     ...(afterRestore && { afterRestore }),
   };
-  const elapsed = input.measure?.(since) ?? now - Date.parse(since);
+  const elapsed = input.measure(waitedSeconds && waitedSeconds * 1000);
   // The set never deletes a Release that has its label but that it has never written.
   const deletable = unmatched.filter((r) => !r.metadata.deletionTimestamp && r.metadata.annotations?.[SET_REVISION]);
   if (spec.onUnmatch === "Keep" || deletable.length === 0 || spec.suspend || isOutdated) return { delete: [], status };
@@ -101,29 +99,13 @@ export function planRemoval(input: RemovalInput): Removal {
       }, or approve: convoy approve --deletion, or POST …/approve with deletion: confirm`;
     return { delete: [], status, blocked, isOnlyLimited: !afterRestore && !doubt && matched.length > 0 };
   }
-  const remaining = durationMs(spec.deletionDelay) - elapsed;
+  const delay = durationMs(spec.deletionDelay);
+  const checkpoint = Math.floor(Math.floor(Math.min(1, elapsed / delay) * CHECKPOINTS) * delay / CHECKPOINTS / 1000);
+  if (checkpoint > 0) status.waitedSeconds = checkpoint;
+  const remaining = delay - elapsed;
   if (remaining <= 0) return { delete: deletable.filter((release) => !undecided?.has(release)), status, undecided };
-  // After the clock has jumped forward, the stored start moves too, so that a restart does not end the delay.
-  if (now - Date.parse(since) - elapsed > MAX_CLOCK_DRIFT_MS) {
-    status.since = rfc3339(Math.ceil((now - elapsed) / 1000) * 1000);
-    status.id = computeApprovalId(status.since, matched);
-  }
   // Rounded, so that the time in the status does not change with each reconcile.
   return { delete: [], status, undecided, requeueAt: Math.round((now + remaining) / 1000) * 1000 };
-}
-
-/**
- * Returns the time since which a new Release may be an unmatched one under another name: `deletionDelay` before the first
- * of them left the set. It stays while any Release is unmatched.
- */
-export function getAddedSince(
-  { deletionDelay }: Pick<ReleaseSetSpec, "deletionDelay">,
-  before: ReleaseSetStatus["unmatched"],
-  now: number,
-): number {
-  const start = Math.min(now, before ? Date.parse(before.since) : now) - durationMs(deletionDelay);
-  // Timestamps have whole seconds.
-  return Math.min(Math.floor(start / 1000) * 1000, Date.parse(before?.addedSince ?? "") || Infinity);
 }
 
 /**

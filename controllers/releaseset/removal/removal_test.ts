@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { type Release, SET_REVISION } from "../../../shared/api/mod.ts";
 import { planRemoval, type RemovalInput } from "./removal.ts";
 
-const NOW = Date.UTC(2026, 0, 1), MIN = 60_000;
+const NOW = Date.UTC(2026, 0, 1);
+const MIN = 60_000;
 const release = (name: string, metadata: object = {}) =>
   ({ metadata: { name, annotations: { [SET_REVISION]: "1" }, ...metadata } }) as unknown as Release;
 const spec = { onUnmatch: "Delete", maxDelete: "10%", deletionDelay: "5m", suspend: false } as const;
@@ -11,6 +12,7 @@ const since = (minutes: number, count = 1) => ({
   count,
   releases: ["a", "b", "c"].slice(0, count),
   since: new Date(NOW - minutes * MIN).toISOString(),
+  waitedSeconds: minutes * 60,
   id: "",
 });
 
@@ -20,6 +22,7 @@ const run = (overrides: Partial<RemovalInput>) => {
     unmatched: [release("a")],
     matched: clusters(9),
     before: since(6),
+    measure: (checkpointMs = 0) => checkpointMs,
     now: NOW,
     ...overrides,
   });
@@ -66,7 +69,8 @@ Deno.test("planRemoval() requires a matching approval to delete all Releases", (
 });
 
 Deno.test("planRemoval() honors an approval after a crash during the deletion", () => {
-  const unmatched = ["a", "b", "c"].map((n) => release(n)), matched = clusters(2);
+  const unmatched = ["a", "b", "c"].map((n) => release(n));
+  const matched = clusters(2);
   const approvals = { deletion: { id: run({ unmatched, matched }).status!.id } };
   const rest = [release("b", { deletionTimestamp: "2026-01-01T00:00:00Z" }), release("c")];
   assert.deepEqual(run({ unmatched: rest, matched, spec: { ...spec, approvals } }).deletes, ["c"]);
@@ -86,7 +90,7 @@ Deno.test("planRemoval() restarts the delay when one cluster returns and another
   assert.deepEqual(summarize({ unmatched: [release("b")] }), { ...nothing, in: 5 });
   const many = Array.from({ length: 25 }, (_, i) => `r${String(i).padStart(2, "0")}`);
   const runWith = (names: string[], matched: string[], before?: RemovalInput["before"], now = NOW - 6 * MIN) =>
-    run({ unmatched: names.map((n) => release(n)), matched, before, now });
+    run({ unmatched: names.map((n) => release(n)), matched, before: before && { ...before, waitedSeconds: 360 }, now });
   const first = runWith(many, clusters(400));
   assert.deepEqual(runWith(many, clusters(400), first.status, NOW).deletes.length, 25);
   assert.deepEqual(runWith([...many.slice(0, 24), "r99"], [...clusters(399), "c24"], first.status, NOW).deletes, []);
@@ -99,6 +103,7 @@ Deno.test("planRemoval() counts terminating Releases toward maxDelete, but not t
     unmatched: [terminating, release("b")],
     matched: clusters(9),
     before: since(6, 2),
+    measure: (checkpointMs = 0) => checkpointMs,
     now: NOW,
   }).blocked;
   assert.match(

@@ -20,11 +20,13 @@ class ItemSet extends ReleaseSetFixture {
     await this.set({ items: { list }, onUnmatch: "Delete", maxDelete: "100%", deletionDelay: "1s", ...spec });
   }
 
-  /** Restarts the controller before every reconcile. */
+  /** Restarts the controller before every reconcile, except for the one that observes a second of `deletionDelay`. */
   async settle(): Promise<void> {
     for (let i = 0; i < 8; i++) {
       await this.restart();
       await this.runReconciles();
+      const unmatched = (await this.read()).status?.unmatched;
+      if (unmatched && !unmatched.waitedSeconds) await this.runReconciles();
       await this.finishRollouts("True");
     }
   }
@@ -92,17 +94,25 @@ Deno.test("ReleaseSet: the soak period of a removal starts at the deletion, and 
     await set.clock.advance(minutes * 60_000);
     await set.settle();
   };
+  const observe = async (minutes: number) => {
+    for (let i = 0; i < minutes * 6; i++) {
+      await set.clock.advance(9_000);
+      await set.runReconciles();
+    }
+    await set.settle();
+  };
   await set.start("xy");
   await set.setItems("x", spec);
   await set.settle();
-  await wait(4);
+  await observe(4);
+  await wait(10);
   await set.expect("x-a x-b y-a y-b", /^DeletionDelay: .*web-y-a/);
   await set.setItems("xy", spec);
   await wait(2);
   await set.expect("x-a x-b y-a y-b");
   await set.setItems("x", spec);
   await set.settle();
-  await wait(5);
+  await observe(5);
   await set.expect("x-a x-b y-b", /^WaitingForStep/);
   // The time in which the controller was not running does not count.
   await wait(2);

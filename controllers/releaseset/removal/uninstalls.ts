@@ -11,7 +11,7 @@ const PRECISION_MS = 1_000;
 
 interface UninstallInput {
   resolved: ResolvedReleaseSet;
-  /** The retained revisions. */
+  /** The retained revisions, newest first. */
   revisions: readonly SetRevision[];
   selected: readonly Cluster[];
   members: readonly ObservedMember[];
@@ -80,7 +80,7 @@ export async function checkUninstalls(
   return { doubt, undecided };
 }
 
-/** Whether the member joined the set after the Release. */
+/** Whether the member may have joined the set after the Release. An earlier timestamp is no proof, because clocks are set back. */
 function isYounger(
   { revisions }: UninstallInput,
   { live, item }: ObservedMember,
@@ -88,11 +88,15 @@ function isYounger(
   cluster: Cluster | undefined,
 ): boolean {
   const lead = live ? getCreationTime(live) - getCreationTime(release) : Infinity;
-  if (Math.abs(lead) > PRECISION_MS || !cluster) return lead > PRECISION_MS;
-  return revisions.some((revision) => {
-    const items = revision.resolveCluster(cluster).map((other) => other.item);
-    return items.includes(release.metadata.labels?.[SET_ITEM]) && !items.includes(item);
+  if (lead > PRECISION_MS) return true;
+  const listed = (cluster ? revisions : []).map((revision) => {
+    const items = revision.resolveCluster(cluster!).map((other) => other.item);
+    return { hasRelease: items.includes(release.metadata.labels?.[SET_ITEM]), hasMember: items.includes(item) };
   });
+  if (listed.some(({ hasRelease, hasMember }) => hasRelease && !hasMember)) return true;
+  const joined = listed.findLastIndex(({ hasRelease }) => hasRelease);
+  const wasThereBefore = joined >= 0 && listed[joined + 1]?.hasMember;
+  return lead < -PRECISION_MS && !wasThereBefore;
 }
 
 function getCreationTime({ metadata }: Cluster | Release): number {
