@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { measureCpuBudget } from "./fuzz/cpu_budget.ts";
+import { BusyThreadMonitor } from "./fuzz/busy.ts";
 import { checkLeaks } from "./fuzz/leaks.ts";
 import { BOMBS, sendBomb } from "./fuzz/bombs.ts";
 import { discoverResources } from "./fuzz/kinds.ts";
@@ -70,4 +71,14 @@ Deno.test("fuzz: each injected fault is detected", async (t) => {
       console.log(`after ${exchanges} exchanges: ${faults[0]!.split("\n")[0]}`);
     });
   }
+});
+
+Deno.test("fuzz: a server that has exited is not reported as busy", () => {
+  const samples = [1, undefined];
+  const reports: number[] = [];
+  const server = { mainThreadCpuTimeMs: () => samples.shift() } as FuzzTarget;
+  const monitor = new BusyThreadMonitor(server, (ms) => reports.push(ms), 0);
+  monitor.recordResponse();
+  monitor.stop();
+  assert.deepEqual(reports, []);
 });
