@@ -2,8 +2,7 @@
 import { parser } from "@prometheus-io/lezer-promql";
 import type { JsonObject } from "../../base/json/mod.ts";
 import { checkExpressions, Expander, ExpressionError } from "../releaseset/mod.ts";
-
-type SyntaxNode = ReturnType<typeof parser.parse>["topNode"];
+import { checkResultType, listTypeErrors, type SyntaxNode } from "./query_types.ts";
 
 /** Error recovery is slow, and only the first error is reported. */
 const strictParser = parser.configure({ strict: true });
@@ -26,6 +25,9 @@ export function validateQuery(query: string): void {
       throw invalid("an expression can read only cluster, not item or vars");
     }
   }
+  const masked = maskExpressions(query);
+  const [error] = listTypeErrors(masked, parse(masked));
+  if (error) throw invalid(error);
 }
 
 /** Replaces each expression with a string that matches only its result. @throws ExpressionError */
@@ -52,8 +54,12 @@ export function listSelectors(query: string): string[] {
   return [...selectors];
 }
 
+function maskExpressions(query: string): string {
+  return query.replace(EXPRESSION, (source) => "_".repeat(source.length));
+}
+
 function findPlaceholders(query: string): Placeholder[] {
-  const masked = query.replace(EXPRESSION, (source) => "_".repeat(source.length));
+  const masked = maskExpressions(query);
   if (masked.includes("${{")) throw invalid("an expression has no closing }}");
   const misplaced = 'an expression must be within the quotes of a label matcher, as in {cluster="${{ cluster.name }}"}';
   const root = parse(masked, masked === query ? "" : `; ${misplaced}`);
@@ -83,9 +89,8 @@ function parse(query: string, hint = ""): SyntaxNode {
       `must be PromQL: ${rest ? `unexpected "${rest}" at character ${position + 1}` : "it ends too early"}${hint}`,
     );
   }
-  if (root.getChild("MatrixSelector") || root.getChild("SubqueryExpr") || root.getChild("StringLiteral")) {
-    throw invalid("must return a number for each series: use a function such as rate() or max_over_time()");
-  }
+  const error = checkResultType(root);
+  if (error) throw invalid(error);
   root.cursor().iterate(({ name, from, to }) => {
     if (name === "At") throw invalid("must not use the @ modifier, because each sample has to be current");
     if (name === "StringLiteral" && (to - from < 2 || query[to - 1] !== query[from])) {
