@@ -27,8 +27,8 @@ const CHANCES: Partial<Record<Trait, number>> = {
 
 const SET_CHANCES: Record<typeof SET_TRAITS[number], number> = {
   approval: 0.4,
-  parallel: 0.08,
-  item: 0.1,
+  parallel: 0.1,
+  item: 0.04,
   three: 0.2,
   staged: 0.15,
   implicit: 0.2,
@@ -40,8 +40,23 @@ const SET_CHANCES: Record<typeof SET_TRAITS[number], number> = {
   queue: 0.45,
   rollback: 0.3,
   continue: 0.12,
-  serial: 0.15,
+  serial: 0.25,
   follow: 0.06,
+  half: 0.2,
+  prometheus: 0.3,
+  proxied: 0.25,
+  nodata: 0.25,
+  delayed: 0.35,
+  tolerant: 0.35,
+  zoned: 0.5,
+  labeled: 0.25,
+  where: 0.2,
+  vars: 0.2,
+  mapped: 0.2,
+  listed: 0.04,
+  filed: 0.05,
+  retain: 0.15,
+  guarded: 0.2,
 };
 
 /** Half of the seeds take most steps from one of these lists, which makes long interactions of few features likely. */
@@ -56,6 +71,7 @@ const SET_THEMES = [
   ["commit", "commit", "pinstep", "rollbackset", "unpinstep", "skip", "approve", "waitset", "syncset", "freeze"],
   ["commit", "commit", "configmap", "secret", "option", "crash", "drift", "kill", "network", "clock", "approve"],
   ["commit", "stream", "fail", "review", "reviewset", "approve", "waitset", "rollbackset", "endpoint", "close"],
+  ["commit", "commit", "layout", "layout", "narrow", "approve", "pinstep", "spike", "gap", "configmap", "option"],
 ];
 
 export interface Limits {

@@ -173,6 +173,24 @@ export const INJECTED_BUGS: Record<string, InjectedBug> = {
     script: "app a checked; sleep 55; commit a:errors; sleep 55",
     rule: /^(hold\/promotion\/evidence|claim\/ReleaseSet\/passed)$/,
   },
+  "ignored-budget": {
+    description: "a set updates more clusters than maxUnavailable allows",
+    tamper: misread('"maxUnavailable":1', '"maxUnavailable":2'),
+    script: "app a parallel serial; sleep 8",
+    rule: /^hold\/maxUnavailable$/,
+  },
+  "ignored-delay": {
+    description: "a check counts the samples of its delay",
+    tamper: misread('"delay":"10s"', '"delay":"0s"'),
+    script: "app a checked proxied delayed; sleep 18",
+    rule: /^claim\/ReleaseSet\/checkFailed$/,
+  },
+  "ignored-gap": {
+    description: "a check passes without data",
+    tamper: misread('"pass":"value', '"onNoData":"Pass","pass":"value'),
+    script: "app a checked prometheus; gap 90; sleep 45",
+    rule: /^(hold\/promotion\/evidence|claim\/ReleaseSet\/passed)$/,
+  },
   "ignored-freeze": {
     description: "the controllers ignore a freeze",
     tamper: misread('"freeze":', '"thaw":'),

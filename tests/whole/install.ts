@@ -62,7 +62,7 @@ export async function install(world: World): Promise<void> {
 
   for (const [name, { kubeconfig }] of Object.entries(clusters)) {
     await createSecret(name, { kubeconfig });
-    const metadata = { namespace: "default", name, labels: { stage: STAGES[name] } };
+    const metadata = { namespace: "default", name, labels: { stage: STAGES[name], id: name } };
     await world.apply(CLUSTERS, {
       apiVersion: API_VERSION,
       kind: "Cluster",

@@ -4,14 +4,18 @@ import type { Release } from "../../shared/api/mod.ts";
 import { checkClaims, type Claim } from "./checks/claims.ts";
 import { checkExpectations } from "./checks/expectations.ts";
 import { checkChanges } from "./checks/holds.ts";
+import { checkMember } from "./checks/members.ts";
 import { checkStored, checkSubresources, checkText } from "./checks/secrets.ts";
 import { checkSetStatus, probeSet } from "./checks/set_status.ts";
 import { respondToCheck } from "./model/check_endpoint.ts";
 import { watchCluster } from "./model/cluster_reader.ts";
 import { updateExpiry } from "./model/expiry.ts";
 import type { ReleaseModel } from "./model/release.ts";
-import { probeFleet, probeRelease, readConditions, readNotification } from "./reporters.ts";
+import { listTrueConditions, probeFleet, probeRelease, readConditions, readNotification } from "./reporters.ts";
 import type { World } from "./world.ts";
+
+const ROLLOUT = "convoy.kumodo.io/release-set-rollout";
+const AVAILABLE = ["Applied", "RolloutSucceeded", "Healthy"];
 
 export class Oracle {
   readonly #writes: StorageEvent[] = [];
@@ -24,7 +28,7 @@ export class Oracle {
   async start(signal: AbortSignal): Promise<void> {
     const { world } = this;
     const { clock, clusters, noteActivity } = world.platform;
-    world.platform.receiver.serveCheck = (path) => respondToCheck(world, path);
+    world.platform.receiver.serveCheck = (url, cluster) => respondToCheck(world, url, cluster);
     await world.convoy.watchStorage((event) => {
       noteActivity();
       this.#onStored(event);
@@ -52,9 +56,13 @@ export class Oracle {
     const updated = plural === "releases" &&
       world.releases.find((release) => release.name === name && release.app.has("set"));
     if (updated && describeUpdate(object) !== describeUpdate(world.readRelease(updated))) {
-      world.changes.push({ at: world.now, updated });
+      const before = world.readRelease(updated);
+      const [revision = "", number] = object.metadata.annotations?.[ROLLOUT]?.split("/") ?? [];
+      const wasAvailable = !before ||
+        listTrueConditions(before).filter((type) => AVAILABLE.includes(type)).length === AVAILABLE.length;
+      world.changes.push({ at: world.now, step: world.step, updated, revision, number: Number(number), wasAvailable });
       world.hooks.trace?.(
-        `hub: the set updates ${name} to ${object.metadata.annotations?.["convoy.kumodo.io/release-set-rollout"]}`,
+        `hub: the set updates ${name} to ${revision}/${number}`,
       );
     }
     if (event.type === "DELETE") world.stored.delete(`${plural}/${name}`);
@@ -72,6 +80,7 @@ export class Oracle {
     checkChanges(world);
     for (const event of this.#writes.splice(0)) {
       await checkStored(world, event);
+      if (event.key.includes("/releases/")) checkMember(world, JSON.parse(event.value));
       const isDeleted = event.type === "DELETE" && event.key.includes("/releases/");
       const release = isDeleted && world.releases.find(({ name }) => event.key.endsWith(`/${name}`));
       if (release) this.#onDeleted(release);
@@ -149,7 +158,7 @@ function describeUpdate(release: Release | undefined): string {
     source,
     render,
     observeOnly,
-    release?.metadata.annotations?.["convoy.kumodo.io/release-set-rollout"],
+    release?.metadata.annotations?.[ROLLOUT],
   ]);
 }
 

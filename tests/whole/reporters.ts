@@ -64,7 +64,7 @@ export function readWait(reporter: string, release: ReleaseModel, result: Comman
 }
 
 /** Reads an overall state, followed by its flags. */
-function readState(
+export function readState(
   reporter: string,
   release: ReleaseModel,
   revision: string,

@@ -22,6 +22,7 @@ test("the oracle reads the successes of every reporter", async () => {
       "status",
       "status releaseset",
       "sync --wait",
+      "tree",
       "wait",
       "wait root",
       "webhook",

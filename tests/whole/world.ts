@@ -7,7 +7,8 @@ import { ClusterModel } from "./model/cluster.ts";
 import type { Change } from "./model/cluster_reader.ts";
 import { listVersions, type Version } from "./model/expected.ts";
 import { buildFiles, buildRepository } from "./model/fixtures.ts";
-import { isMutated, PATCH_NAMES, ReleaseModel } from "./model/release.ts";
+import { Metrics } from "./model/metrics.ts";
+import { isMutated, PATCH_NAMES, ReleaseModel, type SetUpdate } from "./model/release.ts";
 import { SetModel } from "./model/set.ts";
 import { findSteps } from "./model/steps.ts";
 import type { Installation } from "./platform/installation.ts";
@@ -63,7 +64,8 @@ export class World {
   /** The stored objects of Convoy's API group, by `PLURAL/NAME`. Only the reporters and the actions read them. */
   readonly stored = new Map<string, KubeObject>();
   /** Changes on the clusters, and updates of Releases by their sets, that the oracle has not evaluated yet. */
-  readonly changes: (Change | { at: number; updated: ReleaseModel })[] = [];
+  readonly changes: (Change | SetUpdate)[] = [];
+  readonly metrics: Metrics = new Metrics(this);
   expectations: Expectation[] = [];
   /** The Releases whose pods crash. */
   readonly crashing = new Set<ReleaseModel>();

@@ -13,6 +13,8 @@ import { hasReason } from "../../../shared/kube/client/mod.ts";
 import { type App, type Content, type Defect, DEFECTS, type Settings } from "../model/app.ts";
 import { formatPassword } from "../model/expected.ts";
 import { buildOwner, SOURCE } from "../model/fixtures.ts";
+import { buildOverrideEntries } from "../model/set_spec.ts";
+import { DELETION_DELAY_MS } from "../model/steps.ts";
 import type { World } from "../world.ts";
 import { type Action, allowDeletion, onApp } from "./action.ts";
 
@@ -34,7 +36,7 @@ function edit(world: World, app: App, content: Content, word: string): Content {
     return { ...content, override: content.override ? undefined : token };
   }
   if (word === "option" && content.settings) return { ...content, settings: { ...content.settings, option: token } };
-  if (word === "rename" && app.has("item")) return { ...content, directory: `${app.name}x` };
+  if (word === "rename" && app.has("item") && !app.has("listed")) return { ...content, directory: `${app.name}x` };
   if (word === "revert") {
     return {
       ...(app.revisions.at(-2) ?? app.head).value,
@@ -75,13 +77,18 @@ export async function changeSettings(world: World, app: App, change: Partial<Set
     throw error;
   }
   app.settings.push({ value, step: world.step });
-  if (value.isNarrowed) allowDeletion(world, world.listReleases(app)[1]!);
+  if (value.isNarrowed && !app.has("retain") && !app.has("guarded")) {
+    const release = world.listReleases(app)[1]!;
+    allowDeletion(world, release);
+    release.deletableAt ??= world.now + DELETION_DELAY_MS;
+  }
   return true;
 }
 
 export async function applyInputs(world: World, app: App): Promise<void> {
   const head = { apiVersion: "v1", metadata: { namespace: app.namespace, name: `${app.name}-input` } };
-  const data = { setting: app.configMap.at(-1)!.value };
+  const setting = app.configMap.at(-1)!.value;
+  const data = app.has("mapped") ? buildOverrideEntries(app, setting) : { setting };
   const stringData = { password: formatPassword(app.secret.at(-1)!.value) };
   if (app.has("configmap")) await world.apply(CONFIG_MAPS, { ...head, kind: "ConfigMap", data });
   if (app.has("secret")) await world.apply(SECRETS, { ...head, kind: "Secret", stringData });

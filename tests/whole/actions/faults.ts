@@ -84,6 +84,7 @@ export const FAULTS: Record<string, Action> = {
     async run(world, [seconds]) {
       world.hasClockJumped ||= Number(seconds) < 0;
       world.platform.clock.shiftWallClock(-1000 * Number(seconds));
+      world.metrics.recordClockShift(-1000 * Number(seconds));
     },
   },
 

@@ -57,6 +57,26 @@ export const FLEET: Record<string, Action> = {
       const isNarrowed = !app.currentSettings.isNarrowed;
       await changeSettings(world, app, { isNarrowed, ...observe && { observeOnly: true } });
     },
+    // A Release that is kept gets no fix, and can block those in later cluster waves.
+    finish: (world) =>
+      world.apps.filter((app) => app.has("retain") && app.currentSettings.isNarrowed).map((
+        { name },
+      ) => ["narrow", name]),
+  }),
+
+  /** Edits the first step of a set so that it selects its cluster in another way, or reverts that. */
+  layout: onApp({
+    weight: 2,
+    followers: ["commit", "approve", "layout"],
+    suits: (app) => app.has("set") && !app.has("child") && !app.has("parallel"),
+    async run(world, app) {
+      if (!app.has("set") || app.has("child") || app.has("parallel")) return;
+      await changeSettings(world, app, { isReordered: !app.currentSettings.isReordered });
+    },
+    // The step waits if the set no longer selects the cluster that it names.
+    finish: (world) =>
+      world.apps.filter(({ currentSettings: { isReordered, isNarrowed } }) => isReordered && isNarrowed)
+        .map(({ name }) => ["layout", name]),
   }),
 
   /** Removes a child Release from Git, or gives a child set an override that selects an empty directory. */

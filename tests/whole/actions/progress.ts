@@ -20,6 +20,7 @@ function isUndisturbed(world: World, app: App): boolean {
   const isOrdered = app.dependency || app.clusterWave > 0 || app.has("child") || app.has("sibling");
   return newest !== undefined && !isOrdered && !app.has("window") && !app.has("follow") && world.isCalm(120_000) &&
     world.restoredStep < 0 && set.pausedStep === undefined && set.pins.size === 0 && !set.isClosed &&
+    !app.currentSettings.isReordered &&
     listTrueConditions(world.readSet(app)).includes("RolloutSucceeded") &&
     world.listReleases(app).every((release) =>
       isWritable(world, release) && world.isGranted(release) && !release.isHeld && release.lastMutatedStep < 0 &&

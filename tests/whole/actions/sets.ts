@@ -63,6 +63,7 @@ function checkNamed(world: World, app: App, command: string, named: Revision, id
 function expectPins(world: World, app: App, command: string): void {
   const set = world.getSet(app);
   if (set.pausedStep !== undefined || app.has("follow") || app.has("serial") || app.has("upto")) return;
+  if (app.has("half") || app.layoutEdits.length > 0) return;
   for (const step of listSteps(app)) {
     const pin = set.findStoredPin(step.number);
     if (pin?.step !== world.step) continue;
@@ -89,6 +90,19 @@ export async function approve(world: World, app: App, age?: string): Promise<voi
   if (code !== 0 || !named || !step) return;
   const { steps, step: last } = world.readSet(app)!.spec.approvals ?? {};
   checkNamed(world, app, "approve", named.revision, (steps?.find((entry) => entry.step === step) ?? last)?.revision);
+}
+
+function disturbMetrics(name: "spike" | "gap", durations: string[], suits: (app: App) => boolean): Action {
+  return {
+    weight: 5,
+    followers: ["commit"],
+    choose: (world, random) => world.apps.some(suits) ? [random.pick(durations)] : undefined,
+    async run(world, [seconds]) {
+      const period = { from: world.now, to: Infinity };
+      const start = (): void => void world.metrics.periods[name].push(period);
+      world.startFault(name, Number(seconds), start, () => period.to = world.now, false);
+    },
+  };
 }
 
 export const SETS: Record<string, Action> = {
@@ -227,10 +241,11 @@ export const SETS: Record<string, Action> = {
     weight: 3,
     suits: (app) => app.currentSettings.isNarrowed === true && !app.currentSettings.observeOnly,
     async run(world, app) {
-      if (app.isRenamed) return;
+      if (app.isRenamed || app.has("retain")) return;
       await world.run(["approve", app.name, "--namespace", app.namespace, "--deletion"], () => {
         for (const release of world.listReleases(app).filter(({ isUnmatched }) => isUnmatched)) {
           allowDeletion(world, release);
+          release.deletableAt = -Infinity;
           release.mayUninstall ||= !app.has("orphan");
         }
       });
@@ -252,12 +267,9 @@ export const SETS: Record<string, Action> = {
     async run(world, app, [age = "0", number]) {
       const { revision, flags } = nameRevision(app, age);
       const args = ["wait", `releaseset/${app.name}`, "--namespace", app.namespace, ...flags, "--timeout", "20"];
-      const { code, out } = await world.run([...args, ...number ? ["--step", number] : []]);
+      const { code } = await world.run([...args, ...number ? ["--step", number] : []]);
       await world.runUntil(() => false, world.platform.lagMs);
-      const isNewer = out.includes("this is a newer revision");
-      const versions = world.listVersions(app).filter((version) =>
-        app.isAt(version.revision, revision) || isNewer && version.revision.step >= revision.step
-      );
+      const versions = world.listVersions(app).filter((version) => app.isAt(version.revision, revision));
       const numbers = listSteps(app).map((step) => step.number).filter((own) => own <= Number(number ?? Infinity));
       if (code === 0) checkPassed(world, app, "wait releaseset", versions, numbers);
     },
@@ -280,4 +292,14 @@ export const SETS: Record<string, Action> = {
       world.apps.some((app) => app.has("checked") || app.has("gated")) ? [random.pick(["8", "25", "90"])] : undefined,
     run: async (world, [seconds]) => world.startFault("endpoint", Number(seconds), () => {}, () => {}, false),
   },
+
+  /** `spike SECONDS` makes all applications return errors. */
+  spike: disturbMetrics("spike", ["4", "4", "12"], (app) => app.has("checked")),
+
+  /** `gap SECONDS` keeps Prometheus from scraping. */
+  gap: disturbMetrics(
+    "gap",
+    ["10", "45", "90"],
+    (app) => app.has("prometheus") && (app.has("checked") || app.has("gated")),
+  ),
 };

@@ -2,8 +2,16 @@
 import type { App } from "../model/app.ts";
 import { isContained, type Version } from "../model/expected.ts";
 import { isMutated, type ReleaseModel, type Snapshot } from "../model/release.ts";
-import { describeContent } from "../model/set.ts";
-import { CHECK_INTERVAL_MS, findSteps, listMembers, SOAK_MS, type Step, wasDisturbed } from "../model/steps.ts";
+import { describeContent, type Sample } from "../model/set.ts";
+import {
+  CHECK_INTERVAL_MS,
+  findSteps,
+  getCheckLimits,
+  listMembers,
+  SOAK_MS,
+  type Step,
+  wasDisturbed,
+} from "../model/steps.ts";
 import type { World } from "../world.ts";
 
 /** The manual allows a status to be 10 seconds behind the cluster. */
@@ -11,13 +19,22 @@ const OBSERVER_LAG_MS = 12_000;
 /** Timestamps have whole seconds. */
 const ROUNDING_MS = 1_000;
 
-/** Returns why the version has not passed the step, if it has not. */
-export function findMissingEvidence(world: World, app: App, version: Version, step: Step): string | undefined {
+/**
+ * Returns why the version has not passed the step, if it has not.
+ * @param from only the clusters that the step has had from this step of the script count
+ */
+export function findMissingEvidence(
+  world: World,
+  app: App,
+  version: Version,
+  step: Step,
+  from = 0,
+): string | undefined {
   const set = world.getSet(app);
   const content = describeContent(app, version);
   if (set.permits("skip", step.number, content)) return undefined;
   const equals = world.listVersions(app).filter((other) => describeContent(app, other) === content);
-  const since = Math.min(...equals.map((other) => other.step));
+  const since = Math.max(from, Math.min(...equals.map((other) => other.step)));
   const hasProven = (release: ReleaseModel): boolean => hasValidated(world, release, equals, step);
   const members = world.listReleases(app).filter((release) =>
     findSteps(world, release, since).some(({ number }) => number === step.number)
@@ -62,19 +79,37 @@ function hasValidated(world: World, release: ReleaseModel, versions: readonly Ve
   return false;
 }
 
-/** Whether the endpoint has reported no errors, without a gap, for a soak period during which the cluster ran a version. */
+/** Whether the samples have no gap and few enough failures for a period during which the cluster ran a version. */
 function hasPassedCheck(world: World, release: ReleaseModel, versions: readonly Version[]): boolean {
-  let first: number | undefined;
-  let last = -Infinity;
-  for (const { at, passes } of world.getSet(release.app).samples.errors) {
+  const { periodMs, maxFailures } = getCheckLimits(release.app);
+  let run: Sample[] = [];
+  for (const sample of world.getSet(release.app).samples.errors) {
+    const { at, passes, cluster = release.cluster } = sample;
+    if (cluster !== release.cluster) continue;
     const isAboutVersion = release.since(at - OBSERVER_LAG_MS).some((snapshot) =>
       snapshot.at <= at && versions.some((version) => isContained(version, snapshot.objects))
     );
-    if (!passes || !isAboutVersion || at - last > 3 * CHECK_INTERVAL_MS + ROUNDING_MS) first = undefined;
-    if (!passes || !isAboutVersion) continue;
-    first ??= at;
-    last = at;
-    if (last - first >= SOAK_MS - CHECK_INTERVAL_MS) return true;
+    if (!isAboutVersion || at - (run.at(-1)?.at ?? at) > 3 * CHECK_INTERVAL_MS + ROUNDING_MS) run = [];
+    if (!isAboutVersion) continue;
+    run.push(sample);
+    while (run.filter(({ passes }) => !passes).length > maxFailures) run.shift();
+    if (passes && at - run[0]!.at >= periodMs - CHECK_INTERVAL_MS) return true;
   }
   return false;
+}
+
+/** Whether too many samples have failed since the start of the script's step. Missing ones and the delay do not count. */
+export function hasFailedCheck(world: World, app: App, since: number): boolean {
+  const { periodMs, maxFailures } = getCheckLimits(app);
+  // A soak period can be running when a version starts on a cluster that was held, or was in another step.
+  const hasPlainStart =
+    world.listReleases(app).every((release) =>
+      !wasDisturbed(world, release, since) && findSteps(world, release, since).length === 1
+    ) && !world.metrics.hasClockShifted;
+  const failures = world.getSet(app).samples.errors.filter(({ at, passes, isWarmUp }) =>
+    !passes && at >= world.stepTimes[since]! - ROUNDING_MS && !(isWarmUp && hasPlainStart)
+  );
+  return Map.groupBy(failures, ({ cluster }) => cluster).values().some((series) =>
+    series.some(({ at }, i) => (series[i + maxFailures]?.at ?? Infinity) - at <= periodMs + ROUNDING_MS)
+  );
 }

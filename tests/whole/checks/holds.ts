@@ -4,6 +4,7 @@ import { formatObjects, isContained, type Version } from "../model/expected.ts";
 import { PATCH_NAMES, PATCHES, type ReleaseModel, type Snapshot } from "../model/release.ts";
 import { describeContent } from "../model/set.ts";
 import type { World } from "../world.ts";
+import { checkAvailability } from "./availability.ts";
 import { findDenial, recordPromotion } from "./promotion.ts";
 
 interface Write {
@@ -87,7 +88,8 @@ function isExempt(version: Version, release: ReleaseModel): boolean {
 /** Whether the Release can be in a step that has an older revision than its cluster. */
 function mayReturn(world: World, { app, cluster, lastStepPinnedStep }: ReleaseModel): boolean {
   return app.has("set") &&
-    (lastStepPinnedStep >= 0 || app.has("upto") || app.has("rollback") || world.clusters[cluster]!.stages.length > 1);
+    (lastStepPinnedStep >= 0 || app.has("upto") || app.has("rollback") || world.clusters[cluster]!.stages.length > 1 ||
+      app.layoutEdits.length > 0);
 }
 
 /** Returns the Releases that must precede the version and have not. */
@@ -127,6 +129,7 @@ export function checkChanges(world: World): void {
   for (const entry of ready) {
     if ("updated" in entry) {
       recordPromotion(world, entry.updated);
+      checkAvailability(world, entry);
       continue;
     }
     const change = sorted.get(entry.cluster)!.shift()!;

@@ -6,7 +6,7 @@
 import type { Version } from "../model/expected.ts";
 import type { ReleaseModel } from "../model/release.ts";
 import { describeContent, type SetModel, type StepPin } from "../model/set.ts";
-import { findSteps, listMembers, listSteps, type Step, WINDOW } from "../model/steps.ts";
+import { findSteps, listMembers, listSteps, type Step, WINDOW, ZONE } from "../model/steps.ts";
 import type { World } from "../world.ts";
 import { findMissingEvidence } from "./evidence.ts";
 
@@ -35,6 +35,13 @@ const GATES: Record<string, (candidate: Candidate) => string | false | undefined
   evidence: ({ world, release, version, earlier }) =>
     earlier.map((step) => findMissingEvidence(world, release.app, version, step)).find(Boolean),
 
+  /** An edit of the layout restarts the steps. Only a return to an earlier revision can rely on the old ones. */
+  layout({ world, set, release: { app }, version, earlier }) {
+    const edited = app.layoutEdits.at(-1);
+    if (!world.isKnown(edited) || app.has("rollback") || set.pins.size > 0 || world.restoredStep >= 0) return false;
+    return earlier.map((step) => findMissingEvidence(world, app, version, step, edited! + 1)).find(Boolean);
+  },
+
   approval({ set, content, step, earlier }) {
     const gated = [...earlier, step].findLast(({ needsApproval }) => needsApproval);
     const isSkipped = gated && gated !== step && set.permits("skip", gated.number, content);
@@ -62,7 +69,8 @@ const GATES: Record<string, (candidate: Candidate) => string | false | undefined
   },
 
   window({ world, set, release, content }) {
-    const elapsed = world.platform.clock.now() % WINDOW.periodMs;
+    const offsetMs = release.app.has("zoned") ? ZONE.offsetMs : 0;
+    const elapsed = (world.platform.clock.now() + offsetMs) % WINDOW.periodMs;
     if (!release.app.has("window") || elapsed <= WINDOW.openMs + WRITE_DELAY_MS || !world.isKnown(world.step)) {
       return false;
     }
@@ -76,6 +84,15 @@ const GATES: Record<string, (candidate: Candidate) => string | false | undefined
 /** Whether the controller knows the pin, which has never expired. */
 export function isCertain(world: World, pin: StepPin): boolean {
   return world.isKnown(pin.step) && world.latestWallTime < pin.expiresAt - WRITE_DELAY_MS;
+}
+
+/** Whether the layout has changed under a pin, which stops the set. */
+function hasOutdatedPin(world: World, set: SetModel): boolean {
+  const [edited, ...later] = set.app.layoutEdits;
+  return world.isKnown(edited) && later.length === 0 && listSteps(set.app).some(({ number }) => {
+    const pin = set.findStoredPin(number);
+    return pin && pin.step < edited! && isCertain(world, pin);
+  });
 }
 
 /** Returns the pins of the step that the controller may take for active. */
@@ -110,7 +127,9 @@ export function recordPromotion(world: World, release: ReleaseModel): void {
       }
     });
     if (world.isKnown(set.pausedStep)) denials.set(content, { gate: "paused", reason: "the set is paused" });
-    else if (pins.length > 0 || reasons.includes(undefined)) promoted.add(content);
+    else if (hasOutdatedPin(world, set)) {
+      denials.set(content, { gate: "outdatedPin", reason: "a pin names an old step" });
+    } else if (pins.length > 0 || reasons.includes(undefined)) promoted.add(content);
     else denials.set(content, reasons[0]!);
   }
 }

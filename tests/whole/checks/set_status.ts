@@ -1,11 +1,14 @@
 /** Part of check 1: what a ReleaseSet reports about its steps and its history is true of the clusters. @module */
+import type { SetTree } from "../../../cli/explain/set_tree.ts";
 import type { ReleaseSet, StepStatus } from "../../../shared/api/mod.ts";
 import type { App } from "../model/app.ts";
 import type { Version } from "../model/expected.ts";
 import type { ReleaseModel } from "../model/release.ts";
 import { findSteps, listMembers, listSteps, wasDisturbed } from "../model/steps.ts";
+import { readState } from "../reporters.ts";
 import type { World } from "../world.ts";
-import { findMissingEvidence } from "./evidence.ts";
+import { checkClaims } from "./claims.ts";
+import { findMissingEvidence, hasFailedCheck } from "./evidence.ts";
 
 /** Checks a report that one of the versions has passed the steps with these numbers. */
 export function checkPassed(
@@ -48,7 +51,35 @@ export function checkPassed(
   }
 }
 
-/** Checks the output of `convoy status` and `convoy history` for a set. */
+/** Checks a report that the check during the soak has failed for one of the versions. */
+function checkFailed(world: World, app: App, reporter: string, versions: readonly Version[]): void {
+  if (hasFailedCheck(world, app, Math.min(world.step, ...versions.map(({ step }) => step)))) return;
+  const message = `${reporter} reports that the check of ${app.name} has failed, but too few samples have failed`;
+  world.report({ rule: `claim/${reporter}/checkFailed`, message });
+}
+
+/** Checks that the tree lists each Release once and under a step that it has had, and what it reports about both. */
+function checkTree(world: World, app: App, { steps }: SetTree): void {
+  const set = world.getSet(app);
+  const nodes = steps.flatMap(({ title, state, revision, releases }) => {
+    const number = Number(/^Step (\d+)/.exec(title)?.[1]);
+    if (state === "Done" && revision && set.isNewReport("tree", revision, number)) {
+      checkPassed(world, app, "tree", set.listVersions(revision), [number]);
+    }
+    return releases.map((node) => ({ ...node, number }));
+  });
+  if (steps.length === 0 || world.platform.lagMs > 0) return;
+  for (const release of world.listReleases(app).filter((release) => world.readRelease(release))) {
+    const [node, ...others] = nodes.filter(({ name }) => name === release.name);
+    const isPlaced = !node?.number || findSteps(world, release, 0).some(({ number }) => number === node.number);
+    if (node?.cluster !== release.cluster || others.length > 0 || !isPlaced) {
+      const message = `convoy tree does not list ${release.name} once in its step: ${JSON.stringify(steps)}`;
+      world.report({ rule: "command/tree", message, release });
+    } else checkClaims(world, readState("tree", release, node.revision, node.state.split(",")));
+  }
+}
+
+/** Checks the output of `convoy status`, `convoy history` and `convoy tree` for a set. */
 export async function probeSet(world: World, app: App): Promise<void> {
   const read = async (command: string): Promise<string | undefined> => {
     const { out } = await world.run([command, `releaseset/${app.name}`, "--namespace", app.namespace, "-o", "json"]);
@@ -64,6 +95,7 @@ export async function probeSet(world: World, app: App): Promise<void> {
     }
   }
   checkSetStatus(world, app, { status: { history } }, "convoy");
+  checkTree(world, app, JSON.parse(await read("tree") ?? '{"steps":[]}'));
 }
 
 /** Checks each report once, when it appears. */
@@ -81,11 +113,18 @@ export function checkSetStatus(
     );
     if (numbers.length > 0) checkPassed(world, app, reporter, set.listVersions(revision), numbers);
   }
-  for (const { step: number, revision, result, startedAt } of status?.history ?? []) {
+  for (const { name, revision, state } of status?.steps?.[0]?.checks ?? []) {
+    if (name === "errors" && state === "Failed" && isNew(revision, name)) {
+      checkFailed(world, app, reporter, set.listVersions(revision));
+    }
+  }
+  for (const { step: number, revision, result, startedAt, message: cause } of status?.history ?? []) {
     const step = listSteps(app)[number - 1];
     if (!step || !isNew(revision, number, result, startedAt)) continue;
     const versions = set.listVersions(revision);
     if (result === "Passed") checkPassed(world, app, `${reporter} history`, versions, [number]);
+    // A rollback replaces the result of the check in the same write.
+    if (reporter === "ReleaseSet" && cause?.includes("errors is Failed")) checkFailed(world, app, reporter, versions);
     const omitted = result === "Deployed" &&
       listMembers(world, app, step, 0).find((release) =>
         !wasDisturbed(world, release, 0) && !versions.some((version) => release.hasRun(version))

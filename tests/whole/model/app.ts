@@ -39,6 +39,21 @@ export const TRAITS = {
   continue: "is a ReleaseSet that continues after a failure",
   serial: "is a ReleaseSet that updates one cluster at a time and soon gives up on a lost one",
   follow: "is a ReleaseSet whose Releases follow the source without steps",
+  half: "is a ReleaseSet that updates half of its clusters at a time",
+  prometheus: "is a ReleaseSet whose checks query one Prometheus",
+  proxied: "is a ReleaseSet whose checks query the Prometheus of each cluster",
+  nodata: "is a ReleaseSet whose Prometheus checks accept missing data",
+  delayed: "is a ReleaseSet whose check ignores the errors with which each new version starts",
+  tolerant: "is a ReleaseSet whose check accepts one failing sample",
+  zoned: "is a ReleaseSet whose window is in a time zone with an odd number of minutes",
+  labeled: "is a ReleaseSet that selects by label, names its steps and labels its Releases",
+  where: "is a ReleaseSet that filters its clusters with an expression",
+  vars: "is a ReleaseSet that takes a value from the variables of an override",
+  mapped: "is a ReleaseSet that takes a value from an override in a ConfigMap",
+  listed: "is a ReleaseSet whose item is in a list",
+  filed: "is a ReleaseSet whose item is a file",
+  retain: "is a ReleaseSet that keeps unmatched Releases",
+  guarded: "is a ReleaseSet whose every deletion needs an approval",
   child: "is kept in Git and applied by the root Release",
   tenant: "is in another namespace and needs a Grant",
 } as const;
@@ -63,6 +78,21 @@ export const SET_TRAITS = [
   "continue",
   "serial",
   "follow",
+  "half",
+  "prometheus",
+  "proxied",
+  "nodata",
+  "delayed",
+  "tolerant",
+  "zoned",
+  "labeled",
+  "where",
+  "vars",
+  "mapped",
+  "listed",
+  "filed",
+  "retain",
+  "guarded",
 ] as const satisfies Trait[];
 
 /** The ways in which a revision can be wrong. `errors` is healthy but fails a check. The last three quote the Secret input. */
@@ -79,6 +109,8 @@ export interface Settings {
   isRemoved?: boolean;
   /** A set that no longer selects the second cluster. */
   isNarrowed?: boolean;
+  /** A set whose first step names the second cluster, or has its `upTo` as a percentage. */
+  isReordered?: boolean;
 }
 
 /** An application's files. Each string is a unique token that reappears in the rendered objects. */
@@ -135,8 +167,14 @@ export class App {
     if (!traits.has("staged")) exclude("implicit", "approval", "gated");
     if (traits.has("staged")) traits.add("three");
     if (traits.has("checked")) traits.add("soak");
-    exclude("item", "follow");
-    exclude("item", "values", "chart", "oci", "child", "depends", "tenant");
+    if (traits.has("proxied")) traits.add("prometheus");
+    exclude("serial", "half");
+    exclude("listed", "filed");
+    if (traits.has("listed") || traits.has("filed")) traits.add("item");
+    exclude("item", "follow", "retain");
+    exclude("item", "values", "chart", "oci", "child", "depends");
+    exclude("mapped", "follow", "sibling");
+    if (traits.has("mapped")) traits.add("configmap");
     exclude("child", "values", "chart", "oci", "tenant");
     exclude("item", "sibling");
     exclude("sibling", "values", "chart", "oci", "tenant", "configmap");
@@ -165,6 +203,12 @@ export class App {
   /** Whether its set has ever stopped selecting the second cluster. */
   get hasLostCluster(): boolean {
     return this.settings.some(({ value }) => value.isNarrowed);
+  }
+
+  /** The steps of the script that changed which clusters the steps of its set select. */
+  get layoutEdits(): number[] {
+    return this.settings.filter(({ value }, i) => !value.isReordered !== !this.settings[i - 1]?.value.isReordered)
+      .map(({ step }) => step);
   }
 
   get isInGit(): boolean {

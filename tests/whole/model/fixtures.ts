@@ -2,7 +2,7 @@
 import { API_VERSION } from "../../../shared/api/mod.ts";
 import type { KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import type { App, Content, Settings } from "./app.ts";
-import { CHECK_INTERVAL_MS, listSteps, SOAK_MS, type Step, WINDOW } from "./steps.ts";
+import { buildSetSpec } from "./set_spec.ts";
 
 export type Files = Record<string, string>;
 
@@ -140,6 +140,7 @@ export function buildRepository(apps: readonly App[], contents: ReadonlyMap<App,
     const content = contents.get(app);
     if (!content) continue;
     Object.assign(files, buildFiles(app, content));
+    if (app.has("filed")) files[`items/${app.name}/excluded/Chart.yaml`] = json({ name: "excluded" });
     const { settings, setting } = content;
     const input = { apiVersion: "v1", kind: "ConfigMap", metadata: { name: `${app.name}-input` }, data: { setting } };
     if (setting) files[`inputs/${app.name}/input.yaml`] = json(input);
@@ -150,9 +151,11 @@ export function buildRepository(apps: readonly App[], contents: ReadonlyMap<App,
   return files;
 }
 
-function buildRender(app: App, { option, imageTag }: Settings): object {
+function buildRender(app: App, settings: Settings): object {
+  const { imageTag } = settings;
+  const option = app.has("vars") ? "${{ vars.option }}" : settings.option;
   const references = [
-    ...app.has("configmap") || app.has("sibling")
+    ...app.has("configmap") && !app.has("mapped") || app.has("sibling")
       ? [{ kind: "ConfigMap", name: `${app.name}-input`, key: "setting" }]
       : [],
     ...app.has("secret") ? [{ kind: "Secret", name: `${app.name}-input`, key: "password" }] : [],
@@ -172,33 +175,6 @@ function buildRender(app: App, { option, imageTag }: Settings): object {
     ...app.has("helm") ? { helm } : { substitute: { variables: { option }, variablesFrom: references } },
     ...app.has("jsonnet") && { jsonnet: { libraries: [shared, `${shared}-override`] } },
     ...imageTag && { kustomize: { images: [{ name: "web", newTag: imageTag }] } },
-  };
-}
-
-function buildStep(app: App, { number, stage, hasSoak, needsApproval, check }: Step): object {
-  const http = { secretRef: { name: `${app.name}-${check}` } };
-  const timing = check === "open" ? { when: "Before" } : { interval: `${CHECK_INTERVAL_MS / 1000}s` };
-  return {
-    ...app.has("upto") ? number === 1 && { upTo: 1 } : stage && { clusters: { selector: { matchLabels: { stage } } } },
-    ...hasSoak && { soak: `${SOAK_MS / 1000}s` },
-    ...needsApproval && { approval: "Required" },
-    ...check && { checks: [{ name: check, http, pass: "body.passes", ...timing }] },
-  };
-}
-
-function buildStrategy(app: App): object {
-  const steps = listSteps(app).filter(({ stage }) => stage || !app.has("implicit")).map((step) => buildStep(app, step));
-  const window = { schedule: `*/${WINDOW.periodMs / 60_000} * * * *`, duration: `${WINDOW.openMs / 1000}s` };
-  return {
-    ...!app.has("parallel") && { steps },
-    ...app.has("serial")
-      ? { maxUnavailable: 1, unreachableTimeout: "30s" }
-      : { maxUnavailable: "100%", unreachableTimeout: "2h" },
-    ...app.has("queue") && { onChange: "Queue" },
-    ...app.has("rollback") && { onFailure: "Rollback" },
-    ...app.has("continue") && { onFailure: "Continue" },
-    ...app.has("follow") && { commits: "Follow" },
-    ...app.has("window") && { windows: [window] },
   };
 }
 
@@ -230,16 +206,9 @@ export function buildOwner(app: App, settings: Settings): KubeObject {
     const cluster = { name: app.clusters[0], ...shared };
     return { ...head, kind: "Release", spec: { ...spec, cluster } } as KubeObject;
   }
-  const setSpec = {
-    clusters: { names: app.clusters.filter((name) => name !== "c2" || !settings.isNarrowed), ...shared },
-    template: { spec },
-    variables: {},
-    strategy: buildStrategy(app),
-    onUnmatch: "Delete",
-    deletionDelay: "10s",
-    maxDelete: 2,
-    ...app.has("item") && { items: { git: { repository: SOURCE, directories: [`items/${name}/*`] } } },
-    ...settings.isRemoved && { overrides: [{ spec: { allowEmpty: true, source: { git: { path: "typo" } } } }] },
-  };
-  return { ...head, kind: "ReleaseSet", spec: setSpec } as KubeObject;
+  return {
+    ...head,
+    kind: "ReleaseSet",
+    spec: buildSetSpec(app, settings, spec, { source: SOURCE, namespace: TARGET_NAMESPACE }),
+  } as KubeObject;
 }

@@ -44,6 +44,20 @@ export interface Snapshot extends Partial<Record<Patch, string | undefined>> {
   podAnnotations: string | undefined;
 }
 
+/** A write with which a set gives a Release one of its revisions. */
+export interface SetUpdate {
+  /** Monotonic time in milliseconds. */
+  at: number;
+  /** The step of the script. */
+  step: number;
+  updated: ReleaseModel;
+  /** The revision of the set, and the number of its step. */
+  revision: string;
+  number: number;
+  /** Whether the Release was missing, or had reported the success of its previous update. */
+  wasAvailable: boolean;
+}
+
 const EMPTY: Snapshot = {
   at: -Infinity,
   objects: {},
@@ -105,6 +119,10 @@ export class ReleaseModel {
   mayUninstall = false;
   /** Whether a request allows the deletion of the Release, which a pause does not hold. */
   isBeingDeleted = false;
+  /** The monotonic time before which its set may not delete the Release. */
+  deletableAt: number | undefined;
+  /** The last update by its set. */
+  lastUpdate: SetUpdate | undefined;
   /** Whether objects may be left from an earlier Release of this name. */
   hasOrphans = false;
   /** Whether a user has accepted that a restore reverts the application. */

@@ -16,6 +16,16 @@ export interface StepPin {
   overridesFreeze: boolean;
 }
 
+export interface Sample {
+  /** The monotonic time that it describes. */
+  at: number;
+  /** The cluster that it describes. An HTTP response describes all canaries. */
+  cluster?: string | undefined;
+  passes: boolean;
+  /** Whether it fails only because a version has just started. */
+  isWarmUp?: boolean;
+}
+
 /** Identifies what has to pass the steps. Versions with equal contents are interchangeable. */
 export function describeContent(app: App, { objects, hook, settings }: Version): string {
   return app.has("follow") && !settings.isRemoved
@@ -26,8 +36,8 @@ export function describeContent(app: App, { objects, hook, settings }: Version):
 export class SetModel {
   /** All pins that the set has had. */
   readonly pins = new Map<string, StepPin>();
-  /** The responses to each check, with their monotonic time. */
-  readonly samples: Record<"errors" | "open", { at: number; passes: boolean }[]> = { errors: [], open: [] };
+  /** The samples that each check has received, oldest first. */
+  readonly samples: Record<"errors" | "open", Sample[]> = { errors: [], open: [] };
   /** Whether the check before a step fails. */
   isClosed = false;
   /** The reports in the status that have been checked. */
@@ -52,6 +62,14 @@ export class SetModel {
   /** Returns true only for the first call with these arguments. */
   isNewReport(...parts: unknown[]): boolean {
     return this.#checkedReports.size < this.#checkedReports.add(parts.join()).size;
+  }
+
+  addSample(check: "errors" | "open", sample: Sample): void {
+    const samples = this.samples[check];
+    const isKnown = samples.some(({ at, cluster }) => at === sample.at && cluster === sample.cluster);
+    // Prometheus is asked about the same time repeatedly, but each HTTP response is a new sample.
+    if (isKnown && sample.cluster) return;
+    samples.splice(samples.findLastIndex(({ at }) => at <= sample.at) + 1, 0, sample);
   }
 
   revokeApproval(step: number, content: string): void {

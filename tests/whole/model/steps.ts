@@ -5,8 +5,13 @@ import type { ReleaseModel } from "./release.ts";
 
 export const SOAK_MS = 30_000;
 export const CHECK_INTERVAL_MS = 5_000;
+/** The `delay` of a check, and the shorter time for which a new version has errors. */
+export const WARM_UP = { delayMs: 10_000, errorsMs: 7_000 };
+export const DELETION_DELAY_MS = 10_000;
 /** A window opens at the start of each period of the wall clock. */
 export const WINDOW = { periodMs: 120_000, openMs: 70_000 };
+
+export const ZONE = { name: "Asia/Kathmandu", offsetMs: 345 * 60_000 };
 
 export interface Step {
   /** Starts at 1. */
@@ -32,6 +37,11 @@ export function listSteps(app: App): Step[] {
   }));
 }
 
+/** Returns the part of the soak that the check measures, and the number of samples that may fail in it. */
+export function getCheckLimits(app: App): { periodMs: number; maxFailures: number } {
+  return { periodMs: SOAK_MS - (app.has("delayed") ? WARM_UP.delayMs : 0), maxFailures: app.has("tolerant") ? 1 : 0 };
+}
+
 /** Whether the Release may have been unable to validate a revision at any time from the start of the script's step. */
 export function wasDisturbed(world: World, release: ReleaseModel, since: number): boolean {
   const { lastHeldStep, lastAbsentStep, lastObservedStep, lastMutatedStep } = release;
@@ -50,7 +60,15 @@ export function findSteps(world: World, release: ReleaseModel, since: number): S
     return earlier.length === 0 && !wasDisturbed(world, release, since) ? steps.slice(0, 1) : steps;
   }
   const stages = world.clusters[release.cluster]!.listStagesSince(since - 1);
-  return [...new Set(stages.map((stage) => steps.find((step) => step.stage === stage) ?? steps.at(-1)!))];
+  const { settings } = release.app;
+  const layouts = settings.slice(Math.max(0, settings.findLastIndex(({ step }) => step < since)));
+  const found = layouts.flatMap(({ value: { isReordered } }) =>
+    stages.map((stage) =>
+      steps.find((step) => isReordered && step.number === 1 ? release.cluster === "c2" : step.stage === stage) ??
+        steps.at(-1)!
+    )
+  );
+  return [...new Set(found)];
 }
 
 /** Returns the Releases that have certainly belonged to the step all the time. */

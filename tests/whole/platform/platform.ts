@@ -42,7 +42,8 @@ export interface Platform extends AsyncDisposable {
   receiver: {
     url: string;
     requests: { path: string; text: string }[];
-    serveCheck?(path: string): Response | undefined;
+    /** @param cluster the cluster whose service proxy has received the request */
+    serveCheck?(url: URL, cluster?: string): Response | undefined;
   };
   /** Returns a function that runs a command against the server. */
   connectCli(server: RunningApiServer): Promise<(args: readonly string[]) => Promise<CommandResult>>;

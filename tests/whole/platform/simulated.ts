@@ -6,6 +6,7 @@ import { SimCluster } from "../../../apiserver/simcluster/mod.ts";
 import { HttpSession } from "../../../shared/base/net/mod.ts";
 import { type Clock, silentLogger } from "../../../shared/base/runtime/mod.ts";
 import { Http1Agent } from "../../../shared/kube/client/http1.ts";
+import type { Transport } from "../../../shared/kube/client/mod.ts";
 import { runConvoy } from "../../support/system/run_convoy.ts";
 import { MemorySources } from "./memory_sources.ts";
 import { patch } from "./patch.ts";
@@ -47,6 +48,28 @@ export async function startSimulatedCluster(
   };
 }
 
+/** Serves the requests for the proxy of any Service. */
+function addServiceProxy(inner: Transport, serve: (url: URL) => Response | undefined): Transport {
+  return {
+    ...inner.server && { server: inner.server },
+    close: () => inner.close(),
+    async request(request) {
+      const [, path] = /\/services\/[^/]+\/proxy(\/.*)$/.exec(request.path) ?? [];
+      const response = path && serve(new URL(path, "http://service.invalid"));
+      if (!response) return await inner.request(request);
+      const text = await response.text();
+      return {
+        status: response.status,
+        headers: Object.fromEntries(response.headers),
+        text: async () => text,
+        async *lines() {
+          yield text;
+        },
+      };
+    },
+  };
+}
+
 /** Replaces global functions until it is disposed, so only one can exist at a time. */
 export async function startSimulatedPlatform(names: readonly string[], usesRegistries: boolean): Promise<Platform> {
   const stack = new AsyncDisposableStack();
@@ -57,12 +80,16 @@ export async function startSimulatedPlatform(names: readonly string[], usesRegis
   stack.defer(() => time.settle());
   const receiver: Platform["receiver"] = { url: "http://receiver.invalid", requests: [] };
   stack.use(patch(HttpSession.prototype, "send", () => async (url, request) => {
-    const response = receiver.serveCheck?.(url.pathname);
+    const response = receiver.serveCheck?.(url);
     if (response) return response;
     receiver.requests.push({ path: url.pathname, text: String(request?.body) });
     return new Response(null, { status: 204 });
   }));
-  const started = names.map(async (name) => [name, await startSimulatedCluster(name, time.clock, stack)] as const);
+  const started = names.map(async (name) => {
+    const cluster = await startSimulatedCluster(name, time.clock, stack);
+    const connect = (): Transport => addServiceProxy(cluster.connect(), (url) => receiver.serveCheck?.(url, name));
+    return [name, { ...cluster, connect }] as const;
+  });
   const clusters = Object.fromEntries(await Promise.all(started));
   return {
     clock: time.hostClock,
