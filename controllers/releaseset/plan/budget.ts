@@ -15,12 +15,14 @@ export function selectUpdates(
   input: PlanInput,
   results: readonly StepResult[],
 ): { chosen: string[]; unavailable: number } {
-  const total = results.flatMap(({ context, seats }) => seats.own.filter((state) => participates(context, state)));
+  const total = results.flatMap(({ context, clusters }) =>
+    clusters.own.filter((state) => participates(context, state))
+  );
   const budget = Math.max(1, resolveCount(input.spec.strategy.maxUnavailable, total.length));
   // These may or may not be available, so they need budget, and get it before the others.
   const uncertain = new Set(results.flatMap(({ running }) => running?.wanted ?? []).filter(mayBeAvailable));
   const unavailable = results.flatMap((result) =>
-    result.seats.own.filter((state) => !uncertain.has(state) && isUnavailable(result, state))
+    result.clusters.own.filter((state) => !uncertain.has(state) && isUnavailable(result, state))
       .map((state) => ({ result, state }))
   );
   const isCounted = new Set(unavailable.map(({ state }) => state));

@@ -1,12 +1,12 @@
 /** Decides whether a step's clusters prove its revision. A step never passes because nothing is left to wait for. @module */
 import { formatNames } from "../../common/mod.ts";
 import { formatClusters, type StepContext } from "./context.ts";
-import type { ClusterState, Seats, Verdict } from "./types.ts";
+import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
 const SKIP_HINT = "or run convoy approve --skip to continue without this step";
 
 /** Whether no cluster relies on the step: its own deploy nothing, and neither do those of the later steps. */
-export function guardsNothing({ own, later }: Seats): boolean {
+export function guardsNothing({ own, later }: StepClusters): boolean {
   return own.every(({ excluded }) => excluded === "Observing") && deployNothing(later);
 }
 

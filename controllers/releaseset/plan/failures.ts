@@ -9,22 +9,26 @@ import {
   resolveCount,
   type StepContext,
 } from "./context.ts";
-import type { ClusterState, Seats, Verdict } from "./types.ts";
+import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
 const MAX_REMEMBERED = 20;
 
 /** Returns the failure that stops the step. It also updates the step's `failedClusters`. */
-export function findFailure(context: StepContext, seats: Seats, group: readonly ClusterState[]): Verdict | undefined {
+export function findFailure(
+  context: StepContext,
+  clusters: StepClusters,
+  group: readonly ClusterState[],
+): Verdict | undefined {
   const { input, record, isFinal } = context;
   const { revision, finishedAt } = record.revision!;
-  const loss = findLoss(context, seats, group);
+  const loss = findLoss(context, clusters, group);
   if (input.spec.strategy.onFailure === "Continue") return loss;
 
   const active = group.filter((state) => participates(context, state));
   // No cluster depends on the health of the last ones, so the final step ends with its last rollout.
   const isOver = isFinal && active.every((state) => hasRolledOut(state, finishedAt));
   const failed = isOver ? [] : active.filter((state) => hasFailed(state, finishedAt));
-  const hidden = finishedAt === undefined ? listHiddenFailures(context, seats, group, failed) : [];
+  const hidden = finishedAt === undefined ? listHiddenFailures(context, clusters, group, failed) : [];
   if (loss) return loss;
   if (failed.length > 0) {
     const summary = `Failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}`;
@@ -53,7 +57,7 @@ export function hasFailed(state: ClusterState, finishedAt: string | undefined): 
 /** Lists the failed clusters that the step no longer waits for, because they are held, unreachable or in another step. */
 function listHiddenFailures(
   context: StepContext,
-  { own, earlier, later }: Seats,
+  { own, earlier, later }: StepClusters,
   group: readonly ClusterState[],
   failed: readonly ClusterState[],
 ): string[] {
@@ -79,10 +83,12 @@ function listHiddenFailures(
 }
 
 /** The step stops if it has lost all its clusters, or more than have succeeded or than maxUnavailable allows. */
-function findLoss(context: StepContext, seats: Seats, group: readonly ClusterState[]): Verdict | undefined {
+function findLoss(context: StepContext, clusters: StepClusters, group: readonly ClusterState[]): Verdict | undefined {
   const lost = group.filter((state) => isLost(context, state));
   if (lost.length === 0) return undefined;
-  const fleet = [...seats.earlier, ...seats.own, ...seats.later].filter((state) => participates(context, state));
+  const fleet = [...clusters.earlier, ...clusters.own, ...clusters.later].filter((state) =>
+    participates(context, state)
+  );
   const succeeded = fleet.filter((state) => state.current && state.health === "Succeeded" && !isLost(context, state));
   const budget = resolveCount(context.input.spec.strategy.maxUnavailable, fleet.length);
   const hasNoneLeft = !context.isFinal && !group.some((state) => participates(context, state));

@@ -3,37 +3,38 @@ import type { StepPin } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../common/mod.ts";
 import { formatClusters, hasRolledOut, participates, type StepContext } from "./context.ts";
 import { checkFreeze } from "./gates.ts";
-import type { Seats, Verdict } from "./types.ts";
+import type { StepClusters, Verdict } from "./types.ts";
 
-export function advancePin(context: StepContext, seats: Seats, pin: StepPin): Verdict {
+export function advancePin(context: StepContext, clusters: StepClusters, pin: StepPin): Verdict {
   const title = `Pinned to revision ${pin.revision}${pin.by ? ` by ${pin.by}` : ""}`;
-  const { hasFailed, detail, wanted } = deploy(context, seats, pin.overrideFreeze === true);
+  const { hasFailed, detail, wanted } = deploy(context, clusters, pin.overrideFreeze === true);
   const message = `${title}${pin.expiresAt ? ` until ${pin.expiresAt}` : ""}${detail}; convoy unpin ends that`;
   const requeueAt = pin.expiresAt === undefined ? undefined : Date.parse(pin.expiresAt);
   return { reason: hasFailed ? "Failed" : "Pinned", message, wanted, requeueAt };
 }
 
-export function advanceRollback(context: StepContext, seats: Seats): Verdict {
+export function advanceRollback(context: StepContext, clusters: StepClusters): Verdict {
   const { status, entry } = context.record;
   const cause = entry?.message ? ` (${entry.message})` : "";
-  const { detail, wanted } = deploy(context, seats, false);
+  const { detail, wanted } = deploy(context, clusters, false);
   const message = `Revision ${status.failedRevision} failed${cause}. ` +
     `${detail ? "Returning" : "Returned"} to ${status.revision}${detail}. A new revision or convoy sync tries again`;
   return { reason: "RolledBack", message, wanted, isStuck: true };
 }
 
 interface Deployment {
-  wanted: Seats["own"];
+  wanted: StepClusters["own"];
   hasFailed: boolean;
   /** What keeps the clusters from running the revision. It is empty if all of them run it. */
   detail: string;
 }
 
-function deploy(context: StepContext, { own }: Seats, overridesFreeze: boolean): Deployment {
+function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: boolean): Deployment {
   const { input, record } = context;
   const active = own.filter((state) => participates(context, state));
   const outdated = active.filter(({ current }) => !current);
-  const isBlocked = ({ members }: Seats["own"][number]) => members.some(({ excluded }) => excluded === "Blocked");
+  const isBlocked = ({ members }: StepClusters["own"][number]) =>
+    members.some(({ excluded }) => excluded === "Blocked");
   const failed = own.filter((state) =>
     isBlocked(state) || (state.current && !state.excluded && state.health === "Failed" && !hasRolledOut(state))
   );

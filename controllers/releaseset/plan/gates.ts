@@ -2,10 +2,14 @@
 import { findApproval } from "../../../shared/api/state/mod.ts";
 import { describeCheck, readOpenChecks } from "./checks.ts";
 import { formatClusters, participates, type StepContext } from "./context.ts";
-import type { ClusterState, Seats, Verdict } from "./types.ts";
+import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
 /** Returns the first gate that keeps the step from starting a revision. */
-export function checkStart(context: StepContext, revision: string, { own, shared, later }: Seats): Verdict | undefined {
+export function checkStart(
+  context: StepContext,
+  revision: string,
+  { own, shared, later }: StepClusters,
+): Verdict | undefined {
   const { steps = [] } = context.input.spec.strategy;
   const approving = steps.flatMap(({ approval, upTo }, i) =>
     i > context.index && approval === "Required" && upTo === "100%" ? i : []

@@ -20,7 +20,7 @@ export function planRollout(stored: PlanInput): Plan {
   const results = steps.map((step, index) => {
     const record = new StepRecord(progress, index, input.now);
     const result = planStep({ input, step, index, isFinal: step === FINAL_STEP, record, taken });
-    for (const { cluster } of result.seats.own) taken.add(cluster);
+    for (const { cluster } of result.clusters.own) taken.add(cluster);
     return result;
   });
   results.forEach(describeStep);
@@ -51,7 +51,7 @@ function copyProgress(stored: Progress, steps: readonly StepSpec[]): Progress {
   return progress;
 }
 
-function listAssignments({ context: { input, record }, seats }: StepResult): [string, Assignment][] {
+function listAssignments({ context: { input, record }, clusters }: StepResult): [string, Assignment][] {
   const { revisions } = input.progress;
   const { step, state, nextRevision, revision = revisions[0]!.revision } = record.status;
   // The newer revision that has come the furthest is the next to arrive.
@@ -60,5 +60,5 @@ function listAssignments({ context: { input, record }, seats }: StepResult): [st
     .sort((a, b) => b.passedSteps - a.passedSteps)[0];
   const isStepRunning = state === "Progressing" || state === "Soaking";
   const assignment = { step, revision, next: nextRevision ?? coming?.revision, isStepRunning };
-  return seats.own.map(({ cluster }) => [cluster, assignment]);
+  return clusters.own.map(({ cluster }) => [cluster, assignment]);
 }

@@ -14,14 +14,14 @@ import { checkItems, deployNothing, describeNoClusters, guardsNothing } from "./
 import { findFailure, hasFailed } from "./failures.ts";
 import { checkUpdate } from "./gates.ts";
 import { checkSoak, findLateCheckFailure } from "./soak.ts";
-import type { ClusterState, Seats, Verdict } from "./types.ts";
+import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
 export const DONE: Verdict = { reason: "Succeeded", message: "" };
 
 /** Returns what the step does next. `DONE` means that it has passed and that its clusters are up to date. */
-export function advanceRollout(context: StepContext, seats: Seats): Verdict {
+export function advanceRollout(context: StepContext, clusters: StepClusters): Verdict {
   const { record } = context;
-  const verdict = judge(context, seats);
+  const verdict = judge(context, clusters);
   const { status } = record;
   // A step that needs no evidence records no pass, so it is judged again when it gets a cluster.
   record.promote(status.passed === true || verdict === DONE);
@@ -39,55 +39,55 @@ export function advanceRollout(context: StepContext, seats: Seats): Verdict {
 
 const KEEPS_SOAK = ["Soaking", "WaitingForChecks", "WaitingForObserver", "CheckFailed", "Succeeded"];
 
-function judge(context: StepContext, seats: Seats): Verdict {
+function judge(context: StepContext, clusters: StepClusters): Verdict {
   const { input, step, record } = context;
   const { status } = record;
   const { revision, finishedAt } = record.revision!;
   // A step whose clusters all belong to earlier steps soaks the revision on those.
-  const borrows = seats.own.length === 0 && getSoakMs(step) > 0 && seats.shared.length > 0;
-  const group = borrows ? seats.shared.filter(({ current }) => current) : seats.own;
+  const isSoakOnly = clusters.own.length === 0 && getSoakMs(step) > 0 && clusters.shared.length > 0;
+  const group = isSoakOnly ? clusters.shared.filter(({ current }) => current) : clusters.own;
   const active = group.filter((state) => participates(context, state));
   const healthy = active.filter((state) => isHealthy(context, state));
   const skip = findSkip(input.spec, status.step, revision);
-  if (!status.passed && (skip || wasFinishedBeforeUpgrade(context, seats))) pass(context, seats, skip);
-  if (skip) return catchUp(context, seats, active);
+  if (!status.passed && (skip || wasFinishedBeforeUpgrade(context, clusters))) pass(context, clusters, skip);
+  if (skip) return catchUp(context, clusters, active);
 
-  let failure = findFailure(context, seats, group);
+  let failure = findFailure(context, clusters, group);
   if (status.passed && finishedAt === undefined) {
     failure ??= findLateCheckFailure(context, healthy);
     // The step reopens if most of its clusters return, so that an outage of Convoy's own network bypasses nothing.
     if (failure || active.filter(({ current }) => !current).length * 2 > active.length) record.withdraw();
   }
   if (failure) return failure;
-  if (status.passed) return catchUp(context, seats, active);
-  if (seats.own.length === 0 && !borrows && selectsAny(context, seats)) {
-    if (finishedAt !== undefined) pass(context, seats);
+  if (status.passed) return catchUp(context, clusters, active);
+  if (clusters.own.length === 0 && !isSoakOnly && selectsAny(context, clusters)) {
+    if (finishedAt !== undefined) pass(context, clusters);
     return DONE;
   }
-  if (!borrows && guardsNothing(seats)) return DONE;
+  if (!isSoakOnly && guardsNothing(clusters)) return DONE;
   if (active.length === 0) return describeNoClusters(context, group);
 
-  const waiting = update(context, seats, active, active.filter(({ current }) => !current));
+  const waiting = update(context, clusters, active, active.filter(({ current }) => !current));
   if (waiting) return waiting;
   if (healthy.length === 0) {
     const message = `Failed on ${formatCount(active.length, "cluster")}: ${formatClusters(active)}`;
     return { reason: "Failed", message, isStuck: true };
   }
-  const unproven = checkItems(context, group, healthy, seats.later);
+  const unproven = checkItems(context, group, healthy, clusters.later);
   // Mutated Releases prove nothing, but the last step has nobody to prove the revision to.
-  if (unproven?.reason === "WaitingForClusters" && deployNothing(seats.later)) return DONE;
+  if (unproven?.reason === "WaitingForClusters" && deployNothing(clusters.later)) return DONE;
   const missing = unproven ?? checkSoak(context, healthy);
   if (missing) return missing;
-  pass(context, seats);
+  pass(context, clusters);
   return DONE;
 }
 
 /** Whether the step selects a cluster that `upTo` or an earlier step keeps from it. It then has only its gates. */
-function selectsAny({ index, isFinal }: StepContext, { shared, later }: Seats): boolean {
+function selectsAny({ index, isFinal }: StepContext, { shared, later }: StepClusters): boolean {
   return isFinal || shared.length > 0 || later.some((state) => state.steps[index] && state.excluded !== "Absent");
 }
 
-function pass({ input, step, record }: StepContext, { own }: Seats, skip?: StepSkip): void {
+function pass({ input, step, record }: StepContext, { own }: StepClusters, skip?: StepSkip): void {
   const { revision, step: number } = record.status;
   const waivers = (step.checks ?? []).flatMap(({ name }) => findSkip(input.spec, number, revision!, name) ?? []);
   const hasChanged = own.some(({ members }) => members.some(({ lastUpdate }) => lastUpdate?.revision === revision));
@@ -99,7 +99,7 @@ function pass({ input, step, record }: StepContext, { own }: Seats, skip?: StepS
 }
 
 /** Earlier versions also finished a step whose clusters were held, which must not let the revision go further. */
-function wasFinishedBeforeUpgrade({ input, index }: StepContext, { own, shared, later }: Seats): boolean {
+function wasFinishedBeforeUpgrade({ input, index }: StepContext, { own, shared, later }: StepClusters): boolean {
   if (!input.finishedBeforeUpgrade?.[index]) return false;
   return (own.length > 0 ? own : shared).some((state) => !state.excluded && hasRolledOut(state)) ||
     [...own, ...later].every(({ current }) => current);
@@ -111,20 +111,20 @@ function isHealthy({ isFinal, record }: StepContext, state: ClusterState): boole
 }
 
 /** Brings the revision to clusters that were held or unreachable when it passed, or that have joined the step since. */
-function catchUp(context: StepContext, seats: Seats, active: readonly ClusterState[]): Verdict {
+function catchUp(context: StepContext, clusters: StepClusters, active: readonly ClusterState[]): Verdict {
   const { record, index } = context;
   // An earlier step that used the cluster in place of another one has given it a newer revision. It keeps that.
   const isAhead = ({ lastUpdate, steps }: ClusterState) =>
     lastUpdate !== undefined && record.isNewer(lastUpdate.revision, record.status.revision) &&
     lastUpdate.step <= index && (lastUpdate.step === 0 || steps[lastUpdate.step - 1] === true) &&
     !context.input.progress.steps.some(({ failedRevision }) => failedRevision === lastUpdate.revision);
-  return update(context, seats, active, active.filter((state) => !state.current && !isAhead(state))) ?? DONE;
+  return update(context, clusters, active, active.filter((state) => !state.current && !isAhead(state))) ?? DONE;
 }
 
 /** Returns what the step does or waits for until its clusters have rolled the revision out. */
 function update(
   context: StepContext,
-  { earlier }: Seats,
+  { earlier }: StepClusters,
   active: readonly ClusterState[],
   outdated: readonly ClusterState[],
 ): Verdict | undefined {

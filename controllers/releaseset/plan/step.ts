@@ -5,18 +5,18 @@ import { getSoakMs, type StepContext } from "./context.ts";
 import { advancePin, advanceRollback } from "./forced.ts";
 import { checkStart } from "./gates.ts";
 import { advanceRollout, mayUpdate } from "./rollout.ts";
-import { assignSeats } from "./seats.ts";
-import type { Seats, Verdict } from "./types.ts";
+import { assignClusters } from "./step_clusters.ts";
+import type { StepClusters, Verdict } from "./types.ts";
 
 export interface StepResult {
   context: StepContext;
   /** The clusters, compared with the step's revision, or with the newest one if it has none. */
-  seats: Seats;
+  clusters: StepClusters;
   /** What the step does with its revision. */
   running: Verdict | undefined;
   isPinned?: boolean;
   /** The next revision, if it waits at one of the step's gates. */
-  waiting?: { revision: string; verdict: Verdict; seats: Seats };
+  waiting?: { revision: string; verdict: Verdict; clusters: StepClusters };
 }
 
 export function planStep(context: StepContext): StepResult {
@@ -44,14 +44,14 @@ export function planStep(context: StepContext): StepResult {
   if (!next) return result;
 
   const { revision } = next;
-  const seats = assignSeats(context, revision);
-  const verdict = findSkip(input.spec, status.step, revision) ? undefined : checkStart(context, revision, seats);
-  if (verdict) return { ...result, waiting: { revision, verdict, seats } };
+  const clusters = assignClusters(context, revision);
+  const verdict = findSkip(input.spec, status.step, revision) ? undefined : checkStart(context, revision, clusters);
+  if (verdict) return { ...result, waiting: { revision, verdict, clusters } };
   const approval = context.step.approval === "Required" ? findApproval(input.spec, status.step, revision) : undefined;
   // A failure stands if the new revision changes nothing on that cluster.
   const unchanged = new Set(input.observe(revision).filter(({ current }) => current).map(({ cluster }) => cluster));
   const failedClusters = status.failedClusters?.filter((cluster) => unchanged.has(cluster));
-  record.start(revision, approval, seats.own.length > 0);
+  record.start(revision, approval, clusters.own.length > 0);
   status.failedClusters = failedClusters?.length ? failedClusters : undefined;
   status.checks = status.checks?.filter((check) => check.revision === revision);
   return advance(context);
@@ -60,23 +60,27 @@ export function planStep(context: StepContext): StepResult {
 function planPin(context: StepContext, pin: StepPin): StepResult {
   const { record } = context;
   const { status } = record;
-  const seats = assignSeats(context, pin.revision);
+  const clusters = assignClusters(context, pin.revision);
   if (!record.find(pin.revision)?.renderRef) {
     const message =
       `The pinned revision ${pin.revision} is not retained: pin one from convoy history, or run convoy unpin`;
-    return { context, seats, running: { reason: "Failed", message }, isPinned: true };
+    return { context, clusters, running: { reason: "Failed", message }, isPinned: true };
   }
-  if (status.trigger !== "Pin" || status.revision !== pin.revision) record.pin(pin, seats.own.length > 0);
-  return { context, seats, running: advancePin(context, seats, pin), isPinned: true };
+  if (status.trigger !== "Pin" || status.revision !== pin.revision) record.pin(pin, clusters.own.length > 0);
+  return { context, clusters, running: advancePin(context, clusters, pin), isPinned: true };
 }
 
 function advance(context: StepContext): StepResult {
   const { input, record } = context;
   const { revision } = record;
-  const seats = assignSeats(context, (revision ?? input.progress.revisions[0]!).revision);
-  if (!revision) return { context, seats, running: undefined };
+  const clusters = assignClusters(context, (revision ?? input.progress.revisions[0]!).revision);
+  if (!revision) return { context, clusters, running: undefined };
   const isRollback = record.status.trigger === "Rollback";
-  return { context, seats, running: isRollback ? advanceRollback(context, seats) : advanceRollout(context, seats) };
+  return {
+    context,
+    clusters,
+    running: isRollback ? advanceRollback(context, clusters) : advanceRollout(context, clusters),
+  };
 }
 
 /** Tries the newest revision again after a rollback or a failed check. An older one would only delay its fix. */
@@ -96,7 +100,9 @@ function mustRollBack(context: StepContext, running: Verdict | undefined): boole
     const isAvailable = passedRevision !== revision && record.find(passedRevision)?.renderRef !== undefined;
     return running?.isFinalFailure === true && isAvailable;
   }
-  const hasFailedLater = listBorrowers(context).some((later) => later.failedRevision === revision && !later.retrying);
+  const hasFailedLater = listSoakOnlySteps(context).some((later) =>
+    later.failedRevision === revision && !later.retrying
+  );
   if (!hasFailedLater || !record.find(previousRevision)?.renderRef) return false;
   record.withdraw();
   record.promote(false);
@@ -104,7 +110,7 @@ function mustRollBack(context: StepContext, running: Verdict | undefined): boole
 }
 
 /** Lists the later steps that have no cluster of their own, and so soak each revision on those of earlier steps. */
-function listBorrowers({ input, index }: StepContext): StepContext["record"]["status"][] {
+function listSoakOnlySteps({ input, index }: StepContext): StepContext["record"]["status"][] {
   return input.progress.steps.filter(({ ownClusters, clusters }, i) => {
     const step = input.spec.strategy.steps?.[i];
     return i > index && step && getSoakMs(step) > 0 && ownClusters === 0 && clusters > 0;
@@ -122,7 +128,7 @@ function isFree(context: StepContext, running: Verdict | undefined): boolean {
     (later.revision === revision && later.state === "Failed") || later.failedRevision === revision ||
     later.trigger === "Pin"
   );
-  return hasFailedLater || !listBorrowers(context).some(({ step }) => passedSteps < step);
+  return hasFailedLater || !listSoakOnlySteps(context).some(({ step }) => passedSteps < step);
 }
 
 /** Returns the newest revision that has passed the earlier steps, unless a user has approved or skipped an older one. */

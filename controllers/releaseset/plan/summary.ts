@@ -43,7 +43,7 @@ export function describeStep(result: StepResult): void {
   const { input, record, step } = context;
   const { status, entry } = record;
   const verdict = selectVerdict(result);
-  const { own, shared } = waiting?.seats ?? result.seats;
+  const { own, shared } = waiting?.clusters ?? result.clusters;
   const active = own.filter((state) => participates(context, state));
   const sharing = shared.filter((state) => participates(context, state)).length;
   const revision = waiting?.revision ?? (verdict ? status.revision : undefined) ??
@@ -91,18 +91,20 @@ export function summarize(results: readonly StepResult[], unavailable: number): 
   return { reason, message: message ? `${message}; ${progress}` : progress };
 }
 
-function formatProgress({ context, seats }: StepResult, unavailable: number): string {
+function formatProgress({ context, clusters }: StepResult, unavailable: number): string {
   const { input, isFinal, step, record: { status, revision } } = context;
   const name = step.name ? ` (${step.name})` : "";
   const prefix = isFinal ? "" : `step ${status.step} of ${input.spec.strategy.steps!.length}${name}: `;
-  const failed = seats.own.filter((state) => !state.excluded && hasFailed(state, revision?.finishedAt)).length;
+  const failed = clusters.own.filter((state) => !state.excluded && hasFailed(state, revision?.finishedAt)).length;
   return `${prefix}${status.updated} of ${formatCount(status.clusters, "cluster")} updated, ` +
     `${unavailable} unavailable${failed > 0 ? `, ${failed} failed` : ""}`;
 }
 
 function conclude(results: readonly StepResult[]): Pick<Verdict, "reason" | "message"> {
-  const all = results.flatMap(({ seats }) => seats.own);
-  const active = results.flatMap(({ context, seats }) => seats.own.filter((state) => participates(context, state)));
+  const all = results.flatMap(({ clusters }) => clusters.own);
+  const active = results.flatMap(({ context, clusters }) =>
+    clusters.own.filter((state) => participates(context, state))
+  );
   const { finishedAt } = results[0]!.context.input.progress.revisions[0]!;
   const isUnreachable = ({ unreachableSince }: ClusterState) => unreachableSince !== undefined;
   const unreachable = all.filter(isUnreachable);

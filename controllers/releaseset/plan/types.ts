@@ -137,7 +137,7 @@ export interface Verdict {
 }
 
 /** The clusters of the set as one step sees them, compared with one revision. */
-export interface Seats {
+export interface StepClusters {
   /** The clusters that get their revision from this step. */
   own: readonly ClusterState[];
   /** The clusters that this step selects, but that belong to an earlier one. */

@@ -1,9 +1,9 @@
 /** Decides which clusters belong to a step. @module */
 import { isLost, participates, resolveCount, type StepContext } from "./context.ts";
-import type { ClusterState, Seats } from "./types.ts";
+import type { ClusterState, StepClusters } from "./types.ts";
 
 /** Gives the step the clusters that it selects and that no earlier step has, as far as `upTo` allows. */
-export function assignSeats(context: StepContext, revision: string): Seats {
+export function assignClusters(context: StepContext, revision: string): StepClusters {
   const { input, step, index, isFinal, taken } = context;
   const isSelected = (state: ClusterState) => state.excluded !== "Absent" && (isFinal || state.steps[index] === true);
   const all = input.observe(revision);
@@ -13,7 +13,9 @@ export function assignSeats(context: StepContext, revision: string): Seats {
   const candidates = rest.filter(isSelected);
   const total = shared.length + candidates.length;
   const room = Math.max(0, resolveCount(step.upTo, total) - shared.length);
-  const own = new Set(room < candidates.length ? chooseSeats(context, revision, shared, candidates, room) : candidates);
+  const own = new Set(
+    room < candidates.length ? chooseClusters(context, revision, shared, candidates, room) : candidates,
+  );
   return {
     own: rest.filter((state) => own.has(state)),
     shared,
@@ -26,7 +28,7 @@ export function assignSeats(context: StepContext, revision: string): Seats {
  * Chooses the first clusters by name. One that is held or unreachable is replaced, unless it already has the revision.
  * @param room how many clusters the step would have if all were available
  */
-function chooseSeats(
+function chooseClusters(
   context: StepContext,
   revision: string,
   shared: readonly ClusterState[],
@@ -37,8 +39,8 @@ function chooseSeats(
   const isAvailable = (state: ClusterState) => participates(context, state);
   const updatingStep = ({ current, lastUpdate }: ClusterState) =>
     current && lastUpdate?.revision === revision && lastUpdate.step > 0 ? lastUpdate.step - 1 : undefined;
-  const seated = candidates.filter((state) => updatingStep(state) === index);
-  const kept = seated.filter((state) => isAvailable(state) || state.excluded === "Held").length;
+  const updated = candidates.filter((state) => updatingStep(state) === index);
+  const kept = updated.filter((state) => isAvailable(state) || state.excluded === "Held").length;
   const sharing = shared.filter(isAvailable).length;
   const goal = resolveCount(step.upTo, sharing + candidates.filter(isAvailable).length);
 
@@ -57,7 +59,7 @@ function chooseSeats(
     Math.max(0, goal - sharing - kept),
   );
   const lost = open.filter((state) => !state.lastUpdate && !isAvailable(state) && isLost(context, state));
-  const seats = [...seated, ...chosen, ...lost];
+  const clusters = [...updated, ...chosen, ...lost];
   // A step whose clusters are all unavailable waits for them.
-  return seats.length > 0 || (sharing > 0 && goal <= sharing) ? seats : candidates.slice(0, room);
+  return clusters.length > 0 || (sharing > 0 && goal <= sharing) ? clusters : candidates.slice(0, room);
 }
