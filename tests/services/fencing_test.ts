@@ -49,7 +49,10 @@ async function startFleet(cleanup: AsyncDisposableStack, first: Revision) {
   cluster.handle = (request) =>
     intercept && request.method !== "GET" ? intercept(request, () => handle(request)) : handle(request);
 
-  /** Returns the replica that has the cluster, if `count` replicas have divided all buckets of both groups. */
+  /**
+   * Returns the replica whose shard has the cluster c1. The result is undefined until `count` replicas hold all shard buckets
+   * between them, in the Leases of both the controller manager and the observer.
+   */
   async function findOwner(count: number) {
     const [shards] = await Promise.all(["controller-manager", "observer"].map(async (group) => {
       const key = { namespace: SYSTEM_NAMESPACE, name: `convoy-${group}` };

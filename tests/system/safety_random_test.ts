@@ -72,7 +72,7 @@ interface Commit {
   workload: string;
   config: number;
   image: string;
-  /** Empty keeps the current password. */
+  /** The new password in the Secret, or "" if the commit does not change it. */
   password: string;
 }
 

@@ -234,7 +234,12 @@ class AbandonedError extends Error {
   override readonly name = "AbandonedError";
 }
 
-/** Cancels a reconcile on timeout, shutdown or `move`, and rejects `abandoned` if it outlasts the grace period. */
+/**
+ * Cancels a reconcile on timeout or shutdown. If the reconcile has not returned one grace period later, the promise
+ * `abandoned` in the result rejects, so that the worker can continue without it.
+ *
+ * @param move aborts when the object moves to another shard, which is handled like a shutdown
+ */
 function startDeadline(
   options: { clock: Clock; signal: AbortSignal; timeoutMs?: number; graceMs?: number },
   move?: AbortSignal,
