@@ -420,3 +420,91 @@ Deno.test("ReleaseSet: a lost Render of a revision changes no Release, and the n
   await set.settle();
   assert.deepEqual(listSteps(await set.read()).map(({ state }) => state), ["Done", "Done", "Done"]);
 });
+
+Deno.test("ReleaseSet: a hotfix that outlasts its pin needs the step's approval before it goes further", async () => {
+  await using set = await Pipeline.start({}, {}, APPROVAL);
+  await set.approve((await set.read()).status!.revision!);
+  await set.applyClusters(["z"]);
+  await set.settle();
+  const revision = await set.commit("hotfix");
+  const expiresAt = rfc3339(set.clock.now() + 10 * MINUTE);
+  await set.patch({ spec: { pins: [{ step: 2, revision, by: "bob", expiresAt }] } });
+  await set.settle();
+  await set.wait(10);
+  await set.settle();
+  await set.assertState("Unknown WaitingForApproval", "a:hotfix p:hotfix q:hotfix z:v1");
+  await set.approve(revision);
+  await set.settle();
+  await set.assertState("True Succeeded", "a:hotfix p:hotfix q:hotfix z:hotfix");
+});
+
+Deno.test("ReleaseSet: a cluster that joins behind an approval that was not needed so far waits for it", async () => {
+  await using set = new Pipeline();
+  await set.applyClusters(["a"]);
+  await set.set({ strategy: { steps: [{ upTo: 1 }, { upTo: 1, ...APPROVAL }] } });
+  await set.settle();
+  await set.assertState("True Succeeded", "a:v1");
+  await set.applyClusters(["p"]);
+  await set.settle();
+  await set.assertState("Unknown WaitingForApproval", "a:v1");
+  await set.approve((await set.read()).status!.revision!);
+  await set.settle();
+  await set.assertState("True Succeeded", "a:v1 p:v1");
+});
+
+Deno.test("ReleaseSet: a skip replaces the step's approval for later clusters, but not for its own", async () => {
+  await using set = await Pipeline.start({}, APPROVAL);
+  const revision = await set.commit("v2");
+  await set.patch({ spec: { approvals: { skips: [{ step: 1, revision, by: "ann" }] } } });
+  await set.settle();
+  await set.assertState("Unknown WaitingForApproval", "a:v1 p:v2 q:v2");
+});
+
+Deno.test("ReleaseSet: with Queue, an approval does not pass to other clusters when the steps are reordered", async () => {
+  await using set = await Pipeline.start({ onChange: "Queue" }, APPROVAL, APPROVAL);
+  const revision = await set.commit("v2");
+  await set.patch({ spec: { approvals: { steps: [{ step: 1, revision, by: "ann" }] } } });
+  await set.settle();
+  const steps = (await set.read()).spec.strategy.steps!.toReversed();
+  await set.patch({ spec: { strategy: { steps } } });
+  await set.settle();
+  await set.assertState("Unknown WaitingForApproval", "a:v2 p:v1 q:v1");
+});
+
+Deno.test("ReleaseSet: a pin of a later step does not install on a cluster that waits for its own approval", async () => {
+  await using set = await Pipeline.start({}, {}, APPROVAL, { where: "${{ cluster.name != 'r' }}" });
+  await set.applyClusters(["r"], { env: "prod" });
+  await set.settle();
+  await set.patch({ spec: { where: "${{ true }}" } });
+  const { revision } = (await set.read()).status!;
+  await set.patch({ spec: { pins: [{ step: 3, revision, by: "bob" }] } });
+  await set.settle();
+  await set.assertState("Unknown WaitingForApproval", "a:v1 p:v1 q:v1");
+});
+
+Deno.test("ReleaseSet: with Queue, only a revision that changes dependsOn ends the wait for a dependency", async () => {
+  await using set = await Pipeline.start({ onChange: "Queue" });
+  const edit = async (path: string, name: string): Promise<void> => {
+    await set.patch({ spec: { template: { spec: { source: { git: { path } }, dependsOn: [{ name }] } } } });
+    await set.leaveUnapplied("WaitingForDependency", ["a"]);
+    await set.runReconciles(2);
+  };
+  await edit("v2", "misspelled");
+  await edit("v3", "misspelled");
+  assert.equal(await set.paths(), "a:v2 p:v1 q:v1");
+  await edit("v4", "database");
+  assert.equal(await set.paths(), "a:v4 p:v1 q:v1");
+});
+
+Deno.test("ReleaseSet: a canary that loses its last item does not validate the changes to other items", async () => {
+  await using set = new Pipeline();
+  await set.applyClusters(["a"], { env: "staging" });
+  await set.applyClusters(["p", "q", "r"]);
+  const strategy = { maxUnavailable: 3, steps: [{ clusters: selector("staging") }] };
+  const spec = { items: { list: [{ name: "x" }] }, onUnmatch: "Delete", strategy };
+  await set.set(spec);
+  await set.settle();
+  await set.set({ ...spec, where: "${{ cluster.name != 'a' }}" }, "v2");
+  await set.settle();
+  assert.match(await set.paths(), /p:v1 q:v1 r:v1$/);
+});

@@ -9,6 +9,7 @@ import {
 } from "../../../shared/api/mod.ts";
 import { type ReleaseContent, specContains } from "../../../shared/api/releaseset/mod.ts";
 import { readFreeze, readReleaseState, type StepRevision } from "../../../shared/api/state/mod.ts";
+import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { isOlder } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import type { HeartbeatMonitor } from "../../../shared/status/heartbeat/mod.ts";
@@ -168,6 +169,7 @@ function observeMember(
     Object.assign(member, pending, { current: written.digest === content.digest, lastUpdate: written.update });
     member.needsPin = false;
   }
+  member.changesOrder = !member.current && (!live || describeOrder(live.spec) !== describeOrder(content.spec));
   const position = input.revisions.indexOf(member.lastUpdate?.revision ?? "");
   member.age = position < 0 ? input.revisions.length : position;
 
@@ -214,6 +216,10 @@ function observeRelease(
   else if (member.current && cause && (state.health === "Failed" || live.spec.observeOnly)) {
     report(member, cause.reason, cause.message);
   }
+}
+
+function describeOrder({ clusterWave = 0, dependsOn = [] }: Partial<Release["spec"]>): string {
+  return canonicalJson([clusterWave, dependsOn]);
 }
 
 /** Whether the Release has the desired content, except that it still follows some or all of its inputs. */

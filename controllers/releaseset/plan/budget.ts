@@ -19,7 +19,8 @@ export function selectUpdates(
     clusters.own.filter((state) => participates(context, state))
   );
   const budget = Math.max(1, resolveCount(input.spec.strategy.maxUnavailable, total.length));
-  // These may or may not be available, so they need budget, and get it before the others.
+  // An outdated cluster without a current result may still be available. Updating it therefore uses budget, and it is
+  // updated before the others in case it is not.
   const uncertain = new Set(results.flatMap(({ running }) => running?.wanted ?? []).filter(mayBeAvailable));
   const unavailable = results.flatMap((result) =>
     result.clusters.own.filter((state) => !uncertain.has(state) && isUnavailable(result, state))
@@ -54,7 +55,8 @@ function mayBeAvailable({ health, stall, members }: ClusterState): boolean {
 function countFree(result: StepResult, budget: number, unavailable: readonly Unavailable[], started: number): number {
   const { trigger, revision, passedRevision } = result.context.record.status;
   if (trigger === "Pin" || trigger === "Rollback") {
-    // A hotfix or rollback starts at once. A cluster that fails to return to a proven revision does not hold it up.
+    // A hotfix or rollback counts only its own updates, so that it starts immediately. A cluster that fails to return to
+    // a revision that has passed the step is not counted, so that it cannot block the rollback of the others.
     const counts = ({ current, health }: ClusterState) =>
       current && (health !== "Failed" || revision !== passedRevision);
     return budget - unavailable.filter((other) => other.result === result && counts(other.state)).length;

@@ -3,7 +3,7 @@ import type { CheckStatus, StepCheck } from "../../../shared/api/mod.ts";
 import { findSkip } from "../../../shared/api/state/mod.ts";
 import type { CheckRequest } from "./check_reader.ts";
 import type { StepContext } from "./context.ts";
-import type { ClusterState } from "./types.ts";
+import type { ClusterState, Verdict } from "./types.ts";
 
 /** Returns the checks that have neither passed nor been waived. */
 export function readOpenChecks(
@@ -30,6 +30,17 @@ export function readOpenChecks(
   return open;
 }
 
-export function describeCheck({ name, state, cluster, message }: CheckStatus): string {
+export function waitForChecks(open: readonly CheckStatus[]): Verdict {
+  return { reason: "WaitingForChecks", message: `Waiting for checks: ${open.map(describeCheck).join(", ")}` };
+}
+
+/** Returns the verdict for the first failed check, if there is one. */
+export function findFailedCheck(open: readonly CheckStatus[]): Verdict | undefined {
+  const failure = open.find(({ state }) => state === "Failed");
+  if (!failure) return undefined;
+  return { reason: "CheckFailed", message: `Check ${describeCheck(failure)}`, isStuck: true, isFinalFailure: true };
+}
+
+function describeCheck({ name, state, cluster, message }: CheckStatus): string {
   return `${name} is ${state}${cluster ? ` on ${cluster}` : ""}${message ? ` (${message})` : ""}`;
 }

@@ -47,9 +47,13 @@ export function checkItems(
   if (isFinal) return undefined;
   const proven = new Set(healthy.flatMap(({ members }) => members.filter(isEvidence).map(({ item }) => item)));
   const unproven = group.filter(({ members }) => members.some(({ item }) => !proven.has(item)));
-  if (unproven.length === 0) return undefined;
+  if (unproven.length === 0 && proven.size > 0) return undefined;
   const laterReleases = later.flatMap(({ members }) => members);
   const needed = new Set(laterReleases.filter(({ current, deploys }) => !current && deploys).map(({ item }) => item));
+  if (unproven.length === 0 && needed.size > 0) {
+    const cause = `the revision removes every Release from ${formatClusters(group)}`;
+    return wait(`No cluster of the current step can validate the revision: ${cause}; correct that, ${SKIP_HINT}`);
+  }
   const missing = unproven.flatMap((state) =>
     state.members.filter(({ item }) => !proven.has(item) && (proven.size === 0 || needed.has(item)))
       .map((member) => ({ state, member }))

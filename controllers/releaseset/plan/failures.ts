@@ -25,7 +25,7 @@ export function findFailure(
   if (input.spec.strategy.onFailure === "Continue") return loss;
 
   const active = group.filter((state) => participates(context, state));
-  // No cluster depends on the health of the last ones, so the final step ends with its last rollout.
+  // No later step relies on the health of the final step's clusters, so it ends when all of them have rolled out.
   const isOver = isFinal && active.every((state) => hasRolledOut(state, finishedAt));
   const failed = isOver ? [] : active.filter((state) => hasFailed(state, finishedAt));
   const hidden = finishedAt === undefined ? listHiddenFailures(context, clusters, group, failed) : [];
@@ -82,7 +82,10 @@ function listHiddenFailures(
   return all.filter((state) => !awaited.has(state)).map(({ cluster }) => cluster);
 }
 
-/** The step stops if it has lost all its clusters, or more than have succeeded or than maxUnavailable allows. */
+/**
+ * Stops the step if too many clusters became unreachable after their update: all of the step's, or several that outnumber
+ * either the clusters that succeeded or `maxUnavailable`.
+ */
 function findLoss(context: StepContext, clusters: StepClusters, group: readonly ClusterState[]): Verdict | undefined {
   const lost = group.filter((state) => isLost(context, state));
   if (lost.length === 0) return undefined;

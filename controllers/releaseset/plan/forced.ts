@@ -3,7 +3,7 @@ import type { StepPin } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../common/mod.ts";
 import { formatClusters, hasRolledOut, participates, type StepContext } from "./context.ts";
 import { checkFreeze } from "./gates.ts";
-import type { StepClusters, Verdict } from "./types.ts";
+import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
 export function advancePin(context: StepContext, clusters: StepClusters, pin: StepPin): Verdict {
   const title = `Pinned to revision ${pin.revision}${pin.by ? ` by ${pin.by}` : ""}`;
@@ -23,7 +23,7 @@ export function advanceRollback(context: StepContext, clusters: StepClusters): V
 }
 
 interface Deployment {
-  wanted: StepClusters["own"];
+  wanted: readonly ClusterState[];
   hasFailed: boolean;
   /** What keeps the clusters from running the revision. It is empty if all of them run it. */
   detail: string;
@@ -33,8 +33,7 @@ function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: bo
   const { input, record } = context;
   const active = own.filter((state) => participates(context, state));
   const outdated = active.filter(({ current }) => !current);
-  const isBlocked = ({ members }: StepClusters["own"][number]) =>
-    members.some(({ excluded }) => excluded === "Blocked");
+  const isBlocked = ({ members }: ClusterState) => members.some(({ excluded }) => excluded === "Blocked");
   const failed = own.filter((state) =>
     isBlocked(state) || (state.current && !state.excluded && state.health === "Failed" && !hasRolledOut(state))
   );
@@ -43,21 +42,21 @@ function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: bo
     state.excluded !== "Observing" &&
     (!hasRolledOut(state) || state.members.some(({ excluded }) => excluded === "Held"))
   );
-  record.conclude(failed.length > 0 ? "Failed" : missing.length > 0 ? "Progressing" : "Deployed");
-  const describe = (): string => {
-    if (failed.length > 0) {
-      return `, which failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}`;
-    }
-    if (missing.length === 0) return "";
-    const cause = input.spec.suspend && outdated.length > 0
-      ? " (the set is suspended)"
-      : !overridesFreeze && checkFreeze(outdated)
-      ? " (frozen)"
-      : missing.every((state) => !participates(context, state))
-      ? " (held or unreachable)"
-      : " (convoy status shows why)";
-    return `, not yet on ${formatClusters(missing)}${cause}`;
-  };
   const wanted = input.spec.suspend ? [] : outdated.filter(({ isFrozen }) => overridesFreeze || !isFrozen);
-  return { wanted, hasFailed: failed.length > 0, detail: describe() };
+  if (failed.length > 0) {
+    record.conclude("Failed");
+    const detail = `, which failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}`;
+    return { wanted, hasFailed: true, detail };
+  }
+  if (missing.length === 0) {
+    record.conclude("Deployed");
+    return { wanted, hasFailed: false, detail: "" };
+  }
+  record.conclude("Progressing");
+  const describeCause = (): string => {
+    if (input.spec.suspend && outdated.length > 0) return "the set is suspended";
+    if (!overridesFreeze && checkFreeze(outdated)) return "frozen";
+    return missing.some((state) => participates(context, state)) ? "convoy status shows why" : "held or unreachable";
+  };
+  return { wanted, hasFailed: false, detail: `, not yet on ${formatClusters(missing)} (${describeCause()})` };
 }

@@ -1,6 +1,6 @@
 /** The gates that a step passes before it starts a revision, and again before it updates any cluster. @module */
-import { findApproval } from "../../../shared/api/state/mod.ts";
-import { describeCheck, readOpenChecks } from "./checks.ts";
+import { findApproval, findSkip } from "../../../shared/api/state/mod.ts";
+import { readOpenChecks, waitForChecks } from "./checks.ts";
 import { formatClusters, participates, type StepContext } from "./context.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
@@ -10,13 +10,7 @@ export function checkStart(
   revision: string,
   { own, shared, later }: StepClusters,
 ): Verdict | undefined {
-  const { steps = [] } = context.input.spec.strategy;
-  const approving = steps.flatMap(({ approval, upTo }, i) =>
-    i > context.index && approval === "Required" && upTo === "100%" ? i : []
-  );
-  // The step also guards the later clusters that have no approval of their own.
-  const guarded = [...own, ...later.filter((state) => !approving.some((i) => state.steps[i]))];
-  if (!guarded.some(isOutdated)) return undefined;
+  if (![...own, ...listGuarded(context, later)].some(isOutdated)) return undefined;
   const outdated = own.filter((state) => !state.current && participates(context, state));
   const checked = (own.length > 0 ? own : shared).filter((state) => participates(context, state));
   return checkPermission(context, revision, outdated.length > 0 ? outdated : checked) ?? checkTime(context, outdated);
@@ -26,6 +20,28 @@ export function checkStart(
 export function checkUpdate(context: StepContext, outdated: readonly ClusterState[]): Verdict | undefined {
   if (outdated.length === 0) return undefined;
   return checkPermission(context, context.record.status.revision!, outdated) ?? checkTime(context, outdated);
+}
+
+/**
+ * Returns the wait for an approval that later clusters need before the step passes its revision on. A step can have
+ * started without one: because of a pin, or because the revision changed none of the clusters that it had to guard then.
+ */
+export function checkPromotion(context: StepContext, { later }: StepClusters): Verdict | undefined {
+  const { input, step, record } = context;
+  const { revision } = record.revision!;
+  if (step.approval !== "Required" || findSkip(input.spec, record.status.step, revision)) return undefined;
+  // A cluster that is pinned to a newer revision also differs from this one, but does not wait for it.
+  const isWaiting = (state: ClusterState): boolean =>
+    isOutdated(state) && (!state.lastUpdate || record.isNewer(revision, state.lastUpdate.revision));
+  return listGuarded(context, later).some(isWaiting) ? checkApproval(context, revision) : undefined;
+}
+
+/** Lists the later clusters that rely on this step's gates, because no later step with an approval is sure to get them. */
+function listGuarded({ input, index }: StepContext, later: readonly ClusterState[]): ClusterState[] {
+  const approving = (input.spec.strategy.steps ?? []).flatMap(({ approval, upTo }, i) =>
+    i > index && approval === "Required" && upTo === "100%" ? i : []
+  );
+  return later.filter((state) => !approving.some((i) => state.steps[i]));
 }
 
 /** A held Release counts, because it gets the revision when its hold ends. */
@@ -38,19 +54,22 @@ function checkPermission(
   revision: string,
   outdated: readonly ClusterState[],
 ): Verdict | undefined {
-  const { input, step, record } = context;
-  if (input.spec.suspend) return { reason: "Suspended", message: "The rollout is suspended by spec.suspend" };
-  if (step.approval === "Required" && record.status.approvedRevision !== revision) {
-    const approval = findApproval(input.spec, record.status.step, revision);
-    if (!approval) {
-      const message = "Waiting for approval: run convoy approve, or POST …/approve";
-      return { reason: "WaitingForApproval", message, isStuck: true };
-    }
-    if (record.status.revision === revision) record.approve(approval);
-  }
+  if (context.input.spec.suspend) return { reason: "Suspended", message: "The rollout is suspended by spec.suspend" };
+  const unapproved = checkApproval(context, revision);
+  if (unapproved) return unapproved;
   const open = readOpenChecks(context, "Before", revision, outdated);
-  if (open.length === 0) return undefined;
-  return { reason: "WaitingForChecks", message: `Waiting for checks: ${open.map(describeCheck).join(", ")}` };
+  return open.length === 0 ? undefined : waitForChecks(open);
+}
+
+function checkApproval({ input, step, record }: StepContext, revision: string): Verdict | undefined {
+  if (step.approval !== "Required" || record.status.approvedRevision === revision) return undefined;
+  const approval = findApproval(input.spec, record.status.step, revision);
+  if (!approval) {
+    const message = "Waiting for approval: run convoy approve, or POST …/approve";
+    return { reason: "WaitingForApproval", message, isStuck: true };
+  }
+  if (record.status.revision === revision) record.approve(approval);
+  return undefined;
 }
 
 function checkTime({ input: { opensAt, now } }: StepContext, outdated: readonly ClusterState[]): Verdict | undefined {

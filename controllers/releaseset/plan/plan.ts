@@ -20,7 +20,7 @@ export function planRollout(stored: PlanInput): Plan {
   const results = steps.map((step, index) => {
     const record = new StepRecord(progress, index, input.now);
     const result = planStep({ input, step, index, isFinal: step === FINAL_STEP, record, taken });
-    for (const { cluster } of result.clusters.own) taken.add(cluster);
+    for (const { cluster } of [...result.clusters.own, ...result.clusters.reserved]) taken.add(cluster);
     return result;
   });
   results.forEach(describeStep);
@@ -54,7 +54,7 @@ function copyProgress(stored: Progress, steps: readonly StepSpec[]): Progress {
 function listAssignments({ context: { input, record }, clusters }: StepResult): [string, Assignment][] {
   const { revisions } = input.progress;
   const { step, state, nextRevision, revision = revisions[0]!.revision } = record.status;
-  // The newer revision that has come the furthest is the next to arrive.
+  // Of the newer revisions, the one that has passed the most steps reaches this step first.
   const coming = revisions.filter((other) => record.isNewer(other.revision, record.status.revision))
     .filter((_, i) => i === 0 || input.spec.strategy.onChange === "Queue")
     .sort((a, b) => b.passedSteps - a.passedSteps)[0];

@@ -57,7 +57,10 @@ export class StepRecord {
     Object.assign(this.entry ?? {}, { by, reason, approvedAt: at });
   }
 
-  /** @param hasChanged whether the revision changed any cluster of the step */
+  /**
+   * Records that the step's revision has passed.
+   * @param hasChanged whether it changed any cluster of the step. Otherwise the target of a rollback stays the same.
+   */
   pass(hasChanged: boolean, skips: readonly StepSkip[]): void {
     const { status } = this;
     if (status.passedRevision !== status.revision && (hasChanged || status.previousRevision === undefined)) {
@@ -88,6 +91,15 @@ export class StepRecord {
     if (revision.passedSteps === this.progress.steps.length) revision.finishedAt ??= rfc3339(this.now);
   }
 
+  /**
+   * Keeps the step's revision from the later steps until it is approved. If it had already reached every cluster, it keeps
+   * `finishedAt`, so that a cluster that joins does not make the steps evaluate it again.
+   */
+  holdForApproval(): void {
+    const revision = this.revision!;
+    revision.passedSteps = Math.min(revision.passedSteps, this.index);
+  }
+
   /** Returns to the revision that passed the step last. */
   rollBack(cause: string): void {
     this.conclude("Failed", cause);
@@ -95,6 +107,7 @@ export class StepRecord {
     this.#switchTo(this.status.passedRevision!, "Rollback", { message: cause.slice(0, MAX_MESSAGE_LENGTH) });
   }
 
+  /** Switches to a pinned revision, and withdraws the revisions that the pin replaces from the later steps. */
   pin({ revision, by, reason }: StepPin, hasClusters: boolean): void {
     const { status } = this;
     const isRollback = revision === status.previousRevision || this.isNewer(status.passedRevision, revision);
@@ -113,7 +126,10 @@ export class StepRecord {
     this.#switchTo(revision, "Pin", hasClusters ? { by, reason, message } : undefined);
   }
 
-  /** A hotfix stays only if it has passed the earlier steps. Otherwise the step returns to its last passed revision. */
+  /**
+   * Ends a pin. A hotfix stays only if it has passed the earlier steps. Otherwise the step returns to its last passed revision.
+   * @param request who removed the pin, or undefined if it has expired
+   */
   unpin(request: Details | undefined): void {
     const { status, revision } = this;
     const { passedRevision } = status;

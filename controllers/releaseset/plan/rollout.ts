@@ -12,7 +12,7 @@ import {
 } from "./context.ts";
 import { checkItems, deployNothing, describeNoClusters, guardsNothing } from "./evidence.ts";
 import { findFailure, hasFailed } from "./failures.ts";
-import { checkUpdate } from "./gates.ts";
+import { checkPromotion, checkUpdate } from "./gates.ts";
 import { checkSoak, findLateCheckFailure } from "./soak.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
@@ -21,25 +21,31 @@ export const DONE: Verdict = { reason: "Succeeded", message: "" };
 /** Returns what the step does next. `DONE` means that it has passed and that its clusters are up to date. */
 export function advanceRollout(context: StepContext, clusters: StepClusters): Verdict {
   const { record } = context;
-  const verdict = judge(context, clusters);
+  const verdict = evaluateStep(context, clusters);
   const { status } = record;
-  // A step that needs no evidence records no pass, so it is judged again when it gets a cluster.
-  record.promote(status.passed === true || verdict === DONE);
-  if (status.passed) {
-    if (status.trigger === "Unpin" && verdict === DONE) record.conclude("Deployed");
-    return verdict;
-  }
-  if (verdict === DONE) record.conclude("Passed");
+  // A step that needs no evidence is done without recording a pass, so it is evaluated again when it gets a cluster.
+  const isFinished = status.passed === true || verdict === DONE;
+  const unapproved = isFinished ? checkPromotion(context, clusters) : undefined;
+  if (unapproved) record.holdForApproval();
+  else record.promote(isFinished);
+  recordResult(context, verdict);
+  if (!status.passed && !KEEPS_SOAK.includes(verdict.reason)) delete status.soak;
+  return verdict === DONE ? unapproved ?? DONE : verdict;
+}
+
+function recordResult({ record }: StepContext, verdict: Verdict): void {
+  if (record.status.passed) {
+    if (record.status.trigger === "Unpin" && verdict === DONE) record.conclude("Deployed");
+  } else if (verdict === DONE) record.conclude("Passed");
   else if (["Failed", "CheckFailed", "ClustersLost"].includes(verdict.reason)) {
     record.conclude("Failed", verdict.cause ?? verdict.message);
   } else record.conclude("Progressing");
-  if (!KEEPS_SOAK.includes(verdict.reason)) delete status.soak;
-  return verdict;
 }
 
+/** The reasons that do not interrupt a soak period. */
 const KEEPS_SOAK = ["Soaking", "WaitingForChecks", "WaitingForObserver", "CheckFailed", "Succeeded"];
 
-function judge(context: StepContext, clusters: StepClusters): Verdict {
+function evaluateStep(context: StepContext, clusters: StepClusters): Verdict {
   const { input, step, record } = context;
   const { status } = record;
   const { revision, finishedAt } = record.revision!;
@@ -55,7 +61,8 @@ function judge(context: StepContext, clusters: StepClusters): Verdict {
   let failure = findFailure(context, clusters, group);
   if (status.passed && finishedAt === undefined) {
     failure ??= findLateCheckFailure(context, healthy);
-    // The step reopens if most of its clusters return, so that an outage of Convoy's own network bypasses nothing.
+    // If most clusters were unreachable when the step passed, the cause may have been Convoy's own network. The step
+    // therefore has to pass again when they return without the revision.
     if (failure || active.filter(({ current }) => !current).length * 2 > active.length) record.withdraw();
   }
   if (failure) return failure;
@@ -74,7 +81,7 @@ function judge(context: StepContext, clusters: StepClusters): Verdict {
     return { reason: "Failed", message, isStuck: true };
   }
   const unproven = checkItems(context, group, healthy, clusters.later);
-  // Mutated Releases prove nothing, but the last step has nobody to prove the revision to.
+  // Mutated Releases are no evidence, but none is needed if no later cluster deploys anything.
   if (unproven?.reason === "WaitingForClusters" && deployNothing(clusters.later)) return DONE;
   const missing = unproven ?? checkSoak(context, healthy);
   if (missing) return missing;
@@ -82,7 +89,10 @@ function judge(context: StepContext, clusters: StepClusters): Verdict {
   return DONE;
 }
 
-/** Whether the step selects a cluster that `upTo` or an earlier step keeps from it. It then has only its gates. */
+/**
+ * Whether the step selects a cluster that belongs to another step, because an earlier one took it or `upTo` leaves no room.
+ * Such a step is not empty by mistake, so it applies its gates and needs no evidence.
+ */
 function selectsAny({ index, isFinal }: StepContext, { shared, later }: StepClusters): boolean {
   return isFinal || shared.length > 0 || later.some((state) => state.steps[index] && state.excluded !== "Absent");
 }
@@ -98,7 +108,10 @@ function pass({ input, step, record }: StepContext, { own }: StepClusters, skip?
   record.pass(hasChanged || own.length === 0, skip ? [skip] : waivers);
 }
 
-/** Earlier versions also finished a step whose clusters were held, which must not let the revision go further. */
+/**
+ * Whether an earlier version of Convoy finished the step, and one of its clusters confirms that. Those versions also
+ * finished a step whose clusters were all held, which must not count as a pass.
+ */
 function wasFinishedBeforeUpgrade({ input, index }: StepContext, { own, shared, later }: StepClusters): boolean {
   if (!input.finishedBeforeUpgrade?.[index]) return false;
   return (own.length > 0 ? own : shared).some((state) => !state.excluded && hasRolledOut(state)) ||
@@ -113,7 +126,7 @@ function isHealthy({ isFinal, record }: StepContext, state: ClusterState): boole
 /** Brings the revision to clusters that were held or unreachable when it passed, or that have joined the step since. */
 function catchUp(context: StepContext, clusters: StepClusters, active: readonly ClusterState[]): Verdict {
   const { record, index } = context;
-  // An earlier step that used the cluster in place of another one has given it a newer revision. It keeps that.
+  // A cluster that replaced an unavailable one in an earlier step may have a newer revision. It is not downgraded.
   const isAhead = ({ lastUpdate, steps }: ClusterState) =>
     lastUpdate !== undefined && record.isNewer(lastUpdate.revision, record.status.revision) &&
     lastUpdate.step <= index && (lastUpdate.step === 0 || steps[lastUpdate.step - 1] === true) &&
@@ -156,7 +169,7 @@ function update(
     const message = `Waiting for convoy sync of the Releases on ${formatClusters(unfinished)}`;
     return { reason: "WaitingForSync", message, requeueAt };
   }
-  // No timeout ends unlimited retries, or the wait for a cluster that has become unready after its rollout.
+  // These two waits have no timeout: for retries, which can be unlimited, and for a cluster that became unready later.
   const isStuck = unfinished.some((state) =>
     state.stall === "Retrying" || (hasRolledOut(state) && state.unreachableSince === undefined)
   );

@@ -1,6 +1,6 @@
 /** Measures the soak period of a step, and applies the checks that run during it. @module */
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { describeCheck, readOpenChecks } from "./checks.ts";
+import { findFailedCheck, readOpenChecks, waitForChecks } from "./checks.ts";
 import { formatClusters, getSoakMs, type StepContext } from "./context.ts";
 import type { ClusterState, Verdict } from "./types.ts";
 
@@ -32,7 +32,7 @@ export function checkSoak(context: StepContext, healthy: readonly ClusterState[]
 
   const latest = healthy.reduce((time, state) => Math.max(time, state.steadySince!), input.observedSince ?? 0);
   const steadySince = rfc3339(latest);
-  // A soak period from before an upgrade of Convoy has no `steadySince`.
+  // The period restarts whenever `steadySince` changes. One that an earlier version of Convoy started has none.
   const isContinued = status.soak && (status.soak.steadySince ?? steadySince) === steadySince;
   const soak = { ...isContinued ? status.soak! : { startedAt: rfc3339(input.now), seconds: 0 }, steadySince };
   const soakedMs = input.soakTimer.read(`${status.step} ${soak.startedAt} ${steadySince}`, soak.seconds * 1000);
@@ -44,13 +44,10 @@ export function checkSoak(context: StepContext, healthy: readonly ClusterState[]
 
   const period = { since: Date.parse(soak.startedAt), durationMs, isOver };
   const open = readOpenChecks(context, "Soak", status.revision!, healthy, period);
-  const failure = open.find(({ state }) => state === "Failed");
-  if (failure) return { reason: "CheckFailed", message: `Check ${describeCheck(failure)}`, ...FINAL_FAILURE };
+  const failure = findFailedCheck(open);
+  if (failure) return failure;
   if (isOver && open.length === 0) return undefined;
-  if (isOver) {
-    const message = `Waiting for checks: ${open.map(describeCheck).join(", ")}`;
-    return { reason: "WaitingForChecks", message, isStuck: open.some(({ state }) => state !== "Pending") };
-  }
+  if (isOver) return { ...waitForChecks(open), isStuck: open.some(({ state }) => state !== "Pending") };
   const endsAt = input.now + durationMs - soakedMs;
   if (!(Math.abs(Date.parse(status.soakEndsAt ?? "") - endsAt) <= END_TOLERANCE_MS)) {
     status.soakEndsAt = rfc3339(endsAt);
@@ -59,13 +56,10 @@ export function checkSoak(context: StepContext, healthy: readonly ClusterState[]
   return { reason: "Soaking", message, requeueAt: endsAt };
 }
 
-const FINAL_FAILURE = { isStuck: true, isFinalFailure: true };
-
 /** Returns the failure of a check that keeps running after the step has passed. */
 export function findLateCheckFailure(context: StepContext, healthy: readonly ClusterState[]): Verdict | undefined {
   const { soak, revision } = context.record.status;
   if (!soak || healthy.length === 0) return undefined;
   const period = { since: Date.parse(soak.startedAt), durationMs: getSoakMs(context.step), isOver: true };
-  const failure = readOpenChecks(context, "Soak", revision!, healthy, period).find(({ state }) => state === "Failed");
-  return failure && { reason: "CheckFailed", message: `Check ${describeCheck(failure)}`, ...FINAL_FAILURE };
+  return findFailedCheck(readOpenChecks(context, "Soak", revision!, healthy, period));
 }

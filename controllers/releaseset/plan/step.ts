@@ -40,8 +40,8 @@ export function planStep(context: StepContext): StepResult {
     );
     result = advance(context);
   }
-  const next = isFree(context, result.running) ? selectNext(context) : undefined;
-  if (!next) return result;
+  const next = selectNext(context);
+  if (!next || !(isFree(context, result.running) || mayEndWait(result, next))) return result;
 
   const { revision } = next;
   const clusters = assignClusters(context, revision);
@@ -83,7 +83,7 @@ function advance(context: StepContext): StepResult {
   };
 }
 
-/** Tries the newest revision again after a rollback or a failed check. An older one would only delay its fix. */
+/** Retries the newest revision after a rollback or a failed check. Retrying an older one would only delay the newer. */
 function retry({ input, record: { status } }: StepContext): void {
   const { revision: newest } = input.progress.revisions[0]!;
   if (status.failedRevision === newest) status.retrying = true;
@@ -92,6 +92,7 @@ function retry({ input, record: { status } }: StepContext): void {
   delete status.soak;
 }
 
+/** Whether `onFailure: Rollback` applies. If a later step has rejected the revision on this step's clusters, it also withdraws the pass. */
 function mustRollBack(context: StepContext, running: Verdict | undefined): boolean {
   const { input, record } = context;
   const { revision, passedRevision, previousRevision, passed, trigger } = record.status;
@@ -131,17 +132,33 @@ function isFree(context: StepContext, running: Verdict | undefined): boolean {
   return hasFailedLater || !listSoakOnlySteps(context).some(({ step }) => passedSteps < step);
 }
 
+/**
+ * Whether a queued revision changes the order of the Releases on a cluster that waits for a dependency or a cluster wave.
+ * Such a wait has no timeout, so a wrong `dependsOn` would otherwise block its own correction. Other revisions stay queued,
+ * or frequent commits could keep the step from ever finishing one.
+ */
+function mayEndWait({ context: { input }, clusters }: StepResult, { revision }: SetRevisionStatus): boolean {
+  const waiting = new Set(clusters.own.filter(({ stall }) => stall === "HeldBack").map(({ cluster }) => cluster));
+  if (input.spec.strategy.onChange !== "Queue" || waiting.size === 0) return false;
+  return input.observe(revision).some(({ cluster, members }) =>
+    waiting.has(cluster) && members.some(({ changesOrder }) => changesOrder)
+  );
+}
+
 /** Returns the newest revision that has passed the earlier steps, unless a user has approved or skipped an older one. */
 function selectNext({ input, record, step }: StepContext): SetRevisionStatus | undefined {
   const { spec, progress: { revisions } } = input;
   const { status } = record;
   // A set without any Release has nothing to promote.
   if (input.observe(revisions[0]!.revision).length === 0) return undefined;
-  // After a rollback, a revert makes the step's own revision the newest again.
-  const isNewEnough = (id: string) =>
-    status.trigger === "Rollback"
-      ? record.isNewer(id, status.failedRevision) || (status.retrying === true && id === status.failedRevision)
-      : record.isNewer(id, status.revision) && (id !== status.failedRevision || status.retrying === true);
+  // After the steps were edited, a step has no revision yet, but must not go back behind the one that passed it.
+  const own = status.revision ?? (status.passedRevision === revisions[0]!.revision ? undefined : status.passedRevision);
+  const isNewEnough = (id: string): boolean => {
+    const isRetried = id === status.failedRevision && status.retrying === true;
+    // After a rollback, a revert can make the step's own revision the newest again, so the failed one is the baseline.
+    if (status.trigger === "Rollback") return isRetried || record.isNewer(id, status.failedRevision);
+    return record.isNewer(id, own) && (isRetried || id !== status.failedRevision);
+  };
   const eligible = (spec.strategy.onChange === "Queue" ? revisions : revisions.slice(0, 1))
     .filter((candidate) => candidate.renderRef && record.mayRun(candidate) && isNewEnough(candidate.revision));
   const isRequested = ({ revision }: SetRevisionStatus) =>

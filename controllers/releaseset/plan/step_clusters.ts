@@ -16,11 +16,15 @@ export function assignClusters(context: StepContext, revision: string): StepClus
   const own = new Set(
     room < candidates.length ? chooseClusters(context, revision, shared, candidates, room) : candidates,
   );
+  // A later step can have another revision, which would reach these clusters without passing this step's gates.
+  const absent = rest.filter((state) => state.excluded === "Absent" && state.steps[index]);
+  const hasRoomForAll = resolveCount(step.upTo, total + absent.length) >= total + absent.length;
   return {
     own: rest.filter((state) => own.has(state)),
     shared,
     earlier,
     later: rest.filter((state) => !own.has(state)),
+    reserved: hasRoomForAll ? absent : [],
   };
 }
 
@@ -44,16 +48,19 @@ function chooseClusters(
   const sharing = shared.filter(isAvailable).length;
   const goal = resolveCount(step.upTo, sharing + candidates.filter(isAvailable).length);
 
-  // The absence of another cluster must not take a cluster out from behind its approval.
+  // A cluster that a later step with an approval selects is never a replacement, because it would skip that approval.
   const guarded = (input.spec.strategy.steps ?? []).flatMap(({ clusters, approval }, i) =>
     i > index && clusters && approval === "Required" ? i : []
   );
   const open = candidates.filter((state, position) =>
     updatingStep(state) !== index && (position < room || !guarded.some((i) => state.steps[i]))
   );
-  // Releases that an earlier version of Convoy updated do not name their step.
-  const rank = (state: ClusterState) =>
-    updatingStep(state) !== undefined ? 2 : state.current && !state.lastUpdate ? 0 : 1;
+  // Releases that an earlier version of Convoy updated do not name their step, so they may be this step's and come first.
+  // Clusters that got the revision from another step come last.
+  const rank = (state: ClusterState): number => {
+    if (updatingStep(state) !== undefined) return 2;
+    return state.current && !state.lastUpdate ? 0 : 1;
+  };
   const chosen = open.filter(isAvailable).sort((a, b) => rank(a) - rank(b)).slice(
     0,
     Math.max(0, goal - sharing - kept),

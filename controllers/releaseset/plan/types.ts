@@ -56,6 +56,8 @@ export interface ReleaseEvidence extends Pick<RolloutState, "current" | "exclude
   problem?: { reason: string; message: string };
   /** Whether a user has pinned or rolled it back, or holds it after a failure. */
   isRejected?: boolean | undefined;
+  /** Whether the revision creates the Release, or changes its `dependsOn` or `clusterWave`. */
+  changesOrder?: boolean | undefined;
 }
 
 /** One cluster of the set. Its state describes the Releases that are not excluded, if it has any. */
@@ -124,11 +126,11 @@ export type Reason = keyof typeof REASONS;
 export interface Verdict {
   reason: Reason;
   message: string;
-  /** The failure for the history, if the message has advice that will not stay true. */
+  /** Describes the failure for the history, in place of a `message` whose advice applies only now. */
   cause?: string;
   /** The clusters to update, as far as maxUnavailable allows. */
   wanted?: readonly ClusterState[];
-  /** Waiting may never end it, so the step takes a newer revision without finishing this one. */
+  /** The wait may never end. With `onChange: Queue`, the step then takes a newer revision without finishing this one. */
   isStuck?: boolean;
   /** The revision has failed for certain, so `onFailure: Rollback` applies. */
   isFinalFailure?: boolean;
@@ -146,6 +148,8 @@ export interface StepClusters {
   earlier: readonly ClusterState[];
   /** The clusters of all later steps. */
   later: readonly ClusterState[];
+  /** The clusters that would be in `own`, but have no Release in this revision. No later step may take them. */
+  reserved: readonly ClusterState[];
 }
 
 /** The revision that a cluster gets from its step. */

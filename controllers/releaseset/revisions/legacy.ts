@@ -3,7 +3,7 @@ import { durationMs, type ReleaseSet, type StepStatus } from "../../../shared/ap
 import { usesExpressions } from "../../../shared/api/releaseset/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { sha256 } from "../../common/mod.ts";
-import { findPin, pinMovingSources } from "../../common/release_set/mod.ts";
+import { type DesiredRelease, findPin, pinMovingSources, type SourcePins } from "../../common/release_set/mod.ts";
 import { memberKey } from "../names.ts";
 import type { CurrentInputs } from "./current_inputs.ts";
 
@@ -19,17 +19,19 @@ export function continuesLegacyRollout({ spec, status }: ReleaseSet, inputs: Cur
 /** Computes `status.inputs.digest`. */
 export function digestInputs({ desired, sources }: CurrentInputs): string {
   const members = desired.map(({ cluster: { metadata: { name } }, item, content }) => {
-    const pin = "digest" in content ? findPin(sources.pins, content) : content;
-    const pinned = !("digest" in content) || (pin && "message" in pin)
-      ? undefined
-      : pin
-      ? pinMovingSources(content, pin)
-      : content;
-    return { name, key: memberKey(name, item), text: `${item} ${pinned?.digest}` };
+    return { name, key: memberKey(name, item), text: `${item} ${digestContent(content, sources.pins)}` };
   }).sort((a, b) => (a.name === b.name ? a.key < b.key : a.name < b.name) ? -1 : 1);
   const digests = [...Map.groupBy(members, ({ name }) => name)]
     .map(([name, own]) => [name, own.map(({ text }) => text).join()]);
   return sha256(JSON.stringify(digests)).slice(0, 12);
+}
+
+/** Returns the digest that those versions gave the Release, or undefined if it cannot be built. */
+function digestContent(content: DesiredRelease["content"], pins: SourcePins): string | undefined {
+  if (!("digest" in content)) return undefined;
+  const pin = findPin(pins, content);
+  if (!pin) return content.digest;
+  return "message" in pin ? undefined : pinMovingSources(content, pin).digest;
 }
 
 /** Converts the steps. Those that were finished or soaking keep their approval and their soak time. */

@@ -77,10 +77,17 @@ export function noteSources(revision: SetRevisionStatus, sources: Sources): void
   revision.equalSourceRevisions = [...revision.equalSourceRevisions ?? [], ...added].slice(-MAX_EQUAL_REVISIONS);
 }
 
-/** Starts all steps again after their layout has changed. They can still return to the last revision that finished. */
+/**
+ * Starts all steps again after their layout has changed. They can still return to the last revision that finished. The
+ * unfinished ones are no longer retained, because their approvals and skips name steps that now have other clusters.
+ */
 export function restartSteps({ spec }: ReleaseSet, progress: Progress): void {
   const passedRevision = progress.revisions.find(({ finishedAt }) => finishedAt !== undefined)?.revision;
   for (const revision of progress.revisions) revision.passedSteps = 0;
+  for (const revision of progress.revisions.slice(1)) {
+    if (revision.revision === passedRevision) break;
+    delete revision.renderRef;
+  }
   progress.steps = Array.from({ length: (spec.strategy.steps?.length ?? 0) + 1 }, (_, i) => ({
     step: i + 1,
     clusters: 0,

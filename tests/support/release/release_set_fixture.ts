@@ -32,7 +32,8 @@ import { addIndexes } from "../../../controllers/releaseset/indexes.ts";
 import type { CheckReader } from "../../../controllers/releaseset/plan/mod.ts";
 import { ReleaseSetReconciler } from "../../../controllers/releaseset/reconcile.ts";
 
-const NS = "default", KEY = `${NS}/web`;
+const NS = "default";
+const KEY = `${NS}/web`;
 
 /** An informer cache that changes only when the test refreshes it. */
 class Cache<T extends KubeObject> {
@@ -236,9 +237,10 @@ export class ReleaseSetFixture {
     }
   }
 
-  /** Sets Applied=Unknown with a reason on all Releases. */
-  async leaveUnapplied(reason: string): Promise<void> {
+  /** Sets Applied=Unknown with a reason on the Releases of the named clusters, or on all Releases. */
+  async leaveUnapplied(reason: string, names?: string[]): Promise<void> {
     for (const release of (await this.client.list<Release>(RELEASES, { namespace: NS })).items) {
+      if (names && !names.includes(release.spec.cluster.name)) continue;
       const conditions = [{ ...this.#condition("Applied", "False", release), status: "Unknown", reason }];
       await this.client.update(RELEASES, { ...release, status: { conditions } }, { subresource: "status" });
     }
