@@ -41,7 +41,7 @@ export function formatStepName(set: ReleaseSet, { step, name }: StepStatus): str
 export function buildPipeline(set: ReleaseSet, flag: NamespaceFlag, now: number): Pipeline {
   const { namespace = "", name } = set.metadata;
   const condition = getRolloutCondition(set);
-  const pins = listActivePins(set.spec, now);
+  const pins = listActivePins(set, now);
   const { reason, message } = isCurrent(condition, set)
     ? condition!
     : { reason: "Outdated", message: "The controller has not reconciled the current spec" };

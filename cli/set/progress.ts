@@ -72,7 +72,7 @@ export class RevisionTracker {
     if (passedSteps >= goal) return confirmPass(set, id, step);
 
     const title = `Revision ${describeRevision(set, id)} of ${formatSet(set)}`;
-    const pin = listActivePins(set.spec, now).find((pin) => pin.step > passedSteps && pin.step <= goal);
+    const pin = listActivePins(set, now).find((pin) => pin.step > passedSteps && pin.step <= goal);
     const failure = findFailure(set, id, passedSteps + 1);
     if (failure) return { failed: `${title} failed in ${describeStep(set, passedSteps + 1)}: ${failure}` };
     if (pin) {

@@ -1,7 +1,7 @@
 /** The `--wait` flag of the commands that store a pin, a mutation or the end of a pause. @module */
 import type { Command } from "commander";
 import type { Release } from "../../shared/api/mod.ts";
-import { readReleaseState, reasonHas } from "../../shared/api/state/mod.ts";
+import { hasExpired, readReleaseState, reasonHas } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { UsageError } from "../output.ts";
@@ -51,11 +51,12 @@ function evaluateRequest(requested: Release, current: Release, field: RequestFie
   }
   const { conditions: { Applied: { current: applied } }, holds } = readReleaseState(current);
   if (!applied) return undefined;
-  const hasExpired = field === "pin" ? spec.pin && !status.pin : field === "mutations" &&
+  const isExpired = field === "pin" ? spec.pin && !status.pin : field === "mutations" &&
     spec.mutations?.some(({ expiresAt = "" }) =>
-      Date.parse(expiresAt) <= Date.now() && Date.parse(expiresAt) > Date.parse(requested.status?.reconciledAt ?? "")
+      hasExpired(current, { expiresAt }, Date.now()) &&
+      Date.parse(expiresAt) > Date.parse(requested.status?.reconciledAt ?? "")
     );
-  if (hasExpired) return { failed: `The request for release "${name}" has expired: see spec.${field}` };
+  if (isExpired) return { failed: `The request for release "${name}" has expired: see spec.${field}` };
   // While a newer Render is blocked, mutations are applied to the active one.
   const isBehind = holds.includes("Behind") && !holds.includes("Stopped") && !reasonHas(applied.reason, "needsUser");
   const last = status.history?.at(-1);

@@ -6,7 +6,7 @@ import {
   IN_CLUSTER_UNAPPROVED,
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
-import { describeFreeze, readFreeze } from "../../shared/api/state/mod.ts";
+import { describeFreeze, listExpired, readFreeze } from "../../shared/api/state/mod.ts";
 import { cloneJson, equalJson } from "../../shared/base/json/mod.ts";
 import type { Condition } from "../../shared/kube/client/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
@@ -72,6 +72,9 @@ export function computeStatus(cluster: Cluster, observed: ObservedState, now: nu
   if (isUnapproved(cluster)) set("InClusterUnapproved", "True", "InClusterUnapproved", IN_CLUSTER_UNAPPROVED);
   if (freeze) set("Frozen", "True", "Frozen", describeFreeze(cluster.metadata.name, freeze));
   status.conditions = conditions;
+  const expired = listExpired(cluster, [cluster.spec.freeze], now);
+  if (expired) status.expired = expired;
+  else delete status.expired;
   if (observed.untracked) status.untracked = observed.untracked;
   const request = cluster.metadata.annotations?.[SYNC_REQUESTED_AT];
   if (probe && request) status.handledSyncRequest = request;

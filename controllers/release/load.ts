@@ -73,9 +73,11 @@ export async function load(
     return found instanceof Blocked ? undefined : found;
   });
   const isOverrideNew = freeze?.override && !equalJson(freeze.override, release.status?.freeze?.override);
-  if (!approved && !isOverrideNew) return ctx;
-  // An approval or an override is stored first, so that a restart cannot bind it to a later revision.
-  await ctx.statusWriter.write({ ...release.status, freeze, ...approved && { approval: approved.approval } });
+  const { expired } = ctx.status;
+  const isExpiryNew = expired?.some((time) => !release.status?.expired?.includes(time));
+  if (!approved && !isOverrideNew && !isExpiryNew) return ctx;
+  // These are stored first, so that a restart cannot bind an approval or an override to a later revision, or undo an expiry.
+  await ctx.statusWriter.write({ ...release.status, freeze, expired, ...approved && { approval: approved.approval } });
   return { ...ctx, status: approved ?? ctx.status };
 }
 

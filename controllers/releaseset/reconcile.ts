@@ -2,8 +2,9 @@
 import { type Cluster, isRetryPending, type Release, RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
 import { readChanges } from "../../shared/api/history/mod.ts";
 import { nextOpening, selectsCluster, usesExpressions, validateWindow } from "../../shared/api/releaseset/mod.ts";
-import { listActivePins } from "../../shared/api/state/mod.ts";
+import { hasExpired, listActivePins } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
+import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { getOwner } from "../../shared/cluster/target/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
 import { RELIST_POLL_MS, updateStatus } from "../common/mod.ts";
@@ -123,7 +124,7 @@ export class ReleaseSetReconciler {
   ): Promise<CurrentInputs | InputWait | undefined> {
     const { stepLayout = digestLayout(set), sources = [] } = set.status ?? {};
     const lastStep = (set.spec.strategy.steps?.length ?? 0) + 1;
-    if (listActivePins(set.spec, now).some(({ step }) => step > lastStep || stepLayout !== digestLayout(set))) {
+    if (listActivePins(set, now).some(({ step }) => step > lastStep || stepLayout !== digestLayout(set))) {
       const message = "spec.strategy.steps has changed since a step was pinned, or has no such step, so the pin may " +
         "mean other clusters now: revert that change, or run convoy unpin";
       return { reason: "PinOutdated", message };
@@ -266,8 +267,11 @@ export class ReleaseSetReconciler {
     // Releases that follow their source wait for the newest template, so a queued step could not finish an older one.
     const restarts = set.spec.strategy.commits === "Follow" &&
       (getOwner(set) ?? set.spec.items?.git?.files) !== undefined;
+    // The planner only compares times, and the clock may have been set back since a pin expired.
+    const pins = set.spec.pins?.map((pin) => hasExpired(set, pin, now) ? { ...pin, expiresAt: rfc3339(0) } : pin);
+    const spec = { ...set.spec, pins };
     return planRollout({
-      spec: restarts ? { ...set.spec, strategy: { ...set.spec.strategy, onChange: "Restart" } } : set.spec,
+      spec: restarts ? { ...spec, strategy: { ...spec.strategy, onChange: "Restart" } } : spec,
       changes: readChanges(set),
       progress,
       observe: (revision) => fleet.observe(revision),

@@ -1,5 +1,6 @@
 /** Computes a ReleaseSet's status. This controller is the only writer, so it uses UpdateStatus. @module */
 import type { ReleaseSet, ReleaseSetStatus } from "../../shared/api/mod.ts";
+import { listExpired } from "../../shared/api/state/mod.ts";
 import { findCondition, setCondition } from "../../shared/kube/controller/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import type { ObservedCluster } from "./observe/cluster_state.ts";
@@ -89,6 +90,7 @@ export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatu
     ...(sync.request !== undefined && { lastSyncRequest: sync.request }),
     ...(sync.error !== undefined && { lastSyncError: sync.error }),
     ...(problems.length > 0 && { problems }),
+    ...recordExpiry(set, now),
     ...(input.addedSince !== undefined && { addedSince: rfc3339(input.addedSince) }),
     ...(removal.status && { unmatched: removal.status }),
   };
@@ -99,16 +101,22 @@ export function waitingStatus(set: ReleaseSet, wait: InputWait, now: number): Re
   const observedGeneration = set.metadata.generation ?? 0;
   const condition = { type: "RolloutSucceeded", ...describeWait(wait), observedGeneration };
   const conditions = setCondition(set.status?.conditions, condition, now);
-  const { sources: known = [], ...previous } = set.status ?? {};
+  const { sources: known = [], expired: _, ...previous } = set.status ?? {};
   const sources = wait.sources ?? known;
   const pinnedArtifacts = listPinnedArtifacts([...previous.pinnedArtifacts ?? [], ...wait.artifacts ?? []], []);
   return {
     ...previous,
+    ...recordExpiry(set, now),
     observedGeneration,
     conditions,
     ...(sources.length > 0 && { sources }),
     ...(pinnedArtifacts.length > 0 && { pinnedArtifacts }),
   };
+}
+
+function recordExpiry(set: ReleaseSet, now: number): Pick<ReleaseSetStatus, "expired"> {
+  const expired = listExpired(set, set.spec.pins ?? [], now);
+  return expired ? { expired } : {};
 }
 
 type Result = Pick<Plan, "status" | "message"> & { reason: string };

@@ -59,7 +59,7 @@ export class ReleaseWriter {
     // Pinning a Release to the revision that it already runs does not restart its soak time.
     const now = update.step === 0 && Date.parse(live?.metadata.annotations?.[SET_UPDATED_AT] ?? "") || clock.now();
     const cause = describeCause(plan, update);
-    const pin = listActivePins(set.spec, clock.now()).find(({ step }) => step === update.step);
+    const pin = listActivePins(set, clock.now()).find(({ step }) => step === update.step);
     const freezeOverride = isFrozen && pin?.overrideFreeze
       ? {
         id: `${pin.revision}/${pin.at}`,

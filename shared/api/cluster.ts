@@ -1,6 +1,6 @@
 /** Schema of the Cluster kind, which describes a target cluster. @module */
 import * as z from "zod";
-import { atomicList, conditions, int, observedGeneration, time } from "./common_schemas.ts";
+import { atomicList, conditions, expiredTimes, int, observedGeneration, time } from "./common_schemas.ts";
 import { freeze } from "./freeze.ts";
 import { ignoreRule } from "./ignore_rule.ts";
 import { dataKey, objectName, withRules } from "./rules.ts";
@@ -54,6 +54,7 @@ export const clusterStatus = z.object({
   handledSyncRequest: z.string().optional().describe(
     "Value of the sync-requested-at annotation at the last connectivity check. A new value requests another check.",
   ),
+  expired: expiredTimes("spec.freeze"),
   untracked: z.object({
     count: int(0).describe("Number of untracked objects."),
     objects: atomicList(z.object({

@@ -30,6 +30,13 @@ export function numberOrPercent(min: 0 | 1 = 0) {
 
 export const time = () => z.string().meta({ format: "date-time" });
 
+/** Returns the schema of `status.expired`. @param fields the spec fields that can expire */
+export function expiredTimes(fields: string) {
+  return atomicList(time()).optional().describe(
+    `The values of expiresAt in ${fields} that have passed. They stay expired if the clock is set back.`,
+  );
+}
+
 /** Returns a list whose items Server-Side Apply merges by `keys`. */
 export function listMap<T extends z.ZodType>(item: T, ...keys: string[]) {
   return z.array(item).meta({ "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": keys });

@@ -1,6 +1,6 @@
 /** Schema of the status of a ReleaseSet. @module */
 import * as z from "zod";
-import { atomicList, commit, conditions, int, observedGeneration, time } from "./common_schemas.ts";
+import { atomicList, commit, conditions, expiredTimes, int, observedGeneration, time } from "./common_schemas.ts";
 import { pinnedArtifacts } from "./pinned_inputs.ts";
 import { checkStatus } from "./release_set_check.ts";
 
@@ -164,6 +164,7 @@ export const releaseSetStatus = z.object({
       message: z.string().describe("Human-readable details of the problem."),
     }),
   ).optional().describe("The first 20 problems of clusters or their Releases."),
+  expired: expiredTimes("spec.pins"),
   addedSince: time().optional().describe(
     "A Release created after this time may be another one under a new name. Set for spec.deletionDelay after the set " +
       "has created a Release, and while any is unmatched.",

@@ -1,6 +1,15 @@
 /** Schema of a Release's status. @module */
 import * as z from "zod";
-import { atomicList, commit, conditions, int, listMap, observedGeneration, time } from "./common_schemas.ts";
+import {
+  atomicList,
+  commit,
+  conditions,
+  expiredTimes,
+  int,
+  listMap,
+  observedGeneration,
+  time,
+} from "./common_schemas.ts";
 import { freezeStatus, recordedOverrides } from "./freeze.ts";
 import { duration } from "./rules.ts";
 import { setPreview } from "./set_preview.ts";
@@ -174,6 +183,7 @@ export const releaseStatus = z.object({
     by: z.string().optional().describe("The user who requested the pin."),
     since: time().optional().describe("Time of the request."),
   }).optional().describe("The active pin."),
+  expired: expiredTimes("spec.pin and spec.mutations"),
   lifecycle: z.object({
     action: z.string().describe("The requested action."),
     id: z.string().describe("ID of the request."),

@@ -1,6 +1,6 @@
 /** Read-only queries on a Release's spec and status. @module */
 import type { HealthState, Release, ReleaseStatus } from "../../../shared/api/mod.ts";
-import { selectMode } from "../../../shared/api/state/mod.ts";
+import { hasExpired, selectMode } from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 
 /** The conditions that the Release controller owns. */
@@ -39,9 +39,9 @@ export function isSyncRequested(
 }
 
 /** Returns the pin unless it has expired. @param wallTime ms */
-export function activePin({ spec }: Pick<Release, "spec">, wallTime: number): Release["spec"]["pin"] {
-  const { pin } = spec;
-  return pin?.expiresAt !== undefined && Date.parse(pin.expiresAt) <= wallTime ? undefined : pin;
+export function activePin(release: Pick<Release, "spec" | "status">, wallTime: number): Release["spec"]["pin"] {
+  const { pin } = release.spec;
+  return hasExpired(release, pin, wallTime) ? undefined : pin;
 }
 
 export function isDeletedOrRetired({ metadata, spec }: Pick<Release, "metadata" | "spec">): boolean {

@@ -101,8 +101,8 @@ async function loadBackupObjects(
   // A pin does not follow the source, so all of its Render comes from the backup.
   const isOldPin = activePin(release, wallTime) && (!requests || equalJson(requests.pin, release.spec.pin));
   const stored = renderRef && !isOldPin ? await loadStoredObjects(renderRef, release, client) : undefined;
-  const spec = { ...release.spec, ...requests };
-  const overridden = applyOverrides(stored ?? rendered.objects, { spec }, wallTime);
+  const backup = { spec: { ...release.spec, ...requests }, status: { expired: release.status?.expired } };
+  const overridden = applyOverrides(stored ?? rendered.objects, backup, wallTime);
   return overridden instanceof Blocked ? objects : overridden.objects;
 }
 

@@ -1,6 +1,7 @@
 /** Determines why the controller changes a cluster, from the plan and the changes that the API server has recorded. @module */
 import { type Cause, type Change, readChanges, type Trigger } from "../../../shared/api/history/mod.ts";
 import { type ReleaseStatus, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
+import { hasExpired } from "../../../shared/api/state/mod.ts";
 import { activePin } from "../common/queries.ts";
 import { overridesDigest } from "../desired/overrides.ts";
 import { settingsDigest } from "../desired/plan_apply.ts";
@@ -65,8 +66,8 @@ export function takeCauses(
 }
 
 function findExpiredMutations({ release, wallTime }: StatusBuilder, before: ReleaseStatus): Cause[] {
-  const expired = (release.spec.mutations ?? []).filter(({ name, expiresAt = "" }) =>
-    Date.parse(expiresAt) <= wallTime && before.mutations?.some((applied) => applied.name === name)
+  const expired = (release.spec.mutations ?? []).filter((mutation) =>
+    hasExpired(release, mutation, wallTime) && before.mutations?.some(({ name }) => name === mutation.name)
   );
   const detail = `mutation ${expired.map(({ name }) => name).join(", ")}`;
   return expired.length > 0 ? [{ trigger: "Expiry", detail }] : [];

@@ -1,5 +1,6 @@
 /** Records the requests in a Release's spec and annotations in its status, before anything acts on them. @module */
 import type { ReleaseStatus } from "../../../shared/api/mod.ts";
+import { listExpired } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { overlayIgnoredGeneration } from "../../../shared/render/pipeline/mod.ts";
 import { resolveRetention } from "../../../shared/status/release/mod.ts";
@@ -15,6 +16,7 @@ export function recordRequests(inputs: StatusInputs): ReleaseStatus {
   migrateStatus(builder);
   if (metadata.generation !== undefined) status.observedGeneration = metadata.generation;
   status.overlayIgnoredGeneration = overlayIgnoredGeneration(inputs.release);
+  status.expired = listExpired(builder.release, [spec.pin, ...spec.mutations ?? []], wallTime);
   if (metadata.deletionTimestamp) return status;
   if (spec.observeOnly) status.observedSince ??= rfc3339(wallTime);
   if (spec.syncPolicy !== "Manual") delete status.approval;

@@ -3,6 +3,7 @@ import { type Cluster, type Release, SET_ROLLOUT, SET_UPDATED_AT } from "../../.
 import {
   findRolloutResult,
   hadRolledOut,
+  hasExpired,
   hasNothingToCheck,
   hasSucceeded,
   isHeldFromSet,
@@ -41,8 +42,8 @@ export interface MemberState extends Rollout, Pick<ReleaseEvidence, "doubt" | "i
 
 /** @param now in ms since the epoch. An expired pin stays in the spec, but ends once the controller has dropped it. */
 export function readMemberState(stored: Release, now = 0): MemberState {
-  const hasExpired = Date.parse(stored.spec.pin?.expiresAt ?? "") <= now && !stored.status?.pin;
-  const release = hasExpired ? { ...stored, spec: { ...stored.spec, pin: undefined } } : stored;
+  const isUnpinned = hasExpired(stored, stored.spec.pin, now) && !stored.status?.pin;
+  const release = isUnpinned ? { ...stored, spec: { ...stored.spec, pin: undefined } } : stored;
   const state = readReleaseState(release);
   const rollout = readRollout(state);
   const isHeld = isHeldFromSet(state);

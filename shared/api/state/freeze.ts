@@ -1,5 +1,6 @@
 /** Reads the freeze of a Cluster. @module */
 import type { Cluster } from "../types.ts";
+import { hasExpired } from "./expiry.ts";
 
 /** The query parameter of `/sync`, `/pin`, `/mutations` and `/lifecycle` with the reason for overriding a freeze. */
 export const OVERRIDE_FREEZE = "overrideFreeze";
@@ -11,9 +12,9 @@ export type Freeze = NonNullable<Cluster["spec"]["freeze"]>;
  * must requeue itself for `expiresAt`.
  * @param now ms since the epoch
  */
-export function readFreeze(cluster: Pick<Cluster, "spec"> | undefined, now: number): Freeze | undefined {
+export function readFreeze(cluster: Pick<Cluster, "spec" | "status"> | undefined, now: number): Freeze | undefined {
   const freeze = cluster?.spec?.freeze;
-  return freeze && Date.parse(freeze.expiresAt) <= now ? undefined : freeze;
+  return cluster && hasExpired(cluster, freeze, now) ? undefined : freeze;
 }
 
 /** Returns a sentence such as `Cluster prod is frozen until 2026-01-31T15:04:05Z by ann (sale)`. */

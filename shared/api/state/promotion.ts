@@ -2,6 +2,7 @@
 import type { SetRevisionStatus, StepStatus } from "../release_set_status.ts";
 import { matchesRevision } from "../revision.ts";
 import type { ReleaseSet } from "../types.ts";
+import { hasExpired } from "./expiry.ts";
 
 type Approvals = NonNullable<ReleaseSet["spec"]["approvals"]>;
 export type StepApproval = NonNullable<Approvals["steps"]>[number];
@@ -44,9 +45,12 @@ export function findSkip(
   return approvals?.skips?.find((skip) => skip.step === step && skip.revision === revision && skip.check === check);
 }
 
+type PinHolder = { spec: Pick<ReleaseSet["spec"], "pins">; status?: ReleaseSet["status"] };
+
 /** Returns the pins that have not expired. `now` is in ms since the epoch. */
-export function listActivePins({ pins = [] }: Pick<ReleaseSet["spec"], "pins">, now: number): StepPin[] {
-  return pins.filter(({ expiresAt }) => expiresAt === undefined || Date.parse(expiresAt) > now);
+export function listActivePins(set: PinHolder | PinHolder["spec"], now: number): StepPin[] {
+  const holder = "spec" in set ? set : { spec: set };
+  return (holder.spec.pins ?? []).filter((pin) => !hasExpired(holder, pin, now));
 }
 
 /** The value of the annotations `SET_ROLLOUT` and `SET_NEXT`. */

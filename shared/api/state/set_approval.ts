@@ -78,7 +78,7 @@ function selectSkip(set: SetState, request: ApprovalRequest, now: number): Selec
     : selectOnly(set, active.length > 0 ? active : candidates, `with the check "${waive}"`);
   if (typeof step === "string") return step;
   if (waive !== undefined && !findCheck(step)) return `has no check "${waive}" in ${describeStep(set, step)}`;
-  if (listActivePins(set.spec, now).some((pin) => pin.step === step)) {
+  if (listActivePins(set, now).some((pin) => pin.step === step)) {
     return `has a pin on ${describeStep(set, step)}, which promotes nothing: remove the pin first`;
   }
   const { state = "Pending", revision, nextRevision, failedRevision, passed, trigger } = steps[step - 1] ?? {};

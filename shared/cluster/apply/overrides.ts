@@ -5,6 +5,7 @@
  * @module
  */
 import type { Release } from "../../api/mod.ts";
+import { hasExpired } from "../../api/state/mod.ts";
 import { canonicalJson, cloneJson, equalJson, isObject, type JsonObject } from "../../base/json/mod.ts";
 import { jsonPatch, mergePatch, PatchError } from "../../kube/patch/mod.ts";
 import { parseApiVersion, StatusError, type Unstructured } from "../../kube/client/mod.ts";
@@ -42,9 +43,9 @@ const SCALED_KINDS = new Set([
 /** Returns the mutations that have not expired at `now` (ms since the epoch). An applied one outlasts a freeze. */
 export function activeMutations({ spec, status }: Pick<Release, "spec" | "status">, now: number): readonly Mutation[] {
   const frozen = status?.freeze && Date.parse(status.freeze.expiresAt) > now ? status.mutations ?? [] : [];
-  return (spec.mutations ?? []).filter(({ name, expiresAt }) =>
-    expiresAt === undefined || Date.parse(expiresAt) > now ||
-    frozen.some((applied) => applied.name === name && applied.expiresAt === expiresAt)
+  return (spec.mutations ?? []).filter((mutation) =>
+    !hasExpired({ status }, mutation, now) ||
+    frozen.some(({ name, expiresAt }) => name === mutation.name && expiresAt === mutation.expiresAt)
   );
 }
 
@@ -55,7 +56,7 @@ export function msUntilExpiry({ spec }: Pick<Release, "spec">, now: number): num
 }
 
 /** Returns a key that identifies the overrides active at `now`, or "" if there are none. */
-export function overridesKey(release: Pick<Release, "spec">, now: number): string {
+export function overridesKey(release: Pick<Release, "spec" | "status">, now: number): string {
   const mutations = activeMutations(release, now);
   const isSuspended = release.spec.desiredState === "Suspended";
   if (mutations.length === 0 && !isSuspended) return "";
@@ -86,7 +87,11 @@ function isCronJob({ group, kind }: { group: string; kind: string }): boolean {
 }
 
 /** Returns a copy with the active overrides applied, or the object itself if none match. @throws MutationError */
-export function applyOverrides(object: Unstructured, release: Pick<Release, "spec">, now: number): Unstructured {
+export function applyOverrides(
+  object: Unstructured,
+  release: Pick<Release, "spec" | "status">,
+  now: number,
+): Unstructured {
   return overrideObject(activeMutations(release, now), object, release.spec);
 }
 
@@ -122,7 +127,7 @@ function hasReplicas({ apiVersion, kind, spec }: Unstructured): boolean {
 /** Applies the active overrides to all objects and returns the status of each mutation. @throws MutationError */
 export function applyOverridesToAll(
   objects: readonly Unstructured[],
-  release: Pick<Release, "spec">,
+  release: Pick<Release, "spec" | "status">,
   now: number,
 ): { objects: readonly Unstructured[]; mutations: MutationStatus[] } {
   if (overridesKey(release, now) === "") return { objects, mutations: [] };
@@ -184,7 +189,11 @@ function formatPaths(paths: readonly string[]): string {
   return paths.slice(0, 3).join(", ") + (paths.length > 3 ? " and more" : "");
 }
 
-export function findMutationNames(object: Unstructured, release: Pick<Release, "spec">, now: number): string[] {
+export function findMutationNames(
+  object: Unstructured,
+  release: Pick<Release, "spec" | "status">,
+  now: number,
+): string[] {
   return activeMutations(release, now).filter((m) => isTarget(m, object, release.spec)).map((m) => m.name);
 }
 

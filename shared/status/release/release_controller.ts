@@ -41,6 +41,7 @@ const OWNED_FIELDS = [
   "setPreview",
   "freeze",
   "pin",
+  "expired",
   "lifecycle",
   "mutations",
   "resolvedRetentionPolicy",

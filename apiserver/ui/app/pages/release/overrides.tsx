@@ -1,9 +1,10 @@
 /** Shows a Release's active pin and mutations. Patch values are omitted, because they can be Secret data. @module */
 import type { JSX } from "preact";
 import type { Release } from "../../../../../shared/api/mod.ts";
+import { hasExpired } from "../../../../../shared/api/state/mod.ts";
 import { formatCount, formatObject, formatRevision } from "../common/format.ts";
 import { Section } from "../common/layout.tsx";
-import { activePin, describeRender, isActive } from "../common/renders.ts";
+import { activePin, describeRender } from "../common/renders.ts";
 import { Time, useNow } from "../common/time.tsx";
 
 type Request = Pick<NonNullable<Release["spec"]["pin"]>, "by" | "at" | "reason" | "expiresAt">;
@@ -13,7 +14,7 @@ export function Overrides({ release }: { release: Release }): JSX.Element | null
   const pin = activePin(release);
   // An applied mutation outlasts its expiry while the Cluster is frozen.
   const mutations = (release.spec.mutations ?? []).filter((mutation) =>
-    isActive(mutation) || release.status?.mutations?.some(({ name }) => name === mutation.name)
+    !hasExpired(release, mutation, Date.now()) || release.status?.mutations?.some(({ name }) => name === mutation.name)
   );
   if (!pin && mutations.length === 0) return null;
   const pinned = release.status?.renders?.findLast((row) =>

@@ -22,7 +22,7 @@ import { formatNames } from "./steps.ts";
 const PAUSED = "The ReleaseSet is paused. No cluster changes until you unpause it.";
 
 export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
-  const pins = listActivePins(set.spec, now);
+  const pins = listActivePins(set, now);
   // With `commits: Follow`, a revision contains no commit, so a rollback would undo none.
   const canRollBack = set.spec.strategy.commits !== "Follow";
   function rollBackOnce(step: number | undefined): SetAction[] {

@@ -36,7 +36,7 @@ export function StepCard(
 ): JSX.Element {
   const spec = set.spec.strategy.steps?.[step.step - 1];
   const tone = getStepTone(step);
-  const pin = listActivePins(set.spec, Date.now()).find((pin) => pin.step === step.step);
+  const pin = listActivePins(set, Date.now()).find((pin) => pin.step === step.step);
   const { state, revision, nextRevision, failedRevision, clusterNames = [], ownClusters = step.clusters } = step;
   const isActive = state !== "Done" && state !== "Pending";
   const message = describeState(set, step);

@@ -1,0 +1,28 @@
+/** Decides whether a pin, mutation or freeze has expired. `status.expired` makes that final if the clock is set back. @module */
+
+interface Expiring {
+  expiresAt?: string | undefined;
+}
+
+interface Holder {
+  status?: { expired?: readonly string[] | undefined } | undefined;
+}
+
+/**
+ * @param holder the object whose spec has the request
+ * @param now ms since the epoch
+ */
+export function hasExpired({ status }: Holder, request: Expiring | undefined, now: number): boolean {
+  const expiresAt = request?.expiresAt;
+  return expiresAt !== undefined && (Date.parse(expiresAt) <= now || Boolean(status?.expired?.includes(expiresAt)));
+}
+
+/** Returns the next value of `status.expired`, given all requests in the holder's spec. */
+export function listExpired(
+  holder: Holder,
+  requests: readonly (Expiring | undefined)[],
+  now: number,
+): string[] | undefined {
+  const times = requests.flatMap((request) => hasExpired(holder, request, now) ? request!.expiresAt! : []);
+  return times.length > 0 ? [...new Set(times)] : undefined;
+}
