@@ -45,6 +45,8 @@ export interface SimClusterOptions {
   /** Whether workloads get ReplicaSets, Pods and claims. */
   children: boolean;
   nodes: number;
+  /** The token that the server accepts for this cluster, which ServiceAccounts get too. */
+  token?: string;
   /** Permissions of impersonated users. If unset, they may do everything. */
   impersonation?: ImpersonationRule[];
   kubeconfig(): string;
@@ -153,7 +155,7 @@ export class SimCluster implements ApiHandler {
   }
 
   async #startComponents(): Promise<Components> {
-    const { file, clock, logger, delays, children, nodes } = this.#options;
+    const { file, clock, logger, delays, children, nodes, token = "simulated" } = this.#options;
     const storage = this.#options.storage ??
       (file ? openStorage(`sqlite:${file}`, { clock }) : new MemoryStorage({ history: { count: 500 }, clock }));
     const handler = createApiHandler({
@@ -166,7 +168,7 @@ export class SimCluster implements ApiHandler {
     });
     const store = createSimStore(handler, storage);
     await seedCluster(store, nodes, clock.now());
-    const engine = new Engine({ storage, store, faults: this.faults, delays, children, clock, logger });
+    const engine = new Engine({ storage, store, faults: this.faults, delays, children, token, clock, logger });
     await engine.start();
     return { storage, handler, engine };
   }

@@ -29,6 +29,7 @@ interface EngineOptions {
   faults: FaultState;
   delays: Delays;
   children: boolean;
+  token: string;
   clock: Clock;
   logger: Logger;
 }
@@ -105,7 +106,7 @@ export class Engine {
   }
 
   async #reconcile(key: string, controller: SimController): Promise<void> {
-    const { storage, store, faults, delays, children, clock, logger } = this.#options;
+    const { storage, store, faults, delays, children, token, clock, logger } = this.#options;
     this.#timers.get(key)?.();
     this.#timers.delete(key);
     const ctx: SimContext = {
@@ -115,6 +116,7 @@ export class Engine {
       faults,
       rollouts: this.#rollouts,
       children,
+      token,
       enqueue: (resource, namespace, name) => this.#add(storageKey(resource, namespace, name)),
     };
     try {

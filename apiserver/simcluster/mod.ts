@@ -102,6 +102,7 @@ export async function startSimClusters(options: SimClustersOptions): Promise<Sim
   let url = "";
   const clusters = new Map<string, SimCluster>();
   for (const name of resolveNames(options)) {
+    const clusterToken = deriveClusterToken(token, name);
     clusters.set(
       name,
       new SimCluster({
@@ -113,13 +114,14 @@ export async function startSimClusters(options: SimClustersOptions): Promise<Sim
         delays: { ...DEFAULT_DELAYS, ...options.delays },
         children: options.children ?? true,
         nodes: options.nodes ?? 2,
+        token: clusterToken,
         ...(options.impersonation ? { impersonation: options.impersonation } : {}),
         kubeconfig: () =>
           formatSimKubeconfig({
             name,
             server: `${url}/clusters/${name}`,
             caPem: certificates.caPem,
-            token: deriveClusterToken(token, name),
+            token: clusterToken,
           }),
       }),
     );

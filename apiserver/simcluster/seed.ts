@@ -4,12 +4,18 @@ import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { RESOURCES, type SimStore } from "./controllers/mod.ts";
 
 const NAMESPACES = ["default", "kube-system", "kube-public", "kube-node-lease"];
+/** They have no rules, because the simulator does not evaluate RBAC. */
+const CLUSTER_ROLES = ["cluster-admin", "admin", "edit", "view"];
 
-/** Creates the namespaces, Nodes, StorageClasses and `kubernetes` Service of a new cluster. */
+/** Creates the namespaces, ClusterRoles, Nodes, StorageClasses and `kubernetes` Service of a new cluster. */
 export async function seedCluster(store: SimStore, nodes: number, now: number): Promise<void> {
   if (await store.get(RESOURCES.Namespace, "", "default")) return;
   for (const name of NAMESPACES) {
     await store.create(RESOURCES.Namespace, { apiVersion: "v1", kind: "Namespace", metadata: { name } });
+  }
+  for (const name of CLUSTER_ROLES) {
+    const role = { apiVersion: "rbac.authorization.k8s.io/v1", kind: "ClusterRole", metadata: { name } };
+    await store.create(RESOURCES.ClusterRole, role);
   }
   for (let i = 1; i <= nodes; i++) await createNode(store, `node-${i}`, now);
   await store.create(RESOURCES.StorageClass, storageClass("standard", "Immediate", true));

@@ -59,6 +59,8 @@ export interface SimContext {
   rollouts: Map<string, Rollout>;
   /** Whether ReplicaSets, Pods and claims are created for workloads. */
   children: boolean;
+  /** The token that ServiceAccounts get. */
+  token: string;
   /** Triggers a reconcile of another object that depends on the current one. */
   enqueue(resource: Resource, namespace: string, name: string): void;
 }

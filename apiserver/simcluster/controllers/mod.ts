@@ -5,11 +5,13 @@ import { jobs } from "./jobs.ts";
 import { apiServices, disruptionBudgets, ingresses, namespaces, serviceAccounts, services } from "./network.ts";
 import { pods } from "./pods.ts";
 import { daemonSets, replicaSets, replicationControllers, statefulSets } from "./sets.ts";
+import { tokenSecrets } from "./tokens.ts";
 import { claims, storageClasses, volumes } from "./volumes.ts";
 
 export const CONTROLLERS: readonly SimController[] = [
   namespaces,
   serviceAccounts,
+  tokenSecrets,
   pods,
   services,
   ingresses,

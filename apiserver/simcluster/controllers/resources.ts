@@ -10,6 +10,7 @@ export const RESOURCES = {
   Node: resource("", "nodes", "Node", false),
   Pod: resource("", "pods", "Pod"),
   Service: resource("", "services", "Service"),
+  Secret: resource("", "secrets", "Secret"),
   ServiceAccount: resource("", "serviceaccounts", "ServiceAccount"),
   PersistentVolume: resource("", "persistentvolumes", "PersistentVolume", false),
   PersistentVolumeClaim: resource("", "persistentvolumeclaims", "PersistentVolumeClaim"),
@@ -22,5 +23,6 @@ export const RESOURCES = {
   Ingress: resource("networking.k8s.io", "ingresses", "Ingress"),
   PodDisruptionBudget: resource("policy", "poddisruptionbudgets", "PodDisruptionBudget"),
   StorageClass: resource("storage.k8s.io", "storageclasses", "StorageClass", false),
+  ClusterRole: resource("rbac.authorization.k8s.io", "clusterroles", "ClusterRole", false),
   APIService: resource("apiregistration.k8s.io", "apiservices", "APIService", false),
 } as const satisfies Record<string, Resource>;
