@@ -1,7 +1,7 @@
 /** Transfers objects between Releases by changing their owner label. @module */
-import { type Release, RELEASE_SET, type ReleaseSet } from "../../../shared/api/mod.ts";
+import { type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
-import { impersonation, releaseObject } from "../../../shared/cluster/apply/mod.ts";
+import { formatOwner, getLive, impersonation, releaseObject } from "../../../shared/cluster/apply/mod.ts";
 import {
   DiscoveryError,
   keyOf,
@@ -24,6 +24,7 @@ import { forEachLimit } from "../common/concurrency.ts";
 import { formatList, formatObjectRef } from "../common/format.ts";
 import { isDeletedOrRetired } from "../common/queries.ts";
 import type { TargetDeps, Uses } from "../context.ts";
+import type { ApplyItem } from "../desired/items.ts";
 import type { Peer, PeerDelayReason } from "../peers/peers.ts";
 import { isSameRevision, type SourceOverlap } from "../../common/source_use/mod.ts";
 import { getTarget } from "../preconditions.ts";
@@ -240,39 +241,49 @@ export function describeWaits(
   return { pending, held };
 }
 
-/** Turns an ownership conflict into a wait if the owner has yet to read the revision, or is about to hand the object over. */
-export function awaitPendingHandovers(
-  { release, applyCache, peers, rendered }: Uses<"release" | "applyCache" | "peers" | "rendered">,
-): void {
-  const conflicts = [...applyCache.results].flatMap(([id, r]) =>
-    r.state === "conflict" ? [{ id, owner: r.owner }] : []
-  );
+/**
+ * Turns an ownership conflict into a wait if the owner has yet to read the revision, or is about to hand the object over.
+ * If the owner no longer exists, the object is read again, because its handover may have finished since the apply read it.
+ *
+ * @throws TargetError, TransportError when the target cannot be reached
+ */
+export async function awaitPendingHandovers(
+  ctx: Uses<"release" | "applyCache" | "peers" | "rendered" | "target" | "signal">,
+  items: readonly ApplyItem[],
+): Promise<void> {
+  const { release, applyCache: { results }, peers, rendered } = ctx;
+  const conflicts = items.flatMap((item) => {
+    const result = results.get(item.id);
+    return result?.state === "conflict" ? { item, owner: result.owner } : [];
+  });
   if (conflicts.length === 0) return;
   const others = new Map(peers.list(release, true).map((peer) => [keyOf(peer.release), peer]));
-  for (const { id, owner } of conflicts) {
+  await forEachLimit(conflicts, async ({ item, owner }) => {
     const other = others.get(owner);
-    if (other && willHandOver(id, other, peers.sourceOverlap(release, other.release), rendered)) {
-      applyCache.results.set(id, { state: "waiting", detail: `waits for Release ${owner} to hand it over` });
-      // The owner may be idle, waiting for its own objects to become healthy.
-      peers.enqueue(owner);
-    } else if (!other && mayHaveJustLeft(release, applyCache, id, owner)) {
-      applyCache.results.set(id, { state: "waiting", detail: `waits for Release ${owner} to hand it over` });
-    }
-  }
+    const isTemporary = other
+      ? willHandOver(item.id, other, peers.sourceOverlap(release, other.release), rendered)
+      : await hasLeftOwner(ctx, item, owner);
+    if (!isTemporary) return;
+    results.set(item.id, { state: "waiting", detail: `waits for Release ${owner} to hand it over` });
+    // The owner may be idle, waiting for its own objects to become healthy.
+    if (other) peers.enqueue(owner);
+    else peers.retry(keyOf(release));
+  });
 }
 
-/** How often an object is read again if its owner is a deleted Release of the same set. */
-const MAX_REREADS = 2;
-const rereads = new WeakMap<object, Map<string, number>>();
-
-/** A set deletes a renamed Release at once, so its handover can finish between the read of an object and this check. */
-function mayHaveJustLeft({ metadata }: Release, applyCache: object, id: string, owner: string): boolean {
-  const set = metadata.labels?.[RELEASE_SET];
-  if (set === undefined || !owner.startsWith(`${metadata.namespace}/${set}-`)) return false;
-  const counts = rereads.get(applyCache) ?? new Map<string, number>();
-  const key = `${id} ${owner}`;
-  rereads.set(applyCache, counts.set(key, (counts.get(key) ?? 0) + 1));
-  return counts.get(key)! <= MAX_REREADS;
+/** Whether the live object is gone or no longer names this owner. The conflict stands if the object cannot be read. */
+async function hasLeftOwner(
+  { target, signal }: Uses<"target" | "signal">,
+  item: ApplyItem,
+  owner: string,
+): Promise<boolean> {
+  try {
+    const live = await getLive(target, item.resource!, item, signal);
+    return !live || formatOwner(live) !== owner;
+  } catch (error) {
+    if (error instanceof StatusError) return false;
+    throw error;
+  }
 }
 
 function willHandOver(id: string, other: Peer, overlap: SourceOverlap | undefined, rendered: Revision): boolean {

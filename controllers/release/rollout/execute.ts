@@ -63,7 +63,7 @@ export async function executePlan(
       await sendObjects(ctx, findPrerequisites(batch, items).filter((item) => item.wave > next.wave), entries);
       await sendObjects(ctx, batch, entries, deadline);
       if (ctx.clock.monotonic() >= deadline) budget = 0;
-      awaitPendingHandovers(ctx);
+      await awaitPendingHandovers(ctx, items);
       healthPoll = await recheckHealth(ctx, items);
     } else if (next.do === "hooks") {
       await startHooksInNamespaces(ctx, items, next.start);
