@@ -1,5 +1,5 @@
 /** Transfers objects between Releases by changing their owner label. @module */
-import { type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
+import type { Release, ReleaseSet } from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { formatOwner, getLive, impersonation, releaseObject } from "../../../shared/cluster/apply/mod.ts";
 import {
