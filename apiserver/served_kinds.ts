@@ -32,7 +32,7 @@ const DELETED_LAST = new Set(["Secret", "Cluster", "Grant", "ReleaseInventory", 
  */
 export function servedKinds(
   token?: ActionHandler,
-  reads: Readonly<Record<string, ReadHandler>> = {},
+  reads: Partial<Record<"Release" | "ReleaseSet", Readonly<Record<string, ReadHandler>>>> = {},
   systemNamespace?: string,
   eventTtlSeconds = EVENT_TTL_SECONDS,
 ): KindDefinition[] {
@@ -41,8 +41,8 @@ export function servedKinds(
     return {
       ...kind,
       ...(validate ? { strategy: { validate } } : {}),
-      ...(kind.kind === "Release" ? { actions: releaseActions, reads } : {}),
-      ...(kind.kind === "ReleaseSet" ? { actions: releaseSetActions } : {}),
+      ...(kind.kind === "Release" ? { actions: releaseActions, reads: reads.Release ?? {} } : {}),
+      ...(kind.kind === "ReleaseSet" ? { actions: releaseSetActions, reads: reads.ReleaseSet ?? {} } : {}),
     };
   });
   const builtin = builtinKinds(({ group, kind }) => BUILTIN.has(`${group}/${kind}`));

@@ -38,7 +38,7 @@ import { withStorageWarning } from "./storage_warning.ts";
 import { awaitStorage } from "./await_storage.ts";
 import { servedKinds } from "./served_kinds.ts";
 import { createNamespaces, maintainDefaultAccounts } from "./namespaces.ts";
-import { releaseReads } from "./convoy/renders/mod.ts";
+import { releaseReads, releaseSetReads } from "./convoy/renders/mod.ts";
 import { openAggregation } from "./aggregated/mod.ts";
 import { connectToHost } from "./host.ts";
 import { createLocalCluster } from "./local_cluster.ts";
@@ -162,8 +162,11 @@ async function start(
   heartbeats?.run(monitoring.signal);
   cleanups.push(async () => monitoring.abort());
   const reads = {
-    ...releaseReads(() => api, (release) => heartbeats && describeStale(heartbeats, "drift", release)),
-    source: releaseSourceRead(() => api),
+    Release: {
+      ...releaseReads(() => api, (release) => heartbeats && describeStale(heartbeats, "drift", release)),
+      source: releaseSourceRead(() => api),
+    },
+    ReleaseSet: releaseSetReads(() => api),
   };
   const kinds = [
     ...servedKinds(tokens.accounts.action, reads, systemNamespace, options.eventTtlSeconds),

@@ -3,8 +3,8 @@ import { apiServerRole } from "../apiserver/mod.ts";
 import { simClusterRole } from "../apiserver/simcluster/mod.ts";
 import { clusterRole } from "../controllers/cluster/mod.ts";
 import { notifierRole } from "../controllers/notifier/mod.ts";
-import { releaseRole } from "../controllers/release/mod.ts";
-import { releaseSetRole } from "../controllers/releaseset/mod.ts";
+import { createInstallRenderer, releaseRole } from "../controllers/release/mod.ts";
+import { createReleaseSetRole } from "../controllers/releaseset/mod.ts";
 import { gitRepositoryRole } from "../controllers/sources/gitrepository/mod.ts";
 import { helmRegistryRole } from "../controllers/sources/helmregistry/mod.ts";
 import { ociRegistryRole } from "../controllers/sources/ociregistry/mod.ts";
@@ -22,7 +22,7 @@ const ROLES = [
   helmRegistryRole,
   ociRegistryRole,
   releaseRole,
-  releaseSetRole,
+  createReleaseSetRole(createInstallRenderer),
   notifierRole,
   driftRole,
   healthRole,

@@ -242,7 +242,7 @@ rules:
     resources: [renders]
     verbs: [get, list, watch]
   - apiGroups: [convoy.kumodo.io]
-    resources: [releases/render, releases/diff]
+    resources: [releases/render, releases/diff, releasesets/diff]
     verbs: [get]
   # Renders, inventories and status are omitted, because they determine what Convoy applies and deletes.
   - apiGroups: [convoy.kumodo.io]

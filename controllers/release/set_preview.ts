@@ -23,7 +23,7 @@ import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
 import { deleteRender, putRender } from "../../shared/render/pipeline/mod.ts";
 import { getSourceObject } from "../common/source_use/mod.ts";
 import { Blocked, catchTargetErrors } from "./common/blocked.ts";
-import type { Uses } from "./context.ts";
+import type { TargetDeps, Uses } from "./context.ts";
 import { type CandidateContext, currentArtifact } from "./desired/candidates.ts";
 import { getTarget } from "./preconditions.ts";
 import { resolveDependencies } from "./render/charts.ts";
@@ -33,6 +33,9 @@ import type { RenderedPreview } from "./render/set_previews.ts";
 import { addContentDigest } from "./render/source.ts";
 
 type PreviewContext = CandidateContext & Uses<"client" | "setPreviews">;
+type RenderDeps =
+  & TargetDeps
+  & Uses<"client" | "artifacts" | "missingDependencies" | "renderer" | "repositories" | "registries">;
 
 /** The field manager of the ReleaseSet controller. A dry run as that manager preserves and removes the same fields. */
 const SET_MANAGER = "convoy-releaseset";
@@ -105,44 +108,68 @@ async function renderPreview(
   id: string,
   signal: AbortSignal,
 ): Promise<PreviewResult<RenderedPreview>> {
-  const { release, clusters, setPreviews } = ctx;
+  const { release, status, clusters, setPreviews } = ctx;
+  const cluster = clusters.get(clusterKey(release));
+  if (!cluster) return { error: `Cluster ${clusterKey(release)} not found` };
+  const revision = await setPreviews.loadRevision(release, id).catch(describeError);
+  if (revision && "error" in revision) return revision;
+  const item = release.metadata.labels?.[SET_ITEM];
+  const content = revision?.resolveCluster(cluster).find((member) => member.item === item)?.content;
+  if (!content) return { error: "the ReleaseSet does not retain that revision, or it does not have this Release" };
+  if (!("digest" in content)) return { error: content.message };
+  const deps = { ...ctx, renderer: setPreviews.renderer };
+  const followsSource = revision!.inputs.pinKeys === undefined;
+  const result = await renderContent(deps, { ...release, status }, content, followsSource, signal);
+  if ("error" in result) return result;
+  return { value: { ...result.value, settings: listChangedSettings(release, result.value.release) } };
+}
+
+/** Renders the content that a set would write to a Release. The Release need not exist. */
+export async function renderContent(
+  deps: RenderDeps,
+  current: Pick<Release, "metadata" | "status">,
+  content: ReleaseContent,
+  followsSource: boolean,
+  signal: AbortSignal,
+): Promise<PreviewResult<Omit<RenderedPreview, "settings">>> {
   try {
-    const cluster = clusters.get(clusterKey(release));
-    if (!cluster) return { error: `Cluster ${clusterKey(release)} not found` };
-    const revision = await setPreviews.loadRevision(release, id);
-    const item = release.metadata.labels?.[SET_ITEM];
-    const content = revision?.resolveCluster(cluster).find((member) => member.item === item)?.content;
-    if (!content) return { error: "the ReleaseSet does not retain that revision, or it does not have this Release" };
-    if (!("digest" in content)) return { error: content.message };
-    const next = await previewUpdate(ctx, content, signal);
-    const rendered = await catchTargetErrors(next, () => render({ ...ctx, release: next }));
+    const release = await previewUpdate(deps, current, content, signal);
+    const rendered = await catchTargetErrors(release, () => render({ ...deps, release }));
     if (rendered instanceof Blocked) return { error: rendered.message };
-    const warning = describeUnfixedInputs(next, revision!.inputs.pinKeys === undefined);
-    return { value: { release: next, rendered, settings: listChangedSettings(release, next), warning } };
+    return { value: { release, rendered, warning: describeUnfixedInputs(release, followsSource) } };
   } catch (error) {
-    // The message of a rejected request may quote Secret data.
-    if (error instanceof StatusError) return { error: `a request failed with status ${error.code}` };
-    if (error instanceof ArtifactPendingError) return { error: error.message };
-    throw error;
+    return describeError(error);
   }
+}
+
+/** @throws the error, unless it is an expected one */
+function describeError(error: unknown): { error: string } {
+  // The message of a rejected request may quote Secret data.
+  if (error instanceof StatusError) return { error: `a request failed with status ${error.code}` };
+  if (error instanceof ArtifactPendingError) return { error: error.message };
+  throw error;
 }
 
 /** Returns the Release as it would be stored, with its defaults and with the fields that users have set on it. */
 async function previewUpdate(
-  { release, status, client }: PreviewContext,
+  { client }: RenderDeps,
+  current: Pick<Release, "metadata" | "status">,
   { labels, annotations, spec }: ReleaseContent,
   signal: AbortSignal,
 ): Promise<Release> {
-  const { name, namespace = "", uid = "", labels: { [RELEASE_SET]: set = "" } = {} } = release.metadata;
-  const metadata = { name, namespace, uid, labels: { ...labels, [RELEASE_SET]: set }, annotations };
+  const { name, namespace = "", uid, labels: { [RELEASE_SET]: set = "", [SET_ITEM]: item } = {} } = current.metadata;
+  const own = { [RELEASE_SET]: set, ...item !== undefined && { [SET_ITEM]: item } };
+  const metadata = { name, namespace, ...uid && { uid }, labels: { ...labels, ...own }, annotations };
   const body = { apiVersion: API_VERSION, kind: RELEASES.kind, metadata, spec };
   const options = { fieldManager: SET_MANAGER, force: true, dryRun: true, signal };
-  return { ...await client.apply<Release>(RELEASES, body, options), status };
+  const next = await client.apply<Release>(RELEASES, body, options);
+  // The renderer caches by UID, and each dry run of a creation generates another one.
+  return { ...next, metadata: { ...next.metadata, uid: uid ?? keyOf(next) }, status: current.status ?? {} };
 }
 
 /** Unlike the candidate of a rollout, it waits for no parent and tells no peer. */
-async function render(ctx: PreviewContext): Promise<Rendered | Blocked> {
-  const { release, artifacts, missingDependencies, setPreviews: { renderer } } = ctx;
+async function render(ctx: RenderDeps & Uses<"release">): Promise<Rendered | Blocked> {
+  const { release, artifacts, missingDependencies, renderer } = ctx;
   const found = currentArtifact(ctx);
   const digested = found instanceof Blocked ? found : await addContentDigest(found, release, artifacts);
   if (digested instanceof Blocked) return digested;

@@ -21,8 +21,9 @@ import {
 import { type Enqueue, findCondition } from "../../shared/kube/controller/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
-import type { Role } from "../../shared/role/mod.ts";
+import type { Role, RoleContext } from "../../shared/role/mod.ts";
 import { WriteThroughCache } from "../../shared/status/release/mod.ts";
+import type { CreateInstallRenderer } from "../common/release_set/mod.ts";
 import { CheckRunner } from "./checks/mod.ts";
 import { addIndexes, findOwningSets, listInNamespace } from "./indexes.ts";
 import { owningSetKey, SNAPSHOT_OWNER } from "./names.ts";
@@ -34,6 +35,8 @@ import { exportConditions, getAllowedHosts, pruneDownloads, runRoleController } 
 const DEBOUNCE_MS = 200;
 /** The same for the Releases of a deleted set, whose cleanup lists all Releases of the namespace. */
 const CLEANUP_DELAY_MS = 3_000;
+/** The same for finished previews, each batch of which changes the status. */
+const PREVIEW_DELAY_MS = 1_000;
 
 interface Informers {
   sets: Informer<ReleaseSet>;
@@ -44,60 +47,69 @@ interface Informers {
   grants: Informer<Grant>;
 }
 
-export const releaseSetRole: Role = {
-  name: "releaseset",
-  group: "controller-manager",
-  async run(ctx) {
-    const informers: Informers = {
-      sets: ctx.informers.for<ReleaseSet>(RELEASE_SETS),
-      releases: ctx.informers.for<Release>(RELEASES),
-      clusters: ctx.informers.for<Cluster>(CLUSTERS),
-      grants: ctx.informers.for<Grant>(GRANTS),
-      repositories: ctx.informers.for<GitRepository>(GIT_REPOSITORIES),
-      registries: { HelmRegistry: ctx.informers.for(HELM_REGISTRIES), OCIRegistry: ctx.informers.for(OCI_REGISTRIES) },
-    };
-    addIndexes(informers);
-    const writeCache = new WriteThroughCache();
-    const listGrants = createGrantLister(informers.grants);
-    let queue: Enqueue | undefined;
-    const checks = new CheckRunner({
-      ...ctx,
-      allowExecPlugins: ctx.options.allowExecPlugins,
-      credentialPlugins: ctx.options.credentialPlugins,
-      listGrants,
-      hosts: getAllowedHosts(ctx.options),
-      onResult: (key) => queue?.addAfter(key, DEBOUNCE_MS),
+export function createReleaseSetRole(createInstallRenderer: CreateInstallRenderer): Role {
+  return { name: "releaseset", group: "controller-manager", run: (ctx) => run(ctx, createInstallRenderer) };
+}
+
+async function run(ctx: RoleContext, createInstallRenderer: CreateInstallRenderer): Promise<void> {
+  const informers: Informers = {
+    sets: ctx.informers.for<ReleaseSet>(RELEASE_SETS),
+    releases: ctx.informers.for<Release>(RELEASES),
+    clusters: ctx.informers.for<Cluster>(CLUSTERS),
+    grants: ctx.informers.for<Grant>(GRANTS),
+    repositories: ctx.informers.for<GitRepository>(GIT_REPOSITORIES),
+    registries: { HelmRegistry: ctx.informers.for(HELM_REGISTRIES), OCIRegistry: ctx.informers.for(OCI_REGISTRIES) },
+  };
+  addIndexes(informers);
+  const writeCache = new WriteThroughCache();
+  const listGrants = createGrantLister(informers.grants);
+  let queue: Enqueue | undefined;
+  const checks = new CheckRunner({
+    ...ctx,
+    allowExecPlugins: ctx.options.allowExecPlugins,
+    credentialPlugins: ctx.options.credentialPlugins,
+    listGrants,
+    hosts: getAllowedHosts(ctx.options),
+    onResult: (key) => queue?.addAfter(key, DEBOUNCE_MS),
+  });
+  const installRenderer = createInstallRenderer(ctx, (key) => queue?.addAfter(key, PREVIEW_DELAY_MS));
+  const reconciler = new ReleaseSetReconciler({
+    ...ctx,
+    ...informers,
+    listGrants,
+    writeCache,
+    checks,
+    installRenderer,
+  });
+  const unfollow = writeCache.follow(informers.sets);
+  try {
+    await runRoleController(ctx, {
+      name: "releaseset",
+      informer: informers.sets,
+      syncAnnotation: SYNC_REQUESTED_AT,
+      waitForInformers: [
+        informers.releases,
+        informers.clusters,
+        informers.grants,
+        informers.repositories,
+        ...Object.values(informers.registries),
+      ],
+      reconcile: (key, { signal }) => reconciler.reconcile(key, signal),
+      addHandlers(enqueue): (() => void)[] {
+        queue = enqueue;
+        return [
+          exportConditions(ctx.metrics, informers.sets),
+          pruneDownloads(ctx),
+          ...addEventHandlers(informers, enqueue),
+        ];
+      },
     });
-    const reconciler = new ReleaseSetReconciler({ ...ctx, ...informers, listGrants, writeCache, checks });
-    const unfollow = writeCache.follow(informers.sets);
-    try {
-      await runRoleController(ctx, {
-        name: "releaseset",
-        informer: informers.sets,
-        syncAnnotation: SYNC_REQUESTED_AT,
-        waitForInformers: [
-          informers.releases,
-          informers.clusters,
-          informers.grants,
-          informers.repositories,
-          ...Object.values(informers.registries),
-        ],
-        reconcile: (key, { signal }) => reconciler.reconcile(key, signal),
-        addHandlers(enqueue): (() => void)[] {
-          queue = enqueue;
-          return [
-            exportConditions(ctx.metrics, informers.sets),
-            pruneDownloads(ctx),
-            ...addEventHandlers(informers, enqueue),
-          ];
-        },
-      });
-    } finally {
-      unfollow();
-      checks.close();
-    }
-  },
-};
+  } finally {
+    unfollow();
+    checks.close();
+    installRenderer.close();
+  }
+}
 
 /** Enqueues sets for Release specs, Cluster metadata and reachability, and source status, but not Release status. */
 function addEventHandlers(

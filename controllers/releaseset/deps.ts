@@ -6,6 +6,7 @@ import type { EventRecorder } from "../../shared/kube/controller/mod.ts";
 import type { ArtifactStore } from "../../shared/render/artifact/mod.ts";
 import type { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
 import type { WriteThroughCache } from "../../shared/status/release/mod.ts";
+import type { InstallRenderer } from "../common/release_set/mod.ts";
 import type { CheckRunner } from "./checks/mod.ts";
 import type { Registries } from "./sources/types.ts";
 
@@ -17,6 +18,8 @@ export interface SetDeps {
   writeCache: WriteThroughCache;
   heartbeats?: HeartbeatMonitor;
   checks: Pick<CheckRunner, "reader" | "forget">;
+  /** Without it, a Release that does not exist yet has no preview. */
+  installRenderer?: InstallRenderer;
   sets: Informer<ReleaseSet>;
   releases: Informer<Release>;
   clusters: Informer<Cluster>;

@@ -1,2 +1,2 @@
 /** The ReleaseSet controller: role `releaseset`. @module */
-export { releaseSetRole } from "./controller.ts";
+export { createReleaseSetRole } from "./controller.ts";

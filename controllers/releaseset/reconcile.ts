@@ -16,6 +16,7 @@ import { emitEvents } from "./events.ts";
 import { Fleet } from "./fleet.ts";
 import { checkClusterGrant, listUsableClusters } from "./granted.ts";
 import { listMembers, listSharedSnapshots, listSnapshots } from "./indexes.ts";
+import { InstallPreviews } from "./install_previews.ts";
 import type { ObservedCluster } from "./observe/cluster_state.ts";
 import { awaitsHeartbeat, getObservedSince, recordOutage } from "./observe/observed_health.ts";
 import { StepCycles } from "./observe/step_cycles.ts";
@@ -38,7 +39,7 @@ import { deleteAbandonedReferences } from "./sources/reference_store.ts";
 import { awaitsRestore } from "./sources/restore.ts";
 import { nextStatus, waitingStatus } from "./status.ts";
 import { type FetchedSyncRequest, readSyncRequest } from "./sync_request.ts";
-import { addPendingChanges } from "./upcoming.ts";
+import { addPendingChanges, listPendingInstalls } from "./upcoming.ts";
 import { listUpdates, ReleaseWriter } from "./writes.ts";
 
 /**
@@ -54,6 +55,7 @@ interface SetCache {
   inputs: InputReader;
   store: RevisionStore;
   writer: ReleaseWriter;
+  previews: InstallPreviews;
   soakTimer: SoakTimer;
   delayTimer: DelayTimer;
 }
@@ -84,6 +86,7 @@ export class ReleaseSetReconciler {
     const cached = sets.get(key);
     // Releases outlive their set, so that deleting a set never removes workloads from the clusters.
     if (!cached || cached.metadata.deletionTimestamp) {
+      this.#caches.get(key)?.previews.close();
       this.#caches.delete(key);
       this.deps.checks.forget(key);
       await deleteAbandonedSnapshots(client, key, listSharedSnapshots(repositories, key), signal);
@@ -168,7 +171,9 @@ export class ReleaseSetReconciler {
     const displaced = listDisplaced(set, fleet.members, assigned, this.deps.repositories);
     removals.delete.push(...displaced);
     const clusters = fleet.observe(plan.progress.revisions[0]!.revision);
-    const progress = applyRetention(set.spec, { ...plan.progress, steps: addPendingChanges(set, fleet, plan) });
+    const installs = listPendingInstalls(set, fleet, plan);
+    const steps = await cache.previews.update(set, addPendingChanges(set, fleet, plan), installs);
+    const progress = applyRetention(set.spec, { ...plan.progress, steps });
     const retained = [
       ...inputs ? [inputs.sources.pins] : [],
       ...progress.revisions.flatMap(({ revision, renderRef }) =>
@@ -197,6 +202,7 @@ export class ReleaseSetReconciler {
     const stored = await this.#writeStatus(set, status, signal);
     const hasUpdated = await cache.writer.execute(set, fleet, plan, removals, signal);
     await cache.store.deleteUnused(stored);
+    await cache.previews.deleteUnused(stored);
     await this.#maintainPins(pass, assigned, inputs && retained);
 
     const isBusy = hasUpdated || status.clusters!.progressing > 0 ||
@@ -333,12 +339,14 @@ export class ReleaseSetReconciler {
     const { uid = "" } = set.metadata;
     const known = this.#caches.get(key);
     if (known?.uid === uid) return known;
+    known?.previews.close();
     const store = new RevisionStore(this.deps);
     const cache = {
       uid,
       store,
       inputs: new InputReader(set),
       writer: new ReleaseWriter(this.deps),
+      previews: new InstallPreviews(this.deps, key),
       soakTimer: new SoakTimer(),
       delayTimer: new DelayTimer(),
     };

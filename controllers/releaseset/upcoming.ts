@@ -1,23 +1,48 @@
 /** Tells the waiting Releases and the set's readers what each step is going to change. @module */
 import { type Release, type ReleaseSet, SET_NEXT, type StepStatus } from "../../shared/api/mod.ts";
-import { formatStepRevision } from "../../shared/api/state/mod.ts";
+import { formatStepRevision, type StepRevision } from "../../shared/api/state/mod.ts";
 import type { Fleet } from "./fleet.ts";
 import { releaseName } from "./names.ts";
+import type { ObservedMember } from "./observe/members.ts";
 import type { Plan } from "./plan/mod.ts";
 
 const MAX_NAMES = 20;
 
-/** Lists the Releases whose annotation `SET_NEXT` must change. It is set only where the rollout has stopped to wait. */
-export function listAnnouncements(fleet: Fleet, plan: Plan): [Release, string | null][] {
+/** A Release, compared with the revision that it gets next. */
+interface Upcoming extends StepRevision {
+  member: ObservedMember;
+  /** Whether the rollout has stopped to wait. Only then is a preview made. */
+  waits: boolean;
+}
+
+export interface PendingInstall extends Upcoming {
+  name: string;
+}
+
+function listUpcoming(fleet: Fleet, plan: Plan): Upcoming[] {
   return [...plan.assignments].flatMap(([cluster, { step, revision, next = revision, isStepRunning }]) => {
     const { state } = plan.progress.steps[step - 1]!;
     const waits = state === "Pending" ? plan.reason !== "Progressing" : !isStepRunning || next !== revision;
-    return fleet.find(next, cluster)!.members.flatMap(({ live, current, content }): [Release, string | null][] => {
-      const stored = live?.metadata.annotations?.[SET_NEXT] || null;
-      const value = current || !content ? null : waits ? formatStepRevision({ revision: next, step }) : stored;
-      return live && value !== stored ? [[live, value]] : [];
-    });
+    return fleet.find(next, cluster)!.members.map((member) => ({ member, revision: next, step, waits }));
   });
+}
+
+/** Lists the Releases whose annotation `SET_NEXT` must change. */
+export function listAnnouncements(fleet: Fleet, plan: Plan): [Release, string | null][] {
+  return listUpcoming(fleet, plan).flatMap(({ member, waits, ...next }): [Release, string | null][] => {
+    const { live, current, content } = member;
+    const stored = live?.metadata.annotations?.[SET_NEXT] || null;
+    const value = current || !content ? null : waits ? formatStepRevision(next) : stored;
+    return live && value !== stored ? [[live, value]] : [];
+  });
+}
+
+/** Lists the Releases that the next revisions of the steps create. */
+export function listPendingInstalls({ metadata }: ReleaseSet, fleet: Fleet, plan: Plan): PendingInstall[] {
+  return listUpcoming(fleet, plan).filter(({ member }) => !member.live && !member.current).map((upcoming) => ({
+    ...upcoming,
+    name: releaseName(metadata.name, upcoming.member.cluster, upcoming.member.item),
+  }));
 }
 
 /** Returns the steps with a count of the Releases that their next revision updates, installs and removes. */

@@ -98,7 +98,7 @@ export class ReleaseWriter {
   }
 }
 
-function isRejection(error: unknown): error is StatusError {
+export function isRejection(error: unknown): error is StatusError {
   return error instanceof StatusError && error.code < 500 && error.code !== 429;
 }
 

@@ -83,6 +83,7 @@ const step = z.object({
     removals: int(0).describe("Number of Releases that it deletes."),
     installed: atomicList(z.string()).optional().describe("Names of the first 20 Releases that it creates."),
     removed: atomicList(z.string()).optional().describe("Names of the first 20 Releases that it deletes."),
+    previewRef: z.string().optional().describe("Name of the Render that lists the previews of the Releases to create."),
   }).optional().describe("The changes that the step's clusters are waiting for, if there are any."),
   checks: atomicList(checkStatus).optional().describe("Results of the step's checks."),
   soakEndsAt: time().optional().describe("Time when the soak period ends. Set while the step is soaking."),

@@ -9,3 +9,4 @@ export {
   selectAction,
 } from "./rollout_hooks.ts";
 export { explainChanges, isDeployedRender } from "./explain_changes.ts";
+export * from "./install_previews.ts";

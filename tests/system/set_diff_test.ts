@@ -7,6 +7,7 @@ import {
   RELEASE_SETS,
   RELEASES,
   type ReleaseSet,
+  type Render,
   RENDERS,
   SET_NEXT,
 } from "../../shared/api/mod.ts";
@@ -99,11 +100,31 @@ Deno.test("U10: an approver sees the commits, images and grouped diffs of the wa
   await system.addRepository();
   await applySet(PRODUCTION);
   await untilSet("WaitingForApproval", first);
-  const install = await convoy("diff", "releaseset/web");
-  assert.equal(install.code, 1, install.err);
-  assert.match(install.out, /Releases to install.*:\n {2}web-asia\n {2}web-eu\n {2}web-us$/);
+  const untilDiff = (expected: RegExp, ...args: string[]) =>
+    eventually(async () => {
+      const { code, out, err } = await convoy("diff", "releaseset/web", ...args);
+      assert.match(`${code}\n${out}\n${err}`, expected);
+      return out;
+    }, { timeout: 30_000, every: 200 });
+  const install = await untilDiff(/^1\n.*=== Cluster/s);
+  assert.match(install, /Releases to install:\n {2}web-asia\n {2}web-eu\n {2}web-us$/m);
+  assert.deepEqual(
+    install.match(/^(===.*| {2}Deployment.*|\+ +value: .*)/gm)?.map((line) => line.replace(/^\+? +/, "")),
+    PRODUCTION.toSorted().flatMap((
+      name,
+    ) => [`=== Cluster ${name}`, "Deployment/web c: (none) -> img:1", `value: ${name}`, "value: slow"]),
+  );
+  assert.match(install, /^\+ +key: '\*\*\*.*'$/m);
+  assert.doesNotMatch(install + (await convoy("diff", "releaseset/web", "-o", "json")).out, /hidden-/);
+  assert.equal((await client.list(RELEASES, { namespace: NS })).items.length, 1);
+  await assert.rejects(readImage, /not found/);
+  const countPreviews = async () =>
+    (await client.list<Render>(RENDERS, { namespace: NS })).items.filter(({ spec }) => spec.release === "web").length -
+    (await client.get<ReleaseSet>(RELEASE_SETS, SET)).status!.revisions!.filter(({ renderRef }) => renderRef).length;
+  assert.ok(await countPreviews() > PRODUCTION.length);
   await convoy("approve", "web");
   await untilSet("Succeeded", first);
+  await eventually(async () => await countPreviews() === 0, { timeout: 30_000 });
   assert.deepEqual(await convoy("diff", "releaseset/web"), { code: 0, out: "", err: "" });
 
   const readResults = async () =>
@@ -167,6 +188,12 @@ Deno.test("U10: an approver sees the commits, images and grouped diffs of the wa
       assert.ok(code === 2 && /cannot be rendered: .*missing/.test(err), err);
     }
     assert.equal(await hasRender(preview.renderRef), false);
+  });
+
+  await t.step("a new cluster that cannot be rendered makes the diff incomplete", async () => {
+    const overrides = [{ clusters: { names: ["new"] }, spec: { source: { git: { path: "missing" } } } }];
+    await applySet([...PRODUCTION, "new"], overrides);
+    await untilDiff(/^2\n.*error: Release web-new: revision \w+ of its ReleaseSet cannot be rendered: [^\n]*missing/s);
   });
 
   await t.step("the approval deploys the previewed Render", async () => {

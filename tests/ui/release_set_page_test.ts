@@ -75,7 +75,9 @@ Deno.test("the ReleaseSet, Cluster and source pages show their state, and steps 
   await checkAccessibility(page, "releasesets");
   await page.getByRole("link", { name: "shop" }).click();
   await preview(page, "Approve", "Starts step 2 (staging), which has 1 cluster: c2");
-  await see(page, "Installs 2 Releases, for which there is no diff: shop-c2, shop-c3");
+  await see(page, "Installs 2 Releases: shop-c2, shop-c3");
+  await see(page, "2 Releases: c2, c3");
+  await see(page, /^\+ .*image: .?img:1/);
   await checkAccessibility(page, "action-approve");
   await confirm(page, "Approve");
   await see(page, /(1h|59m.*) left of 1h/);

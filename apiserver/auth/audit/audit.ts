@@ -33,6 +33,7 @@ const SENSITIVE_RESOURCES = new Set([
   "convoy.kumodo.io/clusters/kubeconfig",
   "convoy.kumodo.io/releases/render",
   "convoy.kumodo.io/releases/diff",
+  "convoy.kumodo.io/releasesets/diff",
 ]);
 
 export function createAudit(policy: AuditPolicy, sink: AuditSink): Audit {

@@ -192,7 +192,7 @@ export const CLUSTER_ROLES: readonly JsonObject[] = [
   clusterRole("convoy:aggregate-to-edit", [
     convoy(WITH_STATUS, WRITE),
     convoy(["renders"], READ),
-    convoy(["releases/render", "releases/diff"], ["get"]),
+    convoy(["releases/render", "releases/diff", "releasesets/diff"], ["get"]),
     ...ACTION_RULES,
     // A user who may edit a Cluster could also end its freeze.
     OVERRIDE_FREEZE,

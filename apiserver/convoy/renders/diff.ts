@@ -1,5 +1,12 @@
 /** Builds the response that compares two Renders of a Release. @module */
-import type { Release } from "../../../shared/api/mod.ts";
+import {
+  type Cluster,
+  CLUSTERS,
+  getClusterRef,
+  isHubOnly,
+  type Release,
+  type ReleaseInventory,
+} from "../../../shared/api/mod.ts";
 import { listImageChanges } from "../../../shared/api/preview/mod.ts";
 import {
   compareObjects,
@@ -10,13 +17,17 @@ import {
   unifiedDiff,
 } from "../../../shared/cluster/diff/mod.ts";
 import { listSecretValues } from "../../../shared/cluster/redaction/mod.ts";
+import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import type { StoredRender } from "../../../shared/render/pipeline/mod.ts";
-import type { ServerResponse } from "../../generic/mod.ts";
+import { explainChanges, previewHooks } from "../../../shared/rollout/mod.ts";
+import { badRequest, type ReadContext, type ServerResponse } from "../../generic/mod.ts";
 import { type OutputFormat, streamResponse } from "./output_format.ts";
 import type { RetainedRender } from "./refs.ts";
 import { hideValues } from "./strict_mask.ts";
 
 export type RenderSide = RetainedRender & StoredRender;
+
+export const NO_RENDER: RenderSide = { renderRef: "none", objects: [], release: "", revision: "", secretInputs: false };
 
 const VALUES_HIDDEN = "# Values are hidden, because these Renders may contain data from Secrets or encrypted files.\n";
 
@@ -54,6 +65,32 @@ export function respondWithDiff(
     ...remarks,
   };
   return streamResponse(format, serializeReport(release, sides, toReportEntries(listed), to.objects.length, format));
+}
+
+/** Returns whether the request asks for strict masking. @throws StatusError 400 */
+export function readMask({ query }: ReadContext): boolean {
+  const mask = query.get("mask");
+  if (mask !== null && mask !== "strict") throw badRequest(`mask: ${JSON.stringify(mask)} is not "strict"`);
+  return mask === "strict";
+}
+
+/** Returns what the rollout of `to` does in addition to the differences between the Renders, or instead of them. */
+export async function explainRollout(
+  client: KubeClient,
+  release: Release,
+  inventory: ReleaseInventory | undefined,
+  from: RenderSide,
+  to: RenderSide,
+  isPinned?: boolean,
+): Promise<DiffRemarks> {
+  const now = Date.now();
+  const cluster = isHubOnly(release)
+    ? undefined
+    : await ignoreNotFound(client.get<Cluster>(CLUSTERS, getClusterRef(release)));
+  return {
+    notes: explainChanges(from.objects, to.objects, { release, ignoreRules: cluster?.spec.drift?.ignore, now }),
+    hooks: previewHooks(release, inventory, to.objects, { renderRef: to.renderRef, isPinned }, now),
+  };
 }
 
 function formatLabel({ renderRef, revision }: RetainedRender): string {

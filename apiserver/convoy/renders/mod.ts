@@ -1,40 +1,42 @@
-/** The read-only `releases/render` and `releases/diff` subresources. @module */
+/** The read-only `releases/render`, `releases/diff` and `releasesets/diff` subresources. @module */
 import {
   API_VERSION,
-  type Cluster,
-  CLUSTERS,
-  getClusterRef,
   GROUP,
-  isHubOnly,
   type Release,
   RELEASE_INVENTORIES,
   type ReleaseInventory,
 } from "../../../shared/api/mod.ts";
-import type { DiffRemarks } from "../../../shared/cluster/diff/mod.ts";
-import { explainChanges, isDeployedRender, previewHooks } from "../../../shared/rollout/mod.ts";
-import type { StoredRender } from "../../../shared/render/pipeline/mod.ts";
+import { isDeployedRender } from "../../../shared/rollout/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
-import { createKubeClient, hasReason, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
-import { type ApiHandler, badRequest, inProcessTransport, type ReadHandler } from "../../generic/mod.ts";
+import { createKubeClient, hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { type ApiHandler, inProcessTransport, type ReadHandler } from "../../generic/mod.ts";
 import { LOOPBACK_USER } from "../../serving/mod.ts";
-import { type RenderSide, respondWithDiff } from "./diff.ts";
+import { explainRollout, NO_RENDER, readMask, respondWithDiff } from "./diff.ts";
 import { negotiateFormat } from "./output_format.ts";
 import { respondWithLiveDiff } from "./live_diff.ts";
 import { findRender, readRender } from "./refs.ts";
 import { respondWithRender } from "./render.ts";
 import { findOverriddenPaths } from "./overrides.ts";
+import { createSetDiffRead } from "./set_diff.ts";
 
 export { findRender } from "./refs.ts";
 
-const NO_RENDER: StoredRender = { objects: [], release: "", revision: "", secretInputs: false };
+/** Like {@link releaseReads}, for a ReleaseSet. */
+export function releaseSetReads(api: () => ApiHandler): Readonly<Record<string, ReadHandler>> {
+  return { diff: createSetDiffRead(connectLazily(api)) };
+}
+
+function connectLazily(api: () => ApiHandler): () => KubeClient {
+  let cached: KubeClient | undefined;
+  return () => cached ??= createKubeClient(inProcessTransport(api(), LOOPBACK_USER));
+}
 
 /** Returns the read handlers by subresource name. `api` is not called until the first request. */
 export function releaseReads(
   api: () => ApiHandler,
   describeStaleDrift?: (release: Release) => string | undefined,
 ): Readonly<Record<string, ReadHandler>> {
-  let cached: KubeClient | undefined;
-  const client = () => cached ??= createKubeClient(inProcessTransport(api(), LOOPBACK_USER));
+  const client = connectLazily(api);
   return {
     render: {
       kind: { group: "", version: "v1", kind: "List" },
@@ -55,10 +57,9 @@ export function releaseReads(
         const format = negotiateFormat(ctx, ["json", "yaml", "text"]);
         // `none` stands for no objects, so that the first Render has a diff too.
         const isFirst = ctx.query.get("from") === "none";
-        const from = isFirst ? { renderRef: "none", revision: "" } : findRender(release, ctx.query.get("from") ?? "");
+        const from = isFirst ? NO_RENDER : findRender(release, ctx.query.get("from") ?? "");
         const to = ctx.query.get("to") ?? (ctx.query.get("from") ? "applied" : "live");
-        const mask = ctx.query.get("mask");
-        if (mask !== null && mask !== "strict") throw badRequest(`mask: ${JSON.stringify(mask)} is not "strict"`);
+        const isStrict = readMask(ctx);
         if (to === "live") {
           const findOverrides = (keys: readonly EntryKey[]) =>
             findOverriddenPaths(client(), release, from, keys, Date.now());
@@ -73,29 +74,12 @@ export function releaseReads(
         })));
         const isPreview = (isFirst || isDeployedRender(release, from.renderRef)) && from.renderRef !== after!.renderRef;
         const isPinned = ctx.query.get("pin") === "true" || undefined;
-        const remarks = isPreview ? await explainRollout(client(), release, before!, after!, isPinned) : {};
-        return respondWithDiff(release, before!, after!, format, mask === "strict", remarks);
+        const remarks = isPreview
+          ? await explainRollout(client(), release, await getInventory(client(), release), before!, after!, isPinned)
+          : {};
+        return respondWithDiff(release, before!, after!, format, isStrict, remarks);
       },
     },
-  };
-}
-
-/** Returns what the rollout of `to` does in addition to the differences between the Renders, or instead of them. */
-async function explainRollout(
-  client: KubeClient,
-  release: Release,
-  from: RenderSide,
-  to: RenderSide,
-  isPinned: boolean | undefined,
-): Promise<DiffRemarks> {
-  const now = Date.now();
-  const cluster = isHubOnly(release)
-    ? undefined
-    : await ignoreNotFound(client.get<Cluster>(CLUSTERS, getClusterRef(release)));
-  const inventory = await getInventory(client, release);
-  return {
-    notes: explainChanges(from.objects, to.objects, { release, ignoreRules: cluster?.spec.drift?.ignore, now }),
-    hooks: previewHooks(release, inventory, to.objects, { renderRef: to.renderRef, isPinned }, now),
   };
 }
 

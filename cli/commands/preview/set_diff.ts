@@ -5,7 +5,7 @@ import {
   collectSetDiff,
   type Commit,
   type DiffGroup,
-  type DiffSides,
+  type DiffRequest,
   type ReleaseNames,
   type RevisionDiff,
   type SetDiff,
@@ -17,6 +17,7 @@ import { formatObjectPath } from "../../../shared/cluster/diff/mod.ts";
 import { type ApiConnection, type ConnectOptions, withConnection } from "../../connect.ts";
 import { listAll } from "../../list_all.ts";
 import { ExitCodeError, formatRows, serialize, wrapText } from "../../output.ts";
+import { setPath } from "../../set/client.ts";
 import { type CommandIo, releasePath } from "../shared.ts";
 import type { DiffFormat } from "./compare.ts";
 
@@ -62,11 +63,13 @@ export async function readSetDiff(api: ApiConnection, set: ReleaseSet, options?:
   const { namespace = "", name } = set.metadata;
   const query = { namespace, labelSelector: `${RELEASE_SET}=${setLabel(name)}` };
   const releases = await Array.fromAsync(listAll<Release>(api.client, RELEASES, query));
-  const path = ({ metadata }: Release, sides: DiffSides): string =>
-    `${releasePath(namespace, metadata.name)}/diff?${new URLSearchParams({ ...sides })}`;
+  const path = ({ resource, name, query }: DiffRequest): string => {
+    const object = resource === "releases" ? releasePath(namespace, name) : setPath(set.metadata);
+    return `${object}/diff?${new URLSearchParams(query)}`;
+  };
   return await collectSetDiff(set, releases, {
-    json: (release, sides) => api.client.raw({ method: "GET", path: path(release, sides) }),
-    text: (release, sides) => api.text(path(release, sides)),
+    json: (request) => api.client.raw({ method: "GET", path: path(request) }),
+    text: (request) => api.text(path(request)),
   }, options);
 }
 
@@ -90,7 +93,7 @@ function formatRevision(set: ReleaseSet, diff: RevisionDiff, withDiffs: boolean)
   const header = [
     `Revision ${revision}, for ${steps.map((step) => describeStep(set, step)).join(", ")}`,
     ...formatSection("Commits", commits.length > 0 ? formatRows(commits.map(toCells)).split("\n") : []),
-    ...formatSection("Releases to install, whose objects have no preview", formatNames(installed)),
+    ...formatSection("Releases to install", formatNames(installed)),
     ...formatSection("Releases to delete", formatNames(removed)),
   ];
   return [header.join("\n"), ...groups.map((group) => formatGroup(group, withDiffs))].join("\n\n");

@@ -11,6 +11,17 @@ export interface AwaitedRevision extends StepRevision {
   preview: SetPreview | undefined;
 }
 
+/** The preview of a Release that its set has yet to create. It has either `renderRef` or `error`. */
+export interface InstallPreview extends Pick<SetPreview, "renderRef" | "error" | "warning"> {
+  name: string;
+  cluster: string;
+  item?: string;
+  /** The revision of the set. */
+  revision: string;
+  /** Identifies the content of the Release. */
+  digest: string;
+}
+
 /** Returns undefined unless the Release's set has announced a revision to it. */
 export function readAwaitedRevision({ metadata, status }: Release): AwaitedRevision | undefined {
   const awaited = parseStepRevision(metadata.annotations?.[SET_NEXT]);
@@ -22,7 +33,9 @@ export function readAwaitedRevision({ metadata, status }: Release): AwaitedRevis
 }
 
 /** Says why the awaited revision has no Render. */
-export function describeMissingPreview({ revision, preview }: AwaitedRevision): string {
+export function describeMissingPreview(
+  { revision, preview }: { revision: string; preview: Pick<SetPreview, "error"> | undefined },
+): string {
   return preview?.error
     ? `revision ${revision} of its ReleaseSet cannot be rendered: ${preview.error}`
     : `revision ${revision} of its ReleaseSet has not been rendered yet. Try again`;

@@ -30,6 +30,8 @@ Deno.test("a set has no changes only if every outdated Release has a current and
     ["Changed", createSet({ removals: 1 }), undefined],
     ["Changed", one, { settings: [{ path: "/spec/prune" }] }],
     ["Unknown", one, undefined],
+    ["Unknown", createSet({ installs: 1 }), undefined],
+    ["Unknown", createSet({ installs: 1, previewRef: "sha256-2" }), undefined, forbidden],
     ["Unknown", one, { setRevision: "older" }],
     ["Unknown", one, { generation: 0 }],
     ["Unknown", one, { baseRenderRef: "sha256-0" }],
@@ -51,7 +53,7 @@ Deno.test("added objects are grouped by their content", async () => {
     ["a1", "b1", "b2"].map((n) => createRelease(n)),
     {
       json: () => Promise.resolve({ objects }),
-      text: ({ metadata: { name } }) => Promise.resolve(`--- /dev/null\n+++ a\t${name}\n@@ -0,0 +1 @@\n+${name[0]}\n`),
+      text: ({ name }) => Promise.resolve(`--- /dev/null\n+++ a\t${name}\n@@ -0,0 +1 @@\n+${name[0]}\n`),
     },
   );
   assert.deepEqual(revisions[0]!.groups.map(({ releases }) => releases.map(({ name }) => name)), [["b1", "b2"], [

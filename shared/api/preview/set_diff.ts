@@ -2,15 +2,17 @@
 import { SET_ITEM } from "../metadata_keys.ts";
 import type { StepStatus } from "../release_set_status.ts";
 import {
+  describeRevision,
   describeStep,
   hasUnrecordedInputs,
   isCurrent,
   isHeldFromSet,
   listSteps,
   readReleaseState,
+  type StepRevision,
 } from "../state/mod.ts";
 import type { Release, ReleaseSet } from "../types.ts";
-import { describeMissingPreview, readAwaitedRevision, type SetPreview } from "./awaited.ts";
+import { describeMissingPreview, type InstallPreview, readAwaitedRevision, type SetPreview } from "./awaited.ts";
 import type { ImageChange } from "./images.ts";
 
 /** The part of a ReleaseDiff that is compared. */
@@ -21,15 +23,17 @@ export interface ObjectsReport {
   hooks?: unknown[] | undefined;
 }
 
-export interface DiffSides {
-  from: string;
-  to: string;
+/** A request to the subresource `diff` of a Release or of its set. */
+export interface DiffRequest {
+  resource: "releases" | "releasesets";
+  name: string;
+  query: Record<string, string>;
 }
 
-/** Requests `releases/NAME/diff` for two sides, which the API server masks. */
+/** Sends the requests to the set's namespace. The API server masks the responses. */
 export interface DiffReader {
-  json(release: Release, sides: DiffSides): Promise<ObjectsReport>;
-  text(release: Release, sides: DiffSides): Promise<string>;
+  json(request: DiffRequest): Promise<unknown>;
+  text(request: DiffRequest): Promise<string>;
 }
 
 export interface WaitingRelease {
@@ -90,6 +94,14 @@ export interface SetDiffOptions {
   revisions?: readonly string[] | undefined;
 }
 
+/** A waiting Release, and the request for its diff. */
+interface Preview {
+  member: WaitingRelease;
+  revision: string;
+  preview: Pick<SetPreview, "renderRef" | "error" | "warning" | "settings"> | undefined;
+  request: DiffRequest;
+}
+
 type FindingType = "problem" | "incomplete" | "held";
 type PendingStep = StepStatus & { pending: NonNullable<StepStatus["pending"]> };
 
@@ -101,6 +113,15 @@ export function listApprovedSteps({ spec }: Pick<ReleaseSet, "spec">, step: numb
   const { steps = [] } = spec.strategy;
   const next = steps.findIndex(({ approval }, index) => index >= step && approval === "Required");
   return Array.from({ length: next < 0 ? steps.length + 1 : next }, (_, index) => index + 1);
+}
+
+/** Warns a user who lets a revision into a step, if the step's diff is not that of this revision. */
+export function describeUnshownRevision(set: ReleaseSet, { step, revision }: StepRevision): string | undefined {
+  const status = listSteps(set)[step - 1];
+  const shown = status?.pending?.revision;
+  if (!status || status.ownClusters === 0 || revision === shown || revision === status.revision) return undefined;
+  return `"convoy diff" does not show revision ${describeRevision(set, revision)} for ${describeStep(set, step)}, ` +
+    `which waits for ${shown ? describeRevision(set, shown) : "no changes"}. Only a waiting revision has a preview`;
 }
 
 /** @param releases those with the set's label */
@@ -118,25 +139,29 @@ export async function collectSetDiff(
   );
   const revisions: RevisionDiff[] = [];
   for (const [revision, steps] of Map.groupBy(waiting, ({ pending }) => pending.revision)) {
-    const announced = steps.flatMap(({ step, pending }) => {
-      const own = releases.filter((release) => {
-        const awaited = readAwaitedRevision(release);
-        return awaited?.revision === revision && awaited.step === step;
+    const previews: Preview[] = [];
+    for (const status of steps) {
+      const { step, pending } = status;
+      const updates = listUpdates(releases, { revision, step }, findings);
+      const installs = await listInstalls(set, status, reader).catch((error) => {
+        problems.push(`Cannot read the previews of the new Releases of ${describeStep(set, step)}: ${describe(error)}`);
       });
-      const missing = pending.updates - own.length;
-      if (missing > 0) {
+      const reportMissing = (total: number, found: number, state: string): void => {
+        if (found >= total) return;
         problems.push(
-          `${missing} of the ${pending.updates} outdated Releases of ${describeStep(set, step)} have no preview. ` +
+          `${total - found} of the ${total} ${state} Releases of ${describeStep(set, step)} have no preview. ` +
             "Previews are made while the rollout waits. Try again, or see status.problems of the ReleaseSet",
         );
-      }
-      return own;
-    });
+      };
+      reportMissing(pending.updates, updates.length, "outdated");
+      if (installs) reportMissing(pending.installs, installs.length, "new");
+      previews.push(...updates, ...installs ?? []);
+    }
     revisions.push({
       revision,
       steps: steps.map(({ step }) => step),
       commits: listCommits(set, steps, revision),
-      groups: await groupDiffs(announced, reader, findings),
+      groups: await groupDiffs(previews, reader, findings),
       installed: sumNames(steps.map(({ pending }) => [pending.installs, pending.installed])),
       removed: sumNames(steps.map(({ pending }) => [pending.removals, pending.removed])),
     });
@@ -160,12 +185,47 @@ function listSetProblems(set: ReleaseSet, steps: readonly StepStatus[], { revisi
     return isUnplanned ? [`The ReleaseSet has not recorded its newest inputs as a revision: ${rollout.message}`] : [];
   }
   if (steps.some(({ pending }) => pending && revisions.includes(pending.revision))) return [];
-  const other = steps.find(({ pending, revision = "", ownClusters }) =>
-    ownClusters !== 0 && (pending || !revisions.includes(revision))
-  );
+  const own = steps.filter(({ ownClusters }) => ownClusters !== 0);
+  const other = own.find(({ pending }) => pending) ?? own.find(({ revision = "" }) => !revisions.includes(revision));
   if (!other) return [];
   const state = other.pending ? `waits for ${other.pending.revision}` : `has ${other.revision ?? "no revision"}`;
   return [`Only a revision that a step waits for has a preview, and ${describeStep(set, other.step)} ${state}`];
+}
+
+/** Lists the Releases to which the set has announced the step's revision. */
+function listUpdates(releases: readonly Release[], { revision, step }: StepRevision, findings: Findings): Preview[] {
+  return releases.flatMap((release): Preview[] => {
+    const awaited = readAwaitedRevision(release);
+    if (awaited?.revision !== revision || awaited.step !== step) return [];
+    const { metadata: { name, labels }, spec, status = {} } = release;
+    if (isHeldFromSet(readReleaseState(release))) {
+      findings.add("held", name, "the ReleaseSet does not update it while it is paused, pinned, stopped or retired");
+    }
+    const { preview } = awaited;
+    const item = labels?.[SET_ITEM];
+    const observed = status.observedSince ? status.next?.renderRef : undefined;
+    const query = { from: observed ?? status.renderRef ?? "none", to: preview?.renderRef ?? "" };
+    const member = { name, cluster: spec.cluster.name, ...item && { item }, step };
+    return [{ member, revision, preview, request: { resource: "releases", name, query } }];
+  });
+}
+
+/** Lists the Releases that the step creates, as far as the set has tried to render them. */
+async function listInstalls(set: ReleaseSet, { step, pending }: PendingStep, reader: DiffReader): Promise<Preview[]> {
+  const { revision, previewRef } = pending;
+  if (!previewRef) return [];
+  const list: DiffRequest = { resource: "releasesets", name: set.metadata.name, query: { step: `${step}`, revision } };
+  const { items } = await reader.json(list) as { items: InstallPreview[] };
+  return items.map(({ name, cluster, item, ...preview }) => ({
+    member: { name, cluster, ...item && { item }, step },
+    revision,
+    preview,
+    request: { ...list, query: { ...list.query, release: name } },
+  }));
+}
+
+function describe(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }
 
 /** Collects the names of the Releases that share a message. */
@@ -176,9 +236,9 @@ class Findings {
     held: new Map(),
   };
 
-  add(type: FindingType, { metadata }: Release, message: string): void {
+  add(type: FindingType, name: string, message: string): void {
     const names = this.#names[type].get(message) ?? [];
-    names.push(metadata.name);
+    names.push(name);
     this.#names[type].set(message, names);
   }
 
@@ -190,12 +250,12 @@ class Findings {
   }
 }
 
-async function groupDiffs(releases: readonly Release[], reader: DiffReader, findings: Findings): Promise<DiffGroup[]> {
+async function groupDiffs(previews: readonly Preview[], reader: DiffReader, findings: Findings): Promise<DiffGroup[]> {
   const groups = new Map<string, DiffGroup>();
-  const sorted = releases.toSorted((a, b) => a.metadata.name < b.metadata.name ? -1 : 1);
+  const sorted = previews.toSorted((a, b) => a.member.name < b.member.name ? -1 : 1);
   for (let start = 0; start < sorted.length; start += CONCURRENCY) {
     const batch = sorted.slice(start, start + CONCURRENCY);
-    const diffs = await Promise.allSettled(batch.map((release) => readDiff(release, reader, findings)));
+    const diffs = await Promise.allSettled(batch.map((preview) => readDiff(preview, reader, findings)));
     for (const [index, diff] of diffs.entries()) {
       try {
         if (diff.status === "rejected") throw diff.reason;
@@ -203,7 +263,7 @@ async function groupDiffs(releases: readonly Release[], reader: DiffReader, find
         if (!groups.has(key)) groups.set(key, { releases: [], ...changes, text: await readText() });
         groups.get(key)!.releases.push(member);
       } catch (error) {
-        findings.add("problem", batch[index]!, error instanceof Error ? error.message : String(error));
+        findings.add("problem", batch[index]!.member.name, describe(error));
       }
     }
   }
@@ -218,29 +278,25 @@ interface ReleaseChanges extends Omit<DiffGroup, "releases" | "text"> {
 }
 
 /** @throws Error if the Release has no valid preview, or if a request fails */
-async function readDiff(release: Release, reader: DiffReader, findings: Findings): Promise<ReleaseChanges> {
-  const { metadata: { name, labels }, spec, status = {} } = release;
-  const awaited = readAwaitedRevision(release)!;
-  const { renderRef, settings = [], warning } = awaited.preview ?? {};
-  if (!renderRef) throw new Error(describeMissingPreview(awaited));
-  if (warning) findings.add("incomplete", release, warning);
-  if (isHeldFromSet(readReleaseState(release))) {
-    findings.add("held", release, "the ReleaseSet does not update it while it is paused, pinned, stopped or retired");
-  }
-  const observed = status.observedSince ? status.next?.renderRef : undefined;
-  const sides = { from: observed ?? status.renderRef ?? "none", to: renderRef };
-  const { objects, images = [], notes = [], hooks = [] } = await reader.json(release, sides);
+async function readDiff(
+  { member, revision, preview, request }: Preview,
+  reader: DiffReader,
+  findings: Findings,
+): Promise<ReleaseChanges> {
+  const { renderRef, settings = [], warning } = preview ?? {};
+  if (!renderRef) throw new Error(describeMissingPreview({ revision, preview }));
+  if (warning) findings.add("incomplete", member.name, warning);
+  const { objects, images = [], notes = [], hooks = [] } = await reader.json(request) as ObjectsReport;
   // The report lacks the content of an added object.
-  const text = objects.some(({ change }) => change === "Added") ? await reader.text(release, sides) : undefined;
+  const text = objects.some(({ change }) => change === "Added") ? await reader.text(request) : undefined;
   const added = text?.split(/^(?=--- )/m).filter((part) => part.startsWith("--- /dev/null"))
     .map((part) => part.slice(part.indexOf("\n@@")));
   const changes = { objects, images, settings, notes, hooks };
-  const item = labels?.[SET_ITEM];
   return {
     ...changes,
     key: JSON.stringify([changes, added], (_, value) => typeof value === "bigint" ? `${value}n` : value),
-    member: { name, cluster: spec.cluster.name, ...item && { item }, step: awaited.step },
-    readText: async () => text ?? await reader.text(release, sides),
+    member,
+    readText: async () => text ?? await reader.text(request),
   };
 }
 

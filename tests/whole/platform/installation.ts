@@ -5,8 +5,8 @@ import { resolveIdentity, type RunningApiServer, startApiServer } from "../../..
 import type { Storage, StorageEvent } from "../../../apiserver/storage/mod.ts";
 import { clusterRole } from "../../../controllers/cluster/mod.ts";
 import { notifierRole } from "../../../controllers/notifier/mod.ts";
-import { releaseRole } from "../../../controllers/release/mod.ts";
-import { releaseSetRole } from "../../../controllers/releaseset/mod.ts";
+import { createInstallRenderer, releaseRole } from "../../../controllers/release/mod.ts";
+import { createReleaseSetRole } from "../../../controllers/releaseset/mod.ts";
 import { driftRole } from "../../../observer/drift/mod.ts";
 import { healthRole } from "../../../observer/health/mod.ts";
 import { SYSTEM_NAMESPACE } from "../../../shared/api/mod.ts";
@@ -82,7 +82,7 @@ export class Installation implements AsyncDisposable {
     const process = new ConvoyProcess({
       name,
       roles: name === "manager"
-        ? [clusterRole, ...sources.roles, releaseRole, releaseSetRole, notifierRole]
+        ? [clusterRole, ...sources.roles, releaseRole, createReleaseSetRole(createInstallRenderer), notifierRole]
         : [driftRole, healthRole],
       clock,
       logger: this.logs.logger,

@@ -59,10 +59,7 @@ function Changes({ diff: { commits, groups, installed, removed } }: { diff: Revi
         </Banner>
       )}
       {installed.count > 0 && (
-        <Banner tone="warn">
-          Installs {formatCount(installed.count, "Release")}, for which there is no diff:{" "}
-          {formatNames(installed.names, installed.count)}
-        </Banner>
+        <p>Installs {formatCount(installed.count, "Release")}: {formatNames(installed.names, installed.count)}</p>
       )}
       {commits.length > 0 && (
         <div class="review-part">

@@ -4,7 +4,7 @@ import type { Release, ReleaseSet } from "../../../../../shared/api/mod.ts";
 import {
   collectSetDiff,
   type DiffReader,
-  type DiffSides,
+  type DiffRequest,
   listApprovedSteps,
   readAwaitedRevision,
   type SetDiff,
@@ -12,7 +12,7 @@ import {
 import { listSteps } from "../../../../../shared/api/state/mod.ts";
 import { request, requestJson, toApiError } from "../../api/client.ts";
 import { type Loaded, useList } from "../../api/hooks.ts";
-import { apiPath, GROUP, RELEASES } from "../../api/resources.ts";
+import { apiPath, GROUP, RELEASE_SETS, RELEASES } from "../../api/resources.ts";
 
 /** Loads again as previews arrive. A complete result is final, so a newer revision cannot replace what is reviewed. */
 export function useSetDiff(set: ReleaseSet, step: number, revision: string): Loaded<SetDiff> {
@@ -31,7 +31,7 @@ export function useSetDiff(set: ReleaseSet, step: number, revision: string): Loa
     if (isFinal || !releases) return;
     const abort = new AbortController();
     const options = { steps: listApprovedSteps(set, step), revisions: [revision] };
-    collectSetDiff(set, releases, createReader(abort.signal), options)
+    collectSetDiff(set, releases, createReader(namespace, abort.signal), options)
       .then((data) => ({ data }), (error) => ({ error: toApiError(error) }))
       .then((result) => abort.signal.aborted || setDiff(result));
     return () => abort.abort();
@@ -40,14 +40,13 @@ export function useSetDiff(set: ReleaseSet, step: number, revision: string): Loa
 }
 
 /** The server masks Secret data, so it never reaches the browser. */
-function createReader(signal: AbortSignal): DiffReader {
-  const getPath = ({ metadata }: Release, sides: DiffSides): string =>
-    `${apiPath(RELEASES, metadata.namespace, metadata.name, "diff")}?${new URLSearchParams({
-      ...sides,
-      mask: "strict",
-    })}`;
+function createReader(namespace: string | undefined, signal: AbortSignal): DiffReader {
+  const getPath = ({ resource, name, query }: DiffRequest): string => {
+    const path = apiPath(resource === "releases" ? RELEASES : RELEASE_SETS, namespace, name, "diff");
+    return `${path}?${new URLSearchParams({ ...query, mask: "strict" })}`;
+  };
   return {
-    json: (release, sides) => requestJson(getPath(release, sides), { signal }),
-    text: async (release, sides) => await (await request(`${getPath(release, sides)}&output=text`, { signal })).text(),
+    json: (diff) => requestJson(getPath(diff), { signal }),
+    text: async (diff) => await (await request(`${getPath(diff)}&output=text`, { signal })).text(),
   };
 }
