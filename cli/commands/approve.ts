@@ -13,7 +13,7 @@ import {
   selectApproval,
   type StepRevision,
 } from "../../shared/api/state/mod.ts";
-import { listApprovedSteps } from "../../shared/api/preview/mod.ts";
+import { describeUnshownRevision, listApprovedSteps } from "../../shared/api/preview/mod.ts";
 import { addCommand, type CommandHelp } from "../help.ts";
 import { formatError, formatRows, UsageError } from "../output.ts";
 import { setPath } from "../set/client.ts";
@@ -157,6 +157,8 @@ async function describeChanges(
   isRequested: boolean,
   { api }: SetRequestContext,
 ): Promise<string[]> {
+  const unshown = describeUnshownRevision(set, { step, revision });
+  if (unshown) return [`warning: ${unshown}`];
   const { total = 0 } = set.status?.releases ?? set.status?.clusters ?? {};
   if (!isRequested && total > MAX_SUMMARIZED_RELEASES) return [];
   try {
@@ -203,7 +205,7 @@ function warnIfHeld(
   const title = describeStep(set, step);
   const { failedRevision, retrying, state } = listSteps(set)[step - 1] ?? {};
   warnIfPaused(set, report);
-  if (listActivePins(set.spec, Date.now()).some((pin) => pin.step === step)) {
+  if (listActivePins(set, Date.now()).some((pin) => pin.step === step)) {
     report(`warning: ${title} is pinned, so it gets the revision only when the pin is removed or expires`);
   }
   const unpassed = listSteps(set).slice(getRevision(set, revision)?.passedSteps ?? step, step - 1)[0];

@@ -1,5 +1,6 @@
 /** Implements `convoy pin`, `unpin` and `rollback` for ReleaseSets. @module */
 import type { ReleaseSet } from "../../../shared/api/mod.ts";
+import { describeUnshownRevision } from "../../../shared/api/preview/mod.ts";
 import {
   describeRevision,
   describeStep,
@@ -47,7 +48,14 @@ export function pinSets(selection: Selection, options: PinOptions, io: CommandIo
     const targets = options.revision === undefined
       ? listCurrentRevisions(set, step)
       : [{ step, revision: await fetchRevision(set, options.revision, context) }];
-    return await storePins(set, targets, { ...options, ...expiry }, context);
+    const result = await storePins(set, targets, { ...options, ...expiry }, context);
+    if (options.revision !== undefined) {
+      for (const status of listSteps(set).filter((status) => status.step === (step ?? status.step))) {
+        const unshown = describeUnshownRevision(set, { step: status.step, revision: targets[0]!.revision });
+        if (unshown) context.report(`warning: ${unshown}`);
+      }
+    }
+    return result;
   });
 }
 
@@ -103,7 +111,7 @@ export function unpinSets(selection: Selection, options: PinOptions, io: Command
 
 /** Holds each step at the revision that it has. */
 function listCurrentRevisions(set: ReleaseSet, step: number | undefined): PinTarget[] {
-  const pins = listActivePins(set.spec, Date.now());
+  const pins = listActivePins(set, Date.now());
   const steps = step ? [step] : Array.from({ length: getFinalStep(set) }, (_, i) => i + 1);
   const targets = steps.map((step) => {
     const revision = pins.find((pin) => pin.step === step)?.revision ?? listSteps(set)[step - 1]?.revision;
@@ -175,7 +183,7 @@ async function storePins(
 }
 
 function evaluatePins(set: ReleaseSet, pins: readonly StepPin[]): Progress<ReleaseSet> {
-  const active = listActivePins(set.spec, Date.now());
+  const active = listActivePins(set, Date.now());
   if (!pins.every((pin) => active.some((other) => equalJson(pin, other)))) {
     return { failed: `The pin of ${formatSet(set)} has expired or was replaced: see spec.pins` };
   }

@@ -127,7 +127,7 @@ export function findRollbackTarget(
   step: number | undefined,
   now: number,
 ): SetRevisionStatus | undefined {
-  const pins = listActivePins(set.spec, now);
+  const pins = listActivePins(set, now);
   const steps = listSteps(set).filter((status) => step === undefined ? status.ownClusters !== 0 : status.step === step);
   const last = steps.at(-1);
   if (!last) return undefined;
