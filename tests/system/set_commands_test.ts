@@ -1,6 +1,15 @@
 /** Tests the commands that take a ReleaseSet, against what its clusters run. */
 import assert from "node:assert/strict";
-import { CLUSTERS, HELM_REGISTRIES, NOTIFICATIONS, RELEASE_SETS, RELEASES, SECRETS } from "../../shared/api/mod.ts";
+import {
+  CLUSTERS,
+  GIT_REPOSITORIES,
+  HELM_REGISTRIES,
+  NOTIFICATIONS,
+  RELEASE_SETS,
+  RELEASES,
+  SECRETS,
+} from "../../shared/api/mod.ts";
+import type { Condition } from "../../shared/kube/client/mod.ts";
 import { configMap } from "../support/system/manifests.ts";
 import { SET, SimulatedSet, step } from "../support/system/simulated_set.ts";
 import { test } from "../whole/testing.ts";
@@ -112,7 +121,10 @@ test("U11: a rollback pins a step or the whole set, goes further back when repea
     await system.run("events releaseset/web"),
     /Pinned .*admin pinned step 2 to revision .*: errors[^]*admin unpinned step 1/,
   );
-  assert.match(await system.run("history releaseset/web --step staging"), /Unpin +admin +fixed/);
+  assert.match(
+    await system.run("history releaseset/web --step staging"),
+    /Rollback +admin .*\n.*Rollback +admin .*\n.*Unpin +admin +fixed/,
+  );
 });
 
 test("a hotfix is fetched and pinned past the earlier steps, but past a freeze only with an override", async () => {
@@ -125,6 +137,7 @@ test("a hotfix is fetched and pinned past the earlier steps, but past a freeze o
   assert.equal(await system.readVersions(), "fix 1");
   await system.run(`${pin} --override-freeze outage --wait`);
   assert.equal(await system.readVersions(), "fix fix");
+  assert.match(await system.run("history releaseset/web --step prod"), /Deployed .* Pin +admin/);
   assert.match(await system.run("pin releaseset/web --revision 0123456789", 1), /has no revision "0123456789"/);
   assert.match(await system.run("unpin releaseset/web"), /warning: step 2 \(prod\) goes back to the older revision/);
 });
@@ -333,4 +346,48 @@ test("a set from Git keeps its pins and approvals, and a commit cannot set them"
   assert.deepEqual([approvals, pins?.map(({ reason }) => reason), maxDelete], [undefined, ["hold"], 5]);
   assert.equal(await system.readVersions(), "2 1");
   assert.match(JSON.stringify(await system.client.get(RELEASES, { ...SET, name: "root" })), /"reason":"InSync"/);
+});
+
+test("a set that is created before its Clusters and its source has no failure in its history", async () => {
+  await using system = await SimulatedSet.start(OPEN);
+  await system.client.delete(RELEASE_SETS, SET);
+  const clusters = { selector: { matchLabels: { tier: "web" } } };
+  const template = { spec: { source: { git: { repository: "late", path: "web" } } } };
+  await system.apply(RELEASE_SETS, SET.name, {
+    spec: { clusters, template, strategy: { ...OPEN, onChange: "Queue" } },
+  });
+  await system.advance(10);
+  for (const name of ["staging", "prod"]) {
+    const body = { metadata: { labels: { tier: "web" } } };
+    await system.client.patch(CLUSTERS, { ...SET, name }, { type: "merge", body });
+  }
+  await system.advance(10);
+  await system.apply(GIT_REPOSITORIES, "late", { spec: system.platform.sources.specs.git });
+  await system.advance(10);
+  await system.run("wait releaseset/web");
+  assert.equal(await system.readVersions(), "1 1");
+  const { history } = (await system.read()).status!;
+  assert.deepEqual(history!.map(({ step, result }) => `${step} ${result}`), ["1 Passed", "2 Passed"]);
+});
+
+test("the set's reason names a failed hotfix before an earlier step's finished rollback", async () => {
+  await using system = await startDeployed({ ...OPEN, onFailure: "Rollback" });
+  const commit = await system.push("broken");
+  await system.run("sync releaseset/web --wait", 1);
+  await system.run(`pin releaseset/web --step prod --revision ${commit} --wait`, 1);
+  const [{ reason, message }] = (await system.read()).status!.conditions! as [Condition];
+  assert.match(`${reason}: ${message}`, /^Failed: Pinned to .* failed on 1 cluster: prod/);
+});
+
+test("the set's reason names a step that is stuck before another step's approval", async () => {
+  await using system = await startDeployed({ ...GATED, onChange: "Queue" });
+  await system.push("2");
+  await system.run("sync releaseset/web --step staging --wait");
+  await system.run("pause web-staging");
+  await system.push("3");
+  await system.run("sync releaseset/web");
+  await system.advance(15);
+  const { steps, conditions } = (await system.read()).status!;
+  assert.deepEqual(steps!.map(({ reason }) => reason), ["WaitingForClusters", "WaitingForApproval"]);
+  assert.equal(conditions![0]!.reason, "WaitingForClusters");
 });

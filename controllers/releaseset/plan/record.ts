@@ -5,7 +5,7 @@ import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { Progress } from "./types.ts";
 
 type Trigger = SetHistoryEntry["trigger"];
-type Details = Pick<SetHistoryEntry, "by" | "reason" | "approvedAt" | "message">;
+type Details = Partial<Pick<SetHistoryEntry, "trigger" | "by" | "reason" | "approvedAt" | "message">>;
 
 const MAX_MESSAGE_LENGTH = 500;
 
@@ -120,17 +120,17 @@ export class StepRecord {
       status.passedRevision = hasPassed ? revision : undefined;
       delete status.previousRevision;
     }
-    const message = this.isNewer(status.revision, revision) || isRollback
-      ? `Rollback from ${status.revision}`
+    const rollback: Details | undefined = this.isNewer(status.revision, revision) || isRollback
+      ? { trigger: "Rollback", message: `Rollback from ${status.revision}` }
       : undefined;
-    this.#switchTo(revision, "Pin", hasClusters ? { by, reason, message } : undefined);
+    this.#switchTo(revision, "Pin", hasClusters ? { by, reason, ...rollback } : undefined);
   }
 
   /**
    * Ends a pin. A hotfix stays only if it has passed the earlier steps. Otherwise the step returns to its last passed revision.
    * @param request who removed the pin, or undefined if it has expired
    */
-  unpin(request: Details | undefined): void {
+  unpin(request: Pick<Details, "by" | "reason"> | undefined): void {
     const { status, revision } = this;
     const { passedRevision } = status;
     const hasEntry = this.entry !== undefined;

@@ -149,8 +149,11 @@ function mayEndWait({ context: { input }, clusters }: StepResult, { revision }: 
 function selectNext({ input, record, step }: StepContext): SetRevisionStatus | undefined {
   const { spec, progress: { revisions } } = input;
   const { status } = record;
-  // A set without any Release has nothing to promote.
-  if (input.observe(revisions[0]!.revision).length === 0) return undefined;
+  // A revision that was recorded before the set had any cluster has nothing to promote.
+  const isEmpty = input.observe(revisions[0]!.revision).every(({ members }) =>
+    members.length > 0 && members.every(({ problem }) => problem?.reason === "NotInRevision")
+  );
+  if (isEmpty) return undefined;
   // After the steps were edited, a step has no revision yet, but must not go back behind the one that passed it.
   const own = status.revision ?? (status.passedRevision === revisions[0]!.revision ? undefined : status.passedRevision);
   const isNewEnough = (id: string): boolean => {

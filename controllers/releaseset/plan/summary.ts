@@ -78,8 +78,9 @@ export function describeStep(result: StepResult): void {
 export function summarize(results: readonly StepResult[], unavailable: number): Pick<Verdict, "reason" | "message"> {
   const open = results.filter(({ context }) => context.record.status.state !== "Done");
   const find = (test: (status: StepStatus) => boolean) => open.find(({ context }) => test(context.record.status));
-  // What needs a user comes first. With `onChange: Queue`, that can be in any step.
-  const headline = find(({ reason }) => reason !== undefined && REASONS[reason as Reason] === "False") ??
+  // What needs a user comes first, and a fault before a gate. With `onChange: Queue`, that can be in any step.
+  const headline = find(({ state }) => state === "Failed") ?? find(({ state }) => state === "RolledBack") ??
+    find(({ reason }) => reason === "WaitingForClusters" || reason === "ClustersUnreachable") ??
     find(({ state }) => state === "WaitingForApproval") ?? find(({ state }) => state === "Pinned") ??
     find(({ state }) => state !== "Pending") ?? open[0];
   if (!headline) return conclude(results);
