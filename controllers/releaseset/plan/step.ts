@@ -22,7 +22,7 @@ export interface StepResult {
 export function planStep(context: StepContext): StepResult {
   const { input, record } = context;
   const { status } = record;
-  const pin = listActivePins(input.spec, input.now).find(({ step }) => step === status.step);
+  const pin = listActivePins(input, input.now).find(({ step }) => step === status.step);
   if (pin) return planPin(context, pin);
   if (status.trigger === "Pin") {
     const hasExpired = input.spec.pins?.some(({ step }) => step === status.step);
