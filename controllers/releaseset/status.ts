@@ -6,7 +6,7 @@ import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import type { ObservedCluster } from "./observe/cluster_state.ts";
 import type { Plan, RolloutState } from "./plan/mod.ts";
 import type { Removal } from "./removal/removal.ts";
-import type { ItemRemovalPlan } from "./removal/removed_items.ts";
+import { describeBlocked, type ItemRemovalPlan } from "./removal/removed_items.ts";
 import type { InputWait } from "./revisions/current_inputs.ts";
 import { listPinnedArtifacts } from "./sources/pinned_artifacts.ts";
 import { digestLayout } from "./revisions/newest.ts";
@@ -58,7 +58,7 @@ export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatu
       ? conditions.filter((c) => c.type !== type)
       : setCondition(conditions, { type, status: "True", reason, message, observedGeneration }, now);
   };
-  setWarning("DeletionBlocked", "NeedsApproval", removal.blocked);
+  setWarning("DeletionBlocked", "NeedsApproval", describeBlocked(removal, input.assigned, plan));
   setWarning("DeletionPending", input.pending?.reason ?? "", input.pending?.message);
   const hint = "correct clusters in spec.strategy.steps, or the labels of the Clusters";
   setWarning("EmptySteps", "StepSelectsNoCluster", emptySteps && `${emptySteps}: ${hint}`);

@@ -95,6 +95,29 @@ testFleet("a clock that jumps forward does not shorten deletionDelay", FILES, as
   assert.equal(await fleet.read("web"), "1 -");
 });
 
+testFleet("DeletionBlocked says what stays: moved objects, and a Release of a pinned step", FILES, async (fleet) => {
+  const apply = (name: string, spec: object = {}) =>
+    fleet.applySet("web", inGit("fixed"), {
+      ...DELETE,
+      maxDelete: 0,
+      items: { list: [{ name }] },
+      strategy: { steps: [{ clusters: { names: ["c1"] } }, { clusters: { names: ["c2"] }, approval: "Required" }] },
+      ...spec,
+    });
+  await apply("old");
+  await fleet.approve("web");
+  await fleet.expect({ fixed: "1 1" }, 10);
+  const { revision } = (await fleet.getSet("web")).status!;
+  await apply("new");
+  await fleet.until(() => fleet.describe(RELEASES, "web-old-c1", "Applied"), /^$/);
+  await fleet.run(8);
+  assert.match(await blocked(fleet, "web"), /objects that no other Release takes over.*all taken over.* no approval/);
+  await apply("new", { pins: [{ step: 2, revision, reason: "test" }] });
+  await fleet.run(3);
+  assert.equal(await blocked(fleet, "web"), "");
+  assert.match(await fleet.describe(RELEASE_SETS, "web", "DeletionPending"), /^WaitingForStep: .*web-old-c2/);
+});
+
 const HOUR_MS = 3_600_000;
 
 /** Lets the second commit of a rename arrive after an interruption, in one set for each order of the two commits. */

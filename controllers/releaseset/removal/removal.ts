@@ -14,6 +14,8 @@ import type { Uninstalls } from "./uninstalls.ts";
 const MAX_LISTED_RELEASES = 20;
 /** How many times the status records the progress of `deletionDelay`. */
 const CHECKPOINTS = 4;
+const MOVE_NOTE =
+  ". The Release of a renamed item whose objects are all taken over is deleted in its step, and needs no approval";
 
 export interface RemovalInput {
   spec: Pick<ReleaseSetSpec, "onUnmatch" | "maxDelete" | "deletionDelay" | "approvals" | "suspend" | "items">;
@@ -40,8 +42,8 @@ export interface RemovalInput {
 export interface Removal {
   delete: Release[];
   status?: NonNullable<ReleaseSetStatus["unmatched"]>;
-  /** The message of the DeletionBlocked condition, if the deletion requires approval. */
-  blocked?: string;
+  /** The Releases whose deletion requires approval, and why. */
+  blocked?: { message: string; releases: readonly Release[] };
   /** Only a limit blocks the deletion. It does not apply to a Release whose objects are all taken over. */
   isOnlyLimited?: boolean;
   /** The Releases that may have been renamed, and wait until that is known. */
@@ -89,15 +91,18 @@ export function planRemoval(input: RemovalInput): Removal {
       : matched.length === 0
       ? `no ${spec.items ? "Release" : "cluster"} would be left`
       : input.parentLimit ?? (deletable.length + terminating > limit ? allowed : undefined);
+    const isOnlyLimited = !afterRestore && !doubt && matched.length > 0;
     const blocked =
       `${formatCount(deletable.length, "Release")} would be deleted, because their clusters${
         spec.items ? " or items" : ""
       } left the set; ${[cause, doubt].filter(Boolean).join("; ")}. ` +
-      "Unless deletionPolicy is Orphan, this deletes their objects and the data in them. " +
+      "Unless deletionPolicy is Orphan, this deletes the objects that no other Release takes over, and the data in them. " +
       `Correct spec.clusters or the clusters' labels${
         spec.items ? ", restore the items" : ""
-      }, or approve: convoy approve --deletion, or POST …/approve with deletion: confirm`;
-    return { delete: [], status, blocked, isOnlyLimited: !afterRestore && !doubt && matched.length > 0 };
+      }, or approve: convoy approve --deletion, or POST …/approve with deletion: confirm${
+        isOnlyLimited && spec.items ? MOVE_NOTE : ""
+      }`;
+    return { delete: [], status, blocked: { message: blocked, releases: deletable }, isOnlyLimited };
   }
   const delay = durationMs(spec.deletionDelay);
   const checkpoint = Math.floor(Math.floor(Math.min(1, elapsed / delay) * CHECKPOINTS) * delay / CHECKPOINTS / 1000);

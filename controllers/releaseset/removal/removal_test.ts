@@ -105,7 +105,7 @@ Deno.test("planRemoval() counts terminating Releases toward maxDelete, but not t
     before: since(6, 2),
     measure: (checkpointMs = 0) => checkpointMs,
     now: NOW,
-  }).blocked;
+  }).blocked?.message;
   assert.match(
     blocked!,
     /^1 Release would be deleted, .*; spec\.maxDelete allows 1, and 1 are being deleted\. .* data in them\. Correct/,

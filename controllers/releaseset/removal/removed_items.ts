@@ -129,7 +129,7 @@ export class RemovedItems {
         `The deletion of ${metadata.name} waits until the new Clusters are reachable, because one may be its cluster`;
       waits.push({ reason: "WaitingForSuccessor", message });
     }
-    return { ...result, pending: removal.blocked ? undefined : summarizeWaits(waits) };
+    return { ...result, pending: describeBlocked(removal, this.clusters, plan) ? undefined : summarizeWaits(waits) };
   }
 
   /** Returns the wait for a user's hold on a removed Release, or for a Release that might take over its objects. */
@@ -149,6 +149,27 @@ export class RemovedItems {
       return { reason: "WaitingForSuccessor", message, needsUser: member.excluded !== undefined };
     }
   }
+}
+
+/**
+ * Returns the message of the `DeletionBlocked` condition. An approval cannot delete a Release that a pinned or rolled back
+ * step runs, so none is requested for such Releases alone.
+ * @param assigned the clusters, compared with the revisions of their steps
+ */
+export function describeBlocked(
+  { blocked }: Removal,
+  assigned: readonly ObservedCluster[],
+  { assignments, progress }: Plan,
+): string | undefined {
+  if (!blocked) return undefined;
+  const inUse = new Set(assigned.flatMap(({ cluster, members }) => {
+    const trigger = progress.steps[(assignments.get(cluster)?.step ?? 0) - 1]?.trigger;
+    return trigger === "Pin" || trigger === "Rollback" ? members.map(({ live }) => live) : [];
+  }));
+  const kept = blocked.releases.filter((release) => inUse.has(release)).map(({ metadata }) => metadata.name);
+  if (kept.length === 0) return blocked.message;
+  if (kept.length === blocked.releases.length) return undefined;
+  return `${blocked.message}. While a step is pinned or rolled back, the set keeps its Releases: ${formatNames(kept)}`;
 }
 
 function isMarked({ metadata }: Release): boolean {
