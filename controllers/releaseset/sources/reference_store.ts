@@ -70,6 +70,12 @@ export class ReferenceStore {
   }
 }
 
+/** Returns `namespace/label` for each set that has such Renders, including deleted sets. */
+export async function listReferenceOwners(client: KubeClient, signal: AbortSignal): Promise<Set<string>> {
+  const { items } = await client.list<Render>(RENDERS, { labelSelector: REFERENCES_OF, signal });
+  return new Set(items.map(({ metadata }) => `${metadata.namespace}/${metadata.labels![REFERENCES_OF]}`));
+}
+
 /** Deletes the Renders of a deleted set that no Release uses. Reads from the API server, because a cache may lag. */
 export async function deleteAbandonedReferences(
   client: KubeClient,
