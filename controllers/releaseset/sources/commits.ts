@@ -43,7 +43,7 @@ const BASELINE = "convoy.kumodo.io/baseline-commit";
  * repositories in `values`. Creates those that are missing.
  */
 export async function resolveCommits(
-  { client, artifacts, repositories, listGrants }: PinDeps,
+  { client, artifacts, repositories, listGrants, sourceCache }: PinDeps,
   set: ReleaseSet,
   contents: ReadonlyMap<string, ReleaseContent>,
   signal: AbortSignal,
@@ -54,10 +54,14 @@ export async function resolveCommits(
   const readers = Map.groupBy(all, pinKey);
   // Oldest first, so that a Release whose files did not change keeps its snapshot.
   const snapshots = listSnapshots(repositories, set).sort((a, b) => creationOrderKey(a) < creationOrderKey(b) ? -1 : 1);
+  const snapshotsByKey = new Map(snapshots.map((snapshot) => [keyOf(snapshot), snapshot]));
+  const snapshotsByOriginal = Map.groupBy(
+    snapshots,
+    ({ metadata }) => `${metadata.namespace}/${metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]}`,
+  );
   const followed = {
     get(key: string): GitRepository | undefined {
-      const repository = repositories.get(key);
-      return repository && snapshots.includes(repository) ? undefined : repository;
+      return snapshotsByKey.has(key) ? undefined : repositories.get(key);
     },
   };
   const findFollowed = (namespace: string | undefined, name: string): GitRepository | string =>
@@ -118,22 +122,22 @@ export async function resolveCommits(
       block(digest.message);
       continue;
     }
-    const candidates = snapshots.filter((r) =>
-      r.metadata.namespace === source.metadata.namespace &&
-      r.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] === git.repository
-    );
+    const candidates = snapshotsByOriginal.get(keyOf(source)) ?? [];
     const isFixed = source.spec.ref?.commit !== undefined;
-    let match: GitRepository | undefined;
-    for (const snapshot of candidates) {
-      if (match || !snapshot.status?.artifact) continue;
-      const isBaseline = (snapshot.metadata.annotations?.[BASELINE] ?? commit) === commit;
-      const valuesFiles = isBaseline && !isFixed && hasSameFiles(snapshot, source) ? [] : undefined;
-      if (
-        await computeDigest(snapshot, valuesFiles).catch(asArtifactError) === await computeDigest(source, valuesFiles)
-      ) {
-        match = snapshot;
+    const findMatch = async (among: readonly GitRepository[]): Promise<GitRepository | undefined> => {
+      for (const snapshot of among) {
+        if (!snapshot.status?.artifact) continue;
+        const isBaseline = (snapshot.metadata.annotations?.[BASELINE] ?? commit) === commit;
+        const valuesFiles = isBaseline && !isFixed && hasSameFiles(snapshot, source) ? [] : undefined;
+        const expected = valuesFiles ? await computeDigest(source, valuesFiles) : digest;
+        if (await computeDigest(snapshot, valuesFiles).catch(asArtifactError) === expected) return snapshot;
       }
-    }
+    };
+    // If each cluster has its own directory, there can be as many snapshots as clusters, so the last match is tried first.
+    const last = sourceCache.snapshots.get(key);
+    const known = last?.digest === digest && snapshotsByKey.get(`${source.metadata.namespace}/${last.name}`);
+    const match = await findMatch(known ? [known] : []) ?? await findMatch(candidates);
+    if (match) sourceCache.snapshots.set(key, { digest, name: match.metadata.name });
     if (isTagUnverified(source)) waitFor(source, `Waiting for ${title} to verify its tag`);
     else if (match) {
       pins.set(key, { value: match.metadata.name, revision, ...(isFixed && { fixedIn: git.repository }) });

@@ -11,6 +11,8 @@ export class SourceCache {
   verified: { basis: string; objects: DataObjects } | undefined;
   /** The last complete result, and the pin keys that it was resolved for. */
   last: { desired: ResolvedReleaseSet; keys: ReadonlySet<string>; result: ResolvedRevision } | undefined;
+  /** For each pin key, the name of the Git snapshot that was found to have its files, and the digest of those files. */
+  readonly snapshots: Map<string, { digest: string; name: string }> = new Map();
   /** What the Releases that are being pinned in place need. */
   inPlace: { pins: SourcePins; artifacts: readonly PinnedArtifact[] } | undefined;
   readonly inPlaceObjects: ReferencedObjects = new ReferencedObjects();
