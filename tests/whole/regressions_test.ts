@@ -43,6 +43,9 @@ const SCRIPTS = {
     "app a follow child; sleep 18; commit a:own a:option",
   "a rollout with a hook times out after the clock is set back":
     "app a hook queue; sleep 18; commit a:hook; sleep 1; clock 3600; sleep 3; commit a:image; sleep 8",
+  "a check during the soak ends after the clock is set back": "app a checked prometheus; sleep 8; clock 3600",
+  "the errors of a newer revision do not fail the check of the one that a revert brings back":
+    "app a checked delayed; sleep 14; commit a:own; sleep 14; commit a:revert; sleep 20",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

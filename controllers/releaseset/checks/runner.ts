@@ -31,6 +31,8 @@ interface Run {
   subject: string;
   /** Identifies the soak period. */
   period: string;
+  /** What a check during the soak measures. */
+  measured?: { step: number; revision: string };
   evaluation: Evaluation;
   reported: CheckStatus | undefined;
   reportedAt: number;
@@ -59,6 +61,11 @@ export class CheckRunner {
 
   /** Returns the reader for one reconcile. Reading a check starts it, and keeps it running. */
   reader(set: ReleaseSet, find: FindCluster): CheckReader {
+    // The clusters of a step that has moved on say nothing about its previous revision, which a revert can bring back.
+    for (const [name, { measured }] of this.#sets.get(keyOf(set))?.runs ?? []) {
+      const current = measured && set.status?.steps?.[measured.step - 1]?.revision;
+      if (current && current !== measured.revision) this.#stop(keyOf(set), name);
+    }
     return (request) => this.#read(set, find, request);
   }
 
@@ -97,7 +104,13 @@ export class CheckRunner {
     }
     if (failure || run?.subject !== subject || run.period !== period) {
       this.#stop(setKey, name);
-      run = { ...this.#start(set, name, request), subject, period, reported: stored };
+      run = {
+        ...this.#start(set, name, request),
+        subject,
+        period,
+        reported: stored,
+        ...soak && { measured: { step, revision } },
+      };
       this.#sets.get(setKey)!.runs.set(name, run);
     }
     run.wasRead = true;

@@ -33,7 +33,8 @@ export function checkSoak(context: StepContext, healthy: readonly ClusterState[]
   const latest = healthy.reduce((time, state) => Math.max(time, state.steadySince!), input.observedSince ?? 0);
   const steadySince = rfc3339(latest);
   // The period restarts whenever `steadySince` changes. One that an earlier version of Convoy started has none.
-  const isContinued = status.soak && (status.soak.steadySince ?? steadySince) === steadySince;
+  const isContinued = status.soak && (status.soak.steadySince ?? steadySince) === steadySince &&
+    !awaitsWallClock(context, status.soak.startedAt);
   const soak = { ...isContinued ? status.soak! : { startedAt: rfc3339(input.now), seconds: 0 }, steadySince };
   const soakedMs = input.soakTimer.read(`${status.step} ${soak.startedAt} ${steadySince}`, soak.seconds * 1000);
   const isOver = soakedMs >= durationMs;
@@ -54,6 +55,12 @@ export function checkSoak(context: StepContext, healthy: readonly ClusterState[]
   }
   const message = `Soaking until ${new Date(status.soakEndsAt!).toISOString()}`;
   return { reason: "Soaking", message, requeueAt: endsAt };
+}
+
+/** Whether the clock was set back to before the start of the period. A check would take no sample until then. */
+function awaitsWallClock({ input, step }: StepContext, startedAt: string): boolean {
+  return Date.parse(startedAt) > input.now + END_TOLERANCE_MS &&
+    (step.checks ?? []).some(({ when }) => when === "Soak");
 }
 
 /** Returns the failure of a check that keeps running after the step has passed. */
