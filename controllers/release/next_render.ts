@@ -69,6 +69,33 @@ export async function storeReviewedRender(ctx: NextContext, blocked: Blocked | u
 }
 
 /**
+ * Identifies the Render that a sync has approved if the Release cannot deploy it yet. The revision alone would also cover
+ * later changes of the spec and of referenced values. Returns undefined while the source or a parent is not ready.
+ */
+export async function renderForApproval(ctx: NextContext, outcome: Outcome): Promise<Outcome["approvalCandidate"]> {
+  const { blocked, started, sourceRender } = outcome;
+  const { approval } = started ?? ctx.status;
+  if (!blocked || approval?.revision === undefined || ctx.release.metadata.deletionTimestamp) return undefined;
+  if (sourceRender) return sourceRender;
+  try {
+    const rendered = await catchTargetErrors(ctx.release, async () => {
+      const candidate = await sourceCandidate(ctx, false);
+      return candidate instanceof Blocked ? candidate : await candidate.load();
+    });
+    if (rendered instanceof Blocked) {
+      return reasonHas(rendered.reason, "endsApproval") || reasonHas(rendered.reason, "targetUnavailable")
+        ? null
+        : undefined;
+    }
+    const { revision, valuesRevision, renderRef } = rendered;
+    return { revision, ...valuesRevision && { valuesRevision }, renderRef };
+  } catch (error) {
+    if (error instanceof ArtifactPendingError) return undefined;
+    throw error;
+  }
+}
+
+/**
  * Stores the Render and deletes the one in `status.next`. Returns the new `status.next`.
  * @param onStored runs while both Renders exist
  */

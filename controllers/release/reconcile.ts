@@ -16,6 +16,7 @@ import { manageMode } from "./modes/manage.ts";
 import type { Mode } from "./modes/mode.ts";
 import { observeMode } from "./modes/observe.ts";
 import { retireMode } from "./modes/retire.ts";
+import { renderForApproval } from "./next_render.ts";
 import { retainRenders } from "./stored_renders.ts";
 import { computeStatus } from "./status/compute.ts";
 import { report } from "./status/report.ts";
@@ -53,7 +54,8 @@ export class ReleaseReconciler {
     const decision = await decide(ctx, mode);
     const outcome = await mode.act(ctx, decision);
     if (!outcome) return undefined;
-    const { status, requeueAfter } = computeStatus(ctx, { ...decision.attempt, ...outcome });
+    const approvalCandidate = await renderForApproval(ctx, outcome);
+    const { status, requeueAfter } = computeStatus(ctx, { ...decision.attempt, ...outcome, approvalCandidate });
     const writeDelay = await report(ctx, this.#throttle, status);
 
     // Renders are stored and deleted last, so that a failure here cannot delay the status.

@@ -46,6 +46,12 @@ const SCRIPTS = {
   "a check during the soak ends after the clock is set back": "app a checked prometheus; sleep 8; clock 3600",
   "the errors of a newer revision do not fail the check of the one that a revert brings back":
     "app a checked delayed; sleep 14; commit a:own; sleep 14; commit a:revert; sleep 20",
+  "a sync of a retired Release approves no later value":
+    "app a manual configmap; retire a; sync a; configmap a; sleep 12",
+  "a sync of a paused Release without a pending Render approves no later spec":
+    "app a manual; sync a; sleep 8; pause a; sync a; option a; unpause a; sleep 3",
+  "a sync during an outage approves no later spec":
+    "app a manual; sync a; sleep 8; network c1 down 20; sync a; option a; sleep 40",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

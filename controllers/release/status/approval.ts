@@ -37,13 +37,18 @@ export function spendApproval({ status }: StatusBuilder): void {
   if (status.approval) status.approval = { request: status.approval.request };
 }
 
-/** Ends an approval that was used or cannot be. One that something else holds back is narrowed to the waiting Render. */
-export function recordApproval(builder: StatusBuilder, { blocked, sourceRender }: Outcome): void {
+/** Ends an approval that was used or cannot be. One that something else holds back is narrowed to one Render. */
+export function recordApproval(builder: StatusBuilder, outcome: Outcome): void {
+  const { blocked, sourceRender, approvalCandidate: candidate } = outcome;
   const { release, status } = builder;
   if (!blocked || release.spec.observeOnly || reasonHas(blocked.reason, "endsApproval")) return spendApproval(builder);
   const { next, approval } = status;
-  if (!next || approval?.revision !== next.revision) return;
+  if (approval?.revision === undefined) return;
+  const { request, revision, valuesRevision } = approval;
   // If no new Render could be made, the one that waited is the only one that can have been reviewed.
-  if (sourceRender && sourceRender.valuesRevision !== approval.valuesRevision) return;
-  status.approval = { request: approval.request, renderRef: next.renderRef };
+  if (next?.revision === revision && (!sourceRender || sourceRender.valuesRevision === valuesRevision)) {
+    status.approval = { request, renderRef: next.renderRef };
+  } else if (candidate?.revision === revision && candidate.valuesRevision === valuesRevision) {
+    status.approval = { request, renderRef: candidate.renderRef };
+  } else if (candidate === null) spendApproval(builder);
 }

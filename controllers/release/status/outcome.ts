@@ -22,6 +22,8 @@ export interface Outcome extends Attempt {
   next?: ReleaseStatus["next"];
   /** The stored Render of the source's current revision, if it is known. */
   sourceRender?: ReleaseStatus["sourceRender"];
+  /** The source's Render while a blocked Release has an approval that names only a revision, or null if none can be made. */
+  approvalCandidate?: ReleaseStatus["sourceRender"] | null;
   /** The warnings of the pinned or newest Render, if they are known. */
   notes?: readonly string[] | undefined;
   /** Whether a sync request needs no apply to be complete. */
