@@ -9,7 +9,7 @@ import { checkStored, checkSubresources, checkText } from "./checks/secrets.ts";
 import { checkSetStatus, probeSet } from "./checks/set_status.ts";
 import { respondToCheck } from "./model/check_endpoint.ts";
 import { watchCluster } from "./model/cluster_reader.ts";
-import { updateExpiry } from "./model/expiry.ts";
+import { updateExpiry, updateFleetExpiry } from "./model/expiry.ts";
 import type { ReleaseModel } from "./model/release.ts";
 import { listTrueConditions, probeFleet, probeRelease, readConditions, readNotification } from "./reporters.ts";
 import type { World } from "./world.ts";
@@ -78,6 +78,7 @@ export class Oracle {
     world.latestWallTime = Math.max(world.latestWallTime, world.platform.clock.now());
     for (const release of world.releases) updateExpiry(world, release);
     checkChanges(world);
+    updateFleetExpiry(world);
     for (const event of this.#writes.splice(0)) {
       await checkStored(world, event);
       if (event.key.includes("/releases/")) checkMember(world, JSON.parse(event.value));

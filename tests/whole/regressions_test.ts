@@ -52,6 +52,8 @@ const SCRIPTS = {
     "app a manual; sync a; sleep 8; pause a; sync a; option a; unpause a; sleep 3",
   "a sync during an outage approves no later spec":
     "app a manual; sync a; sleep 8; network c1 down 20; sync a; option a; sleep 40",
+  "setting the clock back revives no expired mutation":
+    "app a; sleep 8; mutate a image 10; sleep 18; clock 3600; sync a; sleep 3",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

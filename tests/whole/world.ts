@@ -177,7 +177,8 @@ export class World {
 
   mayBeFrozen({ cluster }: ReleaseModel): boolean {
     const { freeze } = this.clusters[cluster]!;
-    return freeze !== undefined && (this.hasClockJumped || this.platform.clock.now() < freeze.expiresAt + 3_000);
+    return freeze !== undefined && !freeze.isOver &&
+      (this.hasClockJumped || this.platform.clock.now() < freeze.expiresAt + 3_000);
   }
 
   isGranted({ app }: ReleaseModel): boolean {

@@ -3,7 +3,7 @@ import { CONFIG_MAPS } from "../../../shared/api/mod.ts";
 import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import { DEPLOYMENTS } from "../model/cluster_reader.ts";
 import { TARGET_NAMESPACE } from "../model/fixtures.ts";
-import { PATCH_NAMES, type ReleaseModel } from "../model/release.ts";
+import type { ReleaseModel } from "../model/release.ts";
 import { listTrueConditions } from "../reporters.ts";
 import type { World } from "../world.ts";
 
@@ -11,7 +11,7 @@ const OBJECTS = { config: CONFIG_MAPS, extra: CONFIG_MAPS, web: DEPLOYMENTS };
 const ROLLOUT_MS = 15_000;
 
 /** The lines `OBJECT KEY: VALUE` that a rollout must leave, for all values that end in a token. */
-export type Preview = { command: string; lines: string[]; expired: string } | undefined;
+export type Preview = { command: string; lines: string[]; expiries: number } | undefined;
 
 async function readLines(world: World, { app, cluster }: ReleaseModel): Promise<string[]> {
   const { client } = world.platform.clusters[cluster]!;
@@ -45,10 +45,6 @@ function applyDiff(before: readonly string[], diff: string): string[] {
   return lines;
 }
 
-function listExpired({ requests }: ReleaseModel): string {
-  return PATCH_NAMES.filter((name) => requests[name]?.hasExpired || requests.expired?.[name]).join();
-}
-
 /** Returns what the command predicts, unless it has failed or could not read the cluster. */
 export async function runPreview(
   world: World,
@@ -70,7 +66,7 @@ export async function runPreview(
   if (world.writes !== writes || code > (command === "diff" ? 1 : 0) || /instead|incomplete/.test(err)) {
     return undefined;
   }
-  return { command: command!, lines: applyDiff(before, out), expired: listExpired(release) };
+  return { command: command!, lines: applyDiff(before, out), expiries: release.expiries };
 }
 
 /** Compares the prediction with the cluster if the Render is rolled out soon. */
@@ -86,7 +82,7 @@ export async function checkPreview(
     return stored?.status?.renderRef === renderRef && current.includes("Applied") &&
       current.includes("RolloutSucceeded");
   };
-  if (!preview || !await world.runUntil(isRolledOut, ROLLOUT_MS) || preview.expired !== listExpired(release)) return;
+  if (!preview || !await world.runUntil(isRolledOut, ROLLOUT_MS) || preview.expiries !== release.expiries) return;
   // A diff cannot foresee that another Release holds a prune.
   const isHeld = JSON.stringify(world.readRelease(release)!.status!.conditions).includes("not pruned");
   const format = (lines: string[]): string =>

@@ -99,7 +99,7 @@ function hasOutdatedPin(world: World, set: SetModel): boolean {
 function listPossiblePins(world: World, set: SetModel, { number }: Step): StepPin[] {
   const stored = set.findStoredPin(number);
   return [...set.pins.values()].filter((pin) =>
-    pin.number === number && (pin === stored || !world.isKnown(pin.lastStep))
+    pin.number === number && !pin.isOver && (pin === stored || !world.isKnown(pin.lastStep))
   );
 }
 

@@ -7,8 +7,8 @@ export const STAGES: Readonly<Record<string, string>> = { c1: "canary", c2: "pro
 
 export class ClusterModel {
   readonly stages: Entry<string>[];
-  /** `expiresAt` is a time on Convoy's wall clock. After the clock is set back, an expired freeze may or may not hold. */
-  freeze: { step: number; expiresAt: number } | undefined;
+  /** `expiresAt` is a time on Convoy's wall clock. `isOver` is set once Convoy must have seen it pass. */
+  freeze: { step: number; expiresAt: number; isOver?: boolean } | undefined;
   /** The step that paused the Cluster. */
   pausedStep: number | undefined;
 

@@ -23,14 +23,24 @@ export function updateExpiry(world: World, release: ReleaseModel): void {
   const canAct = world.isCalm(RECOVERY_MS) && world.isGranted(release) && release.requests.paused === undefined &&
     !world.hasClockJumped && !world.mayBeFrozen(release);
   for (const name of ["pin", ...PATCH_NAMES] as const) {
-    const { requests } = release;
-    const request = requests[name] ?? requests.expired?.[name];
+    const request = release.requests[name];
     // Timestamps have whole seconds.
     const elapsed = clock.now() - (request?.expiresAt ?? Infinity);
     if (!request || !request.hasExpired && elapsed < -1_000 - lagMs) continue;
-    const expired = { ...request, hasExpired: true };
-    const isOver = elapsed >= GRACE_MS + 2 * lagMs && (canAct || !requests[name]);
-    release.setRequests({ [name]: isOver ? undefined : expired });
-    if (isOver) release.requests.expired = { ...release.requests.expired, [name]: expired };
+    if (!request.hasExpired && name !== "pin") release.expiries++;
+    const isOver = elapsed >= GRACE_MS + 2 * lagMs && canAct;
+    release.setRequests({ [name]: isOver ? undefined : { ...request, hasExpired: true } });
+  }
+}
+
+/** Marks the freezes and the pins of steps whose expiry Convoy must have seen. Setting the clock back revives none. */
+export function updateFleetExpiry(world: World): void {
+  const { clock, lagMs } = world.platform;
+  const pins = world.apps.flatMap((app) => [...world.getSet(app).pins.values()]);
+  const canAct = world.isCalm(RECOVERY_MS) && !world.hasClockJumped;
+  for (const request of [...pins, ...Object.values(world.clusters).flatMap(({ freeze }) => freeze ?? [])]) {
+    // A backup can be from before the expiry.
+    const wasOver = request.isOver === true && world.restoredStep < 0;
+    request.isOver = wasOver || canAct && clock.now() - request.expiresAt >= GRACE_MS + 2 * lagMs;
   }
 }

@@ -26,8 +26,6 @@ export interface Requests extends TemporaryRequests {
   suspended?: number | undefined;
   retired?: number | undefined;
   deleted?: number | undefined;
-  /** Requests whose expiry must have taken effect. They are still stored, so setting the clock back revives them. */
-  expired?: TemporaryRequests;
 }
 
 /** The application's objects on the cluster from a point in time, with the token of each mutation. */
@@ -121,6 +119,8 @@ export class ReleaseModel {
   isBeingDeleted = false;
   /** The monotonic time before which its set may not delete the Release. */
   deletableAt: number | undefined;
+  /** The number of its mutations that have expired. */
+  expiries = 0;
   /** The last update by its set. */
   lastUpdate: SetUpdate | undefined;
   /** Whether objects may be left from an earlier Release of this name. */
@@ -162,10 +162,9 @@ export class ReleaseModel {
     });
   }
 
-  /** Replaces or removes requests, including their expired predecessors. */
+  /** Replaces or removes requests. */
   setRequests(changes: TemporaryRequests): void {
-    const cleared = Object.fromEntries(Object.keys(changes).map((name) => [name, undefined]));
-    this.requests = { ...this.requests, ...changes, expired: { ...this.requests.expired, ...cleared } };
+    this.requests = { ...this.requests, ...changes };
   }
 
   isPinTarget({ revision }: Version): boolean {

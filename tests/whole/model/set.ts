@@ -13,6 +13,8 @@ export interface StepPin {
   lastStep: number;
   contents: ReadonlySet<string>;
   expiresAt: number;
+  /** Whether Convoy must have seen the expiry. */
+  isOver?: boolean;
   overridesFreeze: boolean;
 }
 
