@@ -18,7 +18,7 @@ import { isMovingRemote } from "../../../shared/render/pipeline/mod.ts";
 import { resolveDependencies } from "../render/charts.ts";
 import { type Rendered, renderInputs } from "../render/renderer.ts";
 import { addContentDigest, findSource, type FoundSource, type Source } from "../render/source.ts";
-import { checkParents, type ParentContext } from "./parent.ts";
+import { checkParents, confirmValues, type ParentContext } from "./parent.ts";
 import { findPinnedRender } from "./pin.ts";
 
 /** A Render that can be loaded on demand. */
@@ -58,6 +58,8 @@ export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): 
   const source = await loadSource(ctx, found);
   if (source instanceof Blocked) return source;
   const inputs = await renderer.readInputs(release, refresh, target, refresh || parents.mayHaveNewValues);
+  const outdated = parents.hasManagedValues && await confirmValues(ctx, found, currentArtifact(ctx));
+  if (outdated) return outdated;
   if (inputs instanceof Blocked) return inputs;
   const { revision, digest } = source.artifact;
   return {

@@ -19,12 +19,13 @@ export class ParentPending extends Blocked {}
 
 /**
  * Returns `Blocked` unless the Release's spec and referenced values are known to be the ones that belong to these files.
- * Otherwise returns whether those values may have just been applied, so that a cache cannot be trusted.
+ * Otherwise returns whether another Release applies those values, and whether it may have just done so, in which case a
+ * cache cannot be trusted.
  */
 export async function checkParents(
   ctx: ParentContext,
   found: FoundSource,
-): Promise<Blocked | { mayHaveNewValues: boolean }> {
+): Promise<Blocked | { hasManagedValues: boolean; mayHaveNewValues: boolean }> {
   const { release, releases } = ctx;
   const isNew = !isDeployed(ctx, found);
   const references = await ctx.referenceOwners.listManaged(release);
@@ -41,7 +42,26 @@ export async function checkParents(
     const requeueAfter = isWatched ? SLOW_POLL_MS : wait.isBrief ? BRIEF_POLL_MS : FAST_POLL_MS;
     return new (wait.isBrief ? ParentPending : Blocked)("WaitingForDependency", wait.message, requeueAfter);
   }
-  return { mayHaveNewValues: isNew && references.length > 0 };
+  const hasManagedValues = references.length > 0;
+  return { hasManagedValues, mayHaveNewValues: isNew && hasManagedValues };
+}
+
+/**
+ * Repeats {@link checkParents} after the values were read, because a later commit can have replaced them in the meantime.
+ * @param current what the source has now
+ */
+export async function confirmValues(
+  ctx: ParentContext,
+  found: FoundSource,
+  current: FoundSource | Blocked,
+): Promise<Blocked | undefined> {
+  if (current instanceof Blocked) return current;
+  if (current.artifact.revision !== found.artifact.revision || current.values?.revision !== found.values?.revision) {
+    const message = "Waiting for the ConfigMaps and Secrets of a new commit";
+    return new ParentPending("WaitingForDependency", message, BRIEF_POLL_MS);
+  }
+  const parents = await checkParents(ctx, found);
+  return parents instanceof Blocked ? parents : undefined;
 }
 
 /** With `commits: Follow`, a set's Release reads each commit directly, but gets that commit's template and item from the set. */
