@@ -28,6 +28,7 @@ import { CheckRunner } from "./checks/mod.ts";
 import { addIndexes, findOwningSets, listInNamespace } from "./indexes.ts";
 import { owningSetKey, SNAPSHOT_OWNER } from "./names.ts";
 import { ReleaseSetReconciler } from "./reconcile.ts";
+import { listReferenceOwners } from "./sources/reference_store.ts";
 import type { Registries } from "./sources/types.ts";
 import { exportConditions, getAllowedHosts, pruneDownloads, runRoleController } from "../common/mod.ts";
 
@@ -97,6 +98,11 @@ async function run(ctx: RoleContext, createInstallRenderer: CreateInstallRendere
       reconcile: (key, { signal }) => reconciler.reconcile(key, signal),
       addHandlers(enqueue): (() => void)[] {
         queue = enqueue;
+        // No event reports a deleted set whose last Release was deleted just before a restart.
+        listReferenceOwners(ctx.client, ctx.signal).then(
+          (keys) => keys.forEach((key) => enqueue.addAfter(key, CLEANUP_DELAY_MS)),
+          (error) => ctx.signal.aborted || ctx.logger.error("Failed to list the Renders of deleted ReleaseSets", error),
+        );
         return [
           exportConditions(ctx.metrics, informers.sets),
           pruneDownloads(ctx),
