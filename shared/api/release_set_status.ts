@@ -99,7 +99,9 @@ const historyEntry = z.object({
   sources: atomicList(committedSource).optional().describe(
     "The sources that the revision had then. It is set only if a revert has given the revision other ones since.",
   ),
-  trigger: trigger.describe("Why the step deployed it."),
+  trigger: trigger.describe(
+    "Why the step deployed it. A user's Rollback is a pin of an older revision, and names the user.",
+  ),
   result: z.enum(["Progressing", "Passed", "Skipped", "Deployed", "Failed", "Superseded"]).describe(
     "Deployed is the success of a pin or a rollback, which does not promote the revision.",
   ),

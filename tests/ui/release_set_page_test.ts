@@ -205,7 +205,7 @@ Deno.test("U10: the pipeline approves the reviewed revision, and rolls back, pin
 
   await perform(page, page.getByRole("row", { name: /^production .*Open the shop/ }), "Roll back", "Orders are lost");
   await untilImages(system, { c1: "shop:3", c2: "shop:1", c3: "shop:1" });
-  await page.getByRole("row", { name: /^production .* Deployed .* Pin .* Orders are lost/ }).waitFor();
+  await page.getByRole("row", { name: /^production .* Deployed .* Rollback .* Orders are lost/ }).waitFor();
   await openTab(page, "Overview");
   await untilState(production, "Pinned");
   await perform(page, production, "Unpin", "The cause is known");
