@@ -508,3 +508,28 @@ Deno.test("ReleaseSet: a canary that loses its last item does not validate the c
   await set.settle();
   assert.match(await set.paths(), /p:v1 q:v1 r:v1$/);
 });
+
+Deno.test("ReleaseSet: a Release that its step's revision lacks is pinned in place", async () => {
+  await using set = new Pipeline();
+  await set.push("1".repeat(40), "web=1");
+  await set.applyClusters(["a", "p"]);
+  const apply = async (commits: string, where: string): Promise<void> => {
+    await set.set({ where, strategy: { commits, steps: [{ upTo: 1, ...commits === "Step" && APPROVAL }] } }, "web");
+    await set.runReconciles();
+    await set.fetch();
+    await set.settle();
+  };
+  await apply("Follow", "${{ true }}");
+  for (const cluster of "ap") {
+    const release = await set.release(cluster);
+    const source = { revision: `main@sha1:${"1".repeat(40)}`, digest: "web=1" };
+    await set.client.update(RELEASES, { ...release, status: { ...release.status, source, appliedSettings: "x" } }, {
+      subresource: "status",
+    });
+  }
+  await apply("Follow", "${{ cluster.name == 'a' }}");
+  await set.patch({ spec: { pins: [1, 2].map((step) => ({ step, revision: set.sets.list()[0]!.status!.revision })) } });
+  await apply("Step", "${{ true }}");
+  await set.assertState("Unknown Pinned", "a:web p:web");
+  assert.notEqual((await set.release("p")).spec.source.git!.repository, "apps");
+});

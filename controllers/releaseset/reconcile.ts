@@ -58,6 +58,7 @@ interface SetCache {
   previews: InstallPreviews;
   soakTimer: SoakTimer;
   delayTimer: DelayTimer;
+  inputsDigest?: { key: string; value: string };
 }
 
 /** One reconcile of a set. */
@@ -110,7 +111,7 @@ export class ReleaseSetReconciler {
 
     const inputs = await this.#resolveNewest(pass);
     if (!inputs) return { after: BUSY_MS };
-    // The stored revisions can go on while a new one cannot be recorded, for example to roll back.
+    // The steps continue with the stored revisions while a new one cannot be recorded, so that a rollback still works.
     const { progress, loaded } = pass.revisions;
     const canContinue = loaded.has(progress.revisions[0]?.revision ?? "") &&
       set.status?.stepLayout === digestLayout(set) && set.status.restoreRevision === undefined;
@@ -187,7 +188,7 @@ export class ReleaseSetReconciler {
       clusters,
       assigned,
       sources: inputs?.sources.sources ?? set.status?.sources ?? [],
-      inputsDigest: inputs && usesExpressions(set.spec) ? digestInputs(inputs) : set.status?.inputs?.digest,
+      inputsDigest: inputs && usesExpressions(set.spec) ? getInputsDigest(pass, inputs) : set.status?.inputs?.digest,
       itemsRevision: inputs ? inputs.itemsRevision : set.status?.itemsRevision,
       removal: fleet.removal,
       addedSince,
@@ -353,6 +354,13 @@ export class ReleaseSetReconciler {
     this.#caches.set(key, cache);
     return cache;
   }
+}
+
+/** Returns `status.inputs.digest`. It covers every Release, so it is computed only if the revision or the Clusters change. */
+function getInputsDigest({ cache, selected, revisions }: Pass, inputs: CurrentInputs): string {
+  const key = [revisions.progress.revisions[0]!.revision, ...selected.map(({ metadata }) => metadata.name)].join();
+  if (cache.inputsDigest?.key !== key) cache.inputsDigest = { key, value: digestInputs(inputs) };
+  return cache.inputsDigest.value;
 }
 
 /** Returns when the next window opens. Invalid windows, which Convoy's own API server rejects, never open. */

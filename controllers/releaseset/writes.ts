@@ -126,8 +126,10 @@ export function listUpdates({ spec }: ReleaseSet, fleet: Fleet, { toUpdate, assi
   const updated = new Set(updates.map(({ member }) => member.key));
   const pinnedInPlace = fleet.members.filter(({ needsPin, key, cluster }) => {
     if (!needsPin || spec.suspend || updated.has(key)) return false;
+    const assignment = assignments.get(cluster);
+    if (!assignment) return true;
     // A step that is deploying another revision would undo the write.
-    const { revision, step, isStepRunning } = assignments.get(cluster)!;
+    const { revision, step, isStepRunning } = assignment;
     return revision === newest ||
       !(isStepRunning || ["Pin", "Rollback"].includes(progress.steps[step - 1]!.trigger ?? ""));
   });

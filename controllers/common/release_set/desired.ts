@@ -58,10 +58,11 @@ export interface Recipe {
 /** The variable `cluster` of expressions. */
 export type ClusterFacts = { name: string; labels: Record<string, string>; annotations: Record<string, string> };
 
-export function readClusterFacts(set: ReleaseSet, { metadata }: Cluster): ClusterFacts {
+/** Returns what a set in `setNamespace` may know about the Cluster. */
+export function readClusterFacts(setNamespace: string | undefined, { metadata }: Cluster): ClusterFacts {
   const { name, namespace, labels = {}, annotations = {} } = metadata;
   // A Grant allows deploying to a Cluster and selecting it by label, but not reading it.
-  return { name, labels, annotations: namespace === set.metadata.namespace ? annotations : {} };
+  return { name, labels, annotations: namespace === setNamespace ? annotations : {} };
 }
 
 interface ClusterResult {
@@ -131,7 +132,7 @@ export class ResolvedReleaseSet {
   #buildCluster(cluster: Cluster): ClusterResult {
     const { spec } = this.set;
     const steps = (spec.strategy.steps ?? []).map((step) => selectsCluster(step.clusters, cluster));
-    const variable = readClusterFacts(this.set, cluster);
+    const variable = readClusterFacts(this.set.metadata.namespace, cluster);
     const result: ClusterResult = { releases: [], cost: 0 };
     let selected: (Item | undefined)[] = [];
     for (const item of this.items ?? [undefined]) {

@@ -63,7 +63,7 @@ export class SetRevision {
       recipeDigest: recipe.digest,
       pins: sortByKey(pins),
       ...(strategy.commits !== "Follow" && { pinKeys: [...pinKeys].sort() }),
-      ...(readsClusters && { clusters: clusters.map((cluster) => readClusterFacts(set, cluster)) }),
+      ...(readsClusters && { clusters: clusters.map((cluster) => readClusterFacts(set.metadata.namespace, cluster)) }),
       deletesItems: items !== undefined && onUnmatch === "Delete",
     }, resolved);
   }
@@ -73,7 +73,7 @@ export class SetRevision {
     const { set, inputs } = this;
     const joined = inputs.clusters ? clusters.filter(({ metadata }) => !this.#facts.has(metadata.name)) : [];
     if (joined.length === 0) return this;
-    const all = [...inputs.clusters!, ...joined.map((cluster) => readClusterFacts(set, cluster))];
+    const all = [...inputs.clusters!, ...joined.map((cluster) => readClusterFacts(set.metadata.namespace, cluster))];
     return new SetRevision(set, { ...inputs, clusters: all }, this.#builder);
   }
 
@@ -87,7 +87,7 @@ export class SetRevision {
     let releases = this.#byCluster.get(cluster);
     if (releases) return releases;
     const facts = this.#facts.get(cluster.metadata.name);
-    const isUnchanged = !facts || equalJson(facts, readClusterFacts(this.set, cluster));
+    const isUnchanged = !facts || equalJson(facts, readClusterFacts(this.set.metadata.namespace, cluster));
     const recorded = isUnchanged ? cluster : { ...cluster, metadata: { ...cluster.metadata, ...facts } };
     releases = this.#getBuilder().resolveCluster(recorded).releases.map((release) => this.#pin(release));
     this.#byCluster.set(cluster, releases);

@@ -10,6 +10,7 @@ import {
 import type { CheckStatus, Cluster } from "../../../shared/api/mod.ts";
 import { ExpressionError, hasExpression } from "../../../shared/api/releaseset/mod.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
+import { readClusterFacts } from "../../common/release_set/mod.ts";
 import type { CheckRequest } from "../plan/mod.ts";
 import { HttpProbe } from "./http_probe.ts";
 import { Poller, type PollerOptions } from "./poller.ts";
@@ -112,10 +113,7 @@ export class Evaluation {
     const { query } = this.#settings.check.prometheus!;
     if (!hasExpression(query)) return query;
     if (!this.#queries.has(cluster)) {
-      const { name, namespace, labels = {}, annotations = {} } = cluster.metadata;
-      // A Grant allows deploying to a Cluster and selecting it by label, but not reading it.
-      const variable = { name, labels, annotations: namespace === this.deps.namespace ? annotations : {} };
-      this.#queries.set(cluster, expandQuery(query, variable));
+      this.#queries.set(cluster, expandQuery(query, readClusterFacts(this.deps.namespace, cluster)));
     }
     return this.#queries.get(cluster)!;
   }
