@@ -10,11 +10,11 @@ import {
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import { owningSetKey, setLabel, SNAPSHOT_OWNER } from "./names.ts";
 
-const BY_SET = "release-by-set",
-  BY_REPOSITORY = "release-by-git-repository",
-  BY_LABEL = "set-by-label",
-  BY_OWNER = "snapshot-by-set",
-  BY_NAMESPACE = "by-namespace";
+const BY_SET = "release-by-set";
+const BY_REPOSITORY = "release-by-git-repository";
+const BY_LABEL = "set-by-label";
+const BY_OWNER = "snapshot-by-set";
+const BY_NAMESPACE = "by-namespace";
 const indexByNamespace = ({ metadata }: KubeObject) => [metadata.namespace ?? ""];
 
 /** Adds the indexes. Must be called before the informers start. */

@@ -312,7 +312,9 @@ Deno.test("ReleaseSet: values that the server normalizes do not cause repeated w
 });
 
 Deno.test("ReleaseSet: a commit goes through the steps if it changes the Releases' files", async () => {
-  const C1 = "1".repeat(40), C2 = "2".repeat(40), C3 = "3".repeat(40);
+  const C1 = "1".repeat(40);
+  const C2 = "2".repeat(40);
+  const C3 = "3".repeat(40);
   await using fixture = new ReleaseSetFixture();
   await fixture.applyClusters(["a", "b", "c"]);
   const strategy = { commits: "Step", maxUnavailable: 3, steps: [{ upTo: 1 }, { approval: "Required" }] };
@@ -409,7 +411,8 @@ Deno.test("ReleaseSet: a step that selects no cluster waits until it selects one
 Deno.test("ReleaseSet: a signed tag is pinned to its commit only after it was verified", async () => {
   for (const [mode, snapshotMode] of [["Tag", undefined], ["TagAndHEAD", "HEAD"]]) {
     await using fixture = new ReleaseSetFixture();
-    const apps = { namespace: NS, name: "apps" }, commit = "1".repeat(40);
+    const apps = { namespace: NS, name: "apps" };
+    const commit = "1".repeat(40);
     await fixture.applyClusters(["a"]);
     await fixture.push(commit, "v1=1");
     const spec = { ref: { branch: null, tag: "stable" }, verify: { mode: mode!, secretRef: { name: "keys" } } };
@@ -442,7 +445,8 @@ Deno.test("ReleaseSet: pinning in place skips a drifted Release only while it wo
   await fixture.runReconciles();
   await fixture.finishRollouts("True");
   for (const [cluster, inSync] of [["a", "True"], ["b", "False"]] as const) {
-    const release = await fixture.release(cluster), conditions = release.status!.conditions!;
+    const release = await fixture.release(cluster);
+    const conditions = release.status!.conditions!;
     const status = {
       source: { revision: `main@sha1:${commit}` },
       conditions: conditions.map((c) => c.type === "InSync" ? { ...c, status: inSync } : c),
@@ -459,7 +463,8 @@ Deno.test("ReleaseSet: pinning in place skips a drifted Release only while it wo
     "b",
     "SourceNotPinned",
   ]]);
-  const drifted = await fixture.release("b"), status = { ...drifted.status, appliedSettings: "digest" };
+  const drifted = await fixture.release("b");
+  const status = { ...drifted.status, appliedSettings: "digest" };
   await fixture.client.update(RELEASES, { ...drifted, status }, { subresource: "status" });
   await fixture.runReconciles(2);
   assert.match((await fixture.release("b")).spec.source.git!.repository, /^web-apps-/);
