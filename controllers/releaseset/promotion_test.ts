@@ -533,3 +533,22 @@ Deno.test("ReleaseSet: a Release that its step's revision lacks is pinned in pla
   await set.assertState("Unknown Pinned", "a:web p:web");
   assert.notEqual((await set.release("p")).spec.source.git!.repository, "apps");
 });
+
+Deno.test("ReleaseSet: with Queue, a final soak does not keep a fix from staging while an approval is open", async () => {
+  await using set = await Pipeline.start({ onChange: "Queue" }, {}, APPROVAL);
+  const steps = [...(await set.read()).spec.strategy.steps!, { soak: "1m" }];
+  await set.patch({ spec: { strategy: { steps } } });
+  const edit = async (path: string): Promise<void> => {
+    await set.patch({ spec: { template: { spec: { source: { git: { path } } } } } });
+    await set.settle();
+  };
+  await set.settle();
+  await set.wait(2);
+  await edit("v2");
+  await edit("v3");
+  await set.assertState("Unknown WaitingForApproval", "a:v3 p:v1 q:v1");
+  await set.approve((await set.read()).status!.revision!);
+  await set.settle();
+  await set.wait(2);
+  await set.assertState("True Succeeded", "a:v3 p:v3 q:v3");
+});

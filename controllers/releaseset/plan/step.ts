@@ -129,7 +129,14 @@ function isFree(context: StepContext, running: Verdict | undefined): boolean {
     (later.revision === revision && later.state === "Failed") || later.failedRevision === revision ||
     later.trigger === "Pin"
   );
-  return hasFailedLater || !listSoakOnlySteps(context).some(({ step }) => passedSteps < step);
+  if (hasFailedLater) return true;
+  // The step keeps its revision for the later steps that soak it on these clusters. An approval may never come, so one
+  // that selects all clusters soaks the revision on those of the approved step instead.
+  const { state, ownClusters = 0 } = input.progress.steps[passedSteps] ?? {};
+  const awaitsApproval = state === "WaitingForApproval" && ownClusters > 0;
+  return listSoakOnlySteps(context).every(({ step }) =>
+    passedSteps >= step || (awaitsApproval && !input.spec.strategy.steps![step - 1]!.clusters)
+  );
 }
 
 /**
