@@ -71,7 +71,10 @@ function checkTree(world: World, app: App, { steps }: SetTree): void {
   if (steps.length === 0 || world.platform.lagMs > 0) return;
   for (const release of world.listReleases(app).filter((release) => world.readRelease(release))) {
     const [node, ...others] = nodes.filter(({ name }) => name === release.name);
-    const isPlaced = !node?.number || findSteps(world, release, 0).some(({ number }) => number === node.number);
+    // No step selects a cluster that has left the set, as it does when the Grant is revoked.
+    const mayHaveLeft = release.isUnmatched || (app.has("tenant") || app.hasLostCluster) && release.lastHeldStep >= 0;
+    const isPlaced = !node?.number || mayHaveLeft ||
+      findSteps(world, release, 0).some(({ number }) => number === node.number);
     if (node?.cluster !== release.cluster || others.length > 0 || !isPlaced) {
       const message = `convoy tree does not list ${release.name} once in its step: ${JSON.stringify(steps)}`;
       world.report({ rule: "command/tree", message, release });
