@@ -1,6 +1,6 @@
 /** No rename, and no edit that also sets a protection, uninstalls an application without an approval. */
 import assert from "node:assert/strict";
-import { CLUSTERS, CONFIG_MAPS, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
+import { CLUSTERS, CONFIG_MAPS, RELEASE_SETS, RELEASES, RENDERS } from "../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../support/system/simulated_fleet.ts";
 
 const DELETE = { onUnmatch: "Delete", maxDelete: "100%", deletionDelay: "10s" };
@@ -177,4 +177,22 @@ testFleet("a rename that moves every object needs no approval, and neither does 
   await fleet.until(applied("old"), /^Applied/);
   await fleet.until(applied("new"), /^$/);
   assert.equal(await readUid(), uid);
+});
+
+testFleet("the pinned values of a deleted set are deleted after a restart", FILES, async (fleet) => {
+  const { client } = fleet.convoy;
+  const namespace = "default";
+  const countRenders = async () => String((await client.list(RENDERS, { namespace })).items.length);
+  await fleet.apply(CONFIG_MAPS, "values", { data: { name: "web" } });
+  const render = { substitute: { variablesFrom: [{ kind: "ConfigMap", name: "values" }] } };
+  await fleet.applySet("web", { ...inGit("named"), render }, ON_C1);
+  await fleet.expect({ web: "1 -" });
+  await client.delete(RELEASE_SETS, { namespace, name: "web" });
+  await fleet.run(5);
+  await client.delete(RELEASES, { namespace, name: "web-c1" });
+  await fleet.until(() => fleet.describe(RELEASES, "web-c1", "Applied"), /^$/);
+  fleet.convoy.killProcess("manager");
+  assert.notEqual(await countRenders(), "0");
+  fleet.convoy.startProcess("manager");
+  await fleet.until(countRenders, /^0$/);
 });
