@@ -48,9 +48,8 @@ export function findSkip(
 type PinHolder = { spec: Pick<ReleaseSet["spec"], "pins">; status?: ReleaseSet["status"] };
 
 /** Returns the pins that have not expired. `now` is in ms since the epoch. */
-export function listActivePins(set: PinHolder | PinHolder["spec"], now: number): StepPin[] {
-  const holder = "spec" in set ? set : { spec: set };
-  return (holder.spec.pins ?? []).filter((pin) => !hasExpired(holder, pin, now));
+export function listActivePins(set: PinHolder, now: number): StepPin[] {
+  return (set.spec.pins ?? []).filter((pin) => !hasExpired(set, pin, now));
 }
 
 /** The value of the annotations `SET_ROLLOUT` and `SET_NEXT`. */
