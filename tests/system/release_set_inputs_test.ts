@@ -13,6 +13,7 @@ import {
   RENDERS,
   SECRETS,
 } from "../../shared/api/mod.ts";
+import { isCurrent } from "../../shared/api/state/mod.ts";
 import { ignoreNotFound, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { eventually } from "../support/base/mod.ts";
@@ -25,10 +26,22 @@ import { RESTART_MODE } from "../support/system/restarts.ts";
 class Fleet {
   constructor(readonly system: System, readonly name: string) {}
 
-  apply(resource: Resource, name: string, body: object, annotations = {}): Promise<KubeObject> {
+  /** With restarts, the changes of concurrent scenarios could otherwise cancel a slow render at every attempt. */
+  async awaitRenders(): Promise<void> {
+    if (!RESTART_MODE) return;
+    const isRendered = (release: Release): boolean => {
+      const applied = findCondition(release.status?.conditions, "Applied");
+      return isCurrent(applied, release) && applied?.reason !== "Progressing";
+    };
+    const list = async (): Promise<Release[]> => (await this.system.client.list<Release>(RELEASES)).items;
+    await eventually(async () => (await list()).every(isRendered), { timeout: 60_000, every: 100, on: "the renders" });
+  }
+
+  async apply(resource: Resource, name: string, body: object, annotations = {}): Promise<KubeObject> {
     const apiVersion = resource.group ? API_VERSION : "v1";
     const metadata = { namespace: NS, name, annotations };
-    return this.system.apply(resource, { apiVersion, kind: resource.kind, metadata, ...body });
+    await this.awaitRenders();
+    return await this.system.apply(resource, { apiVersion, kind: resource.kind, metadata, ...body });
   }
 
   async applySet(template: object, spec: object = {}): Promise<void> {
@@ -69,6 +82,7 @@ class Fleet {
     await this.expect("WaitingForApproval", `${version} ${previous}`);
     await beforeApproval?.();
     const path = `/apis/${API_VERSION}/namespaces/${NS}/releasesets/${this.name}/approve`;
+    await this.awaitRenders();
     await this.system.client.raw({ method: "POST", path, body: {} });
     return await this.expect("Succeeded", `${version} ${version}`);
   }
@@ -191,10 +205,7 @@ async function moveRemoteFile(fleet: Fleet, charts: ChartRepository): Promise<vo
   });
 }
 
-// The scenarios run concurrently, so with restarts each change of one would interrupt the work of all others.
-const options = { ignore: RESTART_MODE !== undefined };
-
-Deno.test("C67: every input of a render reaches only the canary until the next step is approved", options, async () => {
+Deno.test("C67: every input of a render reaches only the canary until the next step is approved", async () => {
   await using charts = await ChartRepository.start();
   await using system = await startSystem({ clusters: ["c1", "c2"] });
   const dependencies = `dependencies: [{name: library, version: 1.x, repository: "${charts.url}"}]\n`;
