@@ -177,11 +177,15 @@ function computeFinishedAt(
 function countClusters(
   clusters: readonly ObservedCluster[],
   assigned: ReadonlyMap<string, ObservedCluster>,
-  { assignments, progress }: Plan,
+  { assignments, progress, toUpdate }: Plan,
 ): NonNullable<ReleaseSetStatus["clusters"]> {
+  const updating = new Set(toUpdate);
   const counts = { updated: 0, succeeded: 0, progressing: 0, pending: 0, failed: 0, unreachable: 0, held: 0 };
   for (const state of clusters) {
-    if (state.current && state.members.every(({ current }) => current)) counts.updated++;
+    // The status is written before the Releases, so it must not count one that is about to return to an older revision.
+    if (state.current && state.members.every(({ current }) => current) && !updating.has(state.cluster)) {
+      counts.updated++;
+    }
     let category = state.members.some(({ excluded }) => excluded === "Blocked") ? "failed" : classify(state);
     // A step can be busy with an older revision.
     const step = progress.steps[(assignments.get(state.cluster)?.step ?? 0) - 1];

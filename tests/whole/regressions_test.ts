@@ -54,6 +54,8 @@ const SCRIPTS = {
     "app a manual; sync a; sleep 8; network c1 down 20; sync a; option a; sleep 40",
   "setting the clock back revives no expired mutation":
     "app a; sleep 8; mutate a image 10; sleep 18; clock 3600; sync a; sleep 3",
+  "a wait does not accept a commit that the set has just taken back from the Release":
+    "app a set; sleep 18; commit a:syntax; sleep 8; pinstep a 1 0; relabel c2 canary; sleep 3; rollbackset a 2; sleep 1; sleep 1",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {
