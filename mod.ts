@@ -1,8 +1,8 @@
 /** Entry point of the `convoy` program. Run `deno run -A mod.ts --help` to list its commands. @module */
 import process from "node:process";
-import { createConfirm } from "./cli/confirm.ts";
+import { createConfirm } from "./cli/common/confirm.ts";
 import { runCommandLine } from "./cli/program.ts";
-import { VERSION } from "./cli/version.ts";
+import { VERSION } from "./cli/common/version.ts";
 import { tuneAllocator } from "./shared/base/runtime/mod.ts";
 
 if (import.meta.main) {

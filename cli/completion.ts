@@ -4,9 +4,9 @@ import { kindDefinitions } from "../apiserver/convoy/mod.ts";
 import { CLUSTERS, NAMESPACES, RELEASE_SETS, type ReleaseSet } from "../shared/api/mod.ts";
 import { FINAL_STEP_NAME } from "../shared/api/state/mod.ts";
 import { collectionPath, type KubeList, type KubeObject, type Resource } from "../shared/kube/client/mod.ts";
-import { type ConnectOptions, findKubeconfigFiles, withConnection } from "./connect.ts";
-import { loadKubeconfig } from "./kubeconfig.ts";
-import { findKind, getAcceptedKinds } from "./targets.ts";
+import { type ConnectOptions, findKubeconfigFiles, withConnection } from "./common/connect.ts";
+import { loadKubeconfig } from "./common/kubeconfig.ts";
+import { findKind, getAcceptedKinds } from "./common/targets.ts";
 
 export interface Completions {
   candidates: { value: string; description?: string }[];

@@ -31,8 +31,8 @@ import { addSync } from "./commands/sync.ts";
 import { addUi } from "./commands/ui.ts";
 import { addUp } from "./commands/up.ts";
 import { addWait } from "./commands/wait.ts";
-import { ExitCodeError, formatError, UsageError } from "./output.ts";
-import { addCommand, type CommandHelp, GROUPS, sortByGroup } from "./help.ts";
+import { ExitCodeError, formatError, UsageError } from "./common/output.ts";
+import { addCommand, type CommandHelp, GROUPS, sortByGroup } from "./common/help.ts";
 
 /**
  * 0 is success, 1 a failure and 2 a usage error. `diff` uses 1 for differences and 2 for every failure. `check` uses 3

@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { Option } from "commander";
 import { benchRender } from "./bench/render.ts";
 import { benchScaling } from "./bench/render_scaling.ts";
-import { formatRows } from "../cli/output.ts";
+import { formatRows } from "../cli/common/output.ts";
 import { createCommand, integerAtLeast } from "./command.ts";
 
 const { rounds, chart, scaling, output } = createCommand(

@@ -1,7 +1,7 @@
 /** Builds the container image `dist/convoy-image.tar` from this machine's Debian packages, without a daemon. @module */
 import { existsSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { VERSION } from "../cli/version.ts";
+import { VERSION } from "../cli/common/version.ts";
 import { DIST } from "./build/bundle.ts";
 import { createCommand, integerAtLeast } from "./command.ts";
 import { writeArchive } from "./image/archive.ts";

@@ -1,6 +1,6 @@
 /** `deno task soak`: checks that memory, open files and disk use level off under steady change. @module */
 import { Option } from "commander";
-import { formatRows } from "../cli/output.ts";
+import { formatRows } from "../cli/common/output.ts";
 import { runSoak, type SoakOptions } from "./bench/soak/run.ts";
 import { createCommand, integerAtLeast } from "./command.ts";
 

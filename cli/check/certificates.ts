@@ -4,7 +4,7 @@ import type { TLSSocket } from "node:tls";
 import { openSocket } from "../../shared/base/net/mod.ts";
 import { readTextFile } from "../../shared/base/text/mod.ts";
 import { credentialExpiry } from "../../shared/kube/client/mod.ts";
-import type { ApiConnection } from "../connect.ts";
+import type { ApiConnection } from "../common/connect.ts";
 import { type Finding, passed } from "./finding.ts";
 
 /** The same threshold as the alert ConvoyCertificateExpiring. Convoy renews its own certificates earlier. */

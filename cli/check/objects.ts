@@ -3,8 +3,8 @@ import { CLUSTERS, NOTIFICATIONS } from "../../shared/api/mod.ts";
 import { isCurrent } from "../../shared/api/state/mod.ts";
 import { type Condition, hasReason, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import type { ApiConnection } from "../connect.ts";
-import { listSelected } from "../targets.ts";
+import type { ApiConnection } from "../common/connect.ts";
+import { listSelected } from "../common/targets.ts";
 import { type Finding, passed } from "./finding.ts";
 
 interface Checked extends KubeObject {

@@ -10,9 +10,9 @@ import {
   LOOPS,
   SHARD_LABEL,
 } from "../../shared/status/heartbeat/mod.ts";
-import type { ApiConnection } from "../connect.ts";
-import { isLoopRole, selectRoles } from "../roles.ts";
-import { isRecent, listShardHolders, observeHolders, RENEWAL_MS, type ShardHolder } from "../shard_holders.ts";
+import type { ApiConnection } from "../common/connect.ts";
+import { isLoopRole, selectRoles } from "../run/roles.ts";
+import { isRecent, listShardHolders, observeHolders, RENEWAL_MS, type ShardHolder } from "../cluster/shard_holders.ts";
 import { poll } from "../wait/poll.ts";
 import { type Finding, notChecked, passed } from "./finding.ts";
 import { findSystemNamespace } from "./server.ts";

@@ -9,7 +9,7 @@ import {
   OCI_REGISTRIES,
 } from "../../shared/api/mod.ts";
 import { hasReason, StatusError } from "../../shared/kube/client/mod.ts";
-import { type ApiConnection, connect, type ConnectOptions } from "../connect.ts";
+import { type ApiConnection, connect, type ConnectOptions } from "../common/connect.ts";
 import { checkKubeconfig, checkServingCertificate } from "./certificates.ts";
 import { type Finding, notChecked, passed } from "./finding.ts";
 import { checkObjects, getRoleName } from "./objects.ts";

@@ -3,7 +3,7 @@ import { customResourceDefinitions } from "../../apiserver/convoy/mod.ts";
 import { API_SERVICES, API_VERSION, GROUP, SYSTEM_NAMESPACE, VERSION } from "../../shared/api/mod.ts";
 import { type Condition, ignoreNotFound, type KubeClient, type KubeObject } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import type { ApiConnection } from "../connect.ts";
+import type { ApiConnection } from "../common/connect.ts";
 import { checkCaBundle } from "./certificates.ts";
 import { type Finding, passed } from "./finding.ts";
 

@@ -4,9 +4,9 @@ import { createHash } from "node:crypto";
 import { formatNames } from "../../controllers/common/mod.ts";
 import { readTextFile } from "../../shared/base/text/mod.ts";
 import { parseKubeconfig } from "../../shared/kube/client/mod.ts";
-import { findKubeconfigFiles } from "../connect.ts";
-import { homeKubeconfigFiles, kubectlKubeconfigFiles, type LoadedKubeconfig, loadKubeconfig } from "../kubeconfig.ts";
-import { UsageError } from "../output.ts";
+import { findKubeconfigFiles } from "../common/connect.ts";
+import { homeKubeconfigFiles, kubectlKubeconfigFiles, type LoadedKubeconfig, loadKubeconfig } from "../common/kubeconfig.ts";
+import { UsageError } from "../common/output.ts";
 
 export type TargetContext = LoadedKubeconfig & { context: string };
 

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { customResourceDefinitions } from "../../apiserver/convoy/mod.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { parseFormat, serialize, serializeManifests, UsageError } from "../output.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { parseFormat, serialize, serializeManifests, UsageError } from "../common/output.ts";
 import type { Print } from "./shared.ts";
 
 const API_HELP: CommandHelp = {

@@ -14,8 +14,8 @@ import {
   type StepRevision,
 } from "../../shared/api/state/mod.ts";
 import { describeUnshownRevision, listApprovedSteps } from "../../shared/api/preview/mod.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { formatError, formatRows, UsageError } from "../output.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { formatError, formatRows, UsageError } from "../common/output.ts";
 import { setPath } from "../set/client.ts";
 import {
   runSetRequest,
@@ -27,7 +27,7 @@ import {
 import { findFailure } from "../set/progress.ts";
 import { addStepOption, findOnlyRevision, formatSet, unknownRevision } from "../set/selection.ts";
 import { waitForSet } from "../set/wait.ts";
-import { addTargetArguments, parseSelection, type SelectOptions } from "../targets.ts";
+import { addTargetArguments, parseSelection, type SelectOptions } from "../common/targets.ts";
 import { formatSetDiff, readSetDiff } from "./preview/set_diff.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
 

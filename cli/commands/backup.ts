@@ -3,7 +3,7 @@ import { BackupChecksum, backupHeader, getKeyName, writeBackupFile } from "../..
 import { escapeControls, rfc3339, systemClock } from "../../shared/base/runtime/mod.ts";
 import { addEndpointFlags, type BackupEndpoint, type EndpointFlags, withEndpoint } from "./backup_endpoint.ts";
 import type { Print } from "./shared.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
 
 interface Report {
   objects: number;

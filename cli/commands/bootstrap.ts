@@ -13,12 +13,12 @@ import {
 } from "../../shared/api/mod.ts";
 import { hasReason, ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import { managedEntries } from "../../shared/status/inventory/mod.ts";
-import { type ApiConnection, type ConnectOptions, withConnection } from "../connect.ts";
+import { type ApiConnection, type ConnectOptions, withConnection } from "../common/connect.ts";
 import { type BootstrapFlags, buildAccess, buildRoot, markAdoptable } from "../create/bootstrap.ts";
 import { findMatchingSource } from "../create/existing.ts";
 import { buildSource, type NewSource } from "../create/objects.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { serializeManifests, UsageError } from "../output.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { serializeManifests, UsageError } from "../common/output.ts";
 import { parseTimeout } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
 import { addConnectOptions, type Print, releasePath } from "./shared.ts";

@@ -1,9 +1,9 @@
 import type { Command } from "commander";
 import type { Finding } from "../check/finding.ts";
 import { runChecks } from "../check/run_checks.ts";
-import type { ConnectOptions } from "../connect.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { ExitCodeError, parseFormat, serialize, wrapText } from "../output.ts";
+import type { ConnectOptions } from "../common/connect.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { ExitCodeError, parseFormat, serialize, wrapText } from "../common/output.ts";
 import { parseTimeout } from "../wait/poll.ts";
 import { addConnectOptions, createSystemNamespaceOption, type Print } from "./shared.ts";
 

@@ -10,10 +10,10 @@ import {
 } from "../cluster/context.ts";
 import { explainFailure, mergeOverrides, planHub, readHub, waitForProbe } from "../cluster/hub.ts";
 import { type Permissions, planTarget, readClusterId, readToken, waitForToken } from "../cluster/target.ts";
-import { connect, type ConnectOptions } from "../connect.ts";
-import { collect } from "../flags.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { UsageError } from "../output.ts";
+import { connect, type ConnectOptions } from "../common/connect.ts";
+import { collect } from "../common/flags.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { UsageError } from "../common/output.ts";
 import { parseTimeout } from "../wait/poll.ts";
 import { addClusterShards } from "./cluster_shards.ts";
 import { addConnectOptions, type Print } from "./shared.ts";

@@ -4,11 +4,11 @@ import type { Command } from "commander";
 import { BUCKETS, clusterBucket, CLUSTERS } from "../../shared/api/mod.ts";
 import { findRoleHolder, type Lease, LEASES } from "../../shared/kube/controller/mod.ts";
 import { findSystemNamespace } from "../check/server.ts";
-import { type ConnectOptions, withConnection } from "../connect.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { formatRows, parseFormat, serialize } from "../output.ts";
-import { listShardHolders, observeHolders } from "../shard_holders.ts";
-import { addTargetArguments, isSingleName, parseSelection, type SelectOptions, selectTargets } from "../targets.ts";
+import { type ConnectOptions, withConnection } from "../common/connect.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { formatRows, parseFormat, serialize } from "../common/output.ts";
+import { listShardHolders, observeHolders } from "../cluster/shard_holders.ts";
+import { addTargetArguments, isSingleName, parseSelection, type SelectOptions, selectTargets } from "../common/targets.ts";
 import { addConnectOptions, createSystemNamespaceOption, type Print } from "./shared.ts";
 
 interface Options extends ConnectOptions, SelectOptions {

@@ -2,7 +2,7 @@
 import { script, ShellCompDirective } from "@bomb.sh/tab";
 import { Argument, type Command } from "commander";
 import { complete } from "../completion.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
 import type { Print } from "./shared.ts";
 
 const HELP: CommandHelp = {

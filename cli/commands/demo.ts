@@ -13,15 +13,15 @@ import {
   createDemoRepository,
   FAILING_PATH,
   readDemoObjects,
-} from "../demo_objects.ts";
-import { createProblems, DRIFTED, FAILING, revertDrift } from "../demo_problems.ts";
-import { preparePromotion, type PromotionOptions } from "../demo_promotion.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { showUntilReady } from "../live_table.ts";
-import { UsageError } from "../output.ts";
-import { type RunningProcess, startProcess } from "../process.ts";
-import { completeRunOptions } from "../run_options.ts";
-import { formatConvoyCommand, quoteForShell } from "../self.ts";
+} from "../demo/objects.ts";
+import { createProblems, DRIFTED, FAILING, revertDrift } from "../demo/problems.ts";
+import { preparePromotion, type PromotionOptions } from "../demo/promotion.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { showUntilReady } from "../demo/live_table.ts";
+import { UsageError } from "../common/output.ts";
+import { type RunningProcess, startProcess } from "../run/process.ts";
+import { completeRunOptions } from "../run/run_options.ts";
+import { formatConvoyCommand, quoteForShell } from "../common/self.ts";
 import type { Print } from "./shared.ts";
 
 const NAMESPACE = "default";

@@ -14,7 +14,7 @@ import { formatChangedPaths, type ReleaseDiff } from "../../shared/cluster/diff/
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { hasReason, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { explainChanges, isDeployedRender, previewHooks } from "../../shared/rollout/mod.ts";
-import { type ApiConnection, type ConnectOptions, withConnection } from "../connect.ts";
+import { type ApiConnection, type ConnectOptions, withConnection } from "../common/connect.ts";
 import {
   compareSides,
   compareWithCluster,
@@ -28,12 +28,12 @@ import {
 } from "./preview/compare.ts";
 import { diffSet, formatSetting } from "./preview/set_diff.ts";
 import { describeUnrendered } from "./preview/unrendered.ts";
-import { renderFolder } from "../folder_render.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { connectToLiveCluster, type LiveCluster } from "../live_cluster.ts";
+import { renderFolder } from "../local/folder_render.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { connectToLiveCluster, type LiveCluster } from "../target/live_cluster.ts";
 import { ClusterAccessError } from "../target/connection.ts";
-import { ExitCodeError, UsageError } from "../output.ts";
-import { completeNames, parseName } from "../targets.ts";
+import { ExitCodeError, UsageError } from "../common/output.ts";
+import { completeNames, parseName } from "../common/targets.ts";
 import { addConnectOptions, type Print, releasePath } from "./shared.ts";
 
 interface DiffOptions extends ConnectOptions {

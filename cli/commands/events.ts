@@ -1,11 +1,11 @@
 import type { Command } from "commander";
 import { EVENTS } from "../../shared/api/mod.ts";
 import type { KubeObject } from "../../shared/kube/client/mod.ts";
-import { type ConnectOptions, withConnection } from "../connect.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { type Format, formatRows, FORMATS, parseFormat, serialize, UsageError } from "../output.ts";
-import { resolveResource } from "../resolve.ts";
-import { completeNames } from "../targets.ts";
+import { type ConnectOptions, withConnection } from "../common/connect.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { type Format, formatRows, FORMATS, parseFormat, serialize, UsageError } from "../common/output.ts";
+import { resolveResource } from "../common/resolve.ts";
+import { completeNames } from "../common/targets.ts";
 import { addConnectOptions, type Print } from "./shared.ts";
 
 interface Event extends KubeObject {

@@ -2,10 +2,10 @@
 import { type Command, InvalidArgumentError } from "commander";
 import type { Cluster } from "../../shared/api/mod.ts";
 import { describeFreeze, OVERRIDE_FREEZE } from "../../shared/api/state/mod.ts";
-import { type ConnectOptions, withConnection } from "../connect.ts";
-import { UsageError } from "../output.ts";
-import { runTargetAction, type TargetAction } from "../target_action.ts";
-import type { Selection } from "../targets.ts";
+import { type ConnectOptions, withConnection } from "../common/connect.ts";
+import { UsageError } from "../common/output.ts";
+import { runTargetAction, type TargetAction } from "../common/target_action.ts";
+import type { Selection } from "../common/targets.ts";
 import { parseExpiry } from "./requests.ts";
 
 export interface OverrideOptions {

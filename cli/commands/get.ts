@@ -11,10 +11,10 @@ import {
   type ObjectKey,
   type Resource,
 } from "../../shared/kube/client/mod.ts";
-import { type ConnectOptions, withConnection } from "../connect.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { type Format, FORMATS, formatTable, parseFormat, serialize, type Table, UsageError } from "../output.ts";
-import { resolveArguments } from "../resolve.ts";
+import { type ConnectOptions, withConnection } from "../common/connect.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { type Format, FORMATS, formatTable, parseFormat, serialize, type Table, UsageError } from "../common/output.ts";
+import { resolveArguments } from "../common/resolve.ts";
 
 interface GetOptions extends ConnectOptions {
   output: string;

@@ -12,11 +12,11 @@ import {
   type HealthContext,
 } from "../../shared/cluster/health/mod.ts";
 import { parseApiVersion } from "../../shared/kube/client/mod.ts";
-import { collect } from "../flags.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { readObjectFiles } from "../object_files.ts";
-import { formatTable, parseFormat, serialize, UsageError } from "../output.ts";
-import { readHealthRules } from "../rule_files.ts";
+import { collect } from "../common/flags.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { readObjectFiles } from "../local/object_files.ts";
+import { formatTable, parseFormat, serialize, UsageError } from "../common/output.ts";
+import { readHealthRules } from "../local/rule_files.ts";
 import type { Print } from "./shared.ts";
 
 interface HealthOptions {

@@ -2,12 +2,12 @@
 import type { Command } from "commander";
 import { describeHistoryRow, type HistoryRow, listHistoryRows } from "../../shared/api/history/mod.ts";
 import { MIN_HASH_LENGTH, type Release, RELEASES } from "../../shared/api/mod.ts";
-import { type ConnectOptions, withConnection } from "../connect.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { formatRows, parseFormat, serialize } from "../output.ts";
+import { type ConnectOptions, withConnection } from "../common/connect.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { formatRows, parseFormat, serialize } from "../common/output.ts";
 import { formatSetHistory } from "./set/history.ts";
 import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../set/selection.ts";
-import { addTargetArguments, isSingleName, listSelected, parseSelection, type SelectOptions } from "../targets.ts";
+import { addTargetArguments, isSingleName, listSelected, parseSelection, type SelectOptions } from "../common/targets.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
 
 const HELP: CommandHelp = {

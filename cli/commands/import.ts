@@ -1,13 +1,13 @@
 import { type Command, Option } from "commander";
 import { createEngines, type Engines } from "../../shared/render/pipeline/mod.ts";
-import { collect } from "../flags.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
+import { collect } from "../common/flags.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
 import { argocd } from "../import/argocd/mod.ts";
 import { flux } from "../import/flux/mod.ts";
 import { Importer, type ImportOptions, type Tool } from "../import/importer.ts";
 import { readCluster, readFiles } from "../import/input.ts";
 import { Validator } from "../import/validator.ts";
-import { ExitCodeError, serializeManifests, UsageError } from "../output.ts";
+import { ExitCodeError, serializeManifests, UsageError } from "../common/output.ts";
 import type { CommandIo } from "./shared.ts";
 
 const TOOLS: readonly Tool[] = [argocd, flux];

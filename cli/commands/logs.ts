@@ -2,7 +2,7 @@ import { type Command, Option } from "commander";
 import { durationMs } from "../../shared/api/mod.ts";
 import { StatusError, type Transport, TransportError } from "../../shared/kube/client/mod.ts";
 import { formatObjectRef } from "../../shared/status/inventory/mod.ts";
-import type { ConnectOptions } from "../connect.ts";
+import type { ConnectOptions } from "../common/connect.ts";
 import { withWarnedConnection } from "../explain/connection.ts";
 import {
   findNamedOwners,
@@ -14,14 +14,14 @@ import {
   selectPods,
 } from "../explain/log_sources.ts";
 import { readReleaseDetails } from "../explain/objects.ts";
-import { parseInteger } from "../flags.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { ExitCodeError, UsageError } from "../output.ts";
+import { parseInteger } from "../common/flags.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { ExitCodeError, UsageError } from "../common/output.ts";
 import { connectToTarget, type TargetOptions } from "../target/connection.ts";
 import { addTargetOptions } from "../target/options.ts";
 import { readPodLog } from "../target/pod_log.ts";
 import { Workloads } from "../target/workloads.ts";
-import { checkSelector, completeNames } from "../targets.ts";
+import { checkSelector, completeNames } from "../common/targets.ts";
 import { addConnectOptions, createNameParser, type Print } from "./shared.ts";
 
 interface LogsOptions extends ConnectOptions, TargetOptions {

@@ -2,13 +2,13 @@
 import type { Command } from "commander";
 import { findRender } from "../../apiserver/mod.ts";
 import type { Release } from "../../shared/api/mod.ts";
-import { type ConnectOptions, withConnection } from "../connect.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { parseFormat, UsageError } from "../output.ts";
+import { type ConnectOptions, withConnection } from "../common/connect.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { parseFormat, UsageError } from "../common/output.ts";
 import { pinSets, unpinSets } from "./set/pin.ts";
 import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../set/selection.ts";
-import { runTargetAction } from "../target_action.ts";
-import { addTargetArguments, parseSelection, type Selection, type SelectOptions } from "../targets.ts";
+import { runTargetAction } from "../common/target_action.ts";
+import { addTargetArguments, parseSelection, type Selection, type SelectOptions } from "../common/targets.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { addWaitOptions, parseWait, type WaitOptions } from "../wait/request.ts";

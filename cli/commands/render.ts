@@ -16,15 +16,15 @@ import {
   type RenderProblem,
 } from "../../shared/render/pipeline/mod.ts";
 import { AgeIdentities, SopsError } from "../../shared/render/sops/mod.ts";
-import { addMissingDependencies, readRegistries, type Registries } from "../chart_dependencies.ts";
-import { connect, type ConnectOptions } from "../connect.ts";
-import { DiskFiles } from "../disk_files.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { parseFormat, serializeManifests, UsageError } from "../output.ts";
-import { completeNames } from "../targets.ts";
-import { readVariables } from "../variables.ts";
+import { addMissingDependencies, readRegistries, type Registries } from "../local/chart_dependencies.ts";
+import { connect, type ConnectOptions } from "../common/connect.ts";
+import { DiskFiles } from "../local/disk_files.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { parseFormat, serializeManifests, UsageError } from "../common/output.ts";
+import { completeNames } from "../common/targets.ts";
+import { readVariables } from "../local/variables.ts";
 import { KUBECONFIG_HELP, type Print, releasePath } from "./shared.ts";
-import { collect } from "../flags.ts";
+import { collect } from "../common/flags.ts";
 
 const TYPES = { helm: "Helm", kustomize: "Kustomize", manifests: "Manifests" } as const;
 

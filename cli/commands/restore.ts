@@ -11,7 +11,7 @@ import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { formatKeys } from "./backup.ts";
 import { addEndpointFlags, type EndpointFlags, loadCodec, withEndpoint } from "./backup_endpoint.ts";
 import type { Print } from "./shared.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
 
 interface Flags extends EndpointFlags {
   overwrite?: boolean;

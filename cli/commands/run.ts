@@ -1,15 +1,15 @@
 import type { Command } from "commander";
 import { createLogger, stopOnSignals } from "../../shared/base/runtime/mod.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
 import { DEFAULT_NOTIFICATION_HOSTS } from "../../controllers/notifier/mod.ts";
-import { startProcess } from "../process.ts";
-import { addAccessFlags } from "../access_options.ts";
-import { addEtcdFlags } from "../etcd_options.ts";
-import { addKeyFlags } from "../key_options.ts";
-import { completeRunOptions, type RunFlags } from "../run_options.ts";
+import { startProcess } from "../run/process.ts";
+import { addAccessFlags } from "../run/access_options.ts";
+import { addEtcdFlags } from "../run/etcd_options.ts";
+import { addKeyFlags } from "../run/key_options.ts";
+import { completeRunOptions, type RunFlags } from "../run/run_options.ts";
 import type { Print } from "./shared.ts";
-import { collect } from "../flags.ts";
-import { describeRoles } from "../roles.ts";
+import { collect } from "../common/flags.ts";
+import { describeRoles } from "../run/roles.ts";
 import { IDENTITIES, TOKEN_IDENTITIES } from "../../apiserver/mod.ts";
 
 const HELP: CommandHelp = {

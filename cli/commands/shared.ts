@@ -1,8 +1,8 @@
 /** Flags and helpers shared by several commands. @module */
 import { type Command, Option } from "commander";
 import { RELEASES, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
-import type { Confirm } from "../confirm.ts";
-import { findKind, parseName } from "../targets.ts";
+import type { Confirm } from "../common/confirm.ts";
+import { findKind, parseName } from "../common/targets.ts";
 
 /** Prints text followed by a newline. */
 export type Print = (text: string) => void;

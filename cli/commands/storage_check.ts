@@ -7,9 +7,9 @@ import {
   NO_KEYS,
   type StorageReport,
 } from "../../apiserver/storage/mod.ts";
-import { addEtcdAccessFlags, completeEtcdOptions, type EtcdFlags } from "../etcd_options.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { parseFormat, serialize, UsageError } from "../output.ts";
+import { addEtcdAccessFlags, completeEtcdOptions, type EtcdFlags } from "../run/etcd_options.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { parseFormat, serialize, UsageError } from "../common/output.ts";
 import type { Print } from "./shared.ts";
 
 interface Flags extends EtcdFlags {

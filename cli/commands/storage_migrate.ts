@@ -22,9 +22,9 @@ import {
   ETCD_URL,
   type EtcdFlags,
   type EtcdOptions,
-} from "../etcd_options.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { parseFormat, serialize, UsageError } from "../output.ts";
+} from "../run/etcd_options.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { parseFormat, serialize, UsageError } from "../common/output.ts";
 import type { Print } from "./shared.ts";
 import { requireStoreFile } from "./storage_check.ts";
 

@@ -10,13 +10,13 @@ import {
   RELEASE_SETS,
   RELEASES,
 } from "../../shared/api/mod.ts";
-import { type ConnectOptions, withConnection } from "../connect.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { parseFormat, UsageError } from "../output.ts";
+import { type ConnectOptions, withConnection } from "../common/connect.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { parseFormat, UsageError } from "../common/output.ts";
 import { addStepOption, getSelectedKind, RELEASES_OR_SETS, type StepOptions } from "../set/selection.ts";
 import { MemberFetcher, syncRepositories, syncSets } from "./set/sync.ts";
-import { formatTitle, runTargetAction } from "../target_action.ts";
-import { addTargetArguments, isSingleName, parseSelection, type SelectOptions } from "../targets.ts";
+import { formatTitle, runTargetAction } from "../common/target_action.ts";
+import { addTargetArguments, isSingleName, parseSelection, type SelectOptions } from "../common/targets.ts";
 import { parseTimeout } from "../wait/poll.ts";
 import { isMovingName } from "../wait/revision.ts";
 import { waitForRollout } from "../wait/rollout.ts";

@@ -1,18 +1,18 @@
 import type { Command } from "commander";
 import { RELEASES } from "../../shared/api/mod.ts";
 import { StatusError, TransportError } from "../../shared/kube/client/mod.ts";
-import type { ApiConnection, ConnectOptions } from "../connect.ts";
+import type { ApiConnection, ConnectOptions } from "../common/connect.ts";
 import { withWarnedConnection } from "../explain/connection.ts";
 import { readReleaseDetails, type ReleaseDetails } from "../explain/objects.ts";
 import { buildTree, formatTree } from "../explain/tree.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { parseFormat, serialize } from "../output.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { parseFormat, serialize } from "../common/output.ts";
 import { RELEASES_OR_SETS } from "../set/selection.ts";
 import { formatSetTree, readSetTree } from "../explain/set_tree.ts";
 import { ClusterAccessError, connectToTarget, type TargetOptions } from "../target/connection.ts";
 import { addTargetOptions } from "../target/options.ts";
 import { mayOwnPods, Workloads } from "../target/workloads.ts";
-import { completeNames, parseName } from "../targets.ts";
+import { completeNames, parseName } from "../common/targets.ts";
 import { addConnectOptions, type Print } from "./shared.ts";
 
 interface TreeOptions extends ConnectOptions, TargetOptions {

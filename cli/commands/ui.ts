@@ -4,9 +4,9 @@ import { startLoopbackUi } from "../../apiserver/ui/mod.ts";
 import { RELEASES } from "../../shared/api/mod.ts";
 import { silentLogger, stopOnSignals } from "../../shared/base/runtime/mod.ts";
 import { hasReason } from "../../shared/kube/client/mod.ts";
-import { type ConnectOptions, withConnection } from "../connect.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { UsageError } from "../output.ts";
+import { type ConnectOptions, withConnection } from "../common/connect.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { UsageError } from "../common/output.ts";
 import { addConnectOptions, type Print } from "./shared.ts";
 
 const HELP: CommandHelp = {

@@ -4,7 +4,7 @@ import { equalJson } from "../../shared/base/json/mod.ts";
 import { matchesMutationTarget } from "../../shared/cluster/apply/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { formatObjectRef, managedEntries, recordedHooks } from "../../shared/status/inventory/mod.ts";
-import { formatList } from "../output.ts";
+import { formatList } from "../common/output.ts";
 import { readInventory } from "./preview/compare.ts";
 
 type Mutation = NonNullable<Release["spec"]["mutations"]>[number];

@@ -1,11 +1,11 @@
 import type { Command } from "commander";
 import { describeReadError, readTextFile } from "../../shared/base/text/mod.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { UsageError } from "../output.ts";
-import { parseProcessFile, type ProcessSpec } from "../process_file.ts";
-import { convoyCommand } from "../self.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { UsageError } from "../common/output.ts";
+import { parseProcessFile, type ProcessSpec } from "../run/process_file.ts";
+import { convoyCommand } from "../common/self.ts";
 import type { Print } from "./shared.ts";
-import { collect } from "../flags.ts";
+import { collect } from "../common/flags.ts";
 import { whenAborted } from "../../shared/kube/controller/mod.ts";
 import { Backoff, sleep, systemClock } from "../../shared/base/runtime/mod.ts";
 

@@ -1,13 +1,13 @@
 import type { Command } from "commander";
 import { MIN_HASH_LENGTH, type Release, RELEASES } from "../../shared/api/mod.ts";
 import { listConditions } from "../../shared/api/state/mod.ts";
-import { type ConnectOptions, withConnection } from "../connect.ts";
-import { addCommand, type CommandHelp } from "../help.ts";
-import { parseFormat, UsageError } from "../output.ts";
+import { type ConnectOptions, withConnection } from "../common/connect.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { parseFormat, UsageError } from "../common/output.ts";
 import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../set/selection.ts";
 import { waitForSets } from "./set/wait.ts";
-import { runTargetAction } from "../target_action.ts";
-import { addTargetArguments, parseSelection, type SelectOptions } from "../targets.ts";
+import { runTargetAction } from "../common/target_action.ts";
+import { addTargetArguments, parseSelection, type SelectOptions } from "../common/targets.ts";
 import { parseTimeout } from "../wait/poll.ts";
 import { isMovingName } from "../wait/revision.ts";
 import { waitForRollout } from "../wait/rollout.ts";

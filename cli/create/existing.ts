@@ -7,9 +7,9 @@ import {
 } from "../../shared/api/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { hasReason } from "../../shared/kube/client/mod.ts";
-import type { ApiConnection } from "../connect.ts";
-import { listAll } from "../list_all.ts";
-import { formatList, UsageError } from "../output.ts";
+import type { ApiConnection } from "../common/connect.ts";
+import { listAll } from "../common/list_all.ts";
+import { formatList, UsageError } from "../common/output.ts";
 import type { NewSource } from "./objects.ts";
 
 type Source = GitRepository & HelmRegistry;

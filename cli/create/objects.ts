@@ -14,8 +14,8 @@ import { describeReadError, readTextFile } from "../../shared/base/text/mod.ts";
 import { parseYaml, YamlError } from "../../shared/base/yaml/mod.ts";
 import type { KubeObject, Resource } from "../../shared/kube/client/mod.ts";
 import { MAX_SOURCE_BYTES } from "../../shared/render/pipeline/mod.ts";
-import { formatFlag } from "../flags.ts";
-import { UsageError } from "../output.ts";
+import { formatFlag } from "../common/flags.ts";
+import { UsageError } from "../common/output.ts";
 
 export interface ReleaseFlags {
   git?: string;

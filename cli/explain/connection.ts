@@ -1,4 +1,4 @@
-import { type ApiConnection, type ConnectOptions, withConnection } from "../connect.ts";
+import { type ApiConnection, type ConnectOptions, withConnection } from "../common/connect.ts";
 
 /** An API connection that retains the warnings of its last response, which report stale results. */
 export interface WarnedConnection extends ApiConnection {

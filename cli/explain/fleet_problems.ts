@@ -38,8 +38,8 @@ import {
   type Resource,
 } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { listAll } from "../list_all.ts";
-import type { Table } from "../output.ts";
+import { listAll } from "../common/list_all.ts";
+import type { Table } from "../common/output.ts";
 import { formatMemberSelector } from "../set/client.ts";
 import { suggestSetCommands } from "./set_next_steps.ts";
 import type { NamespaceFlag } from "./next_steps.ts";

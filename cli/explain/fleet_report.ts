@@ -1,7 +1,7 @@
 /** The result of `convoy status` without a name, in which objects with the same problem form one group. @module */
 import { OVERALL_STATES, type OverallState } from "../../shared/api/state/mod.ts";
 import type { Fleet, Problem } from "./fleet_problems.ts";
-import { formatList } from "../output.ts";
+import { formatList } from "../common/output.ts";
 
 interface ProblemGroup {
   state: OverallState;

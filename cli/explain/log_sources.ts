@@ -1,6 +1,6 @@
 /** Selects the containers whose logs `convoy logs` prints. @module */
 import { type EntryKey, formatObjectRef } from "../../shared/status/inventory/mod.ts";
-import { formatList, UsageError } from "../output.ts";
+import { formatList, UsageError } from "../common/output.ts";
 import { isFailingPod, listContainers, selectContainer } from "../target/pods.ts";
 import { type LiveNode, mayOwnPods, type Workloads } from "../target/workloads.ts";
 import { isUnhealthy, type ReleaseDetails } from "./objects.ts";

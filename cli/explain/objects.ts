@@ -15,7 +15,7 @@ import {
   monitoredEntries,
   recordedHooks,
 } from "../../shared/status/inventory/mod.ts";
-import { formatList } from "../output.ts";
+import { formatList } from "../common/output.ts";
 import type { WarnedConnection } from "./connection.ts";
 import { parseStaleWarnings } from "./stale_warnings.ts";
 

@@ -10,7 +10,7 @@ import {
   summarizeRelease,
 } from "../../shared/api/state/mod.ts";
 import { formatObjectRef } from "../../shared/status/inventory/mod.ts";
-import { formatRows } from "../output.ts";
+import { formatRows } from "../common/output.ts";
 import type { SourceState } from "../wait/source_state.ts";
 import { type NamespaceFlag, type NextStep, suggestNextSteps } from "./next_steps.ts";
 import { isUnhealthy, type ReleaseDetails, type ShownHook, type ShownObject } from "./objects.ts";

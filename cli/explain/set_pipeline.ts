@@ -15,7 +15,7 @@ import {
   summarizeRevision,
 } from "../../shared/api/state/mod.ts";
 import type { NamespaceFlag, NextStep } from "./next_steps.ts";
-import { formatRows } from "../output.ts";
+import { formatRows } from "../common/output.ts";
 import { suggestSetCommands } from "./set_next_steps.ts";
 import { getRolloutCondition } from "../set/progress.ts";
 

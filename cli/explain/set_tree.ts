@@ -14,7 +14,7 @@ import {
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import type { WarnedConnection } from "./connection.ts";
 import { findStaleReleases } from "./fleet_problems.ts";
-import { formatRows } from "../output.ts";
+import { formatRows } from "../common/output.ts";
 import { formatMemberSelector, listMembers } from "../set/client.ts";
 import { formatStepName } from "./set_pipeline.ts";
 

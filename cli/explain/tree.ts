@@ -1,6 +1,6 @@
 /** The result of `convoy tree`: hooks and waves in the order of a rollout, with the Pods below each workload. @module */
 import { entryId, type EntryKey, entryKey, formatObjectRef } from "../../shared/status/inventory/mod.ts";
-import { formatRows } from "../output.ts";
+import { formatRows } from "../common/output.ts";
 import { describePod } from "../target/pods.ts";
 import type { LiveNode, Workloads } from "../target/workloads.ts";
 import type { ReleaseDetails } from "./objects.ts";

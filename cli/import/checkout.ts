@@ -13,7 +13,7 @@ import {
   type RenderSettings,
   type SourceFiles,
 } from "../../shared/render/pipeline/mod.ts";
-import { DiskFiles } from "../disk_files.ts";
+import { DiskFiles } from "../local/disk_files.ts";
 import { removeCredentials } from "./credentials.ts";
 import { findMissingTarget, type Omissions, toLocalKustomization } from "./local_kustomization.ts";
 

@@ -15,10 +15,10 @@ import {
   TransportError,
 } from "../../shared/kube/client/mod.ts";
 import type { Engines } from "../../shared/render/pipeline/mod.ts";
-import { kubectlKubeconfigFiles, loadKubeconfig } from "../kubeconfig.ts";
-import { listAll } from "../list_all.ts";
-import { readObjectFiles } from "../object_files.ts";
-import { formatError, UsageError } from "../output.ts";
+import { kubectlKubeconfigFiles, loadKubeconfig } from "../common/kubeconfig.ts";
+import { listAll } from "../common/list_all.ts";
+import { readObjectFiles } from "../local/object_files.ts";
+import { formatError, UsageError } from "../common/output.ts";
 import { Checkout, describePath, type InputObject } from "./checkout.ts";
 
 /** A kustomization may omit these fields. */

@@ -2,7 +2,7 @@
 import { setLabel } from "../../controllers/common/mod.ts";
 import { type Release, RELEASE_SET, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../shared/api/mod.ts";
 import { collectionPath, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { listAll } from "../list_all.ts";
+import { listAll } from "../common/list_all.ts";
 import { formatSet } from "./selection.ts";
 
 export function setPath({ namespace = "", name }: { namespace?: string | undefined; name: string }): string {

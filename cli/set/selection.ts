@@ -3,8 +3,8 @@ import type { Command } from "commander";
 import { RELEASE_SETS, RELEASES, type ReleaseSet } from "../../shared/api/mod.ts";
 import { describeRevision, FINAL_STEP_NAME, findRevisions, findStep } from "../../shared/api/state/mod.ts";
 import type { Resource } from "../../shared/kube/client/mod.ts";
-import { UsageError } from "../output.ts";
-import type { Selection } from "../targets.ts";
+import { UsageError } from "../common/output.ts";
+import type { Selection } from "../common/targets.ts";
 
 export interface StepOptions {
   step?: string;

@@ -23,8 +23,8 @@ import {
   readReleaseState,
 } from "../../shared/api/state/mod.ts";
 import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { formatList } from "../output.ts";
-import type { WaitContext } from "../target_action.ts";
+import { formatList } from "../common/output.ts";
+import type { WaitContext } from "../common/target_action.ts";
 import { poll, type PollOptions, type Progress } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
 import { listMembers, rereadSet } from "./client.ts";

@@ -13,8 +13,8 @@ import {
   TransportError,
 } from "../../shared/kube/client/mod.ts";
 import { findTargetContext } from "../cluster/context.ts";
-import type { ApiConnection } from "../connect.ts";
-import { loadKubeconfig } from "../kubeconfig.ts";
+import type { ApiConnection } from "../common/connect.ts";
+import { loadKubeconfig } from "../common/kubeconfig.ts";
 
 export class ClusterAccessError extends Error {
   override readonly name = "ClusterAccessError";

@@ -9,7 +9,7 @@ import {
   type Unstructured,
 } from "../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey } from "../../shared/status/inventory/mod.ts";
-import { listAll } from "../list_all.ts";
+import { listAll } from "../common/list_all.ts";
 
 const RESOURCES = ["/Pod", "apps/ReplicaSet", "apps/Deployment", "apps/StatefulSet", "apps/DaemonSet", "batch/Job"]
   .map((id): Resource => {

@@ -1,7 +1,7 @@
 /** The polling loop of `convoy wait` and of every `--wait` flag. @module */
 import { durationMs, type Release, RELEASES } from "../../shared/api/mod.ts";
 import { hasReason, type KubeClient, StatusError, TransportError } from "../../shared/kube/client/mod.ts";
-import { UsageError } from "../output.ts";
+import { UsageError } from "../common/output.ts";
 
 const POLL_MS = 250;
 /** The time limit of the single check that runs after a shared time limit has passed. */

@@ -4,8 +4,8 @@ import type { Release } from "../../shared/api/mod.ts";
 import { hasExpired, readReleaseState, reasonHas } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
-import { UsageError } from "../output.ts";
-import type { TargetAction } from "../target_action.ts";
+import { UsageError } from "../common/output.ts";
+import type { TargetAction } from "../common/target_action.ts";
 import { parseTimeout, type Progress } from "./poll.ts";
 import { waitForRollout } from "./rollout.ts";
 

@@ -2,7 +2,7 @@
 import { type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../shared/api/mod.ts";
 import { hasReason, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { formatObjectRef, managedEntries } from "../../shared/status/inventory/mod.ts";
-import { formatList } from "../output.ts";
+import { formatList } from "../common/output.ts";
 
 const MAX_LISTED = 5;
 

@@ -1,6 +1,6 @@
 /** Runs the benchmarks' child processes and measures their resource usage. @module */
 import { join } from "node:path";
-import { bundleCommand, convoyCommand } from "../../cli/self.ts";
+import { bundleCommand, convoyCommand } from "../../cli/common/self.ts";
 import {
   createKubeClient,
   type KubeClient,

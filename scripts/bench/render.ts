@@ -2,7 +2,7 @@
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { DiskFiles } from "../../cli/disk_files.ts";
+import { DiskFiles } from "../../cli/local/disk_files.ts";
 import { sleep, systemClock, tuneAllocator } from "../../shared/base/runtime/mod.ts";
 import { createEngines, type Engines, prepareRender, renderRelease } from "../../shared/render/pipeline/mod.ts";
 import { IDLE_MS } from "../../shared/render/pipeline/engine/pool.ts";

@@ -1,5 +1,5 @@
 /** Benchmark results and their goals. @module */
-import { formatRows } from "../../cli/output.ts";
+import { formatRows } from "../../cli/common/output.ts";
 
 /** One result row. `ok` is unset if the measurement has no goal. */
 export interface Row {

@@ -4,7 +4,7 @@
  * @module
  */
 import { API_VERSION, CLUSTERS, GIT_REPOSITORIES, type Release, RELEASES, SECRETS } from "../../shared/api/mod.ts";
-import { allConditionsTrue } from "../../cli/live_table.ts";
+import { allConditionsTrue } from "../../cli/demo/live_table.ts";
 import type { KubeObject, Resource } from "../../shared/kube/client/mod.ts";
 import { systemClock } from "../../shared/base/runtime/mod.ts";
 import { startSimClusters } from "../../apiserver/simcluster/mod.ts";

@@ -1,7 +1,7 @@
 /** Compiles the bundle into an executable. @module */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { V8_FLAGS } from "../../cli/self.ts";
+import { V8_FLAGS } from "../../cli/common/self.ts";
 import { run, smokeTest, withTempDir } from "./run.ts";
 
 /** Deno's target for each supported platform. */

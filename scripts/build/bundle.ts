@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { stop, transform } from "esbuild";
 import { bundleUi, UI_ASSET } from "../../apiserver/ui/mod.ts";
-import { bundleCommand } from "../../cli/self.ts";
+import { bundleCommand } from "../../cli/common/self.ts";
 import { listAssets, readAsset } from "../../shared/base/runtime/assets.ts";
 import { ENGINES_ASSET, WORKER_ASSET } from "../../shared/render/pipeline/engine/load.ts";
 import { ROOT } from "../repository.ts";

@@ -1,6 +1,6 @@
 /** Builds the CLI reference from the command definitions. @module */
 import type { Command } from "commander";
-import { getExamples } from "../../cli/help.ts";
+import { getExamples } from "../../cli/common/help.ts";
 import { createProgram } from "../../cli/program.ts";
 import { code, codeBlock, escapeText, table } from "./markdown.ts";
 

@@ -1,7 +1,7 @@
 /** Assembles the image's root file system, for both `deno task image` and the Dockerfile. @module */
 import { copyFileSync, existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { V8_FLAGS } from "../../cli/self.ts";
+import { V8_FLAGS } from "../../cli/common/self.ts";
 import { DATA_DIR, ENVIRONMENT, USER_ID } from "./config.ts";
 import { DebianTree } from "./debian_tree.ts";
 import { ImageError, runTool } from "./tools.ts";

@@ -5,7 +5,7 @@
  * @module
  */
 import { join } from "node:path";
-import { convoyCommand } from "../../cli/self.ts";
+import { convoyCommand } from "../../cli/common/self.ts";
 import { eventually } from "../support/base/mod.ts";
 import { goProgram } from "../kube/binaries.ts";
 import { startControlPlane } from "../kube/control_plane.ts";

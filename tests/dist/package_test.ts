@@ -1,8 +1,8 @@
 /** Installs Convoy with npm, from the package file and from Git, and runs it without Deno on the PATH. */
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
-import { V8_FLAGS } from "../../cli/self.ts";
-import { VERSION } from "../../cli/version.ts";
+import { V8_FLAGS } from "../../cli/common/self.ts";
+import { VERSION } from "../../cli/common/version.ts";
 import manifest from "../../package.json" with { type: "json" };
 import { run, withTempDir } from "../../scripts/build/run.ts";
 import { ROOT } from "../../scripts/repository.ts";

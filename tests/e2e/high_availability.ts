@@ -1,6 +1,6 @@
 /** Kills each pod of a highly available installation during a rollout, while a client writes. @module */
 import assert from "node:assert/strict";
-import { listShardHolders, type ShardHolder } from "../../cli/shard_holders.ts";
+import { listShardHolders, type ShardHolder } from "../../cli/cluster/shard_holders.ts";
 import { clusterBucket, GIT_REPOSITORIES } from "../../shared/api/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { type Lease, LEASES } from "../../shared/kube/controller/mod.ts";

@@ -1,7 +1,7 @@
 /** Runs `convoy cluster add` with a real control plane as the target. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { convoyCommand } from "../../cli/self.ts";
+import { convoyCommand } from "../../cli/common/self.ts";
 import { type Cluster, CLUSTERS, NAMESPACES, type Secret, SECRETS } from "../../shared/api/mod.ts";
 import {
   createKubeClient,

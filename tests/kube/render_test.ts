@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { cp, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { DiskFiles } from "../../cli/disk_files.ts";
+import { DiskFiles } from "../../cli/local/disk_files.ts";
 import { runCommandLine } from "../../cli/program.ts";
 import { type JsonValue, parseJson, stringifyJson } from "../../shared/base/json/mod.ts";
 import {

@@ -4,7 +4,7 @@ import { kindDefinitions } from "../../apiserver/convoy/kinds.ts";
 import { withStaleColumns } from "../../apiserver/stale_results.ts";
 import { createTableFormat } from "../../apiserver/ui/app/fleet/model.ts";
 import { buildReleaseReport, formatReleaseReport } from "../../cli/explain/release_report.ts";
-import { allConditionsTrue } from "../../cli/live_table.ts";
+import { allConditionsTrue } from "../../cli/demo/live_table.ts";
 import { evaluateRollout } from "../../cli/wait/rollout.ts";
 import { exportReleaseConditions } from "../../controllers/common/mod.ts";
 import { type CommitInputs, planCommitStatus } from "../../controllers/notifier/commit_state.ts";

@@ -1,8 +1,8 @@
 /** Runs the demo as a separate process with real git and kubectl, and kills it during a rollout. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { allConditionsTrue } from "../../cli/live_table.ts";
-import { convoyCommand } from "../../cli/self.ts";
+import { allConditionsTrue } from "../../cli/demo/live_table.ts";
+import { convoyCommand } from "../../cli/common/self.ts";
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
 import { createKubeClient, kubeconfigFileTransport } from "../../shared/kube/client/mod.ts";
 import { eventually } from "../support/base/mod.ts";

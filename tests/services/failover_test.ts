@@ -1,8 +1,8 @@
 /** Replaces the loop processes of a running system with new ones that have empty data directories. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { type RunningProcess, startProcess } from "../../cli/process.ts";
-import { completeRunOptions, type RunFlags } from "../../cli/run_options.ts";
+import { type RunningProcess, startProcess } from "../../cli/run/process.ts";
+import { completeRunOptions, type RunFlags } from "../../cli/run/run_options.ts";
 import * as api from "../../shared/api/mod.ts";
 import { type Logger, silentLogger } from "../../shared/base/runtime/mod.ts";
 import {

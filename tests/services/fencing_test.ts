@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { ServerRequest, ServerResponse } from "../../apiserver/generic/mod.ts";
-import { convoyCommand } from "../../cli/self.ts";
+import { convoyCommand } from "../../cli/common/self.ts";
 import { BUCKETS, clusterBucket, parseBuckets, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
 import { ignoreNotFound, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { findRoleHolder, type Lease, LEASES } from "../../shared/kube/controller/mod.ts";

@@ -6,8 +6,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { startApiServer } from "../../apiserver/mod.ts";
-import { allConditionsTrue } from "../../cli/live_table.ts";
-import { convoyCommand } from "../../cli/self.ts";
+import { allConditionsTrue } from "../../cli/demo/live_table.ts";
+import { convoyCommand } from "../../cli/common/self.ts";
 import { API_VERSION, CLUSTERS, GIT_REPOSITORIES, type Release, RELEASES, SECRETS } from "../../shared/api/mod.ts";
 import {
   createKubeClient,

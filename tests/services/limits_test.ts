@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { startSimClusters } from "../../apiserver/simcluster/mod.ts";
 import { openStorage } from "../../apiserver/storage/mod.ts";
-import { convoyCommand, V8_FLAGS } from "../../cli/self.ts";
+import { convoyCommand, V8_FLAGS } from "../../cli/common/self.ts";
 import { type Cluster, CLUSTERS, RELEASES } from "../../shared/api/mod.ts";
 import { createKubeClient, kubeconfigFileTransport, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { COSTLY_EXPRESSIONS } from "../support/base/costly_cel.ts";

@@ -1,8 +1,8 @@
 /** Shows the state of a sharded observer in tables, warnings, `convoy check` and `convoy cluster shards`. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { startProcess } from "../../cli/process.ts";
-import { completeRunOptions } from "../../cli/run_options.ts";
+import { startProcess } from "../../cli/run/process.ts";
+import { completeRunOptions } from "../../cli/run/run_options.ts";
 import { clusterBucket, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
 import { createMetrics, silentLogger, systemClock } from "../../shared/base/runtime/mod.ts";
 import { LEASES } from "../../shared/kube/controller/mod.ts";

@@ -1,9 +1,9 @@
 /** Stops and restarts the drift and health loops, each in its own process and with a skewed clock. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { type RunningProcess, startProcess } from "../../cli/process.ts";
+import { type RunningProcess, startProcess } from "../../cli/run/process.ts";
 import { runCommandLine } from "../../cli/program.ts";
-import { completeRunOptions } from "../../cli/run_options.ts";
+import { completeRunOptions } from "../../cli/run/run_options.ts";
 import { API_VERSION, RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
 import { type Clock, silentLogger, systemClock } from "../../shared/base/runtime/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";

@@ -1,7 +1,7 @@
 /** Tests confirmation prompts and completion in real shells, on a pseudo-terminal that tmux provides. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { convoyCommand, quoteForShell } from "../../cli/self.ts";
+import { convoyCommand, quoteForShell } from "../../cli/common/self.ts";
 import { eventually } from "../support/base/mod.ts";
 import { configMap } from "../support/system/manifests.ts";
 import { startSystem, type System } from "../support/system/system.ts";

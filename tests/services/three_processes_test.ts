@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { allConditionsTrue } from "../../cli/live_table.ts";
-import { convoyCommand } from "../../cli/self.ts";
+import { allConditionsTrue } from "../../cli/demo/live_table.ts";
+import { convoyCommand } from "../../cli/common/self.ts";
 import { API_VERSION, CLUSTERS, GIT_REPOSITORIES, type Release, RELEASES, SECRETS } from "../../shared/api/mod.ts";
 import { LEASES } from "../../shared/kube/controller/mod.ts";
 import {

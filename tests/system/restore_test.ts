@@ -1,8 +1,8 @@
 /** Restores a backup that is older than what the target cluster runs. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { startProcess } from "../../cli/process.ts";
-import { completeRunOptions } from "../../cli/run_options.ts";
+import { startProcess } from "../../cli/run/process.ts";
+import { completeRunOptions } from "../../cli/run/run_options.ts";
 import { silentLogger } from "../../shared/base/runtime/mod.ts";
 import {
   API_VERSION,

@@ -21,7 +21,7 @@ import type { RenderContent, RolloutAction } from "../../../shared/render/pipeli
 import { previewHooks } from "../../../shared/rollout/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { releasePath } from "../shared.ts";
-import { serialize } from "../../output.ts";
+import { serialize } from "../../common/output.ts";
 
 export type DiffFormat = "text" | "json" | "yaml";
 

@@ -3,8 +3,8 @@ import type { Release } from "../../../shared/api/mod.ts";
 import { TargetError } from "../../../shared/cluster/target/mod.ts";
 import { StatusError, TransportError } from "../../../shared/kube/client/mod.ts";
 import { type CommandIo, releasePath } from "../shared.ts";
-import type { ApiConnection } from "../../connect.ts";
-import { connectToLiveCluster } from "../../live_cluster.ts";
+import type { ApiConnection } from "../../common/connect.ts";
+import { connectToLiveCluster } from "../../target/live_cluster.ts";
 import { ClusterAccessError } from "../../target/connection.ts";
 import { compareWithCluster, type DiffResult, readStoredSide, type Side } from "./compare.ts";
 

@@ -14,9 +14,9 @@ import {
 } from "../../../shared/api/preview/mod.ts";
 import { describeStep, findRevisions, findStep } from "../../../shared/api/state/mod.ts";
 import { formatObjectPath } from "../../../shared/cluster/diff/mod.ts";
-import { type ApiConnection, type ConnectOptions, withConnection } from "../../connect.ts";
-import { listAll } from "../../list_all.ts";
-import { ExitCodeError, formatRows, serialize, wrapText } from "../../output.ts";
+import { type ApiConnection, type ConnectOptions, withConnection } from "../../common/connect.ts";
+import { listAll } from "../../common/list_all.ts";
+import { ExitCodeError, formatRows, serialize, wrapText } from "../../common/output.ts";
 import { setPath } from "../../set/client.ts";
 import { type CommandIo, releasePath } from "../shared.ts";
 import type { DiffFormat } from "./compare.ts";

@@ -1,9 +1,9 @@
 /** Implements `convoy history` for ReleaseSets. @module */
 import { RELEASE_SETS, type ReleaseSet, type SetHistoryEntry } from "../../../shared/api/mod.ts";
 import { FINAL_STEP_NAME, getFinalStep, getRevision, summarizeRevision } from "../../../shared/api/state/mod.ts";
-import type { ApiConnection } from "../../connect.ts";
-import { formatRows, serialize } from "../../output.ts";
-import { isSingleName, listSelected, type Selection } from "../../targets.ts";
+import type { ApiConnection } from "../../common/connect.ts";
+import { formatRows, serialize } from "../../common/output.ts";
+import { isSingleName, listSelected, type Selection } from "../../common/targets.ts";
 import { resolveStep, type StepOptions } from "../../set/selection.ts";
 
 const HEADER = [

@@ -2,10 +2,10 @@
 import { RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import type { CommandIo } from "../shared.ts";
-import { type ApiConnection, type ConnectOptions, withConnection } from "../../connect.ts";
-import { parseFormat, UsageError } from "../../output.ts";
-import { formatTitle, runTargetAction } from "../../target_action.ts";
-import { isSingleName, type Selection } from "../../targets.ts";
+import { type ApiConnection, type ConnectOptions, withConnection } from "../../common/connect.ts";
+import { parseFormat, UsageError } from "../../common/output.ts";
+import { formatTitle, runTargetAction } from "../../common/target_action.ts";
+import { isSingleName, type Selection } from "../../common/targets.ts";
 import { parseTimeout } from "../../wait/poll.ts";
 import type { StepOptions } from "../../set/selection.ts";
 import type { SetWaitOptions, SetWaitResult } from "../../set/wait.ts";

@@ -26,10 +26,10 @@ import {
 import { hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import type { CommandIo } from "../shared.ts";
-import { withConnection } from "../../connect.ts";
-import { formatError, parseFormat } from "../../output.ts";
-import { runTargetAction, type WaitContext } from "../../target_action.ts";
-import type { Selection } from "../../targets.ts";
+import { withConnection } from "../../common/connect.ts";
+import { formatError, parseFormat } from "../../common/output.ts";
+import { runTargetAction, type WaitContext } from "../../common/target_action.ts";
+import type { Selection } from "../../common/targets.ts";
 import { parseTimeout, poll, type PollOptions, rereadRelease } from "../../wait/poll.ts";
 import { findOwningSet, requestSetSync, rereadSet } from "../../set/client.ts";
 import { checkStatus, describeRollout, RevisionTracker } from "../../set/progress.ts";

@@ -2,7 +2,7 @@
 import { dirname, join, relative, resolve } from "node:path";
 import { isObject, type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { tryDecodeText } from "../../../shared/base/text/mod.ts";
-import { UsageError } from "../../output.ts";
+import { UsageError } from "../../common/output.ts";
 import type { Checkout, InputObject } from "../checkout.ts";
 import type { Importer } from "../importer.ts";
 import { getKey, type Input } from "../input.ts";

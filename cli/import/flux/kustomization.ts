@@ -2,7 +2,7 @@
 import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { finishObjects, hasHookAnnotation, type RenderSettings } from "../../../shared/render/pipeline/mod.ts";
-import { formatList } from "../../output.ts";
+import { formatList } from "../../common/output.ts";
 import { parseDuration } from "../../wait/poll.ts";
 import { type Spec, unlessEmpty } from "../conversion.ts";
 import { ConversionError, type Fields } from "../fields.ts";

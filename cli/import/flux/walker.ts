@@ -2,7 +2,7 @@
 import { compileGlobs, GlobError } from "../../../shared/base/globs/mod.ts";
 import { type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { RenderError, SubstitutionLimitError } from "../../../shared/render/pipeline/mod.ts";
-import { formatList } from "../../output.ts";
+import { formatList } from "../../common/output.ts";
 import type { Checkout, InputObject } from "../checkout.ts";
 import { describeRenderError } from "../credentials.ts";
 import { ConversionError, Fields } from "../fields.ts";

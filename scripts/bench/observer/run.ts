@@ -1,6 +1,6 @@
 /** Measures the observer in its own process: memory, the time from a change to its condition, and writes. @module */
 import { join } from "node:path";
-import { V8_FLAGS } from "../../../cli/self.ts";
+import { V8_FLAGS } from "../../../cli/common/self.ts";
 import { type Release, RELEASE_INVENTORIES, RELEASES } from "../../../shared/api/mod.ts";
 import { silentLogger, systemClock } from "../../../shared/base/runtime/mod.ts";
 import {

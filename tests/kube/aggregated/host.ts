@@ -1,7 +1,7 @@
 /** Runs Convoy behind the aggregator of a real kube-apiserver. @module */
 import { join } from "node:path";
-import { type RunningProcess, startProcess } from "../../../cli/process.ts";
-import { completeRunOptions, type RunFlags } from "../../../cli/run_options.ts";
+import { type RunningProcess, startProcess } from "../../../cli/run/process.ts";
+import { completeRunOptions, type RunFlags } from "../../../cli/run/run_options.ts";
 import { API_SERVICES, API_VERSION, GROUP, NAMESPACES, RELEASES, VERSION } from "../../../shared/api/mod.ts";
 import { silentLogger } from "../../../shared/base/runtime/mod.ts";
 import {

@@ -9,7 +9,7 @@ import {
   type StartApiServerOptions,
 } from "../../../apiserver/mod.ts";
 import { runCommandLine } from "../../../cli/program.ts";
-import { convoyCommand } from "../../../cli/self.ts";
+import { convoyCommand } from "../../../cli/common/self.ts";
 import { createKubeClient, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
 import { inProcessTransport } from "../../../apiserver/generic/mod.ts";
 import { EtcdConnection } from "../../../apiserver/storage/etcd/connection.ts";

@@ -3,8 +3,8 @@
  * @module
  */
 import { join, relative } from "node:path";
-import { startProcess } from "../../../cli/process.ts";
-import { completeRunOptions, type RunFlags } from "../../../cli/run_options.ts";
+import { startProcess } from "../../../cli/run/process.ts";
+import { completeRunOptions, type RunFlags } from "../../../cli/run/run_options.ts";
 import {
   API_VERSION,
   type Cluster,

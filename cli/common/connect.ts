@@ -1,0 +1,118 @@
+/** Finds the kubeconfig and connects client commands to Convoy's API server. @module */
+import { join } from "node:path";
+import { GROUP, requireConvoyApi } from "../../shared/api/mod.ts";
+import {
+  createKubeClient,
+  hasReason,
+  type KubeClient,
+  kubeconfigTransport,
+  parseErrorResponse,
+  parseKubeconfig,
+  parseWarnings,
+  StatusError,
+  type Transport,
+} from "../../shared/kube/client/mod.ts";
+import { kubectlKubeconfigFiles, loadKubeconfig } from "./kubeconfig.ts";
+import { UsageError } from "./output.ts";
+
+export interface ConnectOptions {
+  kubeconfig?: string;
+  context?: string;
+  namespace?: string;
+  /** Receives the warnings of each successful response, even if it has none. */
+  onWarnings?(warnings: string[]): void;
+}
+
+export interface ApiConnection {
+  /** The API client, which the caller must close. */
+  client: KubeClient;
+  /** The connection that the client uses. */
+  transport: Transport;
+  namespace: string;
+  /** The kubeconfig's settings. */
+  context: ReturnType<typeof parseKubeconfig>;
+  /** Sends a GET request and returns the plain text response. @throws StatusError, TransportError */
+  text(path: string): Promise<string>;
+}
+
+const TEXT_TIMEOUT_MS = 60_000;
+
+/** Runs `action` with a connection to Convoy's API server, and then closes the connection. */
+export async function withConnection<T>(
+  options: ConnectOptions,
+  action: (api: ApiConnection) => Promise<T>,
+): Promise<T> {
+  const api = await connect(options);
+  try {
+    return await action(api);
+  } catch (error) {
+    if (
+      !hasReason(error, "NotFound") || error.status.details?.group !== GROUP || !error.message.endsWith(" not found")
+    ) throw error;
+    throw new StatusError({ ...error.status, message: `${error.message} in namespace "${api.namespace}"` });
+  } finally {
+    api.client.close();
+  }
+}
+
+/** @throws UsageError if no kubeconfig can be found or read */
+export async function connect(options: ConnectOptions): Promise<ApiConnection> {
+  const kubeconfig = {
+    ...await loadKubeconfig(await findKubeconfigFiles(options.kubeconfig)),
+    ...(options.context ? { context: options.context } : {}),
+  };
+  const config = parseKubeconfig(kubeconfig.text, kubeconfig);
+  const server = requireConvoyApi(kubeconfigTransport(kubeconfig.text, kubeconfig));
+  const transport: Transport = {
+    ...server,
+    close: () => server.close(),
+    async request(request) {
+      const response = await server.request(request);
+      if (response.status === 200) options.onWarnings?.(parseWarnings(response.headers.warning));
+      return response;
+    },
+  };
+  return {
+    client: createKubeClient(transport, { userAgent: "convoy-cli" }),
+    transport,
+    namespace: options.namespace ?? config.namespace ?? "default",
+    context: config,
+    async text(path) {
+      const headers = { accept: "text/plain", "user-agent": "convoy-cli" };
+      const response = await transport.request({
+        method: "GET",
+        path,
+        headers,
+        signal: AbortSignal.timeout(TEXT_TIMEOUT_MS),
+      });
+      const text = await response.text();
+      if (response.status !== 200) throw parseErrorResponse(response.status, text, `GET ${path.split("?")[0]}`);
+      return text;
+    },
+  };
+}
+
+/** Returns the kubeconfig files for Convoy's API server. @throws UsageError if there are none */
+export async function findKubeconfigFiles(explicit: string | undefined): Promise<string[]> {
+  if (explicit) return [explicit];
+  const fromEnv = Deno.env.get("CONVOY_KUBECONFIG");
+  if (fromEnv) return [fromEnv];
+  const local = join(".convoy", "kubeconfig");
+  const fallback = kubectlKubeconfigFiles();
+  if (await Deno.stat(local).then((s) => s.isFile, () => false)) {
+    if (fallback[0] && await isOtherConvoyKubeconfig(fallback[0], local)) {
+      console.error(`warning: using ${local} instead of $KUBECONFIG; set CONVOY_KUBECONFIG or --kubeconfig to choose`);
+    }
+    return [local];
+  }
+  if (fallback.length > 0) return fallback;
+  throw new UsageError(
+    `Cannot find Convoy's API server: pass --kubeconfig or set CONVOY_KUBECONFIG ("convoy run" writes ${local})`,
+  );
+}
+
+/** `$KUBECONFIG` usually selects a target cluster, so only a kubeconfig that Convoy issued indicates a mix-up. */
+async function isOtherConvoyKubeconfig(file: string, local: string): Promise<boolean> {
+  const [text, localText] = await Promise.all([file, local].map((path) => Deno.readTextFile(path).catch(() => "")));
+  return text !== localText && /^current-context: convoy$/m.test(text!);
+}

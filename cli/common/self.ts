@@ -1,0 +1,51 @@
+/**
+ * Builds the command line that starts another `convoy` process from source, the bundle or the compiled binary.
+ * @module
+ */
+import { existsSync, realpathSync } from "node:fs";
+import { basename, delimiter, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { IS_BUNDLED } from "../../shared/base/runtime/mod.ts";
+
+/**
+ * Limits heap growth. By default V8 lets the heap grow to several times its live size before collecting. In
+ * `bench:rollout` these flags cut resident memory by a third at no cost in speed. The tasks in deno.json and `deno task
+ * build` use the same flags.
+ */
+export const V8_FLAGS = "--v8-flags=--heap-growing-percent=30,--max-semi-space-size=4";
+
+/** Returns the command that runs a bundle, regardless of any deno.json or package.json around it. */
+export function bundleCommand(bundle: string): string[] {
+  return [Deno.execPath(), "run", "-A", "--quiet", "--no-config", "--ext=js", V8_FLAGS, bundle];
+}
+
+/** Returns the executable and leading arguments that start `convoy`. */
+export function convoyCommand(): string[] {
+  if (Deno.build.standalone) return [Deno.execPath()];
+  if (IS_BUNDLED) return bundleCommand(fileURLToPath(import.meta.url));
+  const root = fileURLToPath(new URL("../..", import.meta.url));
+  return [Deno.execPath(), "run", "-A", "--quiet", `--config=${root}deno.json`, V8_FLAGS, `${root}mod.ts`];
+}
+
+/** Returns what the user types in a shell to start this installation of `convoy`, for use in hints. */
+export function formatConvoyCommand(): string {
+  // The npm package's launcher sets CONVOY_LAUNCHER to its own path.
+  const program = Deno.build.standalone ? Deno.execPath() : Deno.env.get("CONVOY_LAUNCHER");
+  if (program) return formatProgram(program);
+  const deno = Deno.execPath().includes("/_npx/") ? `npx -y deno@${Deno.version.deno}` : formatProgram(Deno.execPath());
+  return IS_BUNDLED ? `${deno} run -A ${quoteForShell(fileURLToPath(import.meta.url))}` : `${deno} task convoy`;
+}
+
+/** Returns a program's name if it is on the PATH, or else its path. npm adds node_modules/.bin only temporarily. */
+function formatProgram(path: string): string {
+  const folders = (Deno.env.get("PATH") ?? "").split(delimiter).filter((dir) => !dir.endsWith("node_modules/.bin"));
+  const isInFolder = (dir: string): boolean => {
+    const candidate = join(dir, basename(path));
+    return existsSync(candidate) && existsSync(path) && realpathSync(candidate) === realpathSync(path);
+  };
+  return quoteForShell(folders.some(isInFolder) ? basename(path) : path);
+}
+
+export function quoteForShell(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}

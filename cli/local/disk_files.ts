@@ -1,0 +1,47 @@
+import { readdirSync, type Stats, statSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { ManifestFile, SourceFiles } from "../../shared/render/pipeline/mod.ts";
+
+/** Maximum directory depth, which stops symlink cycles. */
+const MAX_DEPTH = 64;
+
+/**
+ * Looks up files by absolute path without the leading slash, because a kustomization may reference directories outside
+ * its own. Symlinks are followed and `.git` is skipped.
+ */
+export class DiskFiles implements SourceFiles {
+  file(path: string): ManifestFile | undefined {
+    const info = this.#stat(path);
+    return info?.isFile() ? { path, size: info.size, read: () => readFile(`/${path}`) } : undefined;
+  }
+
+  isFolder(path: string): boolean {
+    return this.#stat(path)?.isDirectory() ?? false;
+  }
+
+  listFiles(path: string): ManifestFile[] {
+    const file = this.file(path);
+    if (file) return [file];
+    return this.isFolder(path) ? this.#listRecursively(path, 0) : [];
+  }
+
+  #listRecursively(folder: string, depth: number): ManifestFile[] {
+    if (depth > MAX_DEPTH) return [];
+    // Sort by full path to match the file order of an artifact.
+    const names = readdirSync(`/${folder}`).filter((n) => n !== ".git").map((name) => join(folder, name));
+    const isFolder = new Set(names.filter((path) => this.isFolder(path)));
+    const sortKey = (path: string) => isFolder.has(path) ? `${path}/` : path;
+    return names.sort((a, b) => sortKey(a) < sortKey(b) ? -1 : 1)
+      .flatMap((path) => isFolder.has(path) ? this.#listRecursively(path, depth + 1) : this.file(path) ?? []);
+  }
+
+  #stat(path: string): Stats | undefined {
+    try {
+      return statSync(`/${path}`);
+    } catch {
+      // Treat any unresolvable path as missing. The caller reports it if the file is required.
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,40 @@
+/** Reads files of Kubernetes objects without validating the objects. @module */
+import { describeReadError, readTextFile, readTextStream } from "../../shared/base/text/mod.ts";
+import { isObject, type JsonValue } from "../../shared/base/json/mod.ts";
+import { parseDocuments } from "../../shared/base/yaml/mod.ts";
+import { getField, getString } from "../../shared/cluster/health/mod.ts";
+import { MAX_SOURCE_BYTES, separateDocuments, withListKind } from "../../shared/render/pipeline/mod.ts";
+
+interface FileItem {
+  value: JsonValue;
+  /** The file, line and list position, for use in messages. */
+  location: string;
+}
+
+/** Returns the documents of YAML or JSON files in order, with Lists and arrays expanded. The file `-` is stdin. */
+export async function readObjectFiles(paths: readonly string[]): Promise<FileItem[]> {
+  const items: FileItem[][] = [];
+  for (const path of paths) {
+    const file = path === "-" ? "stdin" : path;
+    const reading = path === "-"
+      ? readTextStream(Deno.stdin.readable, file, MAX_SOURCE_BYTES)
+      : readTextFile(path, MAX_SOURCE_BYTES);
+    const text = await reading.catch((cause) => {
+      throw new Error(`Cannot read ${file}: ${describeReadError(cause)}`, { cause });
+    });
+    for (const { value, line } of parseDocuments(separateDocuments(text), { file })) {
+      if (value !== null) items.push(expandLists(value, `${file}:${line}`));
+    }
+  }
+  return items.flat();
+}
+
+function expandLists(value: JsonValue, location: string): FileItem[] {
+  if (Array.isArray(value)) return value.flatMap((item, i) => expandLists(item, `${location}, item ${i + 1}`));
+  const kind = getString(value, "kind"), items = getField(value, "items");
+  if (!isObject(value) || !kind.endsWith("List") || !(items === null || Array.isArray(items))) {
+    return [{ value, location }];
+  }
+  const typed = items?.map((item) => isObject(item) && kind !== "List" ? withListKind(item, value, kind) : item);
+  return expandLists(typed ?? [], location);
+}

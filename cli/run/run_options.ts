@@ -1,0 +1,226 @@
+/** Validates the flags of `convoy run` and converts them to process options. @module */
+import { isIPv6 } from "node:net";
+import { hostname } from "node:os";
+import { join, resolve } from "node:path";
+import { describeReadError, readTextFileSync } from "../../shared/base/text/mod.ts";
+import { apiServerRole, type ApiServerRoleOptions, IDENTITIES, TOKEN_IDENTITIES } from "../../apiserver/mod.ts";
+import type { SimClusterRoleOptions } from "../../apiserver/simcluster/mod.ts";
+import { SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
+import { HostAllowlist } from "../../shared/base/net/mod.ts";
+import { PluginAllowlist } from "../../shared/base/programs/mod.ts";
+import type { RoleOptions } from "../../shared/role/mod.ts";
+import { type AccessFlags, completeAccessOptions } from "./access_options.ts";
+import { completeEtcdOptions, type EtcdFlags } from "./etcd_options.ts";
+import { formatFlag, parseInteger } from "../common/flags.ts";
+import { completeKeyOptions, HOST_KEY_FLAGS, KEY_FLAGS, type KeyFlags } from "./key_options.ts";
+import { UsageError } from "../common/output.ts";
+import { checkShardable, isLoopRole, selectRoles } from "./roles.ts";
+
+/** The unvalidated flags of `convoy run`, as parsed by commander. */
+export interface RunFlags extends AccessFlags, EtcdFlags, KeyFlags {
+  role: string[];
+  storage?: string;
+  listen: string;
+  history?: string;
+  eventTtl?: string;
+  encryptionProviderConfig?: string;
+  tokenFile?: string;
+  kubeconfig?: string;
+  kubeconfigOut?: string;
+  aggregated?: boolean;
+  localCluster?: string;
+  issue: string[];
+  issueToken?: string[];
+  dataDir: string;
+  metricsListen: string;
+  advertiseAddress?: string;
+  systemNamespace?: string;
+  shutdownDelay?: string;
+  leaderElect?: boolean;
+  sharded?: boolean;
+  simclusters: string;
+  workers?: string;
+  workersPerCluster?: string;
+  resync: string;
+  credentialPlugins?: string;
+  allowExecPlugins?: boolean;
+  allowFileRepositories?: boolean;
+  notificationHosts?: string;
+  logFormat: string;
+  logLevel: string;
+}
+
+export interface RunOptions extends ApiServerRoleOptions, SimClusterRoleOptions, RoleOptions {
+  /** Names of the selected roles, in start order. */
+  roles: string[];
+  /** Path of the API server's kubeconfig, for processes without the apiserver role. */
+  kubeconfig?: string;
+  /** `HOST:PORT` of the metrics and health endpoints. They are disabled when this is unset. */
+  metricsListen?: string;
+  /** Host in artifact URLs, with brackets if it is an IPv6 address. Defaults to the host of `metricsListen`. */
+  advertiseAddress?: string;
+  systemNamespace: string;
+  /** Time for which the servers keep serving after the stop signal, while the process reports that it is not ready. */
+  shutdownDelayMs: number;
+  leaderElect: boolean;
+  /** Whether the shardable roles work on only a share of the Clusters. It implies `leaderElect`. */
+  sharded: boolean;
+  logFormat: "text" | "json";
+  logLevel: "info" | "debug" | "error";
+}
+
+/** Flags that are rejected without the apiserver role. */
+const SERVER_FLAGS = [
+  "storage",
+  "history",
+  "eventTtl",
+  "encryptionProviderConfig",
+  "tokenFile",
+  "kubeconfigOut",
+  ...KEY_FLAGS,
+  "aggregated",
+  "localCluster",
+] as const;
+/** Flags for tokens that only a standalone server accepts. */
+const STANDALONE_FLAGS = ["tokenFile", "issueToken", "oidcIssuerUrl"] as const;
+
+/** Validates the flags and fills in defaults that depend on other flags. @throws UsageError naming the invalid flag */
+export function completeRunOptions(flags: RunFlags): RunOptions {
+  const roles = selectRoles(flags.role);
+  const withServer = roles.includes(apiServerRole);
+  if (withServer && flags.kubeconfig && !flags.aggregated && !HOST_KEY_FLAGS.some((name) => flags[name])) {
+    throw new UsageError("Cannot use --kubeconfig with the apiserver role: the process uses its own API server");
+  }
+  if (!withServer && !flags.kubeconfig && roles.some(isLoopRole) && !Deno.env.get("KUBERNETES_SERVICE_HOST")) {
+    throw new UsageError(
+      "Cannot start without an API server: pass --kubeconfig, add the apiserver role or run in a pod",
+    );
+  }
+  if (flags.sharded) checkShardable(roles);
+  const serverFlag = SERVER_FLAGS.find((name) => flags[name]);
+  if (!withServer && serverFlag) {
+    throw new UsageError(`Cannot use ${formatFlag(serverFlag)} without the apiserver role`);
+  }
+  const standaloneFlag = STANDALONE_FLAGS.find((name) => flags[name]?.length);
+  if (flags.aggregated && standaloneFlag) {
+    throw new UsageError(
+      `Cannot use ${formatFlag(standaloneFlag)} with --aggregated: the host cluster verifies tokens`,
+    );
+  }
+  if (flags.allowExecPlugins && flags.credentialPlugins) {
+    throw new UsageError("Cannot use --allow-exec-plugins with --credential-plugins: it would bypass the allowlist");
+  }
+  // The path must be absolute because subprocesses such as git run in other working directories.
+  const dataDir = resolve(flags.dataDir);
+  const storage = flags.storage ?? `sqlite:${join(dataDir, "convoy.db")}`;
+  if (storage !== "memory" && !/^(sqlite|etcd):.+/.test(storage)) {
+    throw new UsageError(
+      `Cannot use the storage "${storage}": --storage takes memory, sqlite:FILE or etcd:https://HOST:PORT,…`,
+    );
+  }
+  const etcd = completeEtcdOptions(flags, storage);
+  const systemNamespace = parseNamespace(flags.systemNamespace ?? SYSTEM_NAMESPACE);
+  return {
+    systemNamespace,
+    roles: roles.map((role) => role.name),
+    apiServer: {
+      storage,
+      systemNamespace,
+      ...(etcd ? { etcd } : {}),
+      listen: parseAddress("--listen", flags.listen),
+      ...(flags.history === undefined ? {} : { history: parseInteger("--history", flags.history, 100, 10_000_000) }),
+      ...(flags.eventTtl === undefined
+        ? {}
+        : { eventTtlSeconds: parseInteger("--event-ttl", flags.eventTtl, 60, 604_800) }),
+      ...(flags.encryptionProviderConfig ? { encryptionProviderConfig: flags.encryptionProviderConfig } : {}),
+      ...(flags.tokenFile ? { tokenFile: flags.tokenFile } : {}),
+      ...(flags.aggregated ? { aggregated: true } : {}),
+      ...(withServer && flags.kubeconfig ? { hostKubeconfig: flags.kubeconfig } : {}),
+      ...(flags.localCluster ? { localCluster: flags.localCluster } : {}),
+      ...completeKeyOptions(flags),
+      ...completeAccessOptions(flags, withServer),
+    },
+    ...(flags.kubeconfig ? { kubeconfig: flags.kubeconfig } : {}),
+    ...(withServer ? { kubeconfigOut: flags.kubeconfigOut ?? join(flags.dataDir, "kubeconfig") } : {}),
+    issue: flags.issue.map((text) => parseIssue("--issue", text, Object.keys(IDENTITIES))),
+    issueToken: (flags.issueToken ?? []).map((text) => parseIssue("--issue-token", text, TOKEN_IDENTITIES)),
+    dataDir,
+    ...(flags.metricsListen === "none" ? {} : { metricsListen: parseAddress("--metrics-listen", flags.metricsListen) }),
+    ...(flags.advertiseAddress === undefined ? {} : { advertiseAddress: parseHost(flags.advertiseAddress) }),
+    shutdownDelayMs: parseInteger("--shutdown-delay", flags.shutdownDelay ?? "0", 0, 600) * 1000,
+    leaderElect: flags.leaderElect === true || flags.sharded === true,
+    sharded: flags.sharded === true,
+    simclusters: parseInteger("--simclusters", flags.simclusters, 0, 10_000),
+    workers: flags.workers === undefined ? undefined : parseInteger("--workers", flags.workers, 1, 1000),
+    workersPerCluster: flags.workersPerCluster === undefined
+      ? undefined
+      : parseInteger("--workers-per-cluster", flags.workersPerCluster, 1, 1000),
+    resyncMs: parseInteger("--resync", flags.resync, 1, 86_400) * 1000,
+    ...(flags.credentialPlugins ? { credentialPlugins: readAllowlist(flags.credentialPlugins) } : {}),
+    allowExecPlugins: flags.allowExecPlugins === true,
+    allowFileProtocol: flags.allowFileRepositories === true,
+    ...(flags.notificationHosts === undefined ? {} : { notificationHosts: parseHosts(flags.notificationHosts) }),
+    healthWriteMs: 1000,
+    driftSweepMs: 600_000,
+    logFormat: parseChoice("--log-format", flags.logFormat, ["text", "json"] as const),
+    logLevel: parseChoice("--log-level", flags.logLevel, ["info", "debug", "error"] as const),
+    // Containers can share a host name, and the PID in each of them is 1.
+    identity: `${hostname()}_${crypto.randomUUID().slice(0, 8)}_${Deno.pid}`,
+  };
+}
+
+function readAllowlist(file: string): PluginAllowlist {
+  try {
+    return PluginAllowlist.parse(readTextFileSync(file));
+  } catch (error) {
+    throw new UsageError(`Cannot use "${file}" (--credential-plugins): ${describeReadError(error)}`);
+  }
+}
+
+function parseHosts(text: string): HostAllowlist {
+  try {
+    return new HostAllowlist(text === "none" ? [] : text.split(",").map((entry) => entry.trim()).filter(Boolean));
+  } catch (error) {
+    throw new UsageError(`Cannot use --notification-hosts: ${(error as Error).message}`);
+  }
+}
+
+function parseIssue(flag: string, text: string, allowed: readonly string[]): { identity: string; file: string } {
+  const [identity, file] = [text.slice(0, text.indexOf("=")), text.slice(text.indexOf("=") + 1)];
+  if (!text.includes("=") || !file || !allowed.includes(identity)) {
+    throw new UsageError(
+      `Cannot issue "${text}": ${flag} takes IDENTITY=FILE with one of ${allowed.join(", ")}`,
+    );
+  }
+  return { identity, file };
+}
+
+function parseAddress(flag: string, text: string): string {
+  const at = text.lastIndexOf(":");
+  const host = text.slice(0, at).replace(/^\[|\]$/g, "");
+  const port = Number(text.slice(at + 1));
+  if (at < 0 || !host || !Number.isInteger(port) || port < 0 || port > 65535) {
+    throw new UsageError(`Cannot listen on "${text}": ${flag} takes HOST:PORT, where port 0 selects a free port`);
+  }
+  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+function parseNamespace(text: string): string {
+  if (/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(text)) return text;
+  throw new UsageError(`Cannot use "${text}": --system-namespace takes up to 63 lowercase letters, digits and hyphens`);
+}
+
+function parseHost(text: string): string {
+  const host = text.replace(/^\[(.*)\]$/, "$1");
+  if (isIPv6(host) && host !== "::") return `[${host}]`;
+  if (/^[\w.-]+$/.test(host) && host !== "0.0.0.0") return host;
+  throw new UsageError(
+    `Cannot advertise "${text}": --advertise-address takes a reachable IP address or host name, without a port`,
+  );
+}
+
+function parseChoice<T extends string>(flag: string, text: string, allowed: readonly T[]): T {
+  const found = allowed.find((a) => a === text);
+  if (!found) throw new UsageError(`Cannot use "${text}": ${flag} takes ${allowed.join(", ")}`);
+  return found;
+}
