@@ -3,8 +3,8 @@ import { Buffer } from "node:buffer";
 import type { Release } from "../../shared/api/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
 import { createManifestFinder } from "../../controllers/common/mod.ts";
-import { parseManifests } from "../../shared/render/pipeline/documents.ts";
-import { keepGenerated } from "../../shared/render/pipeline/keep_generated.ts";
+import { parseManifests } from "../../shared/render/pipeline/common/documents.ts";
+import { keepGenerated } from "../../shared/render/pipeline/helm/keep_generated.ts";
 import {
   computeRenderRef,
   type Engines,

@@ -1,6 +1,6 @@
 /** Renders source files into the objects of a Release and stores the result. @module */
-export { type LocatedObject, type ManifestFile, separateDocuments, withListKind } from "./documents.ts";
-export { describeProblem, RenderError, type RenderProblem } from "./error.ts";
+export { type LocatedObject, type ManifestFile, separateDocuments, withListKind } from "./common/documents.ts";
+export { describeProblem, RenderError, type RenderProblem } from "./common/error.ts";
 export * from "./engine/mod.ts";
 export {
   type Capabilities,
@@ -9,14 +9,14 @@ export {
   type RenderContext,
   type RenderJob,
   type RenderSettings,
-} from "./job.ts";
-export { finishObjects } from "./manifests.ts";
-export { applyOrder, applyRank } from "./order.ts";
+} from "./job/job.ts";
+export { finishObjects } from "./manifests/manifests.ts";
+export { applyOrder, applyRank } from "./manifests/order.ts";
 export { type RenderedRelease, renderObjects, renderRelease } from "./render.ts";
-export { definedKind, isPrerequisite, unmarkPrerequisite } from "./crds.ts";
-export { type InstallState, installState, nextRevision } from "./install_state.ts";
+export { definedKind, isPrerequisite, unmarkPrerequisite } from "./manifests/crds.ts";
+export { type InstallState, installState, nextRevision } from "./helm/install_state.ts";
 export { type RenderContent, type ResolvedRender, resolveRender } from "./resolve.ts";
-export { type ReadLog, TargetReader } from "./target_reader.ts";
+export { type ReadLog, TargetReader } from "./helm/target_reader.ts";
 export {
   CHUNK_CHARACTERS,
   computeRenderRef,
@@ -28,7 +28,7 @@ export {
   putSharedRender,
   RenderStoreError,
   type StoredRender,
-} from "./store.ts";
+} from "./store/store.ts";
 export {
   belongsToHookRun,
   describeHook,
@@ -45,28 +45,28 @@ export {
   runsToCompletion,
   selectManagedObjects,
   wasCreatedAsHook,
-} from "./hooks.ts";
-export { cleanPath, ListedFiles, MAX_SOURCE_BYTES, type SourceFiles } from "./source_files.ts";
+} from "./manifests/hooks.ts";
+export { cleanPath, ListedFiles, MAX_SOURCE_BYTES, type SourceFiles } from "./files/source_files.ts";
 export { decodeVariable, Substitution, SubstitutionLimitError, type Variable } from "./substitute/mod.ts";
-export { digestSourceInputs, digestValuesInputs, type InputStore } from "./input_digest.ts";
-export { selectFileSettings } from "./file_settings.ts";
-export { ignoresOverlay, overlayIgnoredGeneration } from "./ignored_overlay.ts";
-export { listArtifact } from "./read_cache.ts";
-export { listValuesPaths } from "./values_files.ts";
-export { decodeEntry } from "./text_encoding.ts";
-export { createRenderRedactor, hasSecretInputs, loadRedactor, loadRenderFacts } from "./secret_redactor.ts";
-export { type ChartValues, SecretTexts } from "./secret_texts.ts";
+export { digestSourceInputs, digestValuesInputs, type InputStore } from "./job/input_digest.ts";
+export { selectFileSettings } from "./job/file_settings.ts";
+export { ignoresOverlay, overlayIgnoredGeneration } from "./kustomize/ignored_overlay.ts";
+export { listArtifact } from "./files/read_cache.ts";
+export { listValuesPaths } from "./helm/values_files.ts";
+export { decodeEntry } from "./common/text_encoding.ts";
+export { createRenderRedactor, hasSecretInputs, loadRedactor, loadRenderFacts } from "./secrets/secret_redactor.ts";
+export { type ChartValues, SecretTexts } from "./secrets/secret_texts.ts";
 export {
   describeDependency,
   getDependencyKey,
   isMovingRemote,
   type MissingDependency,
   readMissingDependencies,
-} from "./missing_dependencies.ts";
-export { MissingDependencyCache } from "./missing_dependency_cache.ts";
-export { MissingRemoteError } from "./localizer.ts";
-export { findRemotes, getRemoteSettings, type RemoteSettings } from "./remote_finder.ts";
-export { type FetchedRemote, getDownloadPath, mountRemotes } from "./remote_mounts.ts";
-export { isCommit, parseGitUrl, parseRemote, toGitDependency } from "./remote_url.ts";
-export { RenderGate, type RenderMeter } from "./render_gate.ts";
-export { overlapsTargetPath } from "./target_path.ts";
+} from "./helm/missing_dependencies.ts";
+export { MissingDependencyCache } from "./job/missing_dependency_cache.ts";
+export { MissingRemoteError } from "./kustomize/localizer.ts";
+export { findRemotes, getRemoteSettings, type RemoteSettings } from "./job/remote_finder.ts";
+export { type FetchedRemote, getDownloadPath, mountRemotes } from "./kustomize/remote_mounts.ts";
+export { isCommit, parseGitUrl, parseRemote, toGitDependency } from "./kustomize/remote_url.ts";
+export { RenderGate, type RenderMeter } from "./files/render_gate.ts";
+export { overlapsTargetPath } from "./helm/target_path.ts";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { prepareRender } from "./job.ts";
-import { MissingRemoteError } from "./localizer.ts";
-import { findRemotes } from "./remote_finder.ts";
-import { type FetchedRemote, mountRemotes } from "./remote_mounts.ts";
-import { parseGitUrl, parseRemote } from "./remote_url.ts";
-import { ListedFiles } from "./source_files.ts";
+import { prepareRender } from "./job/job.ts";
+import { MissingRemoteError } from "./kustomize/localizer.ts";
+import { findRemotes } from "./job/remote_finder.ts";
+import { type FetchedRemote, mountRemotes } from "./kustomize/remote_mounts.ts";
+import { parseGitUrl, parseRemote } from "./kustomize/remote_url.ts";
+import { ListedFiles } from "./files/source_files.ts";
 
 const list = (files: Record<string, string>) =>
   Object.entries(files).map(([path, text]) => ({ path, read: () => Promise.resolve(new TextEncoder().encode(text)) }));

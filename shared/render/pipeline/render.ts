@@ -4,21 +4,21 @@ import { rendersSecrets } from "../../api/mod.ts";
 import { equalJson, parseJson, stringifyJson } from "../../base/json/mod.ts";
 import { createRedactor } from "../../cluster/redaction/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
-import { objectId, readChart } from "./chart.ts";
-import { addDocument, type LocatedObject, readObjects } from "./documents.ts";
+import { objectId, readChart } from "./helm/chart.ts";
+import { addDocument, type LocatedObject, readObjects } from "./common/documents.ts";
 import { EngineError, EngineFailure, type EngineFile, type HelmOutput, type KustomizeJob } from "./engine/mod.ts";
-import { createFileError, createProblem, MAX_PROBLEMS, RenderError, type RenderProblem } from "./error.ts";
-import { findUnmatchedEntries } from "./ignored_settings.ts";
-import type { ChartJob, RenderJob } from "./job.ts";
-import { shortenJsonnetError } from "./jsonnet.ts";
-import { createCounterpartFinder, type EarlierObject, keepGenerated, type Sample } from "./keep_generated.ts";
-import { isChartFile, selectDocuments } from "./kustomize_charts.ts";
-import { finishObjects, type RenderResult } from "./manifests.ts";
-import { RENDERED_OBJECTS, SOURCE_DIR } from "./overlay.ts";
+import { createFileError, createProblem, MAX_PROBLEMS, RenderError, type RenderProblem } from "./common/error.ts";
+import { findUnmatchedEntries } from "./job/ignored_settings.ts";
+import type { ChartJob, RenderJob } from "./job/job.ts";
+import { shortenJsonnetError } from "./jsonnet/jsonnet.ts";
+import { createCounterpartFinder, type EarlierObject, keepGenerated, type Sample } from "./helm/keep_generated.ts";
+import { isChartFile, selectDocuments } from "./kustomize/kustomize_charts.ts";
+import { finishObjects, type RenderResult } from "./manifests/manifests.ts";
+import { RENDERED_OBJECTS, SOURCE_DIR } from "./kustomize/overlay.ts";
 import { type RenderTools, runChart, runChartOffline } from "./run_chart.ts";
 import { substituteObjects } from "./substitute/mod.ts";
-import { MAX_SOURCE_BYTES } from "./source_files.ts";
-import { findEncodingProblems } from "./text_encoding.ts";
+import { MAX_SOURCE_BYTES } from "./files/source_files.ts";
+import { findEncodingProblems } from "./common/text_encoding.ts";
 
 /** Objects as the files, Helm or Kustomize produce them, each with its location. */
 interface RenderedObjects {

@@ -11,18 +11,18 @@ import { activeRender, getRestoreState, type Release, type ReleaseStatus, type R
 import { isSecret, wasApplied } from "../../cluster/apply/mod.ts";
 import { equalJson, stringifyJson } from "../../base/json/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
-import { findInstalledRevision } from "./application.ts";
-import { unmarkPrerequisite } from "./crds.ts";
+import { findInstalledRevision } from "./helm/application.ts";
+import { unmarkPrerequisite } from "./manifests/crds.ts";
 import { EngineFailure, type Engines } from "./engine/mod.ts";
-import { describeProblem, RenderError } from "./error.ts";
-import { type InstallState, newestRender, nextRevision } from "./install_state.ts";
-import { atRevision, type ChartJob, type RenderJob } from "./job.ts";
-import { createCounterpartFinder, type EarlierObject } from "./keep_generated.ts";
-import { selectManagedObjects } from "./hooks.ts";
-import { applyOrder } from "./order.ts";
+import { describeProblem, RenderError } from "./common/error.ts";
+import { type InstallState, newestRender, nextRevision } from "./helm/install_state.ts";
+import { atRevision, type ChartJob, type RenderJob } from "./job/job.ts";
+import { createCounterpartFinder, type EarlierObject } from "./helm/keep_generated.ts";
+import { selectManagedObjects } from "./manifests/hooks.ts";
+import { applyOrder } from "./manifests/order.ts";
 import { type RenderedRelease, renderOffline, renderRelease } from "./render.ts";
-import { secretData, withLiveValues } from "./secret_data.ts";
-import { requireRead, type TargetReader } from "./target_reader.ts";
+import { secretData, withLiveValues } from "./secrets/secret_data.ts";
+import { requireRead, type TargetReader } from "./helm/target_reader.ts";
 import { sha256 } from "../artifact/mod.ts";
 
 export interface RenderContent {

@@ -1,11 +1,11 @@
 /** Runs Helm's engine until it has everything that the chart needs from the target cluster. @module */
 import { canonicalJson, stringifyJson } from "../../base/json/mod.ts";
-import { readCrds } from "./chart.ts";
-import { type DefinedKind, definedKind } from "./crds.ts";
+import { readCrds } from "./helm/chart.ts";
+import { type DefinedKind, definedKind } from "./manifests/crds.ts";
 import type { EngineLimits, Engines, HelmJob, HelmOutput, LookupRequest, LookupResponse } from "./engine/contract.ts";
 import { EngineError, TemplateError } from "./engine/failure.ts";
-import type { ChartJob } from "./job.ts";
-import type { ReadResult, TargetReader } from "./target_reader.ts";
+import type { ChartJob } from "./job/job.ts";
+import type { ReadResult, TargetReader } from "./helm/target_reader.ts";
 
 /** Limits a chain of lookups in which each depends on the result of the previous one. */
 const MAX_PASSES = 50;

@@ -1,5 +1,5 @@
-import { addDocument, type LocatedObject } from "../documents.ts";
-import { createProblem, MAX_PROBLEMS, RenderError, type RenderProblem } from "../error.ts";
+import { addDocument, type LocatedObject } from "../common/documents.ts";
+import { createProblem, MAX_PROBLEMS, RenderError, type RenderProblem } from "../common/error.ts";
 import { SubstitutionLimitError } from "./evaluate.ts";
 import { createStringFieldLookup } from "./string_fields.ts";
 import { Substitution } from "./substitute.ts";

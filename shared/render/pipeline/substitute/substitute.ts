@@ -1,7 +1,7 @@
 /** Substitutes variables in an object, with the same results as Flux's post-build substitution. @module */
 import { Buffer } from "node:buffer";
 import { TextError } from "../../../base/text/mod.ts";
-import { decodeEntry } from "../text_encoding.ts";
+import { decodeEntry } from "../common/text_encoding.ts";
 import { VARIABLE_NAME } from "../../../api/mod.ts";
 import { isObject, type JsonObject, type JsonValue, setKey } from "../../../base/json/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";

@@ -1,6 +1,6 @@
 import type { ReleaseSpec } from "../../../api/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
-import { createProblem, MAX_PROBLEMS, RenderError } from "../error.ts";
+import { createProblem, MAX_PROBLEMS, RenderError } from "../common/error.ts";
 import { SubstitutionLimitError } from "./evaluate.ts";
 import { Substitution } from "./substitute.ts";
 

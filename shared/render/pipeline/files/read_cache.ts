@@ -1,0 +1,95 @@
+/** Reuses a result for every artifact in which the files that it read, listed or looked for are the same. @module */
+import { createHash } from "node:crypto";
+import { LRUCache } from "lru-cache";
+import { limitEntries } from "../../../base/runtime/mod.ts";
+import { type ArtifactRef, type ArtifactStore, sha256 } from "../../artifact/mod.ts";
+import type { ManifestFile } from "../common/documents.ts";
+import { ListedFiles, type SourceFiles } from "./source_files.ts";
+
+type FileStore = Pick<ArtifactStore, "files">;
+
+/** The paths that were passed to each method of {@link SourceFiles}. */
+type Reads = Record<keyof SourceFiles, Set<string>>;
+
+export interface ReadResult<T> {
+  value: T;
+  /** Covers the reads and their results, including the paths that do not exist. */
+  digest: string;
+}
+
+/** Limits the memory of the recorded reads, in paths. */
+const MAX_PATHS = 1_000_000;
+
+const listings = new WeakMap<FileStore, LRUCache<string, Promise<SourceFiles>>>();
+
+/** Returns all files of an artifact. Many Releases read the same one, so the list is shared. @throws ArtifactError */
+export function listArtifact(artifacts: FileStore, artifact: ArtifactRef): Promise<SourceFiles> {
+  const cache = listings.get(artifacts) ?? new LRUCache({ max: 8 });
+  listings.set(artifacts, cache);
+  let files = cache.get(artifact.digest);
+  if (!files) {
+    files = artifacts.files(artifact, ".", { linked: true }).then((all) => new ListedFiles(all));
+    cache.set(artifact.digest, files);
+    files.catch(() => cache.delete(artifact.digest));
+  }
+  return files;
+}
+
+export class ReadCache<T> {
+  /** By artifact and key. */
+  readonly #results = new LRUCache<string, Promise<ReadResult<T>>>(limitEntries(100_000));
+  /** The latest computation of each key. */
+  readonly #latest = new LRUCache<string, { reads: Reads; result: ReadResult<T> }>({ maxSize: MAX_PATHS });
+
+  constructor(private readonly artifacts: FileStore) {}
+
+  /**
+   * Returns the result of `compute` for the artifact. An error is not cached.
+   * @param key identifies everything that `compute` depends on, other than its argument
+   * @throws ArtifactError if the artifact is unavailable
+   */
+  get(artifact: ArtifactRef, key: string, compute: (files: SourceFiles) => Promise<T>): Promise<ReadResult<T>> {
+    const id = `${artifact.digest} ${key}`;
+    let result = this.#results.get(id);
+    if (!result) {
+      result = this.#load(artifact, key, compute);
+      this.#results.set(id, result);
+      result.catch(() => this.#results.delete(id));
+    }
+    return result;
+  }
+
+  async #load(artifact: ArtifactRef, key: string, compute: (files: SourceFiles) => Promise<T>): Promise<ReadResult<T>> {
+    const files = await listArtifact(this.artifacts, artifact);
+    const latest = this.#latest.get(key);
+    if (latest && await digestReads(files, latest.reads) === latest.result.digest) return latest.result;
+    const reads: Reads = { file: new Set(), isFolder: new Set(), listFiles: new Set() };
+    const value = await compute(recordReads(files, reads));
+    const result = { value, digest: await digestReads(files, reads) };
+    this.#latest.set(key, { reads, result }, { size: 10 + reads.file.size + reads.isFolder.size });
+    return result;
+  }
+}
+
+function recordReads(files: SourceFiles, reads: Reads): SourceFiles {
+  return {
+    file: (path) => (reads.file.add(path), files.file(path)),
+    isFolder: (path) => (reads.isFolder.add(path), files.isFolder(path)),
+    listFiles: (path) => (reads.listFiles.add(path), files.listFiles(path)),
+  };
+}
+
+/** Repeats the reads on the files. A file counts with its content as soon as it is found or listed. */
+async function digestReads(files: SourceFiles, reads: Reads): Promise<string> {
+  const hash = createHash("sha256");
+  const add = async (request: string, found: readonly ManifestFile[]): Promise<void> => {
+    hash.update(JSON.stringify([request, found.length]));
+    for (const file of found) {
+      hash.update(JSON.stringify([file.path, file.linkedAt, file.digest ?? sha256(await file.read())]));
+    }
+  };
+  for (const path of [...reads.isFolder].sort()) hash.update(JSON.stringify([path, files.isFolder(path)]));
+  for (const path of [...reads.file].sort()) await add(`file ${path}`, [files.file(path) ?? []].flat());
+  for (const path of [...reads.listFiles].sort()) await add(`list ${path}`, files.listFiles(path));
+  return `sha256:${hash.digest("hex")}`;
+}

@@ -1,0 +1,105 @@
+/** Determines whether an application is already installed on the target cluster, by any tool. @module */
+import { checkOwnership } from "../../../cluster/apply/mod.ts";
+import type { Unstructured } from "../../../kube/client/mod.ts";
+import { readHelmRecord } from "./helm_record.ts";
+import { isHook, selectManagedObjects } from "../manifests/hooks.ts";
+import { requireRead, type TargetReader } from "./target_reader.ts";
+
+/** Limits the requests of a first rollout. Workloads are checked first. */
+const MAX_PROBES = 12;
+const WORKLOADS: ReadonlySet<string> = new Set(["Deployment", "StatefulSet", "DaemonSet", "CronJob"]);
+/** Kinds that commonly exist before an install or remain after an uninstall. */
+const PERSISTENT_KINDS: ReadonlySet<string> = new Set([
+  "Namespace",
+  "CustomResourceDefinition",
+  "PersistentVolume",
+  "PersistentVolumeClaim",
+]);
+
+interface ApplicationQuery {
+  releaseName: string;
+  namespace: string;
+  /** Whether objects with this Release's own owner label count. They do not if an interrupted install may have left them. */
+  countsOwnObjects: boolean;
+  /** Renders the application's objects. Not called if Helm's release record is sufficient. */
+  objects(): Promise<readonly Unstructured[]>;
+}
+
+/**
+ * Returns the installed revision (1 if no tool recorded one), or undefined if the application is not installed. Helm's
+ * record counts only while some of its objects exist, because it outlives an application that Convoy took over and removed.
+ *
+ * @throws RenderError if the cluster cannot be read
+ */
+export async function findInstalledRevision(
+  reader: TargetReader,
+  query: ApplicationQuery,
+): Promise<number | undefined> {
+  const { releaseName, namespace } = query;
+  const record = await readHelmRecord(reader, namespace, releaseName);
+  if (record?.deployed && (await readExisting(reader, selectProbes(record.deployed))).length > 0) {
+    return record.revision;
+  }
+  const probes = selectProbes(await query.objects());
+  const existing = await readExisting(reader, probes);
+  if (record?.deployed && (probes.length === 0 || existing.length > 0)) return record.revision;
+  const live = existing.filter((object) => query.countsOwnObjects || checkOwnership(object, reader.release) !== "own");
+  const provesInstallation = (object: Unstructured): boolean => {
+    const owner = checkOwnership(object, reader.release);
+    if (isWorkload(object)) return true;
+    // A single ConfigMap that moves here from another Release is not the application.
+    if (owner === "other") return !probes.some(isWorkload);
+    return owner !== "none" || isTracked(object, releaseName, namespace);
+  };
+  if (live.length === 0 || (live.length < probes.length && !live.some(provesInstallation))) return undefined;
+  // By default Flux stores the record in the namespace of the HelmRelease.
+  const storage = live.map(({ metadata }) => metadata.labels?.["helm.toolkit.fluxcd.io/namespace"]).find(Boolean);
+  return (record ?? (storage ? await readHelmRecord(reader, storage, releaseName) : undefined))?.revision ?? 1;
+}
+
+/** Selects the objects that exist only while the application is installed. */
+function selectProbes(objects: readonly Unstructured[]): Unstructured[] {
+  const id = ({ kind, metadata }: Unstructured) => `${kind}/${metadata.name}`;
+  const hooks = new Set(objects.filter(isHook).map(id));
+  const probes = selectManagedObjects(objects).filter((object) => !survivesUninstall(object) && !hooks.has(id(object)));
+  return probes.sort((a, b) => Number(isWorkload(b)) - Number(isWorkload(a))).slice(0, MAX_PROBES);
+}
+
+async function readExisting(reader: TargetReader, probes: readonly Unstructured[]): Promise<Unstructured[]> {
+  const existing: Unstructured[] = [];
+  for (const probe of probes) {
+    const operation = `check whether ${probe.kind} "${probe.metadata.name}" is already installed`;
+    const live = requireRead(await reader.readLive(probe, { isProbe: true }), operation);
+    if (!live || live.metadata.deletionTimestamp || survivesUninstall(live)) continue;
+    existing.push(live);
+    // An existing workload proves that the application is installed.
+    if (isWorkload(live)) break;
+  }
+  return existing;
+}
+
+function isWorkload({ kind }: Unstructured): boolean {
+  return WORKLOADS.has(kind);
+}
+
+/** A workload counts even if it was kept on purpose: the application is still running. */
+function survivesUninstall(object: Unstructured): boolean {
+  const { annotations } = object.metadata;
+  const hasKeepMarker = annotations?.["helm.sh/resource-policy"] === "keep" ||
+    annotations?.["convoy.kumodo.io/prune"] === "Disabled";
+  return PERSISTENT_KINDS.has(object.kind) || (hasKeepMarker && !isWorkload(object));
+}
+
+/** Whether Helm, Flux or Argo CD deployed the object as part of this application. */
+function isTracked({ metadata }: Unstructured, releaseName: string, namespace: string): boolean {
+  const { labels = {}, annotations = {} } = metadata;
+  if (annotations["meta.helm.sh/release-name"] !== undefined) {
+    return annotations["meta.helm.sh/release-name"] === releaseName &&
+      annotations["meta.helm.sh/release-namespace"] === namespace;
+  }
+  // Argo CD's application name need not be the release name. A cluster-scoped object may belong to another instance.
+  return metadata.namespace !== undefined &&
+    (annotations["argocd.argoproj.io/tracking-id"] !== undefined ||
+      labels["argocd.argoproj.io/instance"] !== undefined ||
+      labels["app.kubernetes.io/instance"] === releaseName);
+}

@@ -1,0 +1,69 @@
+/** Finds generated values inside a longer text, such as a password in a URL, and their earlier values. @module */
+import { Buffer } from "node:buffer";
+import { isObject } from "../../../base/json/mod.ts";
+import type { GeneratedValue } from "../engine/contract.ts";
+import { TextIndex } from "../secrets/text_index.ts";
+
+/** Shorter values occur in a text by chance. */
+const MIN_LENGTH = 5;
+const encode = (text: string): string => Buffer.from(text).toString("base64");
+const escape = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+
+/** The values that one render generated, in the forms in which templates commonly write them. */
+export class GeneratedTexts {
+  readonly #forms: TextIndex;
+  /** Earlier values by new value. */
+  readonly #earlier = new Map<string, string>();
+
+  constructor(values: readonly GeneratedValue[]) {
+    const texts = values.flatMap(({ value }) => isObject(value) ? Object.values(value) : [value])
+      .filter((value): value is string => typeof value === "string" && value.length >= MIN_LENGTH);
+    const forms = texts.flatMap((text) => [text, encode(text), text.toLowerCase(), text.toUpperCase()]);
+    this.#forms = new TextIndex([...new Set(forms)].sort((a, b) => b.length - a.length));
+  }
+
+  /** Splits a text. Even positions hold fixed text and odd positions hold generated values. */
+  split(text: string): string[] {
+    const present = this.#forms.findIn(text);
+    return present.length > 0 ? text.split(new RegExp(`(${present.map(escape).join("|")})`)) : [text];
+  }
+
+  /** Records the earlier values that one field reveals, for other fields that use the same generated value. */
+  learn(text: string, earlierText: string): void {
+    const parts = this.split(text);
+    for (let at = 1; at < parts.length; at += 2) {
+      const earlier = findEarlier(parts, at, earlierText);
+      if (earlier !== undefined) this.#earlier.set(parts[at]!, earlier).set(encode(parts[at]!), encode(earlier));
+    }
+  }
+
+  /** Replaces generated values with their earlier values. `isComplete` is false if some had none and remain new. */
+  restore(text: string, earlierText: string | undefined): { text: string; isComplete: boolean } {
+    const parts = this.split(text);
+    const restored = parts.map((part, at) => {
+      if (at % 2 === 0) return part;
+      return (earlierText === undefined ? undefined : findEarlier(parts, at, earlierText)) ?? this.#earlier.get(part);
+    });
+    return { text: restored.map((part, at) => part ?? parts[at]).join(""), isComplete: !restored.includes(undefined) };
+  }
+}
+
+/** Finds what the earlier text has in place of `parts[at]`. Returns undefined unless exactly one value fits. */
+function findEarlier(parts: readonly string[], at: number, earlierText: string): string | undefined {
+  const value = parts[at]!, text = parts.join("");
+  if (value === text) return earlierText;
+  const before = parts[at - 1]!.split("\n").at(-1)!, after = parts[at + 1]!.split("\n")[0]!;
+  const unique = (pattern: string, accepts: (candidate: string) => boolean): string | undefined => {
+    const found = new Set([...earlierText.matchAll(new RegExp(pattern, "gm"))].map((m) => m[1]!).filter(accepts));
+    return found.size === 1 ? [...found][0] : undefined;
+  };
+  const sameLine = before + after === "" ? undefined : unique(`^${escape(before)}(\\S+)${escape(after)}$`, () => true);
+  if (sameLine?.length === value.length) return sameLine;
+  // The line changed. Search for a word of the same length that has the same text on one side and is not fixed text.
+  const word = `(?<![A-Za-z0-9])([\\w+/=-]{${value.length}})(?![A-Za-z0-9])`;
+  const isAbsent = (candidate: string) => !text.includes(candidate);
+  const between = (left: string, right: string) =>
+    unique(`(?<=${escape(left) || "^"})${word}(?=${escape(right) || "$"})`, isAbsent);
+  return between(before, after.slice(0, 1)) ?? (after.length > 2 ? between(before.slice(-1), after) : undefined) ??
+    sameLine;
+}

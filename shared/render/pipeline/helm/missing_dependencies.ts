@@ -1,0 +1,100 @@
+/** Determines which chart dependencies `helm dependency build` would have to download. @module */
+import { isObject, type JsonObject } from "../../../base/json/mod.ts";
+import type { SourceFiles } from "../files/source_files.ts";
+import { readDependencies, readYaml, scalarToString } from "./dependencies.ts";
+import { createFileError } from "../common/error.ts";
+import { trimTrailing } from "../../../base/runtime/mod.ts";
+import { parseVersion, Range } from "../../../base/semver/mod.ts";
+import { isLockCurrent } from "./lock.ts";
+
+/** A chart, or a remote of a kustomization, that is not in the source. */
+export interface MissingDependency {
+  /** Unset for a chart. A `Resource` is a URL that serves either a file or a Git repository. */
+  type?: "Git" | "File" | "Resource" | undefined;
+  name: string;
+  /** A URL without credentials or, for a chart, `@NAME` to refer to a HelmRegistry. */
+  repository: string;
+  /** A chart's locked or declared version or range, a Git ref, or the digest of `query`. */
+  reference: string;
+  /** For a reference that can move, the path digest of the Release's directory. It is resolved once per digest. */
+  content?: string | undefined;
+  skipSubmodules?: boolean | undefined;
+  /** The query of a file's URL. It may contain credentials, so it must not be stored or reported. */
+  query?: string | undefined;
+}
+
+/** Returns a key that is the same for all charts that share a dependency. */
+export function getDependencyKey(dependency: MissingDependency): string {
+  const { repository, name, reference, content = "", type = "", skipSubmodules = false } = dependency;
+  return [repository, name, reference, content, type, skipSubmodules].join("\n");
+}
+
+/** Whether the dependency is a file or a Git ref whose content can change. A fetch request resolves it again. */
+export function isMovingRemote({ type, content }: MissingDependency): boolean {
+  return type !== undefined && content !== undefined;
+}
+
+/** Names a dependency in a message. */
+export function describeDependency({ type, name, reference, repository }: MissingDependency): string {
+  if (type === undefined) return `dependency ${name} ${reference} from ${repository}`;
+  return type === "Git" ? `remote base ${repository} at ${reference}` : `remote ${type.toLowerCase()} ${repository}`;
+}
+
+function isExactVersion(reference: string): boolean {
+  return /^v?\d+\.\d+\.\d+/.test(reference) && parseVersion(reference) !== undefined;
+}
+
+/**
+ * Returns the missing dependencies of the chart in a directory.
+ * @param content the chart's path digest
+ * @throws RenderError if a dependency is invalid or the lock file is out of date
+ */
+export async function readMissingDependencies(
+  files: SourceFiles,
+  folder: string,
+  content: string,
+): Promise<MissingDependency[]> {
+  const chartPath = (name: string) => folder ? `${folder}/${name}` : name;
+  const { declared, has } = await readDependencies(files, folder);
+  const isMissing = (d: JsonObject) =>
+    /^(?!file:)./.test(scalarToString(d["repository"])) && !has(scalarToString(d["name"]));
+  const missing = declared.filter(isMissing);
+  if (missing.length === 0) return [];
+  for (const name of ["requirements.lock", "Chart.lock"]) {
+    const lock = await readYaml(files, chartPath(name));
+    if (!lock) continue;
+    const { apiVersion = "v1" } = await readYaml(files, chartPath("Chart.yaml")) ?? {};
+    if (!isLockCurrent(declared, lock, apiVersion === "v1")) {
+      const hint = "run `helm dependency update` and commit the result";
+      throw createFileError(chartPath(name), `the lock file is out of sync with the chart's dependencies; ${hint}`);
+    }
+    const locked = Array.isArray(lock["dependencies"]) ? lock["dependencies"].filter(isObject) : [];
+    return locked.filter(isMissing).map((d) => parseDependency(d, chartPath(name), content));
+  }
+  return missing.map((d) => parseDependency(d, chartPath("Chart.yaml"), content));
+}
+
+/** Validates the `name`, `repository` and `version` of a chart. @throws RenderError */
+export function parseDependency(dependency: JsonObject, file: string, content: string): MissingDependency {
+  const name = scalarToString(dependency["name"]), reference = scalarToString(dependency["version"]);
+  const repository = trimTrailing(scalarToString(dependency["repository"]).replace(/^alias:/, "@"), "/");
+  const label = `the dependency "${name.slice(0, 80)}"`;
+  if (!/^[\w][\w.-]{0,127}$/.test(name)) throw createFileError(file, `${label} has an invalid chart name`);
+  if (/:\/\/[^/]*@/.test(repository)) {
+    const fix = "remove them, and create a HelmRegistry with a Secret for the URL";
+    throw createFileError(file, `${label} has credentials in its repository URL; ${fix}`);
+  }
+  if (!/^(https?|oci):\/\/.|^@./.test(repository) || repository.length > 1024) {
+    const forms = "https://…, oci://…, file://… or @NAME of a HelmRegistry";
+    throw createFileError(
+      file,
+      `${label} has the invalid repository "${repository.slice(0, 80)}"; write it as ${forms}`,
+    );
+  }
+  if (isExactVersion(reference)) return { name, repository, reference };
+  if (reference && Range.parse(reference)) return { name, repository, reference, content };
+  throw createFileError(
+    file,
+    `${label} has the invalid version "${reference.slice(0, 80)}"; write a version or a range, such as 1.x`,
+  );
+}

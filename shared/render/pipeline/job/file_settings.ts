@@ -1,0 +1,27 @@
+import type { ReleaseSpec } from "../../../api/mod.ts";
+import type { ValuesFileSettings } from "../helm/values_files.ts";
+
+type Render = ReleaseSpec["render"];
+
+/** The settings that determine which files are read. */
+export type FileSettings =
+  & { [K in "type" | "include" | "exclude" | "recurse" | "jsonnet" | "kustomize"]?: Render[K] | undefined }
+  & { helm?: ValuesFileSettings | undefined };
+
+/** Drops the settings that refer to no file, so that Releases which differ only in those share their record. */
+export function selectFileSettings(render: FileSettings): FileSettings {
+  const { type, include, exclude, recurse, jsonnet, kustomize, helm } = render;
+  return {
+    type,
+    include,
+    exclude,
+    recurse,
+    jsonnet: jsonnet && {
+      libraries: jsonnet.libraries,
+      externalVariables: jsonnet.externalVariables?.filter(({ code }) => code),
+      topLevelArguments: jsonnet.topLevelArguments?.filter(({ code }) => code),
+    },
+    kustomize: { components: kustomize?.components },
+    helm: { valuesFiles: helm?.valuesFiles, ignoreMissingValuesFiles: true },
+  };
+}

@@ -1,0 +1,120 @@
+/** Finds the fields of `spec.render` that have no effect. They cause warnings, so that existing Releases keep deploying. @module */
+import { type ReleaseSpec, VARIABLE_NAME } from "../../../api/mod.ts";
+import { isObject, type JsonValue } from "../../../base/json/mod.ts";
+import { OWNER_ANNOTATION, OWNER_LABEL } from "../../../cluster/apply/mod.ts";
+import type { Unstructured } from "../../../kube/client/mod.ts";
+import type { CollectedFiles } from "./collect_files.ts";
+import { createProblem, type RenderProblem } from "../common/error.ts";
+import { isChartFile } from "../kustomize/kustomize_charts.ts";
+import { isInValuesRepository } from "../helm/values_files.ts";
+
+type Settings = Partial<ReleaseSpec["render"]>;
+type Overlay = NonNullable<Settings["kustomize"]>;
+
+const CONTENTS = { Manifests: "plain manifests", Kustomize: "a kustomization", Helm: "a chart" } as const;
+
+/** Returns a warning for each field that does not apply to these files. */
+export function findIgnoredSettings(settings: Settings, collected: CollectedFiles): RenderProblem[] {
+  const { recurse, helm, jsonnet, substitute, commonLabels = {}, commonAnnotations = {} } = settings;
+  const { type } = collected;
+  const notes: RenderProblem[] = [];
+  const report = (field: string, cause: string, fix?: string): number => notes.push(createNote(field, cause, fix));
+  const wrongType = `the source path contains ${CONTENTS[type]}`;
+  const correctPath = "remove it, or correct the source path";
+  const isForAnyType = coversAnyType(settings);
+  if (type !== "Manifests" && recurse === false && !isForAnyType) report("recurse", wrongType);
+  // An import that cannot see the files enables Jsonnet in case there is some.
+  if (jsonnet && (isSet(jsonnet) || !isForAnyType && settings.type !== "Manifests")) {
+    if (type !== "Manifests") report("jsonnet", wrongType, "remove it, or set render.type: Manifests");
+    else if (!collected.jsonnet) report("jsonnet", "no .jsonnet file is selected");
+  }
+  if (type !== "Helm") {
+    const built = type === "Kustomize" ? collected.job : collected.postRender;
+    for (const [field, value] of Object.entries(helm ?? {})) {
+      // A ReleaseSet sets the name for any source. It also identifies the application when a Release is renamed.
+      if (field === "releaseName") continue;
+      if (isForAnyType && (field === "upgradeCRDs" || field === "keepGenerated")) continue;
+      // Generated values are also preserved for the charts of a kustomization.
+      if (field === "keepGenerated" && built?.files.some(isChartFile)) continue;
+      if (field === "includeCRDs" ? value === false : isSet(value)) report(`helm.${field}`, wrongType, correctPath);
+    }
+  } else {
+    if (helm?.valuesRepository && !helm.valuesFiles?.some(isInValuesRepository)) {
+      report("helm.valuesRepository", "no entry of helm.valuesFiles starts with $values/", "remove it, or add one");
+    }
+    if (helm?.upgradeCRDs && helm.includeCRDs === false) report("helm.upgradeCRDs", "helm.includeCRDs is false");
+  }
+  if (substitute?.target === "Values" && (type !== "Helm" || !isSet(helm?.values))) {
+    const cause = `its target is Values, but ${type === "Helm" ? "helm.values is empty" : wrongType}`;
+    report("substitute", cause, "remove it, or set substitute.target: Objects");
+  }
+  for (const name of Object.keys(substitute?.variables ?? {}).filter((name) => !new RegExp(VARIABLE_NAME).test(name))) {
+    const field = `substitute.variables[${JSON.stringify(name.slice(0, 80))}]`;
+    report(field, "a name must consist of letters, digits and _, and not start with a digit", "rename it");
+  }
+  if (Object.hasOwn(commonLabels, OWNER_LABEL)) report(`commonLabels["${OWNER_LABEL}"]`, "Convoy sets this label");
+  if (Object.hasOwn(commonAnnotations, OWNER_ANNOTATION)) {
+    report(`commonAnnotations["${OWNER_ANNOTATION}"]`, "Convoy sets this annotation");
+  }
+  return notes;
+}
+
+/**
+ * Returns a warning for each image and patch that left no trace in the overlay's output. Kustomize accepts them silently.
+ * Entries whose effect cannot be recognized in the output are not reported.
+ */
+export function findUnmatchedEntries(
+  { images = [], patches = [], namespace }: Overlay = {},
+  objects: readonly Unstructured[],
+): RenderProblem[] {
+  const notes: RenderProblem[] = [];
+  const found = new Set<string>();
+  if (images.length > 0) collectImages(objects as unknown as JsonValue, found);
+  for (const [i, { name, newName, newTag, digest }] of images.entries()) {
+    const result = newName || name;
+    const isReplacedAgain = images.slice(i + 1).some((later) => later.name === result);
+    const isResult = (image: string): boolean =>
+      image.startsWith(result) && /^([:@]|$)/.test(image.slice(result.length)) &&
+      image.includes(newTag ?? digest ?? "");
+    if (isReplacedAgain || !isLiteral(result) || found.values().some(isResult)) continue;
+    notes.push(createNote(`kustomize.images[${i}]`, `no container has the image "${name}"`, "correct or remove it"));
+  }
+  // The target of one patch may be an object that another one deletes or renames.
+  if (patches.some(({ patch, options }) => options || /\$patch|\/metadata\/name\b|\/kind\b/.test(patch))) return notes;
+  for (const [i, { target: { kind = "", name = "" } = {} }] of patches.entries()) {
+    // The overlay and generators add prefixes and suffixes to names.
+    const isTarget = (object: Unstructured): boolean =>
+      (!kind || !isLiteral(kind) || object.kind === kind) &&
+      (!isLiteral(name) || object.metadata.name!.includes(name) || (object.kind === "Namespace" && Boolean(namespace)));
+    if (objects.some(isTarget)) continue;
+    notes.push(createNote(`kustomize.patches[${i}]`, "its target matches no object", "correct or remove it"));
+  }
+  return notes;
+}
+
+/** Whether the settings have the switches of both manifests and charts, as an import writes them if it cannot see the files. */
+function coversAnyType({ type = "Auto", jsonnet, helm }: Settings): boolean {
+  return type === "Auto" && Boolean(jsonnet && helm?.upgradeCRDs && helm.keepGenerated);
+}
+
+function createNote(field: string, cause: string, fix = "remove it"): RenderProblem {
+  return createProblem("", 0, `spec.render.${field} has no effect, because ${cause}: ${fix}`);
+}
+
+function isSet(value: unknown): boolean {
+  return typeof value === "object" ? Object.keys(value ?? {}).length > 0 : Boolean(value);
+}
+
+/** Kustomize reads these names as regular expressions. */
+function isLiteral(name: string): boolean {
+  return !/[\\^$*+?()[\]{}|]/.test(name);
+}
+
+/** Besides containers, Kustomize replaces the `reference` of an image volume. */
+function collectImages(value: JsonValue, found: Set<string>): void {
+  if (!isObject(value) && !Array.isArray(value)) return;
+  for (const [key, child] of Object.entries(value)) {
+    if (typeof child !== "string") collectImages(child, found);
+    else if (key === "image" || key === "reference") found.add(child);
+  }
+}

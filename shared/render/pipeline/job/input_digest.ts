@@ -1,0 +1,122 @@
+/**
+ * Decides which files are the inputs of a render. An engine can read nothing but its job, so the inputs are what
+ * {@link collectFiles} reads, lists or looks for while it assembles that job. Two artifacts with the same digest of these
+ * reads render alike. If the inputs are unknown, the digest is that of the artifact, so that every revision is rendered.
+ * @module
+ */
+import { canonicalJson } from "../../../base/json/mod.ts";
+import { ArtifactError, type ArtifactRef, type ArtifactStore, sha256 } from "../../artifact/mod.ts";
+import { collectFiles } from "./collect_files.ts";
+import type { ManifestFile } from "../common/documents.ts";
+import { RenderError } from "../common/error.ts";
+import { type FileSettings, selectFileSettings } from "./file_settings.ts";
+import { ReadCache } from "../files/read_cache.ts";
+import { findMount } from "../kustomize/remote_mounts.ts";
+import { RenderGate } from "../files/render_gate.ts";
+import { cleanPath, type FileDecryptor, ListedFiles, type SourceFiles } from "../files/source_files.ts";
+import { isInValuesRepository, readValuesFiles } from "../helm/values_files.ts";
+
+export type InputStore = Pick<ArtifactStore, "files" | "pathDigest">;
+
+/** What a render reads: files of the artifact only, also remotes, or files that cannot be determined. */
+type Inputs = "Local" | "Remote" | "Unknown";
+
+/** No path is taken from decrypted content, so the inputs can be found without keys. */
+const KEEP_ENCRYPTED: FileDecryptor = {
+  decryptFiles: (files) => Promise.resolve([...files]),
+  decryptValues: (values) => Promise.resolve([...values]),
+};
+/** The only path in a placeholder for a remote file. Only a plugin's configuration makes a render look for it. */
+const UNKNOWN_PATH = ".convoy-unknown";
+const PLACEHOLDER = new TextEncoder().encode(JSON.stringify({ path: UNKNOWN_PATH }));
+/** Stands for the other of the two repositories that values files come from. */
+const NO_FILES = new ListedFiles([]);
+
+const recorders = new WeakMap<InputStore, { cache: ReadCache<Inputs>; gate: RenderGate }>();
+
+/**
+ * Returns a digest of the artifact's files that a render of `path` depends on.
+ * @throws ArtifactError if the artifact is unavailable
+ */
+export async function digestSourceInputs(
+  artifacts: InputStore,
+  artifact: ArtifactRef,
+  path: string,
+  render: FileSettings,
+): Promise<string> {
+  const folder = cleanPath(path);
+  const settings = selectFileSettings(render);
+  const { value, digest } = await record(artifacts, artifact, [folder, settings], async (files) => {
+    if (!files.file(folder) && !files.isFolder(folder)) return "Unknown";
+    const source = new SourceWithPlaceholders(files);
+    await collectFiles(source, folder, settings, { decryption: KEEP_ENCRYPTED, valuesRepository: NO_FILES });
+    return source.inputs;
+  });
+  if (value !== "Remote") return digest;
+  // The path digest selects the version of a remote that can move.
+  return `${digest} ${await artifacts.pathDigest(artifact, path, settings.kustomize?.components)}`;
+}
+
+/** Returns a digest of the files that a render reads from the values repository. @throws ArtifactError */
+export async function digestValuesInputs(
+  artifacts: InputStore,
+  artifact: ArtifactRef,
+  { valuesFiles = [] }: FileSettings["helm"] = {},
+): Promise<string> {
+  const helm = { valuesFiles: valuesFiles.filter(isInValuesRepository), ignoreMissingValuesFiles: true };
+  const { digest } = await record(artifacts, artifact, helm, async (files) => {
+    await readValuesFiles(NO_FILES, "", helm, files);
+    return "Local";
+  });
+  return digest;
+}
+
+async function record(
+  artifacts: InputStore,
+  artifact: ArtifactRef,
+  key: object,
+  collect: (files: SourceFiles) => Promise<Inputs>,
+): Promise<{ value: Inputs; digest: string }> {
+  const recorder = recorders.get(artifacts) ?? { cache: new ReadCache<Inputs>(artifacts), gate: new RenderGate() };
+  recorders.set(artifacts, recorder);
+  const result = await recorder.cache.get(artifact, sha256(canonicalJson(key)), async (files) => {
+    using meter = recorder.gate.enter();
+    try {
+      return await collect(meter.files(files));
+    } catch (error) {
+      // The render reports the error.
+      if (error instanceof RenderError || error instanceof ArtifactError) return "Unknown";
+      throw error;
+    }
+  });
+  return result.value === "Unknown" ? { ...result, digest: artifact.digest } : result;
+}
+
+/** Replaces remotes, which may not be fetched yet, with placeholders. Their own digests cover their content. */
+class SourceWithPlaceholders implements SourceFiles {
+  inputs: Inputs = "Local";
+
+  constructor(private readonly files: SourceFiles) {}
+
+  file(path: string): ManifestFile | undefined {
+    if (this.#isRemote(path)) return { path, read: () => Promise.resolve(PLACEHOLDER) };
+    if (path.endsWith(UNKNOWN_PATH)) this.inputs = "Unknown";
+    return this.files.file(path);
+  }
+
+  isFolder(path: string): boolean {
+    return this.#isRemote(path) || this.files.isFolder(path);
+  }
+
+  listFiles(path: string): ManifestFile[] {
+    return this.#isRemote(path) ? [] : this.files.listFiles(path);
+  }
+
+  #isRemote(path: string): boolean {
+    const mount = findMount(path);
+    if (mount === undefined) return false;
+    if (this.files.isFolder(mount)) this.inputs = "Unknown";
+    else if (this.inputs === "Local") this.inputs = "Remote";
+    return true;
+  }
+}

@@ -1,0 +1,265 @@
+/** Builds a render job, which holds all inputs of a render and their digest. @module */
+import { createHash } from "node:crypto";
+import { sha256 } from "../../artifact/mod.ts";
+import { isHubOnly, type Release, type ReleaseSpec } from "../../../api/mod.ts";
+import { canonicalJson, stringifyJson } from "../../../base/json/mod.ts";
+import { collectFiles } from "./collect_files.ts";
+import { type DecryptionKeys, Decryptor } from "../secrets/decryption.ts";
+import type { EngineFile, HelmJob, KustomizeJob } from "../engine/contract.ts";
+import { RenderError, type RenderProblem } from "../common/error.ts";
+import { findIgnoredSettings } from "./ignored_settings.ts";
+import { ignoresOverlay } from "../kustomize/ignored_overlay.ts";
+import type { PlainFolder } from "./plain_folder.ts";
+import { cleanPath, type SourceFiles } from "../files/source_files.ts";
+import { mergeVariables, substituteValues, type Variable } from "../substitute/mod.ts";
+import { type ChartValues, SecretTexts } from "../secrets/secret_texts.ts";
+import { resolveTargetPaths } from "../helm/target_path.ts";
+import { withoutValuesRepository } from "../helm/values_files.ts";
+
+export type RenderSettings = Partial<ReleaseSpec["render"]>;
+
+/** The target cluster's properties that a chart reads from `.Capabilities`. */
+export type Capabilities = Pick<HelmJob, "kubeVersion" | "apiVersions" | "moreApiVersions">;
+
+/** The inputs of a render other than files and settings. */
+export interface RenderContext extends DecryptionKeys {
+  /** The Helm release name to use if `helm.releaseName` is unset. */
+  releaseName: string;
+  /** The namespace to use if `targetNamespace` is unset. @default "default" */
+  namespace?: string;
+  /** The values from `helm.valuesFrom`. Later entries take precedence, and `helm.values` overrides them all. */
+  values?: readonly ChartValues[];
+  /** The files of `helm.valuesRepository`. */
+  valuesRepository?: Pick<SourceFiles, "file"> | undefined;
+  /**
+   * The variables from `substitute.variablesFrom`. Later entries take precedence, and `substitute.variables` overrides
+   * them all.
+   */
+  variables?: readonly Variable[];
+  /** Loads the cluster's capabilities. Called only if the chart may use them. If unset, Helm's defaults apply. */
+  capabilities?: () => Promise<Capabilities>;
+  /** The rollout number, which determines `.Release.Revision`, `IsInstall` and `IsUpgrade`. @default 1 */
+  rollout?: number;
+  /** Whether to render the first rollout as an upgrade. @default false */
+  isUpgrade?: boolean;
+  /** Whether plain manifests are rendered without `render.kustomize`, as earlier versions did. @default false */
+  ignoresOverlay?: boolean;
+}
+
+/** Returns the part of the context that follows from the Release itself. */
+export function getRenderDefaults(
+  release: Release,
+): Pick<RenderContext, "releaseName" | "namespace" | "ignoresOverlay"> {
+  const { name, namespace = "default" } = release.metadata;
+  return {
+    releaseName: name,
+    namespace: isHubOnly(release) ? namespace : "default",
+    ignoresOverlay: ignoresOverlay(release),
+  };
+}
+
+interface CommonJob {
+  folder: string;
+  settings: RenderSettings;
+  namespace: string;
+  /** The values for `${NAME}` substitution, or undefined if substitution is disabled. */
+  variables: ReadonlyMap<string, string> | undefined;
+}
+
+/** The prepared inputs of a render. The digest covers all inputs except lookups and generated values. */
+export type RenderJob =
+  & CommonJob
+  & {
+    digest: string;
+    /** Warnings about files and settings that have no effect. */
+    notes: readonly RenderProblem[];
+    /** The values from Secrets and encrypted files, which must be redacted from messages. */
+    secrets: SecretTexts;
+    /** The problems of variables whose values are not text, by name. */
+    unreadable: ReadonlyMap<string, string | undefined>;
+  }
+  & (
+    | ({ type: "Manifests" } & Omit<PlainFolder, "notes">)
+    | { type: "Kustomize"; job: KustomizeJob }
+    | {
+      type: "Helm";
+      job: HelmJob;
+      /** Whether the chart may read `.Release.Revision`, `IsInstall` or `IsUpgrade`. */
+      isPerRollout: boolean;
+      /** Like `digest`, but independent of the revision, the capabilities and the chart's location. */
+      sourceDigest: string;
+      /** The Kustomize job that post-renders the chart. The chart's objects are added to it later. */
+      postRender: KustomizeJob | undefined;
+    }
+  );
+
+export type ChartJob = RenderJob & { type: "Helm" };
+
+/**
+ * Creates the render job for a directory. Reads only the files that it needs, which can be anywhere in the source.
+ * @throws RenderError if a required file is missing
+ */
+export async function prepareRender(
+  files: SourceFiles,
+  folder: string,
+  settings: RenderSettings,
+  context: RenderContext,
+): Promise<RenderJob> {
+  const secrets = new SecretTexts();
+  try {
+    return await createJob(files, folder, settings, context, secrets);
+  } catch (error) {
+    // Callers handle the subclasses by their type.
+    if (!(error instanceof RenderError) || error.constructor !== RenderError) throw error;
+    // No template has run yet, so a search finds every value.
+    const problems = error.problems.map((problem) => ({ ...problem, message: secrets.mask(problem.message) }));
+    throw new RenderError(problems, { cause: error.cause });
+  }
+}
+
+async function createJob(
+  files: SourceFiles,
+  folder: string,
+  settings: RenderSettings,
+  context: RenderContext,
+  secrets: SecretTexts,
+): Promise<RenderJob> {
+  const path = cleanPath(folder);
+  const namespace = settings.targetNamespace ?? context.namespace ?? "default";
+  const decryption = new Decryptor(context, secrets);
+  secrets.addValues(context.values ?? []);
+  const resolved = settings.substitute && resolveVariables(settings.substitute, context, secrets);
+  const isForValues = settings.substitute?.target === "Values";
+  const variables = isForValues ? undefined : resolved;
+  const common: CommonJob = { folder: path || ".", settings: withoutValuesRepository(settings), namespace, variables };
+  const unreadable = new Map(context.variables?.map(({ name, problem }) => [name, problem]));
+  for (const name of Object.keys(settings.substitute?.variables ?? {})) unreadable.delete(name);
+  const collected = await collectFiles(files, path, settings, { ...context, decryption });
+  const { type } = collected;
+  const notes = [...findIgnoredSettings(settings, collected), ...type === "Manifests" ? collected.notes : []];
+  if (type === "Manifests") {
+    const read = [...collected.files, ...collected.jsonnet?.files ?? [], ...collected.postRender?.files ?? []];
+    const digest = computeDigest(type, common, read, collected.jsonnet?.paths);
+    return { ...collected, digest, ...common, secrets, unreadable, notes };
+  }
+  if (type === "Kustomize") {
+    return {
+      ...collected,
+      digest: computeDigest(type, common, collected.job.files),
+      ...common,
+      secrets,
+      unreadable,
+      notes,
+    };
+  }
+  const { postRender } = collected;
+  const helm = resolved && isForValues ? substituteValues(settings, resolved, unreadable) : settings.helm;
+  const job = await createHelmJob(collected.chart, { ...settings, helm }, namespace, {
+    ...context,
+    values: await decryption.decryptValues([...collected.values, ...context.values ?? []]),
+  });
+  const sourceDigest = computeDigest(
+    type,
+    { ...common, folder: "" },
+    job.files.toSorted((a, b) => a.path < b.path ? -1 : 1),
+    {
+      releaseName: job.releaseName,
+      values: job.values.map(({ text }) => text),
+      // The first file is the generated kustomization, which contains paths.
+      components: postRender?.files.slice(1).map(({ data }) => sha256(data)).sort(),
+    },
+  );
+  // `tpl` can run any file, and a template can pass `.Release` on as a whole.
+  const isPerRollout = usesRevision(job) ||
+    job.files.some(({ data }) => /\.Release\b(?!\.(Name|Service))/.test(new TextDecoder().decode(data)));
+  const chart = {
+    type,
+    digest: "",
+    ...common,
+    secrets,
+    unreadable,
+    notes,
+    job,
+    isPerRollout,
+    sourceDigest,
+    postRender,
+  };
+  return atRevision(chart, context.rollout ?? 1, context.isUpgrade);
+}
+
+/** Returns the job for another `.Release.Revision`. By default, revision 1 is an install. */
+export function atRevision<T extends RenderJob>(job: T, revision: number, isUpgrade: boolean = revision > 1): T {
+  if (job.type !== "Helm") return job;
+  const { folder, settings, namespace, variables, postRender } = job;
+  const { files, revision: _revision, isUpgrade: _isUpgrade, ...rest } = job.job;
+  const head = usesRevision(job.job) ? { ...rest, revision, isUpgrade } : rest;
+  const digest = computeDigest(
+    "Helm",
+    { folder, settings, namespace, variables },
+    [...files, ...postRender?.files ?? []],
+    head,
+  );
+  return { ...job, digest, job: { ...job.job, revision, isUpgrade } };
+}
+
+function usesRevision({ files, values }: HelmJob): boolean {
+  return collectTemplates(files, values).some((text) => /\b(IsInstall|IsUpgrade|Revision)\b/.test(text));
+}
+
+function resolveVariables(
+  { variables: inline = {} }: NonNullable<RenderSettings["substitute"]>,
+  { variables = [] }: RenderContext,
+  secrets: SecretTexts,
+): ReadonlyMap<string, string> {
+  for (const { value, isSecret } of variables) if (isSecret) secrets.add([value, value.replaceAll("\n", "")]);
+  return mergeVariables([...variables, ...Object.entries(inline).map(([name, value]) => ({ name, value }))]);
+}
+
+async function createHelmJob(
+  files: readonly EngineFile[],
+  settings: RenderSettings,
+  namespace: string,
+  context: RenderContext,
+): Promise<HelmJob> {
+  const { releaseName = context.releaseName, values: inline } = settings.helm ?? {};
+  const values = resolveTargetPaths(
+    context.values ?? [],
+    inline && { name: "spec.render.helm.values", text: stringifyJson(inline) },
+  );
+  const texts = collectTemplates(files, values);
+  const usesCapabilities = context.capabilities !== undefined &&
+    texts.some((t) => /\bCapabilities\b|^kubeVersion:/m.test(t));
+  return {
+    files,
+    releaseName,
+    namespace,
+    values: values.map(({ name, text }) => ({ name, text })),
+    ...(usesCapabilities ? await context.capabilities!() : {}),
+  };
+}
+
+/**
+ * Returns all text that Helm may execute as a template, including values. A packaged subchart is assumed to use both
+ * the capabilities and the revision.
+ */
+function collectTemplates(files: readonly EngineFile[], values: readonly ChartValues[]): string[] {
+  const texts = files.filter(({ path }) => /(^|\/)(templates\/.*|values\.yaml|Chart\.yaml)$/.test(path))
+    .map(({ data }) => new TextDecoder().decode(data));
+  const packed = files.some(({ path }) => path.endsWith(".tgz")) ? ["Capabilities Revision"] : [];
+  return [...texts, ...packed, ...values.map((v) => v.text)];
+}
+
+/** Part of the digests in stored Renders. Changing it, or what a digest covers, renders every Release again. */
+const DIGEST_VERSION = 2;
+
+function computeDigest(
+  type: RenderJob["type"],
+  { variables, ...common }: CommonJob,
+  files: readonly EngineFile[],
+  rest?: object,
+): string {
+  const head = { type, rest, ...common, ...(variables ? { variables: [...variables].sort() } : {}) };
+  const hash = createHash("sha256").update(canonicalJson([DIGEST_VERSION, head]));
+  for (const { path, data } of files) hash.update(`\0${path}\0${data.length}\0`).update(data);
+  return hash.digest("hex");
+}

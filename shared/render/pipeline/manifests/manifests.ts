@@ -1,0 +1,118 @@
+/** Applies a Release's namespace, labels and annotations to rendered objects, and rejects duplicates. @module */
+import { ObjectSizes, OWNER_ANNOTATION, OWNER_LABEL } from "../../../cluster/apply/mod.ts";
+import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
+import { type ObjectMeta, parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts";
+import { markPrerequisite } from "./crds.ts";
+import type { LocatedObject } from "../common/documents.ts";
+import { hookProblems, identitySlots, isHook } from "./hooks.ts";
+import { createProblem, RenderError, type RenderProblem } from "../common/error.ts";
+import { overrideNamespace } from "./override_namespace.ts";
+import { createScopeLookup, type Scope } from "./scope.ts";
+
+interface ManifestOptions {
+  /** The namespace for objects that do not specify one. @default "default" */
+  targetNamespace?: string;
+  /** Moves objects that specify another namespace to `targetNamespace`. @default false */
+  overrideNamespace?: boolean;
+  /** Labels that override `metadata.labels`. Selectors are not changed. */
+  commonLabels?: Record<string, string>;
+  /** Annotations that override `metadata.annotations`. */
+  commonAnnotations?: Record<string, string>;
+}
+
+/** The final objects of a render. `problems` contains only warnings about ignored fields. */
+export interface RenderResult {
+  objects: Unstructured[];
+  problems: RenderProblem[];
+}
+
+/** The metadata fields that the API server sets. Applying them would be rejected or cause a conflict. */
+const SERVER_FIELDS = ["managedFields", "resourceVersion", "uid", "generation", "creationTimestamp", "selfLink"];
+
+/**
+ * Sets the namespace, common labels and common annotations of rendered objects, and removes server-set metadata.
+ * @throws RenderError for conflicting duplicates, invalid hook annotations and objects that are too large
+ */
+export function finishObjects(rendered: readonly LocatedObject[], options: ManifestOptions): RenderResult {
+  const errors: RenderProblem[] = [], notes: RenderProblem[] = [];
+  const getScope = createScopeLookup(rendered.map((p) => p.object));
+  const seen = new Map<string, LocatedObject>();
+  const objects: Unstructured[] = [], sizes = new ObjectSizes();
+  const namespace = options.overrideNamespace ? options.targetNamespace : undefined;
+  for (const located of namespace ? overrideNamespace(rendered, namespace) : rendered) {
+    const { group } = parseApiVersion(located.object.apiVersion);
+    const { kind } = located.object;
+    const key = `${group}/${kind}`;
+    const object = finishObject(located, getScope(group, kind), options, notes);
+    const identity = `${key}/${object.metadata.namespace ?? ""}/${object.metadata.name}`;
+    const { occupies, excludes } = identitySlots(object);
+    const other = excludes.map((slot) => seen.get(`${slot} ${identity}`)).find((found) => found !== undefined);
+    if (other && equalJson(located.object, other.object)) continue;
+    const excess = sizes.add(object);
+    if (excess) {
+      const message = `${kind} "${object.metadata.name}" ${excess}; split it or make it smaller`;
+      throw new RenderError([createProblem(located.file, located.line, message)]);
+    }
+    if (other) errors.push(createDuplicateProblem(located, other, object));
+    for (const slot of occupies) seen.set(`${slot} ${identity}`, located);
+    for (const message of hookProblems(object)) {
+      errors.push(createProblem(located.file, located.line, message));
+    }
+    objects.push(object);
+  }
+  if (errors.length > 0) throw new RenderError(errors);
+  return { objects, problems: notes };
+}
+
+function createDuplicateProblem(located: LocatedObject, other: LocatedObject, object: Unstructured): RenderProblem {
+  const { namespace, name } = object.metadata;
+  const label = `${object.kind} ${namespace ? `${namespace}/` : ""}${name}`, at = `${other.file}:${other.line}`;
+  const message = isHook(object) === isHook(other.object)
+    ? `${label} is defined twice: also at ${at}; remove one of them`
+    : `${label} is defined as both a hook and a regular object: also at ${at}; rename one of them`;
+  return createProblem(located.file, located.line, message);
+}
+
+function finishObject(
+  located: LocatedObject,
+  scope: Scope | undefined,
+  options: ManifestOptions,
+  notes: RenderProblem[],
+): Unstructured {
+  const object: Unstructured = { ...located.object, metadata: { ...located.object.metadata } };
+  const metadata = object.metadata;
+  const note = (message: string) => notes.push(createProblem(located.file, located.line, message));
+  for (const field of SERVER_FIELDS) {
+    if (!(field in metadata)) continue;
+    if ((metadata as unknown as JsonObject)[field] !== null) {
+      note(`metadata.${field} of ${object.kind} "${metadata.name}" was ignored because the API server sets it`);
+    }
+    delete (metadata as unknown as Record<string, unknown>)[field];
+  }
+  if (scope === "Cluster") {
+    if (metadata.namespace) note(`${object.kind} "${metadata.name}" is cluster-scoped, so its namespace was ignored`);
+    delete metadata.namespace;
+  } else if (!metadata.namespace) {
+    // If the kind's scope is unknown, leave the namespace unset. It is determined when the object is applied.
+    if (scope === "Namespaced") metadata.namespace = options.targetNamespace ?? "default";
+    else delete metadata.namespace;
+  }
+  mergeMetadata(metadata, "labels", OWNER_LABEL, options.commonLabels);
+  mergeMetadata(metadata, "annotations", OWNER_ANNOTATION, options.commonAnnotations);
+  return located.isPrerequisite ? markPrerequisite(object) : object;
+}
+
+function mergeMetadata(
+  metadata: ObjectMeta,
+  field: "labels" | "annotations",
+  ownerKey: string,
+  common?: Record<string, string>,
+): void {
+  const present: JsonValue | undefined = metadata[field] as JsonValue | undefined;
+  const existing = isObject(present) ? present as Record<string, string> : undefined;
+  const hasOwnerKey = existing !== undefined && Object.hasOwn(existing, ownerKey);
+  if (!hasOwnerKey && (!common || Object.keys(common).length === 0)) return;
+  const next: Record<string, string> = { ...existing, ...common };
+  delete next[ownerKey];
+  metadata[field] = next;
+}

@@ -1,0 +1,79 @@
+import { isObject, type JsonValue } from "../../../base/json/mod.ts";
+import { formatCount, parseDocuments, YamlError } from "../../../base/yaml/mod.ts";
+import { createRedactor, type Redact } from "../../../cluster/redaction/mod.ts";
+import type { HelmValues } from "../engine/contract.ts";
+import { createFileError } from "../common/error.ts";
+import { parseSetValue } from "../common/set_value.ts";
+
+export interface ChartValues extends HelmValues {
+  /** Whether the values came from a Secret. @default false */
+  isSecret?: boolean;
+  /** If set, `text` is the single value for this path. */
+  targetPath?: string | undefined;
+}
+
+/** Shorter strings are not redacted, because they occur in ordinary text. */
+const MIN_SECRET_LENGTH = 4;
+const MAX_TEXTS = 1_000_000;
+
+/** A set of strings that must not appear in messages. */
+export class SecretTexts {
+  readonly #texts = new Set<string>();
+
+  static of(texts: Iterable<string> = []): SecretTexts {
+    const secrets = new SecretTexts();
+    for (const text of texts) secrets.#texts.add(text).add(JSON.stringify(text).slice(1, -1));
+    return secrets;
+  }
+
+  [Symbol.iterator](): Iterator<string> {
+    return this.#texts.values();
+  }
+
+  /** The total length of all strings in the set. */
+  get size(): number {
+    return [...this.#texts].reduce((sum, text) => sum + text.length, 0);
+  }
+
+  /** Adds every string and number in a JSON value. @throws RenderError if there are too many */
+  add(value: JsonValue): void {
+    if (Array.isArray(value)) { for (const item of value) this.add(item); }
+    else if (isObject(value)) { for (const item of Object.values(value)) this.add(item); }
+    else if (value !== null && typeof value !== "boolean") {
+      // A message may quote a single line of a value, possibly with escapes.
+      for (const line of String(value).split("\n").map((l) => l.trim())) {
+        if (line.length < MIN_SECRET_LENGTH) continue;
+        this.#texts.add(line);
+        this.#texts.add(JSON.stringify(line).slice(1, -1));
+        if (this.#texts.size <= MAX_TEXTS) continue;
+        const limit = `the limit of ${formatCount(MAX_TEXTS)} distinct lines`;
+        throw createFileError(
+          "",
+          `the Secrets and encrypted files that the render reads exceed ${limit}; split the Release`,
+        );
+      }
+    }
+  }
+
+  /** Adds the values of a YAML document, or its lines if it is not valid YAML. */
+  addYaml(text: string): void {
+    try {
+      for (const { value } of parseDocuments(text, { duplicates: "report" })) this.add(value);
+    } catch (error) {
+      if (!(error instanceof YamlError)) throw error;
+      this.add(text);
+    }
+  }
+
+  /** Adds the values that came from Secrets. */
+  addValues(values: readonly ChartValues[]): void {
+    for (const { text, targetPath, isSecret } of values) {
+      if (!isSecret) continue;
+      if (targetPath) this.add([text, parseSetValue(text)]);
+      else this.addYaml(text);
+    }
+  }
+
+  /** Replaces the forms of each secret that a search can find with `[redacted]`. */
+  readonly mask: Redact = (text) => createRedactor({ hasSecretInputs: false, secrets: this })(text);
+}

@@ -1,0 +1,293 @@
+/**
+ * Stores Renders in the API server as immutable chunks that are named by digest. Chunk 0 is written last and read
+ * first, so a partially written Render is never visible. Storing the same Render again completes it.
+ * @module
+ */
+import { Buffer } from "node:buffer";
+import { createHash } from "node:crypto";
+import { gunzipSync, gzipSync } from "node:zlib";
+import { LRUCache } from "lru-cache";
+import { API_VERSION, type Release, type Render, type RenderRow, RENDERS, rendersSecrets } from "../../../api/mod.ts";
+import { canonicalJson, parseJson } from "../../../base/json/mod.ts";
+import {
+  deepFreeze,
+  hasReason,
+  ignoreNotFound,
+  type KubeClient,
+  type OwnerReference,
+  type Unstructured,
+} from "../../../kube/client/mod.ts";
+
+/** The maximum data length of a chunk. It keeps the object's JSON under 1 MiB, within etcd's 1.5 MiB limit. */
+export const CHUNK_CHARACTERS = 700 * 1024;
+/** The maximum uncompressed size of a stored Render. */
+const MAX_BYTES = 256 * 2 ** 20;
+/** The maximum uncompressed size of the parsed Renders that are cached per client. */
+const CACHE_BYTES = 32 * 2 ** 20;
+
+/** A stored render. The objects are shared and frozen. */
+export interface StoredRender {
+  objects: readonly Unstructured[];
+  release: string;
+  revision: string;
+  /** The digest of the job that produced the Render, if it was recorded. */
+  inputs?: string;
+  /** Secret data that the objects contain outside of Secrets. Set, even if empty, when a chart has looked up a Secret. */
+  lookedUpSecrets?: readonly string[];
+  /** Whether the inputs included Secrets or encrypted files, if that was recorded. */
+  secretInputs?: boolean;
+}
+
+/** A Render cannot be read, because it is missing or incomplete (`NotFound`) or corrupt (`Damaged`). */
+export class RenderStoreError extends Error {
+  override readonly name = "RenderStoreError";
+  constructor(readonly problem: "NotFound" | "Damaged", message: string, options?: ErrorOptions) {
+    super(message, options);
+  }
+}
+
+/** Returns the name of a Render, which is a digest of its objects and of its Release's namespace and name. */
+export function computeRenderRef(
+  release: { namespace: string; name: string },
+  objects: readonly Unstructured[],
+): string {
+  return computeRefFromJson(release, canonicalJson(objects));
+}
+
+function computeRefFromJson(release: { namespace: string; name: string }, text: string): string {
+  const hash = createHash("sha256").update(`{"objects":`).update(text);
+  hash.update(`,"release":${JSON.stringify(`${release.namespace}/${release.name}`)}}`);
+  return `sha256-${hash.digest("hex")}`;
+}
+
+/**
+ * Stores a Render that the Release, or an object of another `kind`, owns. An existing Render is not written again.
+ * @param inputs the digest of the job that produced the objects
+ * @returns the Render's name, its uncompressed size in bytes and its number of objects
+ */
+export async function putRender(
+  client: KubeClient,
+  release: Pick<Release, "metadata"> & Partial<Pick<Release, "kind" | "spec" | "status">>,
+  revision: string,
+  objects: readonly Unstructured[],
+  inputs?: string,
+  lookedUpSecrets?: readonly string[],
+): Promise<{ renderRef: string; size: number; objects: number }> {
+  const namespace = release.metadata.namespace ?? "";
+  const text = canonicalJson(objects);
+  const renderRef = computeRefFromJson({ namespace, name: release.metadata.name }, text);
+  const size = Buffer.byteLength(text);
+  const result = { renderRef, size, objects: objects.length };
+  const owner = createOwnerReference(release);
+  const renders = splitIntoChunks(text, { namespace, ownerReferences: [owner] }, {
+    release: release.metadata.name,
+    revision,
+    ...(inputs === undefined ? {} : { inputs }),
+    ...(release.spec ? { secretInputs: rendersSecrets({ spec: release.spec }) } : {}),
+    digest: renderRef,
+    objects: objects.length,
+    size,
+  });
+  // A Render that the status does not list is almost always new. If it has one chunk, the create is the only check needed.
+  const isUnlisted = release.status && !release.status.renders?.some((row) => row.renderRef === renderRef);
+  const existing = isUnlisted && renders.length === 1 ? undefined : await find(client, namespace, renderRef);
+  if (existing) {
+    await adopt(client, existing, owner);
+    return result;
+  }
+  if (lookedUpSecrets) renders[0]!.spec.masked = locateTexts(text, lookedUpSecrets);
+  for (const render of renders.toReversed()) await createOrAdopt(client, render, owner);
+  return result;
+}
+
+/**
+ * Stores a Render without an owner, which the caller finds by its labels and deletes. An existing one is not changed.
+ * @returns the names of its chunks
+ */
+export async function putSharedRender(
+  client: KubeClient,
+  holder: { namespace: string; name: string },
+  labels: Record<string, string>,
+  objects: readonly Unstructured[],
+): Promise<string[]> {
+  const text = canonicalJson(objects);
+  const digest = computeRefFromJson(holder, text);
+  const spec = { release: holder.name, revision: "", digest, objects: objects.length, size: Buffer.byteLength(text) };
+  const renders = splitIntoChunks(text, { namespace: holder.namespace, labels }, spec);
+  for (const render of renders.toReversed()) {
+    await client.create(RENDERS, render).catch((error) => {
+      if (!hasReason(error, "AlreadyExists")) throw error;
+    });
+  }
+  return renders.map(({ metadata }) => metadata.name);
+}
+
+function splitIntoChunks(
+  text: string,
+  metadata: Omit<Render["metadata"], "name">,
+  spec: Omit<Render["spec"], "encoding" | "chunk" | "chunks" | "data">,
+): Render[] {
+  const data = gzipSync(text).toString("base64");
+  const chunks = Math.max(1, Math.ceil(data.length / CHUNK_CHARACTERS));
+  return Array.from({ length: chunks }, (_, chunk) => ({
+    apiVersion: API_VERSION,
+    kind: "Render",
+    metadata: { name: chunkName(spec.digest, chunk), ...metadata },
+    spec: {
+      ...spec,
+      encoding: "gzip+base64",
+      chunk,
+      chunks,
+      data: data.slice(chunk * CHUNK_CHARACTERS, (chunk + 1) * CHUNK_CHARACTERS),
+    },
+  }));
+}
+
+/** Stores positions instead of a second copy of the Secret data: `OFFSET:LENGTH` in the JSON text, separated by commas. */
+function locateTexts(json: string, texts: readonly string[]): string {
+  return texts.map((text) => JSON.stringify(text).slice(1, -1)).filter((escaped) => json.includes(escaped))
+    .map((escaped) => `${json.indexOf(escaped)}:${escaped.length}`).join(",");
+}
+
+function extractTexts(json: string, positions: string): string[] {
+  return positions.split(",").filter(Boolean).map((position) => {
+    const [offset = 0, length = 0] = position.split(":").map(Number);
+    return JSON.parse(`"${json.slice(offset, offset + length)}"`);
+  });
+}
+
+function chunkName(renderRef: string, chunk: number): string {
+  return chunk === 0 ? renderRef : `${renderRef}.${chunk}`;
+}
+
+function createOwnerReference(
+  { kind = "Release", metadata }: Pick<Release, "metadata"> & { kind?: string },
+): OwnerReference {
+  return { apiVersion: API_VERSION, kind, name: metadata.name, uid: metadata.uid ?? "" };
+}
+
+async function find(client: KubeClient, namespace: string, name: string): Promise<Render | undefined> {
+  try {
+    return await client.get<Render>(RENDERS, { namespace, name });
+  } catch (error) {
+    if (hasReason(error, "NotFound")) return undefined;
+    throw error;
+  }
+}
+
+async function createOrAdopt(client: KubeClient, render: Render, owner: OwnerReference): Promise<void> {
+  try {
+    await client.create<Render>(RENDERS, render);
+  } catch (error) {
+    if (!hasReason(error, "AlreadyExists")) throw error;
+    const existing = await find(client, render.metadata.namespace ?? "", render.metadata.name);
+    if (existing) await adopt(client, existing, owner, render.spec.chunk === 0);
+  }
+}
+
+/** Transfers a Render to a recreated Release, so that it is not garbage collected with its deleted owner. */
+async function adopt(client: KubeClient, render: Render, owner: OwnerReference, allChunks = true): Promise<void> {
+  if (render.metadata.ownerReferences?.some((o) => o.uid === owner.uid)) return;
+  const last = allChunks ? render.spec.chunks - 1 : render.spec.chunk;
+  for (let chunk = last; chunk >= (allChunks ? 0 : render.spec.chunk); chunk--) {
+    const key = { namespace: render.metadata.namespace ?? "", name: chunkName(render.spec.digest, chunk) };
+    await client.patch(RENDERS, key, { type: "merge", body: { metadata: { ownerReferences: [owner] } } });
+  }
+}
+
+/**
+ * Deletes a Render, starting with chunk 0 so that readers never see a partial one.
+ * Also completes a deletion that was interrupted.
+ */
+export async function deleteRender(
+  client: KubeClient,
+  namespace: string,
+  { renderRef, size }: Pick<RenderRow, "renderRef" | "size">,
+): Promise<void> {
+  const first = await ignoreNotFound(client.get<Render>(RENDERS, { namespace, name: renderRef }));
+  // If chunk 0 is already deleted, estimate an upper bound for the chunk count from the size after gzip and base64.
+  const chunks = first ? first.spec.chunks : Math.ceil((size * 1.001 + 100) * 4 / 3 / CHUNK_CHARACTERS);
+  for (let chunk = 0; chunk < chunks; chunk++) {
+    const name = chunk === 0 ? renderRef : `${renderRef}.${chunk}`;
+    await ignoreNotFound(client.delete(RENDERS, { namespace, name }));
+  }
+}
+
+const caches = new WeakMap<KubeClient, LRUCache<string, StoredRender>>();
+const reading = new WeakMap<KubeClient, Map<string, Promise<StoredRender>>>();
+
+/** Replaces a client's cache of parsed Renders with one that holds at most `max` of them. */
+export function limitRenderCache(client: KubeClient, max: number): void {
+  caches.set(client, new LRUCache({ max, maxSize: CACHE_BYTES }));
+}
+
+/** Removes a Render from a client's cache. */
+export function evictRender(client: KubeClient, namespace: string, renderRef: string): void {
+  caches.get(client)?.delete(`${namespace}/${renderRef}`);
+}
+
+/**
+ * Reads a Render and verifies its digest. Parsed Renders are cached per client.
+ * @throws RenderStoreError, or the API server's StatusError
+ */
+export async function getRender(client: KubeClient, namespace: string, renderRef: string): Promise<StoredRender> {
+  const cache = caches.get(client) ?? new LRUCache({ max: 4096, maxSize: CACHE_BYTES });
+  caches.set(client, cache);
+  const key = `${namespace}/${renderRef}`;
+  const cached = cache.get(key);
+  if (cached) return cached;
+  const running = reading.get(client) ?? new Map<string, Promise<StoredRender>>();
+  reading.set(client, running);
+  let read = running.get(key);
+  if (!read) {
+    read = readRender(client, namespace, renderRef).then(({ size, ...render }) => {
+      cache.set(key, render, { size: Math.max(1, size) });
+      return render;
+    }).finally(() => running.delete(key));
+    running.set(key, read);
+  }
+  return await read;
+}
+
+async function readRender(
+  client: KubeClient,
+  namespace: string,
+  renderRef: string,
+): Promise<StoredRender & { size: number }> {
+  const first = await find(client, namespace, renderRef);
+  if (!first) {
+    throw new RenderStoreError(
+      "NotFound",
+      `Cannot read the render ${renderRef}: it was not found in namespace ${namespace}`,
+    );
+  }
+  const parts = [first.spec.data];
+  for (let chunk = 1; chunk < first.spec.chunks; chunk++) {
+    const next = await find(client, namespace, chunkName(renderRef, chunk));
+    if (!next) throw damagedError(renderRef, `chunk ${chunk} of ${first.spec.chunks} is missing`);
+    parts.push(next.spec.data);
+  }
+  let text: string;
+  try {
+    const maxOutputLength = Math.min(MAX_BYTES, first.spec.size + 1);
+    text = gunzipSync(Buffer.from(parts.join(""), "base64"), { maxOutputLength }).toString();
+  } catch (error) {
+    throw damagedError(renderRef, "its data cannot be decompressed", { cause: error });
+  }
+  if (computeRefFromJson({ namespace, name: first.spec.release }, text) !== renderRef) {
+    throw damagedError(renderRef, "its data does not match its digest");
+  }
+  const objects = deepFreeze(parseJson(text)) as unknown as Unstructured[];
+  const { release, revision, inputs, size, masked, secretInputs } = first.spec;
+  const secrets = masked === undefined ? {} : { lookedUpSecrets: extractTexts(text, masked) };
+  const recorded = {
+    ...(inputs === undefined ? {} : { inputs }),
+    ...(secretInputs === undefined ? {} : { secretInputs }),
+  };
+  return { objects, release, revision, size, ...secrets, ...recorded };
+}
+
+function damagedError(renderRef: string, reason: string, options?: ErrorOptions): RenderStoreError {
+  const remedy = "delete the Render and request a sync of its Release, which may replace generated passwords";
+  return new RenderStoreError("Damaged", `Cannot read the render ${renderRef}: ${reason}; ${remedy}`, options);
+}
