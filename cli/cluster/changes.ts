@@ -1,14 +1,14 @@
 /** Plans the writes of `convoy cluster add`, so that all of them can be checked before the first one is sent. @module */
-import { ignoreNotFound } from "../../controllers/common/mod.ts";
-import { equalJson } from "../../shared/base/json/mod.ts";
 import {
   apiVersionOf,
+  ignoreNotFound,
   keyOf,
   type KubeClient,
   type KubeObject,
   type ObjectMeta,
   type Resource,
 } from "../../shared/kube/client/mod.ts";
+import { equalJson } from "../../shared/base/json/mod.ts";
 import { mergePatch } from "../../shared/kube/patch/mod.ts";
 
 /** The namespace and name of the Cluster on the hub. */

@@ -1,7 +1,12 @@
 /** The ServiceAccount, bindings and token that give Convoy access to a target cluster. @module */
-import { ignoreNotFound } from "../../controllers/common/mod.ts";
+import {
+  ignoreNotFound,
+  keyOf,
+  type KubeClient,
+  type ObjectMeta,
+  type Resource,
+} from "../../shared/kube/client/mod.ts";
 import { NAMESPACES, type Secret, SECRETS } from "../../shared/api/mod.ts";
-import { keyOf, type KubeClient, type ObjectMeta, type Resource } from "../../shared/kube/client/mod.ts";
 import { poll } from "../wait/poll.ts";
 import { type Change, type ClusterKey, getOwned, ownerLabels, planDelete, planWrite } from "./changes.ts";
 

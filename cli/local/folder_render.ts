@@ -1,5 +1,5 @@
 import { join, relative, resolve } from "node:path";
-import { ValuesReader, withClusterSecrets } from "../../controllers/release/mod.ts";
+import { ValuesReader, withClusterSecrets } from "../../shared/render/inputs/mod.ts";
 import type { Release } from "../../shared/api/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import {

@@ -2,7 +2,7 @@
 import { type ClusterStatus, type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../shared/api/mod.ts";
 import { wasApplied, wasLabeledManually } from "../../shared/cluster/apply/mod.ts";
 import { getOwner, OWNER_LABEL, type Target } from "../../shared/cluster/target/mod.ts";
-import { type Informer, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { ignoreNotFound, type Informer, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { wasCreatedAsHook } from "../../shared/render/pipeline/mod.ts";
 import type { Shard } from "../../shared/role/mod.ts";
 import {
@@ -12,7 +12,7 @@ import {
   managedEntries,
   recordedHooks,
 } from "../../shared/status/inventory/mod.ts";
-import { getRelease, ignoreNotFound, inParallel, type LabeledObject, listLabeled } from "../common/mod.ts";
+import { getRelease, inParallel, type LabeledObject, listLabeled } from "../common/mod.ts";
 import { BY_CLUSTER } from "./reconcile.ts";
 
 const MAX_LISTED = 50;

@@ -8,7 +8,6 @@ export { type LabeledObject, listLabeled } from "./list_labeled.ts";
 export { releaseName, setLabel, truncateName } from "./names.ts";
 export { DEFAULT_NOTIFICATION_HOSTS, describeRequestError, getAllowedHosts } from "./outgoing.ts";
 export { haveRelisted, RELIST_POLL_MS } from "./relisted.ts";
-export { ignoreNotFound } from "../../shared/kube/client/mod.ts";
 export { inParallel, updateStatus } from "./requests.ts";
 export { type RoleControllerOptions, runRoleController } from "./role_controller.ts";
 export {

@@ -2,7 +2,8 @@
 import { type Notification, type NotificationMessage, type Secret, SECRETS } from "../../shared/api/mod.ts";
 import { type HostAllowlist, type HttpResponse, MAX_RETRY_AFTER_MS, sendRequest } from "../../shared/base/net/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
-import { describeRequestError, ignoreNotFound } from "../common/mod.ts";
+import { describeRequestError } from "../common/mod.ts";
+import { ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import type { CommitUpdate } from "./commit_state.ts";
 import { readDestination } from "./destination.ts";
 import { NotificationFailure } from "./failure.ts";

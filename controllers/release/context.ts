@@ -25,7 +25,7 @@ import type { ReleaseCaches } from "./caches/cache_store.ts";
 import type { ForeignReleases } from "./peers/foreign_releases.ts";
 import type { PeerReleases } from "./peers/peers.ts";
 import type { ReferenceOwners } from "./render/reference_owners.ts";
-import type { ReferenceWatches } from "./render/reference_watches.ts";
+import type { ReferenceWatches } from "../../shared/render/inputs/mod.ts";
 import type { Rendered, Renderer } from "./render/renderer.ts";
 import type { SetPreviews } from "./render/set_previews.ts";
 import type { StatusWriter } from "./common/status_writer.ts";

@@ -35,7 +35,7 @@ import { ForeignReleases } from "./peers/foreign_releases.ts";
 import { PeerReleases } from "./peers/peers.ts";
 import { ReleaseReconciler } from "./reconcile.ts";
 import { ReferenceOwners } from "./render/reference_owners.ts";
-import { ReferenceWatches } from "./render/reference_watches.ts";
+import { ReferenceWatches } from "../../shared/render/inputs/mod.ts";
 import { Renderer } from "./render/renderer.ts";
 import { SetPreviews } from "./render/set_previews.ts";
 import { addTriggers } from "./triggers/mod.ts";

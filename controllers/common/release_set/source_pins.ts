@@ -16,7 +16,7 @@ import { parseVersion } from "../../../shared/base/semver/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { getRemoteSettings, listValuesPaths } from "../../../shared/render/pipeline/mod.ts";
 import { sha256, sortByKey } from "../keys.ts";
-import { listHubReferences, referenceId } from "../source_use/mod.ts";
+import { listHubReferences, referenceId } from "../../../shared/render/inputs/mod.ts";
 
 /** The current revision of an input. It is stored in the revisions of a set, and never contains Secret data. */
 export interface SourcePin {

@@ -13,7 +13,7 @@ import type { Uses } from "../context.ts";
 import type { Rendered } from "../render/renderer.ts";
 import type { RenderHook } from "../../../shared/rollout/mod.ts";
 import { computeHookStates, type HookOperation, type HookStatus } from "./state.ts";
-import { ignoreNotFound } from "../../common/mod.ts";
+import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 
 /** The annotation of a hook's Job or Pod that names the Render for which it runs. */
 export const HOOK_RENDER_ANNOTATION = "convoy.kumodo.io/hook-render";

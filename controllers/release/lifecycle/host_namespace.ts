@@ -1,7 +1,7 @@
 /** Handles a Release that deploys into its own namespace on the host, while that namespace is being deleted. @module */
 import { NAMESPACES } from "../../../shared/api/mod.ts";
 import { type EntryKey, entryKey, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
-import { ignoreNotFound } from "../../common/mod.ts";
+import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import type { Uses } from "../context.ts";
 import { hookKey } from "../hooks/context.ts";
 import type { DeleteHooks } from "../hooks/uninstall.ts";

@@ -10,7 +10,7 @@ import {
   RELEASES,
 } from "../../../shared/api/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
-import { hasReason, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { hasReason, ignoreNotFound, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import {
   hookObject,
   managedEntries,
@@ -34,7 +34,7 @@ import { uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
 import { checkGrants, getTarget } from "../preconditions.ts";
 import { describeRecovery, findByOwnerLabel } from "../prune/recover.ts";
 import { orphanEntries } from "../prune/remove.ts";
-import { formatCount, ignoreNotFound } from "../../common/mod.ts";
+import { formatCount } from "../../common/mod.ts";
 import type { Mode } from "./mode.ts";
 
 type FinalizeContext = Omit<UninstallContext, "target"> & TargetDeps & Uses<"repositories" | "registries">;

@@ -3,12 +3,12 @@ import { type Release, RELEASES } from "../../../shared/api/mod.ts";
 import {
   createInformer,
   dropManagedFields,
+  ignoreNotFound,
   type Informer,
   InformerCache,
   keyOf,
 } from "../../../shared/kube/client/mod.ts";
 import type { RoleContext, Shard } from "../../../shared/role/mod.ts";
-import { ignoreNotFound } from "../../common/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { addIndexes, dependencyKeys } from "../common/indexes.ts";
 

@@ -4,7 +4,7 @@ import { CONFIG_MAPS, type Release, SECRETS } from "../../../shared/api/mod.ts";
 import { cacheClock, type Clock } from "../../../shared/base/runtime/mod.ts";
 import { getOwner, OWNER_ANNOTATION, OWNER_LABEL } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
-import { listHubReferences } from "../../common/source_use/mod.ts";
+import { listHubReferences } from "../../../shared/render/inputs/mod.ts";
 import type { Child } from "../../common/parent/mod.ts";
 
 /** The owner of an object rarely changes, and one commit makes all Releases look it up. */

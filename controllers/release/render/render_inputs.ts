@@ -7,8 +7,7 @@ import type { Target } from "../../../shared/cluster/target/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 import type { Capabilities } from "../../../shared/render/pipeline/mod.ts";
 import { catchTargetErrors } from "../common/blocked.ts";
-import type { ReferenceWatches } from "./reference_watches.ts";
-import { type ReferencedValues, ValuesReader } from "./values.ts";
+import { type ReferencedValues, type ReferenceWatches, ValuesReader } from "../../../shared/render/inputs/mod.ts";
 import { sha256 } from "../../common/mod.ts";
 
 /** How long a cluster's capabilities are cached. They rarely change, and many Releases share a cluster. */

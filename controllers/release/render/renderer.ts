@@ -44,11 +44,14 @@ import type { DecryptionKeys, SopsProgram } from "../../../shared/render/sops/mo
 import { Blocked } from "../common/blocked.ts";
 import { POLL_MS } from "../common/requeue.ts";
 import { addCharts } from "./charts.ts";
-import { withClusterSecrets, withSecretNames } from "./cluster_secrets.ts";
+import {
+  type ReferenceWatches,
+  ValuesError,
+  withClusterSecrets,
+  withSecretNames,
+} from "../../../shared/render/inputs/mod.ts";
 import { RenderInputLoader, type RenderInputs } from "./render_inputs.ts";
 import { type Source, sourceFailed } from "./source.ts";
-import type { ReferenceWatches } from "./reference_watches.ts";
-import { ValuesError } from "./referenced_data.ts";
 import { sha256 } from "../../common/mod.ts";
 
 const CACHE_BYTES = 32 * 2 ** 20;

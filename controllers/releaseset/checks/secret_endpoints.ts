@@ -11,8 +11,8 @@ import {
   sendRequest,
 } from "../../../shared/base/net/mod.ts";
 import { cacheClock, type Clock, limitEntries } from "../../../shared/base/runtime/mod.ts";
-import { keyOf, type KubeClient, type ObjectKey } from "../../../shared/kube/client/mod.ts";
-import { describeRequestError, ignoreNotFound } from "../../common/mod.ts";
+import { ignoreNotFound, keyOf, type KubeClient, type ObjectKey } from "../../../shared/kube/client/mod.ts";
+import { describeRequestError } from "../../common/mod.ts";
 import { CheckError, REQUEST_TIMEOUT_MS } from "./probe.ts";
 import { describeQueryError, MAX_RESPONSE_BYTES, MAX_RESPONSE_VALUES, type PrometheusGet } from "./prometheus_api.ts";
 

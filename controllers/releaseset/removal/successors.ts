@@ -10,10 +10,10 @@ import {
   sourceObjectKey,
 } from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
-import type { Informer, KubeClient } from "../../../shared/kube/client/mod.ts";
+import { ignoreNotFound, type Informer, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { entryId, entryKey, managedEntries, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
-import { createManifestFinder, ignoreNotFound, loadStoredObjects } from "../../common/mod.ts";
+import { createManifestFinder, loadStoredObjects } from "../../common/mod.ts";
 import type { ObservedMember } from "../observe/members.ts";
 
 /**

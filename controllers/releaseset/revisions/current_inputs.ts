@@ -1,6 +1,6 @@
 /** Reads what a set would build its Releases from now: its items, ConfigMaps, Clusters and source revisions. @module */
 import { type Cluster, CONFIG_MAPS, type ConfigMap, type ReleaseSet } from "../../../shared/api/mod.ts";
-import { ignoreNotFound } from "../../common/mod.ts";
+import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import type { Child } from "../../common/parent/mod.ts";
 import {
   type DesiredRelease,

@@ -15,7 +15,8 @@ import {
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import { inParallel } from "../../common/mod.ts";
 import { findPin, pinContent, pinKey, withholdsReferences } from "../../common/release_set/mod.ts";
-import { getSourceObject, listHubReferences } from "../../common/source_use/mod.ts";
+import { getSourceObject } from "../../common/source_use/mod.ts";
+import { listHubReferences } from "../../../shared/render/inputs/mod.ts";
 import { amendRelease } from "../members.ts";
 import type { ObservedMember } from "../observe/members.ts";
 import { REMOVED } from "../removal/removed_items.ts";

@@ -4,7 +4,11 @@ import { type Release, RELEASE_SETS, RELEASES, type Render, RENDERS } from "../.
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { computeRenderRef, getRender, putSharedRender, RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
-import { decodePinnedReferences, encodePinnedReferences, type PinnedReferences } from "../../common/source_use/mod.ts";
+import {
+  decodePinnedReferences,
+  encodePinnedReferences,
+  type PinnedReferences,
+} from "../../../shared/render/inputs/mod.ts";
 import { setLabel } from "../names.ts";
 
 /** Label of these Renders, with the label value of their set. They have no owner, because Releases outlive their set. */

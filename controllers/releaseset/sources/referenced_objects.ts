@@ -3,7 +3,7 @@ import { CONFIG_MAPS, SECRETS } from "../../../shared/api/mod.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import { ignoreNotFound, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
 import { inParallel } from "../../common/mod.ts";
-import type { DataReference } from "../../common/source_use/mod.ts";
+import type { DataReference } from "../../../shared/render/inputs/mod.ts";
 
 /** Shorter than the interval of an idle set's reconciles, so that each of them notices a change. */
 const CACHE_MS = 5_000;

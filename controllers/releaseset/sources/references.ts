@@ -8,7 +8,7 @@ import {
   listHubReferences,
   type PinnedReferences,
   referenceId,
-} from "../../common/source_use/mod.ts";
+} from "../../../shared/render/inputs/mod.ts";
 import { referencesPinKey, type SourcePin, type SourceProblem } from "../../common/release_set/mod.ts";
 import { type DataObject, type DataObjects, objectId } from "./referenced_objects.ts";
 import type { PinDeps } from "./types.ts";

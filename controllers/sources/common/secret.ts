@@ -2,9 +2,8 @@
 import { Buffer } from "node:buffer";
 import { tryDecodeText } from "../../../shared/base/text/mod.ts";
 import { type Secret, SECRETS } from "../../../shared/api/mod.ts";
-import type { KubeClient } from "../../../shared/kube/client/mod.ts";
+import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { SourceFailure } from "./failure.ts";
-import { ignoreNotFound } from "../../common/mod.ts";
 
 /**
  * Reads a Secret.

@@ -1,9 +1,8 @@
 /** The changes and outages of a soak, and the state that they must lead to. @module */
 import { setTimeout as sleep } from "node:timers/promises";
 import fc from "fast-check";
-import { ignoreNotFound } from "../../../controllers/common/mod.ts";
+import { ignoreNotFound, type KubeObject, type Resource } from "../../../shared/kube/client/mod.ts";
 import { API_VERSION, CLUSTERS, GIT_REPOSITORIES, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
-import type { KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import { appFiles, APPS, NAMESPACE } from "./apps.ts";
 import type { Environment } from "./environment.ts";
 

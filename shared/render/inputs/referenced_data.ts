@@ -1,12 +1,11 @@
 /** Reads and caches the Secrets and ConfigMaps that a Release references, in Convoy's API server or on its target. @module */
 import { Buffer } from "node:buffer";
 import { LRUCache } from "lru-cache";
-import { checkGrantedNamespace, CONFIG_MAPS, NAMESPACES, type Release, SECRETS } from "../../../shared/api/mod.ts";
-import type { Clock } from "../../../shared/base/runtime/mod.ts";
-import { impersonation } from "../../../shared/cluster/apply/mod.ts";
-import { type Target, unconfined } from "../../../shared/cluster/target/mod.ts";
-import { keyOf, type KubeClient, type KubeObject, StatusError } from "../../../shared/kube/client/mod.ts";
-import { ignoreNotFound } from "../../common/mod.ts";
+import { checkGrantedNamespace, CONFIG_MAPS, NAMESPACES, type Release, SECRETS } from "../../api/mod.ts";
+import type { Clock } from "../../base/runtime/mod.ts";
+import { impersonation } from "../../cluster/apply/mod.ts";
+import { type Target, unconfined } from "../../cluster/target/mod.ts";
+import { ignoreNotFound, keyOf, type KubeClient, type KubeObject, StatusError } from "../../kube/client/mod.ts";
 import type { ReferenceWatches, WatchedObject } from "./reference_watches.ts";
 
 /** Reconciles follow each other closely during a rollout, so reads are cached briefly. */

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import type { Release } from "../../../shared/api/mod.ts";
-import { systemClock } from "../../../shared/base/runtime/mod.ts";
-import { TargetError } from "../../../shared/cluster/target/mod.ts";
-import { failure, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import type { Release } from "../../api/mod.ts";
+import { systemClock } from "../../base/runtime/mod.ts";
+import { TargetError } from "../../cluster/target/mod.ts";
+import { failure, type KubeClient } from "../../kube/client/mod.ts";
 import type { ReferenceWatches } from "./reference_watches.ts";
 import { ValuesReader } from "./values.ts";
 

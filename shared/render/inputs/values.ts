@@ -1,16 +1,10 @@
 /** Reads the values, variables and decryption keys that `spec.render` references. @module */
-import { TextError } from "../../../shared/base/text/mod.ts";
-import type { Release } from "../../../shared/api/mod.ts";
-import type { Clock } from "../../../shared/base/runtime/mod.ts";
-import type { KubeClient } from "../../../shared/kube/client/mod.ts";
-import {
-  type ChartValues,
-  decodeEntry,
-  decodeVariable,
-  SecretTexts,
-  type Variable,
-} from "../../../shared/render/pipeline/mod.ts";
-import { AgeIdentities, CREDENTIAL_KEYS, SopsError } from "../../../shared/render/sops/mod.ts";
+import { TextError } from "../../base/text/mod.ts";
+import type { Release } from "../../api/mod.ts";
+import type { Clock } from "../../base/runtime/mod.ts";
+import type { KubeClient } from "../../kube/client/mod.ts";
+import { type ChartValues, decodeEntry, decodeVariable, SecretTexts, type Variable } from "../pipeline/mod.ts";
+import { AgeIdentities, CREDENTIAL_KEYS, SopsError } from "../sops/mod.ts";
 import { readPinnedData } from "./pinned_data.ts";
 import type { ReferenceWatches } from "./reference_watches.ts";
 import {

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
-import { stringifyJson } from "../../../shared/base/json/mod.ts";
-import { findSecretNames } from "../../../shared/cluster/redaction/mod.ts";
-import type { RenderContent } from "../../../shared/render/pipeline/mod.ts";
+import { stringifyJson } from "../../base/json/mod.ts";
+import { findSecretNames } from "../../cluster/redaction/mod.ts";
+import type { RenderContent } from "../pipeline/mod.ts";
 
 /**
  * Records the values from Secrets on the target cluster that the objects contain outside of Secrets, plain or as base64.

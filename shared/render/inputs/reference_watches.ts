@@ -1,12 +1,12 @@
 /** Watches the Secrets and ConfigMaps that Releases reference, without caching their data. @module */
-import type { Clock, Logger } from "../../../shared/base/runtime/mod.ts";
+import type { Clock, Logger } from "../../base/runtime/mod.ts";
 import {
   createInformer,
   type KubeClient,
   type KubeObject,
   type Resource,
   type StartableInformer,
-} from "../../../shared/kube/client/mod.ts";
+} from "../../kube/client/mod.ts";
 
 /** Further objects on a target cluster are polled. */
 export const MAX_WATCHES_PER_CLUSTER = 50;

@@ -3,8 +3,8 @@
  * @module
  */
 import { Buffer } from "node:buffer";
-import type { ReleaseSpec } from "../../../shared/api/mod.ts";
-import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import type { ReleaseSpec } from "../../api/mod.ts";
+import type { Unstructured } from "../../kube/client/mod.ts";
 
 const KIND = "PinnedReferences";
 

@@ -1,13 +1,8 @@
 /** Reads the ConfigMap and Secret data that a ReleaseSet pinned for a Release. @module */
-import type { Release } from "../../../shared/api/mod.ts";
-import type { KubeClient } from "../../../shared/kube/client/mod.ts";
-import { getRender, RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
-import {
-  type DataReference,
-  decodePinnedReferences,
-  findPinnedData,
-  listHubReferences,
-} from "../../common/source_use/mod.ts";
+import type { Release } from "../../api/mod.ts";
+import type { KubeClient } from "../../kube/client/mod.ts";
+import { getRender, RenderStoreError } from "../pipeline/mod.ts";
+import { type DataReference, decodePinnedReferences, findPinnedData, listHubReferences } from "./pinned_references.ts";
 import { type Data, ValuesError } from "./referenced_data.ts";
 
 /**

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { SECRETS } from "../../../shared/api/mod.ts";
-import { silentLogger } from "../../../shared/base/runtime/mod.ts";
-import { failure, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { SECRETS } from "../../api/mod.ts";
+import { silentLogger } from "../../base/runtime/mod.ts";
+import { failure, type KubeClient } from "../../kube/client/mod.ts";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
 import { eventually } from "../../../tests/support/base/mod.ts";
 import { MAX_WATCHES_PER_CLUSTER, ReferenceWatches, UNWATCHED_POLL_MS } from "./reference_watches.ts";

@@ -1,0 +1,6 @@
+/** Reads the ConfigMaps and Secrets that a Release references as values, variables and decryption keys. @module */
+export { withClusterSecrets, withSecretNames } from "./cluster_secrets.ts";
+export * from "./pinned_references.ts";
+export { ReferenceWatches } from "./reference_watches.ts";
+export { ValuesError } from "./referenced_data.ts";
+export { type ReferencedValues, ValuesReader } from "./values.ts";
