@@ -47,7 +47,7 @@ Deno.test("imports of another role, a higher layer or test support are rejected"
 
 Deno.test("an import that bypasses a module's mod.ts is rejected", () => {
   assert.match(
-    check({ "observer/drift/a.ts": ["shared/api/types.ts"], "shared/api/mod.ts": [] }),
+    check({ "observer/drift/a.ts": ["shared/api/kinds/types.ts"], "shared/api/mod.ts": [] }),
     /import shared\/api\/mod.ts instead/,
   );
 });

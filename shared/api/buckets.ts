@@ -5,9 +5,9 @@
  */
 import { createHash } from "node:crypto";
 import { keyOf, type KubeObject, type Resource } from "../kube/client/mod.ts";
-import { clusterKey } from "./references.ts";
+import { clusterKey } from "./queries/references.ts";
 import { CLUSTERS, GROUP, RELEASE_INVENTORIES, RELEASES } from "./resources.ts";
-import type { Release } from "./types.ts";
+import type { Release } from "./kinds/types.ts";
 
 export const BUCKETS = 256;
 

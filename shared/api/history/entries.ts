@@ -1,5 +1,5 @@
 /** Reads `status.history` of a Release. @module */
-import type { ReleaseStatus } from "../release_status.ts";
+import type { ReleaseStatus } from "../kinds/release_status.ts";
 
 export type HistoryEntry = NonNullable<ReleaseStatus["history"]>[number];
 

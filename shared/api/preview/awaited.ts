@@ -1,7 +1,7 @@
 /** Reads the preview of the revision that a Release of a ReleaseSet waits for. @module */
-import { activeRender } from "../active_render.ts";
+import { activeRender } from "../queries/active_render.ts";
 import { SET_NEXT } from "../metadata_keys.ts";
-import type { Release } from "../types.ts";
+import type { Release } from "../kinds/types.ts";
 import { parseStepRevision, type StepRevision } from "../state/mod.ts";
 
 export type SetPreview = NonNullable<NonNullable<Release["status"]>["setPreview"]>;

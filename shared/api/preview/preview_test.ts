@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { SET_NEXT } from "../metadata_keys.ts";
-import type { Release, ReleaseSet } from "../types.ts";
+import type { Release, ReleaseSet } from "../kinds/types.ts";
 import { collectSetDiff, type DiffReader, listApprovedSteps, listImageChanges } from "./mod.ts";
 
 const NO_CHANGES: DiffReader = { json: () => Promise.resolve({ objects: [] }), text: () => Promise.resolve("") };

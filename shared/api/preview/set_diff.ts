@@ -1,6 +1,6 @@
 /** Collects the previews of a ReleaseSet's waiting Releases, and groups the equal ones. @module */
 import { SET_ITEM } from "../metadata_keys.ts";
-import type { StepStatus } from "../release_set_status.ts";
+import type { StepStatus } from "../kinds/release_set_status.ts";
 import {
   describeRevision,
   describeStep,
@@ -11,7 +11,7 @@ import {
   readReleaseState,
   type StepRevision,
 } from "../state/mod.ts";
-import type { Release, ReleaseSet } from "../types.ts";
+import type { Release, ReleaseSet } from "../kinds/types.ts";
 import { describeMissingPreview, type InstallPreview, readAwaitedRevision, type SetPreview } from "./awaited.ts";
 import type { ImageChange } from "./images.ts";
 

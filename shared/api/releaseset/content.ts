@@ -1,10 +1,10 @@
 /** Builds the Release for one cluster from a ReleaseSet's template and overrides. @module */
 import { createHash } from "node:crypto";
-import { hasExpression } from "../expression_schema.ts";
+import { hasExpression } from "../schema/expression_schema.ts";
 import type { Expander } from "./expressions.ts";
-import { toOpenApi } from "../openapi.ts";
+import { toOpenApi } from "../schema/openapi.ts";
 import { type ReleaseSetSpec, type ReleaseSpec, releaseSpec } from "../mod.ts";
-import { labelValue } from "../rules.ts";
+import { labelValue } from "../schema/rules.ts";
 import {
   canonicalJson,
   cloneJson,

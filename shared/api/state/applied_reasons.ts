@@ -1,5 +1,5 @@
 /** The reasons of the `Applied` condition, with the status and the meaning of each. @module */
-import type { RollbackReason } from "../remediation.ts";
+import type { RollbackReason } from "../queries/remediation.ts";
 
 export interface ReasonProperties {
   status: "True" | "False" | "Unknown";

@@ -1,5 +1,5 @@
 /** Reads the freeze of a Cluster. @module */
-import type { Cluster } from "../types.ts";
+import type { Cluster } from "../kinds/types.ts";
 import { hasExpired } from "./expiry.ts";
 
 /** The query parameter of `/sync`, `/pin`, `/mutations` and `/lifecycle` with the reason for overriding a freeze. */

@@ -1,5 +1,5 @@
 /** Selects what the Release controller does with a Release. @module */
-import type { Release } from "../types.ts";
+import type { Release } from "../kinds/types.ts";
 
 export type Mode = "Delete" | "Retire" | "Observe" | "Manage";
 

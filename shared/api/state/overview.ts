@@ -1,7 +1,7 @@
 /** The words in which tables, `convoy status`, the web UI and the metrics show the state of a Release. @module */
 import { describePauseRequest } from "../history/mod.ts";
 import { RELEASE_SET } from "../metadata_keys.ts";
-import type { Release } from "../types.ts";
+import type { Release } from "../kinds/types.ts";
 import { reasonHas } from "./applied_reasons.ts";
 import { describeFreeze } from "./freeze.ts";
 import { describeUnhealthy, hasNothingToCheck } from "./questions.ts";

@@ -1,7 +1,7 @@
 /** Reads the steps, revisions, approvals and pins of a ReleaseSet, for its controller and for every reader. @module */
-import type { SetRevisionStatus, StepStatus } from "../release_set_status.ts";
-import { matchesRevision } from "../revision.ts";
-import type { ReleaseSet } from "../types.ts";
+import type { SetRevisionStatus, StepStatus } from "../kinds/release_set_status.ts";
+import { matchesRevision } from "../queries/revision.ts";
+import type { ReleaseSet } from "../kinds/types.ts";
 import { hasExpired } from "./expiry.ts";
 
 type Approvals = NonNullable<ReleaseSet["spec"]["approvals"]>;

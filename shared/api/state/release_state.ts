@@ -1,7 +1,7 @@
 /** Reads the state of a Release from its spec and status. @module */
-import { activeRender, appliedRender } from "../active_render.ts";
+import { activeRender, appliedRender } from "../queries/active_render.ts";
 import { RESTORED } from "../metadata_keys.ts";
-import type { Release } from "../types.ts";
+import type { Release } from "../kinds/types.ts";
 import { isCurrent } from "./is_current.ts";
 import { type Mode, selectMode } from "./mode.ts";
 

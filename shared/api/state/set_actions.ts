@@ -1,8 +1,8 @@
 /** Decides what an approval, a rollback or the removal of a pin means for the steps of a ReleaseSet. @module */
 import { SET_NEXT, SET_ROLLOUT } from "../metadata_keys.ts";
-import type { SetRevisionStatus, StepStatus } from "../release_set_status.ts";
-import { MIN_HASH_LENGTH } from "../revision.ts";
-import type { Release, ReleaseSet } from "../types.ts";
+import type { SetRevisionStatus, StepStatus } from "../kinds/release_set_status.ts";
+import { MIN_HASH_LENGTH } from "../queries/revision.ts";
+import type { Release, ReleaseSet } from "../kinds/types.ts";
 import { listActivePins, listSteps, parseStepRevision } from "./promotion.ts";
 
 type SetState = Pick<ReleaseSet, "spec" | "status">;

@@ -1,6 +1,6 @@
 /** Selects the step and the revision of an approval, a skip or a waiver, for the server and for its clients. @module */
-import type { StepCheck } from "../release_set_check.ts";
-import type { ReleaseSet } from "../types.ts";
+import type { StepCheck } from "../kinds/release_set_check.ts";
+import type { ReleaseSet } from "../kinds/types.ts";
 import { findSkip, listActivePins, listSteps, type StepRevision } from "./promotion.ts";
 import { canReachStep, describeStep, findStep, getFinalStep, getRevision } from "./set_actions.ts";
 

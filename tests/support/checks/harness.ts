@@ -1,7 +1,7 @@
 /** Reads one check from a CheckRunner as the planner does, and stores each result. @module */
 import { CheckRunner, type FindCluster } from "../../../controllers/releaseset/checks/mod.ts";
 import type { CheckStatus, Grant, ReleaseSet, StepCheck } from "../../../shared/api/mod.ts";
-import { check as checkSchema } from "../../../shared/api/release_set_check.ts";
+import { check as checkSchema } from "../../../shared/api/kinds/release_set_check.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { HostAllowlist } from "../../../shared/base/net/mod.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";

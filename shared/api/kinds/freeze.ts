@@ -1,0 +1,48 @@
+/** Schemas of a Cluster's freeze, of its override, and of what a Release's status reports about both. @module */
+import * as z from "zod";
+import { atomicList, int, time } from "../schema/common_schemas.ts";
+import { forbidPattern, text } from "../schema/rules.ts";
+
+const requiredText = (max: number) => text(max, forbidPattern("^ *$", "must not be empty"));
+
+export const freeze = z.object({
+  reason: requiredText(1024).describe("Reason for the freeze."),
+  expiresAt: time().describe("Time when the freeze ends."),
+  by: text(1024).optional().describe("The user who last changed the freeze. Set by the API server."),
+  at: time().optional().describe("Time when the freeze started. Set by the API server."),
+});
+
+export const freezeOverride = z.object({
+  id: requiredText(128).describe("Unique ID of the request. Each ID covers one change."),
+  reason: requiredText(4096).describe("Reason for the override."),
+  revision: requiredText(1024).optional().describe(
+    "The source revision or Render that may be deployed. Defaults to the pinned or newest one at the time of the request.",
+  ),
+  generation: int(1).optional().describe("The only generation of the Release that is covered. Set by the API server."),
+  by: text(1024).optional().describe("The user who made the request. Set by the API server."),
+  at: time().optional().describe("Time of the request. Set by the API server."),
+});
+
+export const freezeStatus = z.object({
+  reason: z.string().describe("Reason for the freeze."),
+  expiresAt: time().describe("Time when the freeze ends."),
+  by: z.string().optional().describe("The user who last changed the freeze."),
+  at: time().optional().describe("Time when the freeze started."),
+  continuesRollout: z.boolean().optional().describe(
+    "Whether the last rollout may finish, because it was running when the freeze started or has overridden it.",
+  ),
+  override: z.object({
+    generation: int(1).describe("The generation that is covered."),
+    request: z.string().optional().describe("Value of the sync-requested-at annotation that is covered."),
+    revision: z.string().optional().describe("The revision that is covered, until its Render is known."),
+    valuesRevision: z.string().optional().describe("Revision of spec.render.helm.valuesRepository."),
+    renderRef: z.string().optional().describe("The Render that is covered, in addition to the active one."),
+  }).optional().describe("What spec.freezeOverride covers."),
+}).optional().describe("The freeze of the Cluster, while it lasts.");
+
+export const recordedOverrides = atomicList(z.object({
+  id: z.string().describe("ID of the request."),
+  reason: z.string().describe("Reason for the override."),
+  by: z.string().optional().describe("The user who made the request."),
+  at: time().optional().describe("Time of the request."),
+})).optional().describe("The last 5 overrides of a freeze that started this rollout or changed its objects.");

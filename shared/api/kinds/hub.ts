@@ -1,0 +1,30 @@
+/** `spec.hub` of a Release, which applies Convoy's own objects to Convoy's API server. @module */
+import * as z from "zod";
+import { numberOrPercent } from "../schema/common_schemas.ts";
+import { HUB_CLUSTER, type HubUser, isHubOnly } from "../hub_cluster.ts";
+import { GROUP } from "../resources.ts";
+import { objectName } from "../schema/rules.ts";
+
+export { HUB_CLUSTER, isHubOnly };
+
+/** The hub ServiceAccount that Convoy's built-in roles may impersonate, in any namespace. */
+export const HUB_SERVICE_ACCOUNT = "convoy-gitops";
+
+export const hub = z.object({
+  serviceAccountName: objectName().default(HUB_SERVICE_ACCOUNT).describe(
+    "ServiceAccount in the Release's namespace to impersonate on Convoy's API server. Changing the Release needs the permission to impersonate it.",
+  ),
+  scope: z.enum(["Release", "Fleet"]).default("Release").describe(
+    "Release allows only Releases with this one's namespace, Cluster and ServiceAccount, and their sources and inputs. Fleet allows whatever the hub ServiceAccount may write.",
+  ),
+  maxDelete: numberOrPercent().optional().describe(
+    "Maximum number or percentage of Releases, ReleaseSets, Clusters and hub Namespaces that one rollout may delete or retire without confirmation. Defaults to 0.",
+  ),
+}).describe(
+  `Applies the objects of Convoy's API group to Convoy's API server. With cluster.name ${HUB_CLUSTER}, all objects go there.`,
+);
+
+/** Whether the Release applies the objects of this API group to Convoy's API server. */
+export function goesToHub(release: HubUser, group: string | undefined): boolean {
+  return release.spec.hub !== undefined && (group === GROUP || isHubOnly(release));
+}

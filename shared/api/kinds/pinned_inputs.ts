@@ -1,0 +1,41 @@
+/** Schemas of the render inputs that a ReleaseSet fixes in addition to the source's commit, version or digest. @module */
+import * as z from "zod";
+import { atomicList } from "../schema/common_schemas.ts";
+import { render } from "./release_render.ts";
+import { pattern, text } from "../schema/rules.ts";
+
+export const pinnedInputs = z.object({
+  references: text(71, pattern("^sha256-[0-9a-f]+$", "must be the name of a Render: remove the field")).optional()
+    .describe("The Render from which the data of helm.valuesFrom and substitute.variablesFrom in the hub is read."),
+  chart: text(400, pattern("^[^@]+@sha(256|512):[0-9a-f]+$", "must be VERSION@DIGEST, as in status.source.revision"))
+    .optional().describe("VERSION@DIGEST of the chart. Ignored if source.chart.version is another version."),
+  dependencies: text(64).optional().describe(
+    "Digest of the chart dependencies and remote bases. The Release does not deploy others.",
+  ),
+}).optional().describe(
+  "Render inputs that a ReleaseSet fixed for the revision that it rolled out. Without this field, the current inputs are used.",
+);
+
+export type PinnedInputs = NonNullable<z.output<typeof pinnedInputs>>;
+
+const pinnedArtifact = z.object({
+  kind: z.enum(["GitRepository", "HelmRegistry", "OCIRegistry"]).describe("Kind of the source."),
+  name: z.string().describe("Name of the source."),
+  namespace: z.string().describe("Namespace of the source."),
+  artifact: z.string().optional().describe("Name of the chart, or path of the OCI repository."),
+  reference: z.string().optional().describe("The reference of its entry in the registry's status.artifacts."),
+  dependenciesOf: z.object({
+    path: z.string().describe("Directory in the artifact."),
+    type: render.shape.type,
+    include: atomicList(z.string()).optional().describe("Glob patterns of the files that are read."),
+    exclude: atomicList(z.string()).optional().describe("Glob patterns of the files that are skipped."),
+    recurse: render.shape.recurse,
+    components: atomicList(z.string()).optional().describe("Directories of Kustomize components."),
+  }).optional().describe("The directory whose chart dependencies and remote bases are needed, and how it is read."),
+});
+
+export const pinnedArtifacts = atomicList(pinnedArtifact).optional().describe(
+  "The artifacts and dependencies that the source controllers keep for the retained revisions.",
+);
+
+export type PinnedArtifact = z.output<typeof pinnedArtifact>;

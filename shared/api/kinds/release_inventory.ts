@@ -1,0 +1,91 @@
+/** Schema of the ReleaseInventory kind, which tracks each object of a Release. It has no status subresource. @module */
+import * as z from "zod";
+import { atomicList, int, listMap, time } from "../schema/common_schemas.ts";
+import { healthStates } from "./release_status.ts";
+
+const driftStates = ["InSync", "Drifted", "Missing", "Unknown"] as const;
+
+const entry = z.object({
+  group: z.string().default("").describe("API group; empty is the core group."),
+  kind: z.string().min(1).describe("Kind of the object."),
+  namespace: z.string().default("").describe("Namespace of the object. Empty for cluster-scoped objects."),
+  name: z.string().min(1).describe("Name of the object."),
+  version: z.string().optional().describe("API version with which the object was applied."),
+  renderRef: z.string().optional().describe(
+    "The Render that contains the object. If unset, the Release no longer manages the object.",
+  ),
+  observedRenderRef: z.string().optional().describe(
+    "The Render that an observe-only Release compares the object with. Results refer to it as NAME:observed.",
+  ),
+  wave: int().optional().describe("The wave in which the object is applied."),
+  unchanged: z.boolean().optional().describe(
+    "The manifest is the same as in the Render that was last assessed. Set for Jobs with a TTL, which then do not run " +
+      "again, and in Releases with several waves.",
+  ),
+  stale: z.boolean().optional().describe(
+    "Whether the object was removed from the render. It awaits pruning, or is protected from it.",
+  ),
+  state: z.enum(healthStates).optional().describe("Health of the object."),
+  message: z.string().optional().describe("Explanation of the health state."),
+  cause: z.string().optional().describe("Why the Pods of an unhealthy workload are failing. The message includes it."),
+  hasOutdatedPods: z.boolean().optional().describe(
+    "Whether a healthy workload has Pods that keep an earlier template until a user acts. The rollout waits for them.",
+  ),
+  lastHealthy: z.object({
+    uid: z.string().describe("UID of the object."),
+    generation: z.number().describe("Generation of the object."),
+  }).optional().describe("The version of the object that was last Healthy. It distinguishes an outage from an update."),
+  assessedRenderRef: z.string().optional().describe("The Render for which the health state was assessed."),
+  drift: z.object({
+    state: z.enum(driftStates).describe("Whether the live object matches the render."),
+    fields: atomicList(z.string()).optional().describe("Paths of the fields that differ."),
+    changedBy: atomicList(z.object({
+      manager: z.string().describe("Name of the field manager."),
+      time: time().optional().describe("Time of the manager's last write to the object, if the cluster recorded it."),
+    })).optional().describe("Field managers that set the differing values, latest first. A removed field has none."),
+    added: atomicList(z.string()).optional().describe(
+      "Paths of fields that were added manually, for example with kubectl. They are not drift.",
+    ),
+    estimated: z.boolean().optional().describe(
+      "The observed object was compared without a dry run, because the credentials may not patch it.",
+    ),
+    verifiedSettings: z.string().optional().describe(
+      "Digest of the settings with which a watched object was found to match. Only then may a rollout skip the object.",
+    ),
+    checkedRenderRef: z.string().optional().describe("The Render that the live object was compared with."),
+  }).optional().describe("Result of the last drift check."),
+});
+
+const hook = z.object({
+  name: z.string().min(1).describe(
+    "Name of the hook's object. An ambiguous name is prefixed with the kind, and if needed the group and namespace.",
+  ),
+  phase: z.enum(["PreApply", "Sync", "PostApply", "PreDelete", "PostDelete", "OnFailure"]).describe(
+    "The phase in which the hook runs.",
+  ),
+  group: z.string().optional().describe("API group of the hook's object. Omitted for the core group."),
+  kind: z.string().optional().describe("Kind of the hook's object."),
+  namespace: z.string().optional().describe("Namespace of the hook's object."),
+  renderRef: z.string().optional().describe("The Render that contains the hook."),
+  run: time().optional().describe("Start time of the rollout or uninstall that the hook last ran for."),
+  startedAt: time().optional().describe("Time when the hook's object was created for that run."),
+  waitingSince: time().optional().describe(
+    "Time since which the hook has been unable to start. It fails after its timeout.",
+  ),
+  timeoutSeconds: z.number().optional().describe("Timeout of the hook. Omitted if the Release's spec.timeout applies."),
+  state: z.enum(["Running", "Succeeded", "Failed", "Unknown"]).optional().describe("State of the hook."),
+  assessedRun: time().optional().describe("The run that state refers to."),
+  finishedAt: time().optional().describe("Time when the hook finished."),
+  message: z.string().optional().describe("Explanation of the state."),
+  cause: z.string().optional().describe("Why the hook's Pods are failing. The message includes it."),
+});
+
+export const releaseInventoryFields = {
+  inventory: listMap(entry, "group", "kind", "namespace", "name").optional().describe(
+    "One entry for each object that the Release manages.",
+  ),
+  hooks: listMap(hook, "name", "phase").optional().describe("One record for each hook that has run."),
+};
+
+export type InventoryEntry = z.output<typeof entry>;
+export type HookRecord = z.output<typeof hook>;

@@ -1,0 +1,198 @@
+/** Schema of the status of a ReleaseSet. @module */
+import * as z from "zod";
+import {
+  atomicList,
+  commit,
+  conditions,
+  expiredTimes,
+  int,
+  observedGeneration,
+  time,
+} from "../schema/common_schemas.ts";
+import { pinnedArtifacts } from "./pinned_inputs.ts";
+import { checkStatus } from "./release_set_check.ts";
+
+const count = (qualifier: string) => int(0).describe(`Number of clusters ${qualifier}.`);
+
+const source = z.object({
+  kind: z.enum(["GitRepository", "HelmRegistry", "OCIRegistry"]).describe("Kind of the source."),
+  name: z.string().describe("Name of the source."),
+  namespace: z.string().optional().describe("Namespace of the source, if the template sets one."),
+  artifact: z.string().optional().describe("Name of the chart, or path of the OCI repository."),
+  reference: z.string().optional().describe("Chart version range, or tag:T or semver:R for an OCI artifact."),
+  revision: z.string().optional().describe("Revision of the source."),
+});
+
+const committedSource = source.extend({ commit: commit() });
+
+const revision = z.object({
+  revision: z.string().describe("Identifies the revision."),
+  createdAt: time().describe("Time when the controller first saw the revision."),
+  renderRef: z.string().optional().describe("The Render that stores its inputs. Without one, it cannot be deployed."),
+  sources: atomicList(committedSource).optional().describe("The revisions of its first 5 sources."),
+  equalSourceRevisions: atomicList(z.string()).optional().describe(
+    "The last 10 later source revisions that changed none of its inputs.",
+  ),
+  change: z.object({
+    id: int(0).describe("Identifies the change among those of the ReleaseSet."),
+    by: z.string().optional().describe("The user who made the change."),
+    reason: z.string().optional().describe("The reason that the user gave."),
+  }).optional().describe("The change of the ReleaseSet's spec that the revision was the first to contain."),
+  incomplete: z.boolean().optional().describe(
+    "Whether a step passed it although a reachable cluster had failed, could not be updated or was skipped.",
+  ),
+  passedSteps: int(0).describe("Number of steps that it has passed. A later failure or a rollback lowers it."),
+  finishedAt: time().optional().describe("Time when it passed the last step and reached the remaining clusters."),
+});
+
+const trigger = z.enum(["Promotion", "Rollback", "Pin", "Unpin"]);
+
+const step = z.object({
+  step: int(1).describe("Number of the step."),
+  name: z.string().optional().describe("Display name of the step."),
+  clusters: count("that must be updated when the step ends, including those of earlier steps"),
+  updated: count("selected by the step that are updated"),
+  ownClusters: count("that get their revision from this step").optional(),
+  clusterNames: atomicList(z.string()).optional().describe("Names of the first 10 of those clusters."),
+  state: z.enum([
+    "Pending",
+    "WaitingForApproval",
+    "Waiting",
+    "Progressing",
+    "Soaking",
+    "Done",
+    "Failed",
+    "RolledBack",
+    "Pinned",
+  ]).describe("State of the step. Pending means that a newer revision has not passed the earlier steps yet."),
+  reason: z.string().optional().describe("Machine-readable reason for the state, as for RolloutSucceeded."),
+  message: z.string().optional().describe("What the step waits for."),
+  revision: z.string().optional().describe("The revision that the step's clusters have, or are being updated to."),
+  trigger: trigger.optional().describe("Why the step has that revision."),
+  passed: z.boolean().optional().describe("Whether that revision has passed the step."),
+  nextRevision: z.string().optional().describe("A revision that has passed the earlier steps and waits for this one."),
+  passedRevision: z.string().optional().describe("The last revision that passed the step and was not withdrawn."),
+  previousRevision: z.string().optional().describe("The different revision that passed the step before that."),
+  failedRevision: z.string().optional().describe("The revision that was rolled back. Only a sync tries it again."),
+  retrying: z.boolean().optional().describe("Whether a sync has asked to try failedRevision again."),
+  approvedRevision: z.string().optional().describe("The last revision that the step started with an approval."),
+  failedClusters: atomicList(z.string()).optional().describe(
+    "The first 20 clusters on which the revision failed and has not recovered. Holding one does not remove it.",
+  ),
+  soak: z.object({
+    startedAt: time().describe("Time when the soak period started."),
+    steadySince: time().optional().describe("Time when the last cluster of the step became healthy and in sync."),
+    seconds: int(0).describe("How long Convoy has observed the clusters since the start. It lags by up to 30 seconds."),
+  }).optional().describe("Progress of the soak period."),
+  pending: z.object({
+    revision: z.string().describe("The revision that the step's clusters get next."),
+    updates: int(0).describe("Number of existing Releases that it changes."),
+    installs: int(0).describe("Number of Releases that it creates."),
+    removals: int(0).describe("Number of Releases that it deletes."),
+    installed: atomicList(z.string()).optional().describe("Names of the first 20 Releases that it creates."),
+    removed: atomicList(z.string()).optional().describe("Names of the first 20 Releases that it deletes."),
+    previewRef: z.string().optional().describe("Name of the Render that lists the previews of the Releases to create."),
+  }).optional().describe("The changes that the step's clusters are waiting for, if there are any."),
+  checks: atomicList(checkStatus).optional().describe("Results of the step's checks."),
+  soakEndsAt: time().optional().describe("Time when the soak period ends. Set while the step is soaking."),
+  finishedAt: time().optional().describe("Time when the step finished."),
+  approvedBy: z.string().optional().describe("The user who approved the step."),
+  approvedAt: time().optional().describe("Time of the approval."),
+});
+
+const historyEntry = z.object({
+  step: int(1).describe("Number of the step."),
+  name: z.string().optional().describe("Display name of the step at that time."),
+  revision: z.string().describe("The revision that the step deployed."),
+  sources: atomicList(committedSource).optional().describe(
+    "The sources that the revision had then. It is set only if a revert has given the revision other ones since.",
+  ),
+  trigger: trigger.describe(
+    "Why the step deployed it. A user's Rollback is a pin of an older revision, and names the user.",
+  ),
+  result: z.enum(["Progressing", "Passed", "Skipped", "Deployed", "Failed", "Superseded"]).describe(
+    "Deployed is the success of a pin or a rollback, which does not promote the revision.",
+  ),
+  by: z.string().optional().describe("The user who approved, pinned or unpinned."),
+  reason: z.string().optional().describe("The reason that the user gave."),
+  approvedAt: time().optional().describe("Time of the approval."),
+  message: z.string().optional().describe("The cause of a failure or rollback, or who skipped the step or a check."),
+  startedAt: time().describe("Time when the step started."),
+  finishedAt: time().optional().describe("Time of the result."),
+});
+
+/** The ReleaseSet controller is the only writer of this status. */
+export const releaseSetStatus = z.object({
+  observedGeneration: observedGeneration(),
+  conditions: conditions().optional(),
+  restoreRevision: z.number().optional().describe(
+    "Storage revision of a restore after which the set has not planned yet.",
+  ),
+  revision: z.string().optional().describe(
+    "The newest revision. It identifies the template, overrides, items, source revisions and referenced values.",
+  ),
+  inputs: z.object({
+    digest: z.string().describe("Digest of all desired Releases."),
+    revision: z.string().describe("The digest when the desired Releases of an already selected cluster last changed."),
+  }).optional().describe("Tracks the results of expressions, so that a change to them starts a new rollout."),
+  sources: atomicList(source).optional().describe(
+    "The branches, tags and version ranges that the set follows, with their newest revisions.",
+  ),
+  pinnedArtifacts,
+  startedAt: time().optional().describe("Time when the controller first saw this revision."),
+  finishedAt: time().optional().describe("Time when all reachable clusters last finished rolling out this revision."),
+  clusters: z.object({
+    total: count("selected: the sum of succeeded, progressing, pending, failed, unreachable and held"),
+    updated: count("whose Release matches the template and overrides"),
+    succeeded: count("whose Release is applied, rolled out and currently healthy"),
+    progressing: count("whose update is in progress"),
+    pending: count("that are waiting to be updated or synced"),
+    failed: count("whose rollout failed or whose Release cannot be updated"),
+    unreachable: count("that cannot be reached or are suspended"),
+    held: count("whose Release is suspended, pinned, observe-only or being deleted"),
+  }).optional().describe("Cluster counts by rollout state."),
+  releases: z.object({
+    total: int(0).describe("Number of desired Releases."),
+    succeeded: int(0).describe("Number of Releases that are updated, rolled out and currently healthy."),
+  }).optional().describe("Release counts, if spec.items is set."),
+  steps: atomicList(step).optional().describe("Progress of each step in spec.strategy."),
+  finalStep: step.optional().describe(
+    "Progress of the clusters that remain after the last step, or of all without steps.",
+  ),
+  revisions: atomicList(revision).optional().describe(
+    "The revisions that a step, a pin or the history names, newest first.",
+  ),
+  history: atomicList(historyEntry).optional().describe("What each step has deployed, oldest first."),
+  itemsRevision: z.string().optional().describe("The revision of the repository that the items were last read from."),
+  stepLayout: z.string().optional().describe("Digest of the clusters and upTo of the steps. A change restarts them."),
+  lastSyncRequest: z.string().optional().describe("The last sync request that the controller has handled."),
+  lastSyncError: z.string().optional().describe("Why a source could not be fetched for that request."),
+  problems: atomicList(
+    z.object({
+      cluster: z.string().describe("Name of the cluster."),
+      item: z.string().optional().describe("Name of the item, if spec.items is set."),
+      reason: z.string().describe("Machine-readable reason for the problem."),
+      message: z.string().describe("Human-readable details of the problem."),
+    }),
+  ).optional().describe("The first 20 problems of clusters or their Releases."),
+  expired: expiredTimes("spec.pins"),
+  addedSince: time().optional().describe(
+    "A Release created after this time may be another one under a new name. Set for spec.deletionDelay after the set " +
+      "has created a Release, and while any is unmatched.",
+  ),
+  unmatched: z.object({
+    afterRestore: z.boolean().optional().describe(
+      "Whether Releases were unmatched after a restore. Deletion then requires approval.",
+    ),
+    count: int(0).describe("Number of unmatched Releases."),
+    releases: atomicList(z.string()).describe("Names of the first 20 unmatched Releases."),
+    since: time().describe("Time when the list of unmatched Releases last changed."),
+    waitedSeconds: int(0).optional().describe("The part of spec.deletionDelay that is known to have passed."),
+    id: z.string().describe("Identifies this list of Releases in a deletion approval."),
+  }).optional().describe("Releases whose clusters or items are no longer selected."),
+}).describe("Observed state of the ReleaseSet. Written by Convoy.");
+
+export type ReleaseSetStatus = z.output<typeof releaseSetStatus>;
+export type SetRevisionStatus = z.output<typeof revision>;
+export type StepStatus = z.output<typeof step>;
+export type SetHistoryEntry = z.output<typeof historyEntry>;

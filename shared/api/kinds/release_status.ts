@@ -1,0 +1,238 @@
+/** Schema of a Release's status. @module */
+import * as z from "zod";
+import {
+  atomicList,
+  commit,
+  conditions,
+  expiredTimes,
+  int,
+  listMap,
+  observedGeneration,
+  time,
+} from "../schema/common_schemas.ts";
+import { freezeStatus, recordedOverrides } from "./freeze.ts";
+import { duration } from "../schema/rules.ts";
+import { setPreview } from "./set_preview.ts";
+import { TRIGGERS } from "../triggers.ts";
+
+/** The fields of `spec.retentionPolicy` and `status.resolvedRetentionPolicy`. */
+export const retention = {
+  count: int(1, 1000).default(10).describe("Number of Renders to retain."),
+  maxAge: duration().optional().describe("Deletes Renders older than this, except the deployed one."),
+};
+
+export const healthStates = ["Healthy", "Progressing", "Degraded", "Suspended", "Missing", "Unknown"] as const;
+export type HealthState = typeof healthStates[number];
+
+const count = (qualifier: string) => int(0).describe(`Number of objects ${qualifier}.`);
+
+const valuesRevision = z.string().optional().describe("Revision of spec.render.helm.valuesRepository.");
+
+const retainedRender = {
+  renderRef: z.string().describe("Name of the Render, derived from its SHA-256 digest."),
+  revision: z.string().describe("Source revision of the Render."),
+  time: time().describe("Time when the Render was created."),
+  size: int(0).describe("Uncompressed size in bytes."),
+  objects: count("in the Render"),
+};
+
+const cause = {
+  trigger: z.enum(TRIGGERS).describe("What caused the change."),
+  by: z.string().optional().describe("The user who requested the change, as authenticated by the API server."),
+  reason: z.string().optional().describe("The reason that the user gave."),
+  detail: z.string().optional().describe("What the trigger concerns, such as the name of a mutation."),
+};
+
+const healthSummary = z.object({
+  healthy: count("that are healthy"),
+  progressing: count("that are not ready yet"),
+  degraded: count("that have failed"),
+  suspended: count("that are suspended"),
+  missing: count("that do not exist on the cluster"),
+  unknown: count("that cannot be assessed"),
+  unverified: count("among the healthy ones whose status no health rule recognizes").optional(),
+}).describe("Object counts by health state.");
+
+/** Each status field has exactly one writer. See docs/status-ownership.md. */
+export const releaseStatus = z.object({
+  conditions: conditions().optional(),
+  observedGeneration: observedGeneration(),
+  reconciledAt: time().optional().describe("When the status last changed."),
+  source: z.object({
+    revision: z.string().describe("Revision of the source."),
+    valuesRevision,
+    digest: z.string().optional().describe("Digest of the source files. Omitted while the Release is pinned."),
+  }).optional().describe("The source revision that the Release was last rendered from."),
+  renderRef: z.string().optional().describe("Name of the Render that is applied."),
+  attemptedRevision: z.string().optional().describe(
+    "Newest source revision that the controller tried to render. Applied reports the result, including a render error.",
+  ),
+  handledSyncRequest: z.string().optional().describe(
+    "Value of the sync-requested-at annotation that the conditions reflect.",
+  ),
+  handledChanges: atomicList(int()).optional().describe(
+    "IDs of the entries in the changes annotation that the controller has acted on.",
+  ),
+  approval: z.object({
+    request: z.string().describe("Value of the sync-requested-at annotation."),
+    revision: z.string().optional().describe("The approved revision, until its Render is known."),
+    valuesRevision,
+    renderRef: z.string().optional().describe("The approved Render, until its rollout starts."),
+  }).optional().describe("What the last sync request approves under syncPolicy Manual."),
+  observedSince: time().optional().describe(
+    "Time since which the Release has only observed its objects. Omitted once it takes them over.",
+  ),
+  clusterIdentity: z.string().optional().describe("Identifies the target cluster that the objects were applied to."),
+  appliedOverrides: z.string().optional().describe("Digest of the mutations and the suspension that were applied."),
+  appliedGeneration: int(0).optional().describe("Generation that was fully applied. Omitted during an apply."),
+  appliedSettings: z.string().optional().describe("Digest of the spec fields whose change reapplies all objects."),
+  applyingGeneration: int(0).optional().describe("During an apply, the generation that the counts in waves refer to."),
+  interruptedBy: z.enum(["Suspend", "Retirement", "Remediation"]).optional().describe(
+    "Why the rollout has to start again when the Release continues.",
+  ),
+  degradedBeforeRollout: atomicList(z.string()).optional().describe(
+    "Objects that were already degraded and that this rollout has not changed. They fail it only at its timeout.",
+  ),
+  corrections: atomicList(z.object({
+    object: z.string().describe("The object, as group|kind|namespace|name."),
+    count: int(1).describe("Number of corrections since the backoff was reset."),
+    time: time().describe("Time of the last correction."),
+    notBefore: time().describe("Earliest time of the next correction."),
+    recreated: z.boolean().optional().describe("Whether the last correction created the object."),
+  })).optional().describe("Backoff of the objects whose drift was corrected. A rollout or a sync resets it."),
+  waves: listMap(
+    z.object({
+      wave: int().describe("Number of the wave."),
+      objects: count("in the wave"),
+      applied: count("in the wave that are applied"),
+      healthy: count("in the wave that are healthy"),
+      startedAt: time().optional().describe("Time when the wave started."),
+      finishedAt: time().optional().describe("Time when all objects of the wave were applied and healthy."),
+    }),
+    "wave",
+  ).optional().describe("Progress of each wave."),
+  history: atomicList(
+    z.object({
+      revision: z.string().describe("Revision that was rolled out."),
+      valuesRevision,
+      commit: commit(),
+      renderRef: z.string().describe("Name of the Render that was rolled out."),
+      action: z.enum(["Install", "Upgrade", "Rollback"]).optional().describe(
+        "Determines which Helm hooks run. Install means that no Render was fully applied before. Rollback means that a pin or spec.remediation selected an earlier Render.",
+      ),
+      retries: int(1).optional().describe("Number of times that spec.remediation retried the rollout."),
+      rollbackOf: z.string().optional().describe("For an automatic rollback, the revision that failed."),
+      completesInstall: z.boolean().optional().describe(
+        "Whether the rollout also runs the post-install hooks that the install did not reach.",
+      ),
+      clusterReplaced: z.boolean().optional().describe(
+        "Whether the rollout started because the target cluster was replaced.",
+      ),
+      freezeOverrides: recordedOverrides,
+      startedAt: time().describe("Time when the rollout started."),
+      finishedAt: time().optional().describe("Time when the rollout finished."),
+      result: z.enum(["Progressing", "Succeeded", "Failed", "TimedOut", "HookFailed", "Superseded", "Suspended"])
+        .describe(
+          "Result of the rollout. Superseded means that a newer rollout started first. Suspended means that it was applied with zero replicas, so its health is unverified.",
+        ),
+      message: z.string().optional().describe("Cause of the failure."),
+      ...cause,
+      trigger: cause.trigger.optional().describe("What started the rollout. Earlier versions did not record it."),
+      attemptStartedAt: time().optional().describe(
+        "If mutations or the suspension changed during an unfinished rollout, the start of that rollout. Its hooks and its timeout continue.",
+      ),
+      operations: atomicList(z.object({ ...cause, time: time().describe("Time when the operation started.") }))
+        .optional().describe("Further changes that were deployed with this rollout, or later without a rollout."),
+    }),
+  ).optional().describe(
+    "The last 20 rollouts, oldest first. If they repeat Renders, one entry each remains of earlier Renders, up to 20 Renders in all.",
+  ),
+  remediation: z.object({
+    revision: z.string().describe("Revision whose rollout failed."),
+    renderRef: z.string().describe("Name of the Render whose rollout failed."),
+    startedAt: time().describe("Time when the first attempt started."),
+    reason: z.string().describe("Reason of the latest failure."),
+    message: z.string().describe("Cause of the latest failure."),
+    retries: int(0).describe("Number of retries that have started."),
+    nextRetryAt: time().optional().describe("Time when the next retry is due."),
+    rollbackAt: time().optional().describe("Time when the rollback is due."),
+    rollback: z.object({
+      revision: z.string().describe("Revision of that Render."),
+      renderRef: z.string().describe("Name of that Render."),
+    }).optional().describe("The Render that the Release has returned to. The last entry of history has the result."),
+    attemptRequested: z.boolean().optional().describe("Whether a user has asked to try the failed Render again."),
+    inputs: z.string().optional().describe("Digest of the inputs of the failed Render."),
+    settings: z.string().describe("Digest of the spec fields whose change causes another attempt."),
+  }).optional().describe("The failed rollout that spec.remediation retries or has rolled back."),
+  lastSuccessfulRenderRef: z.string().optional().describe(
+    "With spec.remediation.rollback, the Render that a failed rollout returns to.",
+  ),
+  mutations: atomicList(
+    z.object({
+      name: z.string().describe("Name of the mutation."),
+      objects: count("that the mutation patches"),
+      expiresAt: time().optional().describe("Time when the mutation expires."),
+      message: z.string().optional().describe("Explains why the mutation has no effect, or only a partial one."),
+    }),
+  ).optional().describe("The active mutations."),
+  pin: z.object({
+    renderRef: z.string().optional().describe("Name of the pinned Render."),
+    revision: z.string().optional().describe("The pinned source revision."),
+    reason: z.string().optional().describe("Free-text reason for the pin."),
+    expiresAt: time().optional().describe("Time when the pin expires."),
+    by: z.string().optional().describe("The user who requested the pin."),
+    since: time().optional().describe("Time of the request."),
+  }).optional().describe("The active pin."),
+  expired: expiredTimes("spec.pin and spec.mutations"),
+  lifecycle: z.object({
+    action: z.string().describe("The requested action."),
+    id: z.string().describe("ID of the request."),
+    by: z.string().optional().describe("The user who requested the action."),
+    requestedAt: time().optional().describe("Time of the request."),
+    startedAt: time().optional().describe("Time when the action started."),
+    finishedAt: time().optional().describe("Time when the action finished."),
+  }).optional().describe("The most recent lifecycle action. The LifecycleSucceeded condition reports its result."),
+  resolvedRetentionPolicy: z.object(retention).optional().describe(
+    "The effective retention policy, with defaults applied.",
+  ),
+  renders: listMap(
+    z.object({
+      ...retainedRender,
+      valuesRevision,
+      inputs: z.object({
+        job: z.string().describe("Digest of all inputs."),
+        source: z.string().describe("Digest of the chart, its values and the render settings."),
+        offline: z.string().optional().describe("Digest of the chart's output without lookups and generated values."),
+        upgrade: z.string().optional().describe("For an install: the same digest for the output of an upgrade."),
+      }).optional().describe("The latest inputs of a chart that resulted in this Render. They are not rendered again."),
+      hooksCompleted: z.boolean().optional().describe(
+        "Its rollout succeeded and was reopened by a change of spec.mutations, which runs no hooks.",
+      ),
+      rollout: int(1).optional().describe(
+        "Sequence number of the rollout, which charts see as .Release.Revision.",
+      ),
+    }),
+    "renderRef",
+  ).optional().describe("The retained Renders. A pin can select any of them."),
+  next: z.object(retainedRender).optional().describe(
+    "The Render that is pending while the Release is suspended, pinned, observe-only or waiting.",
+  ),
+  setPreview,
+  freeze: freezeStatus,
+  sourceRender: z.object({
+    revision: z.string().describe("Revision of the source."),
+    valuesRevision,
+    renderRef: z.string().describe("Name of the Render. It is the active one or the one in next."),
+  }).optional().describe(
+    "For a Release that manages Releases, ReleaseSets, ConfigMaps or Secrets, its Render of the newest revision that it has read. Releases that depend on those objects wait for it.",
+  ),
+  overlayIgnoredGeneration: int(0).optional().describe(
+    "The last generation at which render.kustomize is ignored for plain manifests, as earlier versions did.",
+  ),
+  warnings: atomicList(z.string()).optional().describe("Input of the deployed Render that has no effect."),
+  healthSummary: healthSummary.optional(),
+  assessedRenderRef: z.string().optional().describe("The Render that Healthy describes while it is True or False."),
+  checkedRenderRef: z.string().optional().describe("The Render that InSync describes while it is True or False."),
+}).describe("Observed state of the Release. Written by Convoy.");
+
+export type ReleaseStatus = z.output<typeof releaseStatus>;

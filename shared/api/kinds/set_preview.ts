@@ -1,0 +1,21 @@
+/** Schema of `status.setPreview`, the Render that a Release gets when its ReleaseSet updates it next. @module */
+import * as z from "zod";
+import { atomicList, int } from "../schema/common_schemas.ts";
+
+export const setPreview = z.object({
+  setRevision: z.string().describe("The revision of the ReleaseSet."),
+  generation: int(0).describe("Generation of the Release that the preview was made for."),
+  baseRenderRef: z.string().optional().describe("The Render that was active when the preview was made."),
+  renderRef: z.string().optional().describe("Name of the Render. A pin or a sync cannot select it."),
+  revision: z.string().optional().describe("Source revision of the Render."),
+  valuesRevision: z.string().optional().describe("Revision of spec.render.helm.valuesRepository."),
+  size: int(0).optional().describe("Uncompressed size in bytes."),
+  error: z.string().optional().describe("Why there is no Render."),
+  complete: z.boolean().describe("Whether the revision fixes the inputs of the Render."),
+  warning: z.string().optional().describe("Which inputs the rollout will read again, if the preview is not complete."),
+  settings: atomicList(z.object({
+    path: z.string().describe("Path of the field, such as /spec/prune."),
+    from: z.string().optional().describe("The current value as JSON. A long one is truncated."),
+    to: z.string().optional().describe("The new value as JSON. A long one is truncated."),
+  })).optional().describe("The first 50 fields of the Release that change, except for the inputs of its Render."),
+}).optional().describe("The Render of the ReleaseSet revision that the Release waits for.");

@@ -1,0 +1,64 @@
+/** Resolves a Release's references to its Cluster and its source, which may be in other namespaces. @module */
+import { keyOf, type Resource } from "../../kube/client/mod.ts";
+import { GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES } from "../resources.ts";
+import type { Release } from "../kinds/types.ts";
+
+export { goesToHub, HUB_CLUSTER, HUB_SERVICE_ACCOUNT, isHubOnly } from "../kinds/hub.ts";
+
+export interface SourceRef {
+  resource: Resource;
+  namespace: string;
+  name: string;
+}
+
+/** A Release, or the template of one together with the namespace that it will be in. */
+interface SourceUser {
+  metadata: { namespace?: string | undefined };
+  spec: Pick<Release["spec"], "source">;
+}
+
+export function getClusterRef({ metadata, spec: { cluster } }: Release): { namespace: string; name: string } {
+  return { namespace: cluster.namespace ?? metadata.namespace ?? "", name: cluster.name };
+}
+
+/** Returns the `namespace/name` key of a Release's Cluster. */
+export function clusterKey(release: Release): string {
+  return keyOf({ metadata: getClusterRef(release) });
+}
+
+/** Identifies the Releases of one namespace on one Cluster. Only these wait for each other or share workers. */
+export function tenantKey(release: Release): string {
+  return `${release.metadata.namespace} ${clusterKey(release)}`;
+}
+
+export function getSourceRef({ metadata, spec: { source } }: SourceUser): SourceRef {
+  const namespace = source.namespace ?? metadata.namespace ?? "";
+  if (source.chart) return { resource: HELM_REGISTRIES, namespace, name: source.chart.registry };
+  if (source.oci) return { resource: OCI_REGISTRIES, namespace, name: source.oci.registry };
+  return { resource: GIT_REPOSITORIES, namespace, name: source.git!.repository };
+}
+
+/** Returns the `namespace/name` key of a Release's source. */
+export function sourceObjectKey(release: SourceUser): string {
+  const { namespace, name } = getSourceRef(release);
+  return `${namespace}/${name}`;
+}
+
+/**
+ * Returns a view of a Release, or of a template, whose source is its `helm.valuesRepository`. The rules for a source,
+ * such as Grants and fetch requests, apply to the values repository through this view.
+ */
+export function getValuesUse<T extends { spec: Pick<Release["spec"], "source" | "render"> }>(user: T): T | undefined {
+  const { source: { namespace }, render } = user.spec, repository = render?.helm?.valuesRepository;
+  if (repository === undefined) return undefined;
+  return {
+    ...user,
+    spec: { ...user.spec, source: { ...(namespace && { namespace }), git: { repository, path: "." } } },
+  };
+}
+
+/** Returns the Release and, if it has a values repository, its {@link getValuesUse} view. */
+export function listSourceUses(release: Release): Release[] {
+  const values = getValuesUse(release);
+  return values ? [release, values] : [release];
+}

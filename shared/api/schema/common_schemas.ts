@@ -1,0 +1,174 @@
+/** Schemas that several kinds share. Kubernetes OpenAPI extensions are attached with `.meta()`. @module */
+import * as z from "zod";
+import type { Condition } from "../../kube/client/mod.ts";
+import { duration, objectName, withRules } from "./rules.ts";
+
+/** Returns an int64 schema with optional inclusive bounds. */
+export function int(min?: number, max?: number) {
+  let n = z.number().refine(Number.isInteger, { message: "must be an integer" })
+    .meta({ type: "integer", format: "int64" });
+  if (min !== undefined) n = n.min(min);
+  if (max !== undefined) n = n.max(max);
+  return n;
+}
+
+/** Returns an int-or-string schema for an integer or a percentage such as `20%`, each at least `min`. */
+export function numberOrPercent(min: 0 | 1 = 0) {
+  // Lists the values because kube-apiserver estimates a regular expression on an unbounded string as too costly.
+  const percents = Array.from({ length: 101 - min }, (_, i) => `${i + min}%`);
+  return withRules(
+    z.custom<number | string>((v) => typeof v === "string" || typeof v === "number").meta({
+      "x-kubernetes-int-or-string": true,
+    }),
+    {
+      rule: `type(self) == int ? self >= ${min} : self in [${percents.map((p) => `'${p}'`).join(", ")}]`,
+      message: `must be an integer of at least ${min}, or a percentage from ${min}% to 100%`,
+      ok: (v) => typeof v === "number" ? Number.isInteger(v) && v >= min : percents.includes(v),
+    },
+  );
+}
+
+export const time = () => z.string().meta({ format: "date-time" });
+
+/** Returns the schema of `status.expired`. @param fields the spec fields that can expire */
+export function expiredTimes(fields: string) {
+  return atomicList(time()).optional().describe(
+    `The values of expiresAt in ${fields} that have passed. They stay expired if the clock is set back.`,
+  );
+}
+
+/** Returns a list whose items Server-Side Apply merges by `keys`. */
+export function listMap<T extends z.ZodType>(item: T, ...keys: string[]) {
+  return z.array(item).meta({ "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": keys });
+}
+
+/** Like {@link listMap}, with the maximum length that kube-apiserver requires if the items have CEL rules. */
+export function boundedListMap<T extends z.ZodType>(item: T, max: number, ...keys: string[]) {
+  return z.array(item).max(max).meta({ "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": keys });
+}
+
+export function set<T extends z.ZodType>(item: T, max?: number) {
+  const list = z.array(item);
+  return (max === undefined ? list : list.max(max)).meta({ "x-kubernetes-list-type": "set" });
+}
+
+/** Returns a list that Server-Side Apply replaces as a unit. `max` is required if the items have CEL rules. */
+export function atomicList<T extends z.ZodType>(item: T, max?: number) {
+  const list = z.array(item);
+  return (max === undefined ? list : list.max(max)).meta({ "x-kubernetes-list-type": "atomic" });
+}
+
+/** Returns the schema of an object with arbitrary fields, which are never pruned. */
+export const anyObject = () => z.looseObject({}).meta({ type: "object", "x-kubernetes-preserve-unknown-fields": true });
+
+export const anyValue = () => z.unknown().meta({ "x-kubernetes-preserve-unknown-fields": true });
+
+export const observedGeneration = () =>
+  int(0).optional().describe("The metadata.generation that this status reflects.");
+
+const condition = z.object({
+  type: z.string().min(1).max(316).describe("Type of the condition."),
+  status: z.enum(["True", "False", "Unknown"]).describe("Status of the condition."),
+  reason: z.string().min(1).max(1024).regex(/^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$/).describe(
+    "Machine-readable reason for the status, in CamelCase.",
+  ),
+  message: z.string().max(32768).describe("Human-readable details, including how to fix a problem."),
+  observedGeneration: int(0).optional().describe("The metadata.generation that this condition reflects."),
+  lastTransitionTime: time().describe("Time when the status last changed."),
+});
+
+export const conditions = () => listMap(condition, "type").describe("The current conditions, one for each type.");
+
+export type { Condition };
+
+export const commit = () =>
+  z.object({
+    author: z.string().max(128).describe("Name of the author, as the commit states it. It is not verified."),
+    subject: z.string().max(256).describe("First line of the commit message. A long line is truncated."),
+  }).optional().describe("The Git commit of the revision.");
+
+export const secretRef = z.object({ name: objectName().describe("Name of the Secret.") });
+
+/** The spec fields that all source kinds share. */
+export const sourceTiming = {
+  interval: duration().default("1m").describe("How often to check the source for changes, such as 30s, 5m or 1h30m."),
+  timeout: duration().default("60s").describe("Timeout for one fetch, such as 60s."),
+  suspend: z.boolean().default(false).describe("Stops fetching. Existing artifacts remain available."),
+};
+
+/** Only the dependencies that a Release needs are listed. */
+const dependencies = () =>
+  atomicList(z.object({
+    type: z.enum(["Git", "File", "Resource"]).optional().describe(
+      "Type of a kustomization's remote. A Resource is a URL that serves a file or a Git repository. Unset for a chart.",
+    ),
+    name: z.string().describe("Name of the chart, repository or file."),
+    repository: z.string().describe("Repository of the chart, or URL of the remote without credentials."),
+    reference: z.string().describe(
+      "The chart's locked or declared version or range, the Git ref, or a digest of the query of a file's URL.",
+    ),
+    content: z.string().optional().describe(
+      "For a reference that can move, the digest of the Release's files for which it was resolved.",
+    ),
+    skipSubmodules: z.boolean().optional().describe("Whether the URL of a Git remote has submodules=false."),
+    version: z.string().optional().describe("The version or commit that the reference resolved to."),
+    revision: z.string().optional().describe(
+      "VERSION@DIGEST with the digest that the registry reports, the Git revision, or the digest of a file.",
+    ),
+    digest: z.string().optional().describe("Digest of the files."),
+    url: z.string().optional().describe("URL from which other Convoy processes download the files."),
+    lastUpdateTime: time().optional().describe("Time when the dependency was fetched."),
+    reason: z.string().optional().describe("Machine-readable reason why the dependency could not be fetched."),
+    message: z.string().optional().describe("Human-readable details of the failure."),
+  })).optional().describe(
+    "Dependencies of this source's charts that are not in their charts/ directory, and remotes of its kustomizations.",
+  );
+
+const handledSyncRequests = () =>
+  atomicList(z.string()).optional().describe(
+    "IDs of recent sync requests of Releases. This status reflects a fetch that started after each of them.",
+  );
+
+export const sourceStatus = z.object({
+  observedGeneration: observedGeneration(),
+  conditions: conditions().optional(),
+  artifact: z.object({
+    digest: z.string().describe("Digest of the files."),
+    revision: z.string().describe("Source revision of the files."),
+    commit: commit(),
+    url: z.string().optional().describe("URL from which other Convoy processes download the artifact."),
+    lastUpdateTime: time().describe("Time when the artifact was fetched."),
+  }).optional().describe("The most recently fetched artifact."),
+  lastFetchTime: time().optional().describe("Time when the source was last checked for changes."),
+  observedRef: z.string().optional().describe("The ref that the artifact came from, such as refs/heads/main."),
+  handledSyncRequests: handledSyncRequests(),
+  dependencies: dependencies(),
+}).describe("Observed state of the source. Written by Convoy.");
+
+/** The status of a HelmRegistry or OCIRegistry. It has one entry for each artifact that a Release references. */
+export const registryStatus = z.object({
+  observedGeneration: observedGeneration(),
+  conditions: conditions().optional(),
+  lastFetchTime: time().optional().describe("Time when the registry was last checked for changes."),
+  artifacts: listMap(
+    z.object({
+      name: z.string().describe("Name of the chart, or path of the repository."),
+      reference: z.string().describe(
+        "The requested chart version or range. For an OCI artifact: tag:TAG, digest:DIGEST or semver:RANGE.",
+      ),
+      version: z.string().optional().describe("The version or tag that the reference resolved to."),
+      revision: z.string().optional().describe("VERSION@DIGEST, with the digest that the registry reports."),
+      digest: z.string().optional().describe("Digest of the files."),
+      url: z.string().optional().describe("URL from which other Convoy processes download the artifact."),
+      lastUpdateTime: time().optional().describe("Time when the artifact was fetched."),
+      reason: z.string().optional().describe(
+        "Machine-readable reason why the last fetch failed. The previous artifact remains available.",
+      ),
+      message: z.string().optional().describe("Human-readable details of the failure."),
+    }),
+    "name",
+    "reference",
+  ).optional().describe("The artifacts that Releases reference."),
+  handledSyncRequests: handledSyncRequests(),
+  dependencies: dependencies(),
+}).describe("Observed state of the registry. Written by Convoy.");
