@@ -107,7 +107,7 @@ Deno.test("applies and dry runs share one definition of their field manager", as
   const named = (await walkSource()).filter(({ path, text }) =>
     LOOPS.test(path) && /fieldManager: "convoy"|MANAGER = "convoy"/.test(text)
   );
-  assert.deepEqual(named.map((f) => f.path), ["shared/cluster/apply/manager.ts"]);
+  assert.deepEqual(named.map((f) => f.path), ["shared/cluster/apply/common/manager.ts"]);
 });
 
 Deno.test("the ReleaseSet writer sends neither status nor the per-Release operational fields", async () => {

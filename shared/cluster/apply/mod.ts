@@ -12,7 +12,7 @@
  *
  * @module
  */
-export { findSkip, ignoresDrift, unsupportedAnnotations } from "./annotations.ts";
+export { findSkip, ignoresDrift, unsupportedAnnotations } from "./common/annotations.ts";
 export { applyObject, type ApplyOptions, type ApplyOutcome } from "./apply.ts";
 export {
   findAddedPaths,
@@ -20,20 +20,20 @@ export {
   findOverwrittenPaths,
   toJsonPointer,
   wasLabeledManually,
-} from "./attribution.ts";
-export { resolveIgnoreRules } from "./ignore_rules.ts";
-export { dependsOnAutoscalers, isAutoscaler, isScaleTarget } from "./autoscaled.ts";
-export { desiredObject, resolveObjectNamespace } from "./desired.ts";
-export { dryRunApply, isApplyNoOp } from "./dry_run.ts";
-export { type ApplyPreview, previewApply } from "./preview.ts";
-export { digestDriftSettings, isUntouched } from "./verified.ts";
-export { impersonation } from "./impersonation.ts";
-export { APPLY_MANAGER, isOwnEntry, ownFields, wasApplied } from "./manager.ts";
+} from "./ownership/attribution.ts";
+export { resolveIgnoreRules } from "./preserve/ignore_rules.ts";
+export { dependsOnAutoscalers, isAutoscaler, isScaleTarget } from "./preserve/autoscaled.ts";
+export { desiredObject, resolveObjectNamespace } from "./common/desired.ts";
+export { dryRunApply, isApplyNoOp } from "./predict/dry_run.ts";
+export { type ApplyPreview, previewApply } from "./predict/preview.ts";
+export { digestDriftSettings, isUntouched } from "./predict/verified.ts";
+export { impersonation } from "./write/impersonation.ts";
+export { APPLY_MANAGER, isOwnEntry, ownFields, wasApplied } from "./common/manager.ts";
 export { ensureNamespace, previewNamespace } from "./namespace.ts";
-export { checkOwnership, formatOwner } from "./owner.ts";
+export { checkOwnership, formatOwner } from "./ownership/owner.ts";
 export { OWNER_ANNOTATION, OWNER_LABEL } from "../target/mod.ts";
-export { immutableFields, mayRecreate, toDryRunReplacement } from "./recreate.ts";
-export { getLive, objectKey, sendApply } from "./requests.ts";
+export { immutableFields, mayRecreate, toDryRunReplacement } from "./write/recreate.ts";
+export { getLive, objectKey, sendApply } from "./write/requests.ts";
 export { releaseObject, removeObject, type RemoveOutcome } from "./remove.ts";
 export {
   activeMutations,
@@ -49,7 +49,7 @@ export {
   MutationError,
   overridesKey,
   REPLICAS_ANNOTATION,
-} from "./overrides.ts";
-export { predictTakeover } from "./takeover.ts";
-export { isSecret } from "./errors.ts";
-export { ObjectSizes } from "./size_limits.ts";
+} from "./overrides/overrides.ts";
+export { predictTakeover } from "./predict/takeover.ts";
+export { isSecret } from "./common/errors.ts";
+export { ObjectSizes } from "./common/size_limits.ts";

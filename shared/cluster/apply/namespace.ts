@@ -8,9 +8,9 @@ import { NAMESPACES, type Release } from "../../api/mod.ts";
 import { PRUNE_ANNOTATION } from "../deletion/mod.ts";
 import { hasReason, keyOf, type Unstructured } from "../../kube/client/mod.ts";
 import { getOwner, type Target, unconfined } from "../target/mod.ts";
-import { impersonation } from "./impersonation.ts";
-import { isOwnEntry, unionFields } from "./manager.ts";
-import { getLive, withCreatePrecondition, withLivePreconditions } from "./requests.ts";
+import { impersonation } from "./write/impersonation.ts";
+import { isOwnEntry, unionFields } from "./common/manager.ts";
+import { getLive, withCreatePrecondition, withLivePreconditions } from "./write/requests.ts";
 
 const MANAGER_PREFIX = "convoy-namespace:";
 const MAX_MANAGER_LENGTH = 128;

@@ -4,9 +4,9 @@ import { isObject } from "../../base/json/mod.ts";
 import type { DeletionGuard, Denial } from "../deletion/mod.ts";
 import { type ObjectKey, type Resource, StatusError, type Unstructured } from "../../kube/client/mod.ts";
 import { OWNER_ANNOTATION, OWNER_LABEL, type Target, unconfined } from "../target/mod.ts";
-import { checkOwnership, formatOwner } from "./owner.ts";
-import { APPLY_MANAGER } from "./manager.ts";
-import { getLive, type RequestOptions } from "./requests.ts";
+import { checkOwnership, formatOwner } from "./ownership/owner.ts";
+import { APPLY_MANAGER } from "./common/manager.ts";
+import { getLive, type RequestOptions } from "./write/requests.ts";
 
 /** Limits the retries for an object that keeps changing between the read and the write. */
 const MAX_ATTEMPTS = 5;

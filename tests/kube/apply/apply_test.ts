@@ -19,9 +19,9 @@ runTestsOn(() =>
 
 await import("../../../shared/cluster/apply/ignore_test.ts");
 await import("../../../shared/cluster/apply/adopt_test.ts");
-await import("../../../shared/cluster/apply/recreate_test.ts");
+await import("../../../shared/cluster/apply/write/recreate_test.ts");
 await import("../../../shared/cluster/apply/apply_test.ts");
-await import("../../../shared/cluster/apply/annotations_test.ts");
+await import("../../../shared/cluster/apply/common/annotations_test.ts");
 await import("../../../shared/cluster/apply/field_owners_test.ts");
 await import("../../../shared/cluster/apply/namespace_test.ts");
 await import("../../../shared/cluster/apply/cached_test.ts");

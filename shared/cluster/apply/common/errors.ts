@@ -1,0 +1,111 @@
+/**
+ * Turns API errors into messages that name the field and the fix. Servers and webhooks quote what they receive, so a
+ * Secret's values are removed.
+ *
+ * @module
+ */
+import { isObject } from "../../../base/json/mod.ts";
+import { type StatusCause, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
+
+/** Longer messages are truncated in the middle, because a server may quote an entire pod template. */
+const MAX_MESSAGE_LENGTH = 500;
+const REDACTED = "(the message is redacted because it may contain Secret data)";
+
+/** An error whose message was written by Convoy and needs no redaction. */
+export class SafeStatusError extends StatusError {}
+
+export function isSecret({ apiVersion, kind }: Pick<Unstructured, "apiVersion" | "kind">): boolean {
+  return kind === "Secret" && apiVersion === "v1";
+}
+
+/** Returns the error with a message and causes that are safe to show. */
+export function explainRejection(error: StatusError, object: Unstructured): StatusError {
+  const { status } = error;
+  const secret = isSecret(object);
+  const causes = status.details?.causes;
+  const message = explainTypingErrors(error, object) ?? unknownFields(error) ??
+    explainInvalidBase64(error.message, object) ??
+    (secret && !(error instanceof SafeStatusError) ? formatSecretError(error) : truncateMiddle(error.message));
+  return new StatusError({
+    ...status,
+    message,
+    ...(secret && causes ? { details: { ...status.details, causes: causes.map(redactCause) } } : {}),
+  }, secret ? {} : { cause: error });
+}
+
+/** Whether a server warning can be shown without revealing Secret data. */
+export function isSafeWarning(warning: string, object: Unstructured): boolean {
+  return !isSecret(object) || /^unknown field "|\bis deprecated\b/.test(warning);
+}
+
+function truncateMiddle(text: string): string {
+  const line = text.replace(/\s+/g, " ").trim();
+  if (line.length <= MAX_MESSAGE_LENGTH) return line;
+  return `${line.slice(0, MAX_MESSAGE_LENGTH / 2)} … ${line.slice(-MAX_MESSAGE_LENGTH / 2)}`;
+}
+
+function formatSecretError(error: StatusError): string {
+  const fields = (error.status.details?.causes ?? []).flatMap((c) =>
+    c.field ? [`${c.field}: ${redactCause(c).message}`] : []
+  );
+  const reason = error.reason || `HTTP ${error.code}`;
+  if (fields.length > 0) return `${reason}: ${fields.join("; ")}`;
+  // The server's own messages about permissions, names and conflicts quote no value.
+  const isSafe = error.code === 404 || error.code === 409 || /^\S+ "[^"]*" is forbidden: User "/.test(error.message);
+  return isSafe ? truncateMiddle(error.message) : `${reason} ${REDACTED}`;
+}
+
+/** Field error types that quote no value. Other errors are reduced to their type. */
+const SAFE_CAUSE = /^(Required value|Forbidden)\b/;
+
+function redactCause(cause: StatusCause): StatusCause {
+  const { message = "" } = cause;
+  if (SAFE_CAUSE.test(message)) return cause;
+  const immutable = message.endsWith(": field is immutable") ? ": field is immutable" : "";
+  return { ...cause, message: `${message.split(":")[0]}${immutable}` };
+}
+
+const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
+
+/** Lists the keys that hold invalid base64, because the server's error does not identify them. */
+function explainInvalidBase64(message: string, object: Unstructured): string | undefined {
+  const field = isSecret(object) ? "data" : "binaryData", values = object[field];
+  if (!/\billegal base64 data\b/.test(message) || !isObject(values)) return undefined;
+  const invalid = Object.keys(values).filter((key) => !BASE64.test(String(values[key] ?? "").replace(/[\r\n]/g, "")));
+  const names = invalid.length > 0 ? invalid.map((key) => `${field}.${key}`).join(", ") : field;
+  return `${names} must be base64-encoded: use ${isSecret(object) ? "stringData" : "data"} for plain text`;
+}
+
+/** Returns the schema errors that server-side apply found in the manifest, or undefined for any other error. */
+export function typingErrors({ message }: StatusError): string[] | undefined {
+  const found = /^failed to create typed patch object \(.*?\): (?:errors:\n)?(.*)$/s.exec(message);
+  return found?.[1]?.split("\n").map((line) => line.trim());
+}
+
+function explainTypingErrors(error: StatusError, object: Unstructured): string | undefined {
+  // Sort the errors, because the server's order varies between requests.
+  const texts = typingErrors(error)?.map((text) => explainTypingError(text, object)).sort();
+  return texts && truncateMiddle(texts.join("; "));
+}
+
+/** Extracts the unknown fields from a strict decoding error, which also quotes the entire object. */
+function unknownFields({ message }: StatusError): string | undefined {
+  const fields = /strict decoding error: ((?:unknown field "[^"]*"(?:, )?)+)$/.exec(message)?.[1];
+  return fields && truncateMiddle(fields);
+}
+
+function explainTypingError(text: string, object: Unstructured): string {
+  const unknown = /^(.*): field not declared in schema$/.exec(text);
+  if (unknown) {
+    const schema = `the target cluster's schema for ${object.apiVersion} ${object.kind}`;
+    return `unknown field ${unknown[1]}: ${schema} has no such field`;
+  }
+  const typed = /^(.*): expected (string|numeric|boolean|list|map)\b[^,]*, got (.*)$/.exec(text);
+  if (!typed) return isSecret(object) ? text.replace(/, got .*/, "") : text;
+  const [, field, expected, got] = typed;
+  const value = /^&value\.valueUnstructured\{Value:(.*)\}$/.exec(got!)?.[1];
+  const actual = value === undefined || isSecret(object) ? "" : `, not ${value}`;
+  const type =
+    { string: "a string", numeric: "a number", boolean: "a boolean", list: "a list", map: "a map" }[expected!];
+  return `${field} must be ${type}${actual}${expected === "string" && value !== undefined ? ": put it in quotes" : ""}`;
+}

@@ -1,0 +1,112 @@
+/** Predicts the outcome of {@link ./apply.ts applyObject}, including creation and recreation. @module */
+import type { Release } from "../../../api/mod.ts";
+import { parseJson, stringifyJson } from "../../../base/json/mod.ts";
+import { type Resource, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
+import type { Target } from "../../target/mod.ts";
+import { findSkip } from "../common/annotations.ts";
+import { type ApplyOptions, type ApplyOutcome, findObstacle } from "../apply.ts";
+import { copyLeaves, findOverwrittenLeaves } from "../ownership/attribution.ts";
+import { dryRunApply } from "./dry_run.ts";
+import { explainRejection, typingErrors } from "../common/errors.ts";
+import {
+  checkRecreation,
+  createTrialCopy,
+  immutableFields,
+  isRecreationFutile,
+  type Recreation,
+  withLiveFields,
+} from "../write/recreate.ts";
+import { getLive, objectKey } from "../write/requests.ts";
+import { predictTakeover } from "./takeover.ts";
+import { createObject } from "../write/write.ts";
+
+export type ApplyPreview =
+  | ApplyOutcome
+  /** The target rejects reverting another manager's change, such as an expanded claim. `object` has the manifest's values. */
+  | { kind: "irreversible"; live: Unstructured; object: Unstructured };
+
+type PreviewOptions = Pick<ApplyOptions, "impersonate" | "signal" | "manifests"> & {
+  /** The rollout changes the kind's CRD first, so the target cannot validate a new object yet. */
+  skipsValidation?: boolean;
+};
+
+/**
+ * Returns what an apply would do, using only reads and dry runs. `changed` may also stand for no change. For a Release
+ * that observes, it predicts the takeover.
+ * @throws StatusError if the apply would fail, TransportError or TargetError if the target is unreachable
+ */
+export async function previewApply(
+  target: Target,
+  resource: Resource,
+  desired: Unstructured,
+  release: Release,
+  { skipsValidation, ...options }: PreviewOptions = {},
+): Promise<ApplyPreview> {
+  const skipped = findSkip(desired);
+  if (skipped) return { kind: "unchanged", object: desired, adopted: false, skipped };
+  const apply: Recreation = { target, resource, desired, release, options };
+  try {
+    const live = await getLive(target, resource, objectKey(desired), options.signal, options.impersonate);
+    if (live) return findObstacle(desired, live, release) ?? await previewUpdate(apply, live);
+    if (!skipsValidation) await validateCreation(apply);
+    return { kind: "created", object: desired, adopted: false };
+  } catch (error) {
+    throw error instanceof StatusError ? explainRejection(unwrap(error), desired) : error;
+  }
+}
+
+/** Only an invalid object counts. Other errors may end when the rollout has created a namespace, a role or a webhook. */
+async function validateCreation({ target, resource, desired, options }: Recreation): Promise<void> {
+  const { impersonate, signal } = options;
+  const request = { ...(impersonate && { impersonate }), ...(signal && { signal }), dryRun: true };
+  try {
+    await createObject({ target, resource, options: request }, desired);
+  } catch (error) {
+    if (!(error instanceof StatusError)) throw error;
+    // An object that is pruned may still hold the address or port.
+    if (typingErrors(error) || (error.code === 422 && !error.message.includes("already allocated"))) throw error;
+  }
+}
+
+async function previewUpdate(apply: Recreation, live: Unstructured): Promise<ApplyPreview> {
+  const { target, resource, desired, release, options } = apply;
+  const predict = release.status?.observedSince ? predictTakeover : dryRunApply;
+  const update = async (manifest: Unstructured): Promise<Unstructured> =>
+    (await predict(target, resource, manifest, release, { ...options, live }))?.result ?? manifest;
+  const changed = { kind: "changed", live, adopted: false } as const;
+  try {
+    return { ...changed, object: await update(desired) };
+  } catch (thrown) {
+    if (!(thrown instanceof StatusError)) throw thrown;
+    const rejection = unwrap(thrown);
+    const fields = immutableFields(rejection);
+    if (fields && await isRecreationFutile(apply, live, fields)) {
+      return { ...changed, object: await update(withLiveFields(desired, live, fields)) };
+    }
+    const failure = !fields ? rejection : await checkRecreation(apply, live, rejection, fields).then(
+      () => undefined,
+      (error) => error,
+    );
+    if (!failure) {
+      return { ...changed, kind: "created", recreated: true, object: await predictReplacement(apply, live) };
+    }
+    const leaves = rejection.code === 422 ? findOverwrittenLeaves(live, desired, thrown) : [];
+    if (leaves.length === 0 || !(failure instanceof StatusError)) throw failure;
+    const object = copyLeaves(await update(copyLeaves(desired, live, leaves)), desired, leaves);
+    return { kind: "irreversible", live, object };
+  }
+}
+
+/** Returns the new object with the server's defaults. Its generated labels keep the old UID, since the new one is unknown. */
+async function predictReplacement(apply: Recreation, live: Unstructured): Promise<Unstructured> {
+  const trial = await createTrialCopy(apply, live);
+  if (!trial) return apply.desired;
+  const { name, uid } = trial.metadata;
+  const text = stringifyJson(trial).replaceAll(`"${name}"`, `"${live.metadata.name}"`);
+  return parseJson(uid ? text.replaceAll(uid, live.metadata.uid ?? uid) : text) as unknown as Unstructured;
+}
+
+/** Returns the server's own error, whose causes the explained one may have shortened. */
+function unwrap(error: StatusError): StatusError {
+  return error.cause instanceof StatusError ? error.cause : error;
+}

@@ -1,0 +1,133 @@
+/**
+ * Writes a manifest with server-side apply. If the server rejects it for a reason that does not affect Helm or
+ * client-side `kubectl apply`, Convoy merges on the client and sends an ordinary create or patch.
+ *
+ * @module
+ */
+import type { Pattern } from "../../drift/mod.ts";
+import { isObject } from "../../../base/json/mod.ts";
+import { type ManagedFieldsEntry, type Resource, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
+import type { Target } from "../../target/mod.ts";
+import { allowsUnknownFields } from "../common/annotations.ts";
+import { migrateEntries, needsMigration } from "./api_versions.ts";
+import { removeIncompatibleFields } from "./incompatible.ts";
+import { FALLBACK_MANAGER } from "../common/manager.ts";
+import { mergeManifest } from "./merge.ts";
+import { immutableFields } from "./recreate.ts";
+import { typingErrors } from "../common/errors.ts";
+import { type RequestOptions, sendApply, sendChanges, withCreatePrecondition } from "./requests.ts";
+
+/** Matches errors about duplicate or missing list keys, which only server-side apply rejects. */
+const LIST_KEY_ERROR = /duplicate entries for key|associative list/;
+
+export interface WriteContext {
+  target: Pick<Target, "client">;
+  resource: Resource;
+  options: RequestOptions & { dryRun?: boolean };
+}
+
+interface UpdateResult {
+  object: Unstructured;
+  /** Paths of live fields that were removed because they are incompatible with the manifest. */
+  removed: string[];
+  /** Another apply must follow, to record Convoy's fields after a patch or to restore an empty map. */
+  needsReapply: boolean;
+}
+
+/** Creates the object. @throws StatusError 409 if it exists */
+export async function createObject(context: WriteContext, manifest: Unstructured): Promise<Unstructured> {
+  const { target, resource, options } = context;
+  try {
+    return await sendApply(target, resource, withCreatePrecondition(manifest), options);
+  } catch (error) {
+    if (!(error instanceof StatusError) || !needsClientSideMerge(error, manifest)) throw error;
+    return await target.client.create(resource, manifest, { ...options, ...fallbackOptions(manifest) });
+  }
+}
+
+/** Applies `body` to the live object. The paths in `ignore` are never removed. */
+export async function updateObject(
+  context: WriteContext,
+  body: Unstructured,
+  live: Unstructured,
+  ignore: readonly Pattern[],
+): Promise<UpdateResult> {
+  const { target, resource, options } = context;
+  try {
+    const object = await sendApply(target, resource, body, options);
+    return { object, removed: [], needsReapply: lostEmptyMap(body.spec, live.spec, object.spec) };
+  } catch (error) {
+    if (!(error instanceof StatusError)) throw error;
+    if (needsClientSideMerge(error, body)) return await patchMerged(context, body, live, ignore);
+    const migrated = needsMigration(live, error)
+      ? migrateEntries(live.metadata.managedFields!, live.apiVersion)
+      : undefined;
+    if (!migrated && !mayBeIncompatible(error)) throw error;
+    return { ...await patchMerged(context, body, live, ignore, migrated), needsReapply: true };
+  }
+}
+
+/**
+ * Merges `body` into the live object on the client, and writes the result in one patch.
+ *
+ * @param managedFields replaces the live object's entries
+ */
+export async function patchMerged(
+  { target, resource, options }: WriteContext,
+  body: Unstructured,
+  live: Unstructured,
+  ignore: readonly Pattern[],
+  managedFields?: ManagedFieldsEntry[],
+): Promise<UpdateResult> {
+  const merged = mergeManifest(body, managedFields ? { ...live, metadata: { ...live.metadata, managedFields } } : live);
+  const exact = managedFields !== undefined || body.metadata.resourceVersion !== undefined;
+  const send = (object: Unstructured, overrides: WriteContext["options"] = {}): Promise<Unstructured> =>
+    sendChanges(target, resource, live, object, { ...options, ...fallbackOptions(body), exact, ...overrides });
+  const isValid = (object: Unstructured): Promise<boolean> =>
+    send(object, { dryRun: true, onWarning: () => {} }).then(() => true, (error) => {
+      if (error instanceof StatusError && [400, 403, 422].includes(error.code)) return false;
+      throw error;
+    });
+  try {
+    return { object: await send(merged.object), removed: [], needsReapply: false };
+  } catch (error) {
+    if (!(error instanceof StatusError) || !mayBeIncompatible(error)) throw error;
+    const resolution = await removeIncompatibleFields(merged, error, ignore, isValid);
+    if (!resolution) throw error;
+    return { object: await send(resolution.object), removed: resolution.removed, needsReapply: false };
+  }
+}
+
+/**
+ * The server removes a map along with its last field, even if the manifest has `{}` there. A second apply
+ * restores the map, which would otherwise be reported as drift.
+ */
+function lostEmptyMap(desired: unknown, before: unknown, after: unknown): boolean {
+  if (!desired || typeof desired !== "object" || !before) return false;
+  if (!after) return isObject(desired);
+  return Object.entries(desired).some(([key, value]) => lostEmptyMap(value, Object(before)[key], Object(after)[key]));
+}
+
+function needsClientSideMerge(error: StatusError, manifest: Unstructured): boolean {
+  const errors = typingErrors(error);
+  if (errors) {
+    const isAllowedField = (text: string): boolean =>
+      text.endsWith("field not declared in schema") && allowsUnknownFields(manifest);
+    return errors.every((text) => LIST_KEY_ERROR.test(text) || isAllowedField(text));
+  }
+  // The live object may also have a list with duplicate or missing keys.
+  if (error.code === 500) return LIST_KEY_ERROR.test(error.message);
+  // The server drops nulls from custom resources in every request except an apply.
+  return error.code === 422 && (error.status.details?.causes ?? []).some((c) => c.message?.endsWith(': "null"'));
+}
+
+/** Whether a validation error could be caused by live fields that the manifest does not set. */
+function mayBeIncompatible(error: StatusError): boolean {
+  const causes = error.status.details?.causes ?? [];
+  return error.code === 422 && causes.length > 0 && !immutableFields(error) &&
+    causes.every(({ field }) => field && field !== "patch" && !field.startsWith("metadata"));
+}
+
+function fallbackOptions(manifest: Unstructured): { fieldManager: string; fieldValidation: "Warn" | "Strict" } {
+  return { fieldManager: FALLBACK_MANAGER, fieldValidation: allowsUnknownFields(manifest) ? "Warn" : "Strict" };
+}
