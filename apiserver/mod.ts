@@ -2,7 +2,7 @@
 export { apiServerRole, type ApiServerRoleOptions, IDENTITIES, resolveIdentity, TOKEN_IDENTITIES } from "./role.ts";
 export { servedKinds } from "./served_kinds.ts";
 export { findRender } from "./convoy/renders/mod.ts";
-export type { RunningApiServer, StartApiServerOptions } from "./contract.ts";
+export type { RunningApiServer, StartApiServerOptions } from "./startup/contract.ts";
 export { startApiServer } from "./start.ts";
-export { CANNOT_WRITE } from "./storage_warning.ts";
-export type { KeyOptions } from "./credentials.ts";
+export { CANNOT_WRITE } from "./middleware/storage_warning.ts";
+export type { KeyOptions } from "./startup/credentials.ts";

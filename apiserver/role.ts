@@ -1,5 +1,5 @@
 /** Runs the API server as a role and writes kubeconfigs for its clients. @module */
-import type { StartApiServerOptions } from "./contract.ts";
+import type { StartApiServerOptions } from "./startup/contract.ts";
 import { whenAborted } from "../shared/kube/controller/mod.ts";
 import type { ServerRole } from "../shared/role/mod.ts";
 import { inProcessTransport } from "./generic/mod.ts";

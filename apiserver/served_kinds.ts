@@ -4,8 +4,8 @@ import { builtinKinds } from "./builtin/mod.ts";
 import type { ActionHandler, KindDefinition, ReadHandler } from "./generic/mod.ts";
 import { releaseActions, releaseSetActions } from "./convoy/actions/mod.ts";
 import { createValidator } from "./convoy/admission/mod.ts";
-import { EVENT_TTL_SECONDS } from "./expire_events.ts";
-import { initialNamespaces } from "./namespaces.ts";
+import { EVENT_TTL_SECONDS } from "./maintenance/expire_events.ts";
+import { initialNamespaces } from "./maintenance/namespaces.ts";
 
 /** `group/Kind` of the built-in kinds that Convoy's own loops need. */
 const BUILTIN = new Set([

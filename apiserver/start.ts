@@ -1,7 +1,7 @@
 /** Assembles an API server from storage, authentication, admission, the served kinds and TLS. @module */
-import { listCertificateHosts, toClientHost } from "./listen_hosts.ts";
-import { instrumentAuthenticator, openInstrumentedStorage } from "./instrumentation.ts";
-import type { RunningApiServer, StartApiServerOptions } from "./contract.ts";
+import { listCertificateHosts, toClientHost } from "./startup/listen_hosts.ts";
+import { instrumentAuthenticator, openInstrumentedStorage } from "./middleware/instrumentation.ts";
+import type { RunningApiServer, StartApiServerOptions } from "./startup/contract.ts";
 import { releaseSourceRead } from "./convoy/mod.ts";
 import { hostname } from "node:os";
 import { createMetrics, parseListenAddress, silentLogger, systemClock } from "../shared/base/runtime/mod.ts";
@@ -16,8 +16,8 @@ import {
 import { findUnservedResources, loadEncryptionFile } from "./storage/mod.ts";
 import { openAdmission, openRecorder } from "./convoy/admission/mod.ts";
 import { openRestoreGate, serveBackups } from "./backup/mod.ts";
-import { expireEvents } from "./expire_events.ts";
-import { withFencing } from "./fencing.ts";
+import { expireEvents } from "./maintenance/expire_events.ts";
+import { withFencing } from "./middleware/fencing.ts";
 import {
   bearerAuthenticator,
   countDecisions,
@@ -29,21 +29,21 @@ import {
   openAudit,
   openTokens,
 } from "./auth/mod.ts";
-import { createOuterHandler } from "./outer_handler.ts";
+import { createOuterHandler } from "./middleware/outer_handler.ts";
 import { SYSTEM_NAMESPACE } from "../shared/api/mod.ts";
 import { isWebhookPath, openWebhookReceiver } from "./convoy/webhooks/mod.ts";
 import { createKubeClient } from "../shared/kube/client/mod.ts";
-import { Credentials } from "./credentials.ts";
-import { withStorageWarning } from "./storage_warning.ts";
-import { awaitStorage } from "./await_storage.ts";
+import { Credentials } from "./startup/credentials.ts";
+import { withStorageWarning } from "./middleware/storage_warning.ts";
+import { awaitStorage } from "./startup/await_storage.ts";
 import { servedKinds } from "./served_kinds.ts";
-import { createNamespaces, maintainDefaultAccounts } from "./namespaces.ts";
+import { createNamespaces, maintainDefaultAccounts } from "./maintenance/namespaces.ts";
 import { releaseReads, releaseSetReads } from "./convoy/renders/mod.ts";
 import { openAggregation } from "./aggregated/mod.ts";
-import { connectToHost } from "./host.ts";
-import { createLocalCluster } from "./local_cluster.ts";
-import { switchMode } from "./switch_mode.ts";
-import { rewriteStale } from "./rewrite_stale.ts";
+import { connectToHost } from "./startup/host.ts";
+import { createLocalCluster } from "./startup/local_cluster.ts";
+import { switchMode } from "./startup/switch_mode.ts";
+import { rewriteStale } from "./maintenance/rewrite_stale.ts";
 import { isUiPath, withUi } from "./ui/mod.ts";
 import { LEASES } from "../shared/kube/controller/mod.ts";
 import { HeartbeatMonitor } from "../shared/status/heartbeat/mod.ts";
@@ -53,7 +53,7 @@ import {
   readStoredLease,
   withStaleColumns,
   withStaleWarnings,
-} from "./stale_results.ts";
+} from "./middleware/stale_results.ts";
 
 /** Starts the API server. @throws Error if the address, storage, certificates or token file cannot be used */
 export async function startApiServer(options: StartApiServerOptions = {}): Promise<RunningApiServer> {

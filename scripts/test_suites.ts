@@ -20,7 +20,7 @@ export const LONG_FILES: readonly string[] = [
   "apiserver/auth/tokens/oidc_test.ts",
   "apiserver/generic/codec/bombs_test.ts",
   "apiserver/keys/keys_secret_test.ts",
-  "apiserver/rewrite_stale_test.ts",
+  "apiserver/maintenance/rewrite_stale_test.ts",
   "apiserver/serving/http2_test.ts",
   "apiserver/storage/sqlite/check_test.ts",
   "cli/commands/backup_test.ts",

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { PROPAGATION_MS } from "../../apiserver/keys/rotation.ts";
 import { resolveIdentity, startApiServer, type StartApiServerOptions } from "../../apiserver/mod.ts";
-import { formatKubeconfig } from "../../apiserver/kubeconfig.ts";
+import { formatKubeconfig } from "../../apiserver/startup/kubeconfig.ts";
 import { API_SERVICES, type Secret, SECRETS } from "../../shared/api/mod.ts";
 import { createKubeClient, kubeconfigTransport, type KubeObject } from "../../shared/kube/client/mod.ts";
 import { connectWith, DAY, pastClock } from "../support/apiserver/keys.ts";

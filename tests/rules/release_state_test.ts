@@ -1,7 +1,7 @@
 /** Passes every state of a Release to every reader, so that the readers differ only where they are meant to. */
 import assert from "node:assert/strict";
 import { kindDefinitions } from "../../apiserver/convoy/kinds.ts";
-import { withStaleColumns } from "../../apiserver/stale_results.ts";
+import { withStaleColumns } from "../../apiserver/middleware/stale_results.ts";
 import { createTableFormat } from "../../apiserver/ui/app/fleet/model.ts";
 import { buildReleaseReport, formatReleaseReport } from "../../cli/explain/release_report.ts";
 import { allConditionsTrue } from "../../cli/demo/live_table.ts";

@@ -6,7 +6,7 @@ import type { KubeClient, KubeObject, StatusError, Unstructured } from "../../..
 import { putRender } from "../../../shared/render/pipeline/mod.ts";
 import { parseDocuments, parseYaml } from "../../../shared/base/yaml/mod.ts";
 import { release, withServer, withTempDir } from "../../../tests/support/apiserver/server.ts";
-import type { RunningApiServer } from "../../contract.ts";
+import type { RunningApiServer } from "../../startup/contract.ts";
 import { findRender } from "./mod.ts";
 
 const PATH = "/apis/convoy.kumodo.io/v1alpha1/namespaces/default/releases/shop";

@@ -11,7 +11,7 @@ import {
 } from "../../../apiserver/generic/mod.ts";
 import { MemoryStorage } from "../../../apiserver/storage/mod.ts";
 import { servedKinds } from "../../../apiserver/mod.ts";
-import { createNamespaces } from "../../../apiserver/namespaces.ts";
+import { createNamespaces } from "../../../apiserver/maintenance/namespaces.ts";
 import { type Access, openAccess } from "../../../apiserver/auth/mod.ts";
 import { chainVerifiers, type TokenVerifier } from "../../../apiserver/auth/tokens/verifier.ts";
 

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import http2 from "node:http2";
 import type { AddressInfo } from "node:net";
-import { formatKubeconfig } from "../../../apiserver/kubeconfig.ts";
+import { formatKubeconfig } from "../../../apiserver/startup/kubeconfig.ts";
 import { generateCertificates } from "../../../apiserver/serving/mod.ts";
 import { EtcdConnection } from "../../../apiserver/storage/etcd/connection.ts";
 import { RANGE } from "../../../apiserver/storage/etcd/methods.ts";

@@ -1,6 +1,6 @@
 /** Runs several API server processes, each with its own data directory, against one etcd. @module */
 import { join } from "node:path";
-import { formatKubeconfig } from "../../../apiserver/kubeconfig.ts";
+import { formatKubeconfig } from "../../../apiserver/startup/kubeconfig.ts";
 import { createKubeClient, type KubeClient, kubeconfigTransport } from "../../../shared/kube/client/mod.ts";
 import { ServerProcess } from "../../faults/server_process.ts";
 import { type Etcd, type EtcdVersion, startEtcd } from "./etcd.ts";

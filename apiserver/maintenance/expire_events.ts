@@ -1,8 +1,8 @@
 /** Deletes Events a fixed time after their last change, like kube-apiserver, and caps their total number. @module */
-import { type JsonObject, parseJson } from "../shared/base/json/mod.ts";
-import type { Clock, Logger } from "../shared/base/runtime/mod.ts";
-import { scan, type Storage, StorageConflict } from "./storage/mod.ts";
-import { objectField } from "./generic/mod.ts";
+import { type JsonObject, parseJson } from "../../shared/base/json/mod.ts";
+import type { Clock, Logger } from "../../shared/base/runtime/mod.ts";
+import { scan, type Storage, StorageConflict } from "../storage/mod.ts";
+import { objectField } from "../generic/mod.ts";
 
 interface ExpireEventsOptions {
   storage: Storage;

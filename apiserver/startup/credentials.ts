@@ -1,9 +1,9 @@
 /** Provides an API server's keys and certificates, and keeps everything that it issues current. @module */
 import { X509Certificate } from "node:crypto";
 import { basename, join } from "node:path";
-import { type Clock, type Logger, type Metrics, systemClock } from "../shared/base/runtime/mod.ts";
-import { type KubeClient, parseKubeconfig } from "../shared/kube/client/mod.ts";
-import { type TlsOptions, type TokenKeys, toTokenKeys, watchTlsFiles } from "./auth/mod.ts";
+import { type Clock, type Logger, type Metrics, systemClock } from "../../shared/base/runtime/mod.ts";
+import { type KubeClient, parseKubeconfig } from "../../shared/kube/client/mod.ts";
+import { type TlsOptions, type TokenKeys, toTokenKeys, watchTlsFiles } from "../auth/mod.ts";
 import {
   createSyncLoop,
   describeSecret,
@@ -14,7 +14,7 @@ import {
   listSigningKeys,
   syncCaBundle,
   type SyncLoop,
-} from "./keys/mod.ts";
+} from "../keys/mod.ts";
 import { formatKubeconfig } from "./kubeconfig.ts";
 import {
   type Certificates,
@@ -24,8 +24,8 @@ import {
   type KeyPair,
   loadCertificates,
   writeFileAtomic,
-} from "./serving/mod.ts";
-import type { Storage } from "./storage/mod.ts";
+} from "../serving/mod.ts";
+import type { Storage } from "../storage/mod.ts";
 
 export interface KeyOptions {
   /** Name of the Secret in the host cluster that holds the keys. @default keys in the data directory */

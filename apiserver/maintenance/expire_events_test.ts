@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { FakeClock } from "../tests/support/base/fake_clock.ts";
-import { silentLogger } from "../shared/base/runtime/mod.ts";
-import { MemoryStorage } from "./storage/mod.ts";
+import { FakeClock } from "../../tests/support/base/fake_clock.ts";
+import { silentLogger } from "../../shared/base/runtime/mod.ts";
+import { MemoryStorage } from "../storage/mod.ts";
 import { expireEvents } from "./expire_events.ts";
 
 const HOUR = 3_600_000;

@@ -1,15 +1,15 @@
 /** Rejects late writes of a process that no longer holds the role for which it sent them. @module */
-import { stringifyJson } from "../shared/base/json/mod.ts";
-import { type Clock, startExpiryTimer } from "../shared/base/runtime/mod.ts";
-import { failure, hasReason, type StatusError } from "../shared/kube/client/mod.ts";
+import { stringifyJson } from "../../shared/base/json/mod.ts";
+import { type Clock, startExpiryTimer } from "../../shared/base/runtime/mod.ts";
+import { failure, hasReason, type StatusError } from "../../shared/kube/client/mod.ts";
 import {
   FENCING_HEADER,
   type FencingToken,
   findRoleHolder,
   type Lease,
   parseFencingToken,
-} from "../shared/kube/controller/mod.ts";
-import type { ApiHandler } from "./generic/mod.ts";
+} from "../../shared/kube/controller/mod.ts";
+import type { ApiHandler } from "../generic/mod.ts";
 
 const LEASE_NAMES = ["convoy-controller-manager", "convoy-observer"];
 /** No candidate takes a role within 15 s of a renewal. The rest of that time is left for the write to finish. */

@@ -1,7 +1,7 @@
 /** Reports storage that rejects writes. @module */
-import { API_VERSION } from "../shared/api/mod.ts";
-import { type ApiHandler, warningHeader } from "./generic/mod.ts";
-import type { Storage } from "./storage/mod.ts";
+import { API_VERSION } from "../../shared/api/mod.ts";
+import { type ApiHandler, warningHeader } from "../generic/mod.ts";
+import type { Storage } from "../storage/mod.ts";
 
 /** The start of the warning, by which `convoy check` recognizes it. */
 export const CANNOT_WRITE = "Writes fail: ";

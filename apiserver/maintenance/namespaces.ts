@@ -1,10 +1,10 @@
 /** Creates the initial namespaces and maintains the `default` ServiceAccount in every namespace. @module */
-import { SYSTEM_NAMESPACE } from "../shared/api/mod.ts";
-import { isObject, parseJson } from "../shared/base/json/mod.ts";
-import type { Clock, Logger } from "../shared/base/runtime/mod.ts";
-import type { ApiHandler } from "./generic/mod.ts";
-import { follow, type Storage } from "./storage/mod.ts";
-import { sendLoopback } from "./serving/mod.ts";
+import { SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
+import { isObject, parseJson } from "../../shared/base/json/mod.ts";
+import type { Clock, Logger } from "../../shared/base/runtime/mod.ts";
+import type { ApiHandler } from "../generic/mod.ts";
+import { follow, type Storage } from "../storage/mod.ts";
+import { sendLoopback } from "../serving/mod.ts";
 
 /** Returns the namespaces that always exist: `default` for users and the system namespace for Convoy's own objects. */
 export function initialNamespaces(systemNamespace: string = SYSTEM_NAMESPACE): string[] {

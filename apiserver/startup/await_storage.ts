@@ -1,6 +1,6 @@
 /** Delays startup until the storage is reachable, because etcd may start later than the API server. @module */
-import type { Logger } from "../shared/base/runtime/mod.ts";
-import { type Storage, StorageUnavailable } from "./storage/mod.ts";
+import type { Logger } from "../../shared/base/runtime/mod.ts";
+import { type Storage, StorageUnavailable } from "../storage/mod.ts";
 
 /**
  * Resolves when the storage responds. Logs once if it has to wait.

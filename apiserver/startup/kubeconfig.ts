@@ -1,6 +1,6 @@
 /** Generates kubeconfigs for Convoy's API server. @module */
-import type { KeyPair } from "./serving/mod.ts";
-import { toYaml } from "../shared/base/yaml/mod.ts";
+import type { KeyPair } from "../serving/mod.ts";
+import { toYaml } from "../../shared/base/yaml/mod.ts";
 
 type ClientCredential = { token: string } | { tokenFile: string } | KeyPair;
 

@@ -6,12 +6,12 @@ import {
   RELEASE_SETS,
   RELEASES,
   type ReleaseSet,
-} from "../shared/api/mod.ts";
-import { formatState, listConditions, readReleaseState, readStaleness } from "../shared/api/state/mod.ts";
-import { type JsonObject, parseJson } from "../shared/base/json/mod.ts";
-import { createKubeClient, type ObjectKey } from "../shared/kube/client/mod.ts";
-import { findCondition, type Lease, LEASES } from "../shared/kube/controller/mod.ts";
-import { type HeartbeatMonitor, LOOP_CONDITIONS, type LoopName, LOOPS } from "../shared/status/heartbeat/mod.ts";
+} from "../../shared/api/mod.ts";
+import { formatState, listConditions, readReleaseState, readStaleness } from "../../shared/api/state/mod.ts";
+import { type JsonObject, parseJson } from "../../shared/base/json/mod.ts";
+import { createKubeClient, type ObjectKey } from "../../shared/kube/client/mod.ts";
+import { findCondition, type Lease, LEASES } from "../../shared/kube/controller/mod.ts";
+import { type HeartbeatMonitor, LOOP_CONDITIONS, type LoopName, LOOPS } from "../../shared/status/heartbeat/mod.ts";
 import {
   type ApiHandler,
   inProcessTransport,
@@ -19,9 +19,9 @@ import {
   parseRequest,
   type PrinterColumn,
   warningHeader,
-} from "./generic/mod.ts";
-import { LOOPBACK_USER } from "./serving/mod.ts";
-import type { Storage } from "./storage/mod.ts";
+} from "../generic/mod.ts";
+import { LOOPBACK_USER } from "../serving/mod.ts";
+import type { Storage } from "../storage/mod.ts";
 
 const STALE = "Stale";
 const WARNED_RESOURCES = [RELEASES, RELEASE_INVENTORIES, RELEASE_SETS].map(({ plural }) => plural);

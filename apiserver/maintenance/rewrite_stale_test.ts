@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { createKubeClient } from "../shared/kube/client/mod.ts";
-import { inProcessTransport } from "./generic/mod.ts";
-import { SECRETS } from "../shared/api/mod.ts";
-import { eventually } from "../tests/support/base/mod.ts";
-import { startApiServer } from "./start.ts";
+import { createKubeClient } from "../../shared/kube/client/mod.ts";
+import { inProcessTransport } from "../generic/mod.ts";
+import { SECRETS } from "../../shared/api/mod.ts";
+import { eventually } from "../../tests/support/base/mod.ts";
+import { startApiServer } from "../start.ts";
 
 const config = (keys: string[], identity = false) => `
 apiVersion: apiserver.config.k8s.io/v1

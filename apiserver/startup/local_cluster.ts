@@ -1,7 +1,7 @@
 /** Registers the cluster that Convoy runs in. @module */
-import { API_VERSION } from "../shared/api/mod.ts";
-import type { ApiHandler } from "./generic/mod.ts";
-import { sendLoopback } from "./serving/mod.ts";
+import { API_VERSION } from "../../shared/api/mod.ts";
+import type { ApiHandler } from "../generic/mod.ts";
+import { sendLoopback } from "../serving/mod.ts";
 
 /**
  * Creates the Cluster unless it exists, its namespace is terminating or a restore is unfinished.

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { RELEASES } from "../shared/api/mod.ts";
-import { failure, kubeconfigTransport } from "../shared/kube/client/mod.ts";
+import { RELEASES } from "../../shared/api/mod.ts";
+import { failure, kubeconfigTransport } from "../../shared/kube/client/mod.ts";
 import {
   FENCING_HEADER,
   type FencingToken,
@@ -9,11 +9,11 @@ import {
   LEASES,
   runLeaderElection,
   TransientError,
-} from "../shared/kube/controller/mod.ts";
-import { createApiClient } from "../shared/role/mod.ts";
-import { release, withServer } from "../tests/support/apiserver/server.ts";
-import { captureLogger } from "../tests/support/base/mod.ts";
-import { FakeClock } from "../tests/support/base/fake_clock.ts";
+} from "../../shared/kube/controller/mod.ts";
+import { createApiClient } from "../../shared/role/mod.ts";
+import { release, withServer } from "../../tests/support/apiserver/server.ts";
+import { captureLogger } from "../../tests/support/base/mod.ts";
+import { FakeClock } from "../../tests/support/base/fake_clock.ts";
 import { withFencing } from "./fencing.ts";
 
 function createFence() {

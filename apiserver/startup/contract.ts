@@ -1,9 +1,9 @@
 /** The options of an API server, and the handle of a running one. @module */
-import type { Clock, Logger, Metrics } from "../shared/base/runtime/mod.ts";
-import type { AuditOptions, LimitOptions, TlsOptions, TokenOptions } from "./auth/mod.ts";
+import type { Clock, Logger, Metrics } from "../../shared/base/runtime/mod.ts";
+import type { AuditOptions, LimitOptions, TlsOptions, TokenOptions } from "../auth/mod.ts";
 import type { KeyOptions } from "./credentials.ts";
-import type { ApiHandler } from "./generic/mod.ts";
-import type { OpenStorageOptions, Storage } from "./storage/mod.ts";
+import type { ApiHandler } from "../generic/mod.ts";
+import type { OpenStorageOptions, Storage } from "../storage/mod.ts";
 
 export interface StartApiServerOptions {
   /** Listen address as `HOST:PORT`. Port 0 selects a free port. @default "127.0.0.1:0" */

@@ -2,10 +2,10 @@
  * The outer request handler, which records request metrics and serves /metrics, the CRD list and OIDC discovery.
  * @module
  */
-import { customResourceDefinitions } from "./convoy/mod.ts";
-import { stringifyJson } from "../shared/base/json/mod.ts";
-import { failure, StatusError } from "../shared/kube/client/mod.ts";
-import type { Logger, Metrics } from "../shared/base/runtime/mod.ts";
+import { customResourceDefinitions } from "../convoy/mod.ts";
+import { stringifyJson } from "../../shared/base/json/mod.ts";
+import { failure, StatusError } from "../../shared/kube/client/mod.ts";
+import type { Logger, Metrics } from "../../shared/base/runtime/mod.ts";
 import {
   type ApiHandler,
   authorize,
@@ -15,8 +15,8 @@ import {
   type RequestAttributes,
   type ServerRequest,
   type ServerResponse,
-} from "./generic/mod.ts";
-import type { TokenKeys } from "./auth/mod.ts";
+} from "../generic/mod.ts";
+import type { TokenKeys } from "../auth/mod.ts";
 
 interface OuterHandlerOptions {
   api: ApiHandler;

@@ -1,7 +1,7 @@
 /** Adds metrics to the storage and the authenticator. @module */
-import type { Clock, Metrics } from "../shared/base/runtime/mod.ts";
-import type { Authenticator } from "./serving/mod.ts";
-import { openStorage, type OpenStorageOptions, type Storage } from "./storage/mod.ts";
+import type { Clock, Metrics } from "../../shared/base/runtime/mod.ts";
+import type { Authenticator } from "../serving/mod.ts";
+import { openStorage, type OpenStorageOptions, type Storage } from "../storage/mod.ts";
 
 export function openInstrumentedStorage(
   url: string,

@@ -3,14 +3,14 @@
  * another server, and their absence must not change or delete an application.
  * @module
  */
-import { CONFIG_MAPS, GROUP, SECRETS, SYSTEM_NAMESPACE } from "../shared/api/mod.ts";
-import { isObject, type JsonObject, type JsonValue, parseJson } from "../shared/base/json/mod.ts";
-import type { Logger } from "../shared/base/runtime/mod.ts";
-import { parseApiVersion, type Resource } from "../shared/kube/client/mod.ts";
-import type { Aggregation } from "./aggregated/mod.ts";
-import { type ApiHandler, editStored, type KindDefinition, objectField, objectItems } from "./generic/mod.ts";
-import { sendLoopback } from "./serving/mod.ts";
-import { AGGREGATED_KEY, scan, type Storage, StorageConflict } from "./storage/mod.ts";
+import { CONFIG_MAPS, GROUP, SECRETS, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
+import { isObject, type JsonObject, type JsonValue, parseJson } from "../../shared/base/json/mod.ts";
+import type { Logger } from "../../shared/base/runtime/mod.ts";
+import { parseApiVersion, type Resource } from "../../shared/kube/client/mod.ts";
+import type { Aggregation } from "../aggregated/mod.ts";
+import { type ApiHandler, editStored, type KindDefinition, objectField, objectItems } from "../generic/mod.ts";
+import { sendLoopback } from "../serving/mod.ts";
+import { AGGREGATED_KEY, scan, type Storage, StorageConflict } from "../storage/mod.ts";
 
 /** This ConfigMap is stored while the store is used in aggregated mode. */
 const MARKER = {

@@ -1,12 +1,12 @@
 /** Tests certificate names, renewal on the server and reloading in clients. */
 import assert from "node:assert/strict";
-import { NAMESPACES } from "../shared/api/mod.ts";
-import { createMetrics, type Metrics } from "../shared/base/runtime/mod.ts";
-import { createKubeClient, kubeconfigFileTransport, parseKubeconfig } from "../shared/kube/client/mod.ts";
-import { connectWith, DAY, pastClock } from "../tests/support/apiserver/keys.ts";
-import { withServer, withTempDir } from "../tests/support/apiserver/server.ts";
-import { FakeClock } from "../tests/support/base/fake_clock.ts";
-import { captureLogger, eventually } from "../tests/support/base/mod.ts";
+import { NAMESPACES } from "../../shared/api/mod.ts";
+import { createMetrics, type Metrics } from "../../shared/base/runtime/mod.ts";
+import { createKubeClient, kubeconfigFileTransport, parseKubeconfig } from "../../shared/kube/client/mod.ts";
+import { connectWith, DAY, pastClock } from "../../tests/support/apiserver/keys.ts";
+import { withServer, withTempDir } from "../../tests/support/apiserver/server.ts";
+import { FakeClock } from "../../tests/support/base/fake_clock.ts";
+import { captureLogger, eventually } from "../../tests/support/base/mod.ts";
 
 const ROOT = { user: "root", groups: ["system:masters"] };
 const WAIT = { timeout: 30_000, every: 25 };

@@ -1,6 +1,6 @@
 /** Re-encrypts stored values that are unencrypted or use an old key, so that encryption keys can be rotated. @module */
-import type { Clock, Logger } from "../shared/base/runtime/mod.ts";
-import type { KindDefinition } from "./generic/mod.ts";
+import type { Clock, Logger } from "../../shared/base/runtime/mod.ts";
+import type { KindDefinition } from "../generic/mod.ts";
 import {
   type EncryptionFile,
   findEncryptionRule,
@@ -8,7 +8,7 @@ import {
   StorageConflict,
   StorageUnreadable,
   watchEncryptionFile,
-} from "./storage/mod.ts";
+} from "../storage/mod.ts";
 
 const PAGE_SIZE = 50;
 /** Delay between pages, which keeps re-encryption from competing with API requests. */

@@ -1,9 +1,9 @@
 /** Tests the default ServiceAccount of each namespace. */
 import assert from "node:assert/strict";
-import type { KubeClient, KubeObject } from "../shared/kube/client/mod.ts";
-import { NAMESPACES } from "../shared/api/mod.ts";
-import { eventually } from "../tests/support/base/mod.ts";
-import { withServer } from "../tests/support/apiserver/server.ts";
+import type { KubeClient, KubeObject } from "../../shared/kube/client/mod.ts";
+import { NAMESPACES } from "../../shared/api/mod.ts";
+import { eventually } from "../../tests/support/base/mod.ts";
+import { withServer } from "../../tests/support/apiserver/server.ts";
 
 const ACCOUNTS = { group: "", version: "v1", plural: "serviceaccounts", kind: "ServiceAccount", namespaced: true };
 const getAccountUid = async (client: KubeClient, namespace: string) =>
