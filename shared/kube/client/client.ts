@@ -16,11 +16,11 @@ import {
 } from "./contract.ts";
 import { collectionPath, formatQuery, listQuery, objectPath, watchQuery } from "./paths.ts";
 import { RateLimiter } from "./rate_limit.ts";
-import { discardBody, parseErrorResponse, readErrorBody, readJsonResponse } from "./response.ts";
-import { type ListSize, ResponseLimiter, ResponseLimitError, type ResponseLimits } from "./response_limits.ts";
+import { discardBody, parseErrorResponse, readErrorBody, readJsonResponse } from "./http/response.ts";
+import { type ListSize, ResponseLimiter, ResponseLimitError, type ResponseLimits } from "./http/response_limits.ts";
 import type { KubeList, KubeObject, ObjectKey, Resource } from "./types.ts";
-import { type Exchange, OriginVerifier } from "./verify_origin.ts";
-import { parseWarnings } from "./warnings.ts";
+import { type Exchange, OriginVerifier } from "./http/verify_origin.ts";
+import { parseWarnings } from "./http/warnings.ts";
 
 export interface KubeClientOptions {
   /** Maximum sustained number of requests per second. @default no limit */

@@ -4,7 +4,7 @@ import http2 from "node:http2";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
 import { createTestCa, eventually } from "../../../tests/support/base/mod.ts";
 import { listenOnLoopback, startProxy } from "../../../tests/support/base/proxies.ts";
-import { selectClusterProxy } from "./cluster_proxy.ts";
+import { selectClusterProxy } from "./kubeconfig/cluster_proxy.ts";
 import {
   createKubeClient,
   httpTransport,

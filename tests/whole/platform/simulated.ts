@@ -5,7 +5,7 @@ import { inProcessTransport } from "../../../apiserver/generic/mod.ts";
 import { SimCluster } from "../../../apiserver/simcluster/mod.ts";
 import { HttpSession } from "../../../shared/base/net/mod.ts";
 import { type Clock, silentLogger } from "../../../shared/base/runtime/mod.ts";
-import { Http1Agent } from "../../../shared/kube/client/http1.ts";
+import { Http1Agent } from "../../../shared/kube/client/http/http1.ts";
 import type { Transport } from "../../../shared/kube/client/mod.ts";
 import { runConvoy } from "../../support/system/run_convoy.ts";
 import { MemorySources } from "./memory_sources.ts";

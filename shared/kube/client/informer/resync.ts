@@ -1,5 +1,5 @@
 /** Schedules an informer's periodic resync and spreads it evenly over the period to avoid bursts. @module */
-import type { Clock } from "../../base/runtime/mod.ts";
+import type { Clock } from "../../../base/runtime/mod.ts";
 
 /** Maximum number of batches per period. */
 const MAX_BATCHES = 200;

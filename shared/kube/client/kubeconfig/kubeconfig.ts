@@ -1,7 +1,7 @@
 /** Parses and validates kubeconfigs. Error messages never quote credentials from the file. @module */
 import { isAbsolute, join } from "node:path";
-import { isObject, type JsonObject, type JsonValue } from "../../base/json/mod.ts";
-import { parseProxyUrl, ProxyError } from "../../base/net/mod.ts";
+import { isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
+import { parseProxyUrl, ProxyError } from "../../../base/net/mod.ts";
 import type { ExecSpec } from "./exec_plugin.ts";
 import { KubeconfigError, parseKubeconfigDocument } from "./kubeconfig_document.ts";
 

@@ -1,6 +1,6 @@
 /** Selects the proxy for a cluster whose kubeconfig has no `proxy-url`. @module */
 import process from "node:process";
-import { type Environment, proxyFromEnvironment } from "../../base/net/mod.ts";
+import { type Environment, proxyFromEnvironment } from "../../../base/net/mod.ts";
 
 /** Names that only the DNS server of this pod's cluster resolves. */
 const SERVICE_NAME = /^kubernetes(\.default)?$|\.svc(\.cluster\.local)?\.?$/;

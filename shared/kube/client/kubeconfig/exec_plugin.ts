@@ -1,10 +1,10 @@
 /** Obtains credentials from exec plugins that implement client.authentication.k8s.io v1 or v1beta1. @module */
-import { isObject, type JsonValue, parseJson, stringifyJson } from "../../base/json/mod.ts";
-import { type Program, ProgramError, runProgram } from "../../base/programs/mod.ts";
-import type { Clock, Logger } from "../../base/runtime/mod.ts";
-import { orAbort } from "./abort.ts";
-import { TransportError } from "./contract.ts";
-import type { Credential, CredentialSource } from "./transport_http.ts";
+import { isObject, type JsonValue, parseJson, stringifyJson } from "../../../base/json/mod.ts";
+import { type Program, ProgramError, runProgram } from "../../../base/programs/mod.ts";
+import type { Clock, Logger } from "../../../base/runtime/mod.ts";
+import { orAbort } from "../abort.ts";
+import { TransportError } from "../contract.ts";
+import type { Credential, CredentialSource } from "../http/transport_http.ts";
 
 /** The `exec` section of a kubeconfig user. */
 export interface ExecSpec extends Program {

@@ -1,8 +1,8 @@
 /** Informers shared by all roles of a process. @module */
-import type { Metrics } from "../../base/runtime/mod.ts";
-import type { InformerFactory } from "./contract.ts";
+import type { Metrics } from "../../../base/runtime/mod.ts";
+import type { InformerFactory } from "../contract.ts";
 import { createInformer, type InformerOptions, type StartableInformer } from "./informer.ts";
-import { apiVersionOf, type KubeObject, type Resource } from "./types.ts";
+import { apiVersionOf, type KubeObject, type Resource } from "../types.ts";
 
 export interface InformerFactoryOptions
   extends Pick<InformerOptions<KubeObject>, "client" | "clock" | "logger" | "signal" | "freeze"> {

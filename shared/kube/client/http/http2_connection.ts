@@ -1,8 +1,8 @@
 /** An HTTP/2 client connection that respects the server's stream limit and detects a dead peer with pings. @module */
 import http2 from "node:http2";
-import type { TransportRequest, TransportResponse } from "./contract.ts";
+import type { TransportRequest, TransportResponse } from "../contract.ts";
 import { LostConnectionError, markNotProcessed } from "./http_errors.ts";
-import type { Clock } from "../../base/runtime/mod.ts";
+import type { Clock } from "../../../base/runtime/mod.ts";
 import { joinChunks, splitLines } from "./lines.ts";
 
 const { NGHTTP2_CANCEL, NGHTTP2_NO_ERROR, NGHTTP2_REFUSED_STREAM } = http2.constants;

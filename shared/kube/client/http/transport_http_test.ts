@@ -3,8 +3,8 @@ import http from "node:http";
 import http2 from "node:http2";
 import https from "node:https";
 import net, { type AddressInfo } from "node:net";
-import { createTestCa, eventually } from "../../../tests/support/base/mod.ts";
-import { startProxy } from "../../../tests/support/base/proxies.ts";
+import { createTestCa, eventually } from "../../../../tests/support/base/mod.ts";
+import { startProxy } from "../../../../tests/support/base/proxies.ts";
 import {
   createKubeClient,
   type Credential,
@@ -12,7 +12,7 @@ import {
   type HttpTransportOptions,
   StatusError,
   TransportError,
-} from "./mod.ts";
+} from "../mod.ts";
 
 const authority = await createTestCa();
 const serverCert = await authority.server("127.0.0.1", "api.example");

@@ -1,10 +1,10 @@
 /** Implements an informer, which adds a cache, indexes, event handlers and a periodic resync to a reflector. @module */
-import { orAbort } from "./abort.ts";
-import type { Informer } from "./contract.ts";
+import { orAbort } from "../abort.ts";
+import type { Informer } from "../contract.ts";
 import { InformerCache } from "./informer_cache.ts";
 import { deepFreeze } from "./store.ts";
 import { type ReflectorOptions, type ReflectorPosition, runReflector } from "./reflector.ts";
-import { isOlder, keyOf, type KubeObject } from "./types.ts";
+import { isOlder, keyOf, type KubeObject } from "../types.ts";
 import { startResync } from "./resync.ts";
 
 export interface InformerOptions<T extends KubeObject> extends ReflectorOptions {

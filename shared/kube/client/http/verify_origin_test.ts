@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
-import { json, PROXY_RESPONSES, type ProxyResponse, status } from "../../../tests/support/cluster/proxy_responses.ts";
-import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
+import {
+  json,
+  PROXY_RESPONSES,
+  type ProxyResponse,
+  status,
+} from "../../../../tests/support/cluster/proxy_responses.ts";
+import { FakeClock } from "../../../../tests/support/base/fake_clock.ts";
 import { LostConnectionError } from "./http_errors.ts";
 import {
   createKubeClient,
@@ -9,7 +14,7 @@ import {
   type Resource,
   splitLines,
   TransportError,
-} from "./mod.ts";
+} from "../mod.ts";
 
 const MAPS: Resource = { group: "", version: "v1", plural: "configmaps", kind: "ConfigMap", namespaced: true };
 const WIDGETS: Resource = { group: "x.test", version: "v1", plural: "widgets", kind: "Widget", namespaced: true };

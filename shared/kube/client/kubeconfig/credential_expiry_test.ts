@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { createTestCa } from "../../../tests/support/base/mod.ts";
+import { createTestCa } from "../../../../tests/support/base/mod.ts";
 import { credentialExpiry } from "./credential_expiry.ts";
 
 const token = (claims: unknown) => {

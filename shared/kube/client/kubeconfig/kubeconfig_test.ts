@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { KubeconfigError, parseKubeconfig } from "./mod.ts";
+import { KubeconfigError, parseKubeconfig } from "../mod.ts";
 
 const SECRET = "s3cr3t-t0ken";
 const CA = btoa("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");

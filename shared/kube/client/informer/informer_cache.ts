@@ -1,8 +1,8 @@
 /** The part of an informer that its users see: a store whose changes are delivered to handlers. @module */
-import type { Logger } from "../../base/runtime/mod.ts";
-import type { Informer, InformerHandler } from "./contract.ts";
+import type { Logger } from "../../../base/runtime/mod.ts";
+import type { Informer, InformerHandler } from "../contract.ts";
 import { Store } from "./store.ts";
-import { keyOf, type KubeObject, type Resource } from "./types.ts";
+import { keyOf, type KubeObject, type Resource } from "../types.ts";
 
 export class InformerCache<T extends KubeObject> {
   readonly #store = new Store<T>();

@@ -1,7 +1,7 @@
 /** Determines when the credentials in a kubeconfig expire. @module */
 import { X509Certificate } from "node:crypto";
-import { isObject, parseJson } from "../../base/json/mod.ts";
-import type { CredentialExpiry } from "./contract.ts";
+import { isObject, parseJson } from "../../../base/json/mod.ts";
+import type { CredentialExpiry } from "../contract.ts";
 import type { KubeconfigContext } from "./kubeconfig.ts";
 
 /**

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { createTestObject } from "../../../tests/support/base/mod.ts";
-import { failure, type KubeObject, TransportError } from "./mod.ts";
+import { createTestObject } from "../../../../tests/support/base/mod.ts";
+import { failure, type KubeObject, TransportError } from "../mod.ts";
 import {
   advanceUntil,
   bookmark,
@@ -9,7 +9,7 @@ import {
   setup,
   setupSynced,
   TOO_LARGE,
-} from "../../../tests/support/client/informer.ts";
+} from "../../../../tests/support/client/informer.ts";
 
 Deno.test("informer lists, watches from the list's version and delivers adds, updates and deletes", async () => {
   using s = await setupSynced();

@@ -1,7 +1,7 @@
 /** A transport that reconnects when its configuration files change. @module */
-import { type Clock, type Logger, type Metrics, systemClock } from "../../base/runtime/mod.ts";
-import type { Transport } from "./contract.ts";
-import { discardBody } from "./response.ts";
+import { type Clock, type Logger, type Metrics, systemClock } from "../../../base/runtime/mod.ts";
+import type { Transport } from "../contract.ts";
+import { discardBody } from "../http/response.ts";
 
 /** How long credential files are cached. They can be rotated while the process runs. */
 export const FILE_CACHE_MS = 10_000;

@@ -2,10 +2,10 @@
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { LRUCache } from "lru-cache";
-import { formatByteLimit, hasMoreValues } from "../../base/net/mod.ts";
-import { limitEntries } from "../../base/runtime/mod.ts";
-import { formatCount } from "../../base/yaml/mod.ts";
-import { TransportError, type TransportResponse } from "./contract.ts";
+import { formatByteLimit, hasMoreValues } from "../../../base/net/mod.ts";
+import { limitEntries } from "../../../base/runtime/mod.ts";
+import { formatCount } from "../../../base/yaml/mod.ts";
+import { TransportError, type TransportResponse } from "../contract.ts";
 
 export interface ResponseLimits {
   /** Size of a watch event, an object, an error, or a page of a list that could be requested in smaller pages. */

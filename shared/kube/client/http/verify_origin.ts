@@ -8,11 +8,11 @@
  *
  * @module
  */
-import { isObject, type JsonObject } from "../../base/json/mod.ts";
-import { type TransportRequest, type TransportResponse, UnexpectedResponseError } from "./contract.ts";
-import { type ApiPath, parseApiPath } from "./paths.ts";
+import { isObject, type JsonObject } from "../../../base/json/mod.ts";
+import { type TransportRequest, type TransportResponse, UnexpectedResponseError } from "../contract.ts";
+import { type ApiPath, parseApiPath } from "../paths.ts";
 import { AUDIT_ID_HEADER, discardBody, findUnexpectedBody } from "./response.ts";
-import { failure, ignoreNotFound, isAuthenticationError, StatusError } from "./status.ts";
+import { failure, ignoreNotFound, isAuthenticationError, StatusError } from "../status.ts";
 
 /** The cause of the 503 for a resource that discovery no longer describes as the caller knew it. */
 export const DISCOVERY_CHANGED = "DiscoveryChanged";

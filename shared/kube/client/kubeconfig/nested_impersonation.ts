@@ -1,10 +1,10 @@
 /** Keeps a request that impersonates a user within the permissions of the kubeconfig's own `as`. @module */
 import { LRUCache } from "lru-cache";
-import { isObject } from "../../base/json/mod.ts";
-import { cacheClock, type Clock } from "../../base/runtime/mod.ts";
-import { type Transport, type TransportResponse, UnexpectedResponseError } from "./contract.ts";
-import { isStatus, readJsonResponse } from "./response.ts";
-import { failure } from "./status.ts";
+import { isObject } from "../../../base/json/mod.ts";
+import { cacheClock, type Clock } from "../../../base/runtime/mod.ts";
+import { type Transport, type TransportResponse, UnexpectedResponseError } from "../contract.ts";
+import { isStatus, readJsonResponse } from "../http/response.ts";
+import { failure } from "../status.ts";
 
 /** How long a review is reused. These are the times of k8s.io/apiserver's delegated authorization. */
 const ALLOW_TTL_MS = 10_000;

@@ -1,5 +1,5 @@
 /** The indexed object cache of an informer. @module */
-import { keyOf, type KubeObject } from "./types.ts";
+import { keyOf, type KubeObject } from "../types.ts";
 
 interface Index<T> {
   getValues: (object: T) => string[];

@@ -1,9 +1,9 @@
 /** Converts HTTP responses to objects and errors. @module */
-import { isObject, type JsonObject, parseJson } from "../../base/json/mod.ts";
-import { parseRetryAfter } from "../../base/net/mod.ts";
-import { TransportError, type TransportResponse, UnexpectedResponseError } from "./contract.ts";
+import { isObject, type JsonObject, parseJson } from "../../../base/json/mod.ts";
+import { parseRetryAfter } from "../../../base/net/mod.ts";
+import { TransportError, type TransportResponse, UnexpectedResponseError } from "../contract.ts";
 import { isLostConnection } from "./http_errors.ts";
-import { type ApiStatus, failure, StatusError } from "./status.ts";
+import { type ApiStatus, failure, StatusError } from "../status.ts";
 
 /** Maximum number of characters of a non-Status response that an error quotes. */
 const MAX_QUOTE_LENGTH = 200;

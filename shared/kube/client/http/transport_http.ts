@@ -1,7 +1,7 @@
 /** The network transport. It prefers HTTP/2 and falls back to HTTP/1.1. @module */
-import type { ConnectOptions } from "../../base/net/mod.ts";
-import { type Clock, systemClock } from "../../base/runtime/mod.ts";
-import { type Transport, TransportError, type TransportRequest, type TransportResponse } from "./contract.ts";
+import type { ConnectOptions } from "../../../base/net/mod.ts";
+import { type Clock, systemClock } from "../../../base/runtime/mod.ts";
+import { type Transport, TransportError, type TransportRequest, type TransportResponse } from "../contract.ts";
 import { type ClientIdentity, ConnectionPool } from "./http_pool.ts";
 import { Http1Agent } from "./http1.ts";
 import { isLostConnection, wasNotProcessed } from "./http_errors.ts";

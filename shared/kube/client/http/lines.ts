@@ -1,6 +1,6 @@
 /** Reads a stream of text chunks completely or by line. @module */
 import { Buffer } from "node:buffer";
-import type { ByteLimit } from "./contract.ts";
+import type { ByteLimit } from "../contract.ts";
 
 /** Joins all chunks. The stream is canceled as soon as it exceeds the limit. */
 export async function joinChunks(chunks: AsyncIterable<string>, limit?: ByteLimit): Promise<string> {

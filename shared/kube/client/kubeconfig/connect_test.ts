@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
 import { rename, rm, writeFile } from "node:fs/promises";
-import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
-import { eventually } from "../../../tests/support/base/mod.ts";
+import { FakeClock } from "../../../../tests/support/base/fake_clock.ts";
+import { eventually } from "../../../../tests/support/base/mod.ts";
 import {
   KubeconfigError,
   kubeconfigFileTransport,
   kubeconfigTransport,
   type Transport,
   TransportError,
-} from "./mod.ts";
+} from "../mod.ts";
 import { inClusterTransport } from "./connect.ts";
 import { execCredentials, type ExecSpec } from "./exec_plugin.ts";
 

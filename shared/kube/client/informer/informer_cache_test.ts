@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
-import { captureLogger, createScriptedClient, createTestObject } from "../../../tests/support/base/mod.ts";
-import type { KubeObject } from "./mod.ts";
+import { FakeClock } from "../../../../tests/support/base/fake_clock.ts";
+import { captureLogger, createScriptedClient, createTestObject } from "../../../../tests/support/base/mod.ts";
+import type { KubeObject } from "../mod.ts";
 import { createInformer } from "./informer.ts";
-import { advanceUntil, event, GONE, MAPS, setup, setupSynced } from "../../../tests/support/client/informer.ts";
+import { advanceUntil, event, GONE, MAPS, setup, setupSynced } from "../../../../tests/support/client/informer.ts";
 
 Deno.test("informer reports an object that was recreated during a disconnect as deleted and added", async () => {
   using s = await setupSynced();

@@ -1,7 +1,7 @@
 /** Sends HTTP/1.1 requests to `http:` URLs and to servers that do not support HTTP/2. @module */
 import type http from "node:http";
-import { ConnectionAgent, type ConnectOptions } from "../../base/net/mod.ts";
-import type { TransportRequest, TransportResponse } from "./contract.ts";
+import { ConnectionAgent, type ConnectOptions } from "../../../base/net/mod.ts";
+import type { TransportRequest, TransportResponse } from "../contract.ts";
 import type { ClientIdentity } from "./http_pool.ts";
 import { LostConnectionError } from "./http_errors.ts";
 import { joinChunks, splitLines } from "./lines.ts";

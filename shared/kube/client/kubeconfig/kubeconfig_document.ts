@@ -1,8 +1,8 @@
 /** Parses the YAML of a kubeconfig within size and nesting limits. @module */
 import { Buffer } from "node:buffer";
-import { isObject, type JsonValue, setKey } from "../../base/json/mod.ts";
-import { formatByteLimit } from "../../base/net/mod.ts";
-import { formatCount, parseYaml, YamlError } from "../../base/yaml/mod.ts";
+import { isObject, type JsonValue, setKey } from "../../../base/json/mod.ts";
+import { formatByteLimit } from "../../../base/net/mod.ts";
+import { formatCount, parseYaml, YamlError } from "../../../base/yaml/mod.ts";
 
 /** A kubeconfig cannot be used. The message states its origin, the invalid field and how to fix it. */
 export class KubeconfigError extends Error {

@@ -5,11 +5,11 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { statSync } from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";
-import { type Environment, ProxyError } from "../../base/net/mod.ts";
-import { type Clock, systemClock } from "../../base/runtime/mod.ts";
-import { describeReadError, readTextFile, readTextFileSync, TextError } from "../../base/text/mod.ts";
+import { type Environment, ProxyError } from "../../../base/net/mod.ts";
+import { type Clock, systemClock } from "../../../base/runtime/mod.ts";
+import { describeReadError, readTextFile, readTextFileSync, TextError } from "../../../base/text/mod.ts";
 import { selectClusterProxy } from "./cluster_proxy.ts";
-import { type Transport, TransportError } from "./contract.ts";
+import { type Transport, TransportError } from "../contract.ts";
 import { credentialExpiry } from "./credential_expiry.ts";
 import { execCredentials, type ExecSpec } from "./exec_plugin.ts";
 import {
@@ -21,7 +21,12 @@ import {
 } from "./kubeconfig.ts";
 import { KubeconfigError, parseKubeconfigDocument } from "./kubeconfig_document.ts";
 import { FILE_CACHE_MS, reloadingTransport, type ReloadOptions } from "./reloading_transport.ts";
-import { type Credential, type CredentialSource, httpTransport, type HttpTransportOptions } from "./transport_http.ts";
+import {
+  type Credential,
+  type CredentialSource,
+  httpTransport,
+  type HttpTransportOptions,
+} from "../http/transport_http.ts";
 
 interface ConnectOptions
   extends

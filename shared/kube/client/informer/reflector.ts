@@ -11,12 +11,12 @@
  *
  * @module
  */
-import { MAX_RETRY_AFTER_MS } from "../../base/net/mod.ts";
-import { Backoff, type BackoffOptions, type Clock, type Logger, sleep } from "../../base/runtime/mod.ts";
-import { type KubeClient, UnexpectedResponseError, type WatchEvent } from "./contract.ts";
-import { isStatus, toStatusError } from "./response.ts";
-import { StatusError } from "./status.ts";
-import { isOlder, keyOf, type KubeObject, type Resource } from "./types.ts";
+import { MAX_RETRY_AFTER_MS } from "../../../base/net/mod.ts";
+import { Backoff, type BackoffOptions, type Clock, type Logger, sleep } from "../../../base/runtime/mod.ts";
+import { type KubeClient, UnexpectedResponseError, type WatchEvent } from "../contract.ts";
+import { isStatus, toStatusError } from "../http/response.ts";
+import { StatusError } from "../status.ts";
+import { isOlder, keyOf, type KubeObject, type Resource } from "../types.ts";
 
 /** Receives the objects and changes that a reflector observes. */
 interface ReflectorSink<T> {

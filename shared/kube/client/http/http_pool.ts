@@ -1,11 +1,11 @@
 /** Pools HTTP/2 connections to one server and negotiates the protocol with ALPN. @module */
 import http2 from "node:http2";
 import type { TLSSocket } from "node:tls";
-import { type ConnectOptions, openSocket } from "../../base/net/mod.ts";
-import { orAbort } from "./abort.ts";
+import { type ConnectOptions, openSocket } from "../../../base/net/mod.ts";
+import { orAbort } from "../abort.ts";
 import { LostConnectionError } from "./http_errors.ts";
 import { Http2Connection, type PoolTiming } from "./http2_connection.ts";
-import { guardHttp2Sessions } from "../../base/runtime/mod.ts";
+import { guardHttp2Sessions } from "../../../base/runtime/mod.ts";
 
 /** HTTP/2's default windows let a server send only 64 KiB per round trip, for all watches and responses together. */
 const STREAM_WINDOW = 2 ** 20, CONNECTION_WINDOW = 4 * 2 ** 20, SESSION_MEMORY_MB = 64;
