@@ -16,6 +16,9 @@ const LAYERS: Record<string, string[]> = {
   "observer": ["live"],
 };
 
+/** Subfolders that combine the layers of their parent, as the files directly in the parent do. */
+const COMPOSING = ["apiserver/startup", "apiserver/middleware"];
+
 /** For each top-level entry of the product, the other top-level folders that it may import. */
 const TOP_LEVEL: Record<string, string[]> = {
   "shared": [],
@@ -63,7 +66,7 @@ function checkDirection(parent: string, from: string, to: string): string | unde
   if (parent === "") return TOP_LEVEL[from]?.includes(to) ? undefined : problem;
   const layers = LAYERS[parent];
   // Files directly in the parent compose its subfolders.
-  if (!layers || from.endsWith(".ts")) return undefined;
+  if (!layers || from.endsWith(".ts") || COMPOSING.includes(join(parent, from))) return undefined;
   const rank = (name: string): number => layers.includes(name) ? layers.indexOf(name) : layers.length;
   return rank(to) < rank(from) ? undefined : problem;
 }

@@ -14,7 +14,7 @@ import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { addWaitOptions, parseWait, type WaitOptions } from "../wait/request.ts";
 import { addOverrideOption, type OverrideOptions, withOverride } from "./freeze.ts";
 import { addHistory } from "./history.ts";
-import { addMutate } from "./mutate.ts";
+import { addMutate } from "./mutate/mutate.ts";
 import { parseExpiry, warnIfInactive } from "./requests.ts";
 
 interface Options extends ConnectOptions, SelectOptions, WaitOptions, OverrideOptions, StepOptions {

@@ -13,7 +13,7 @@ export {
 export { finishObjects } from "./manifests/manifests.ts";
 export { applyOrder, applyRank } from "./manifests/order.ts";
 export { type RenderedRelease, renderObjects, renderRelease } from "./render.ts";
-export { definedKind, isPrerequisite, unmarkPrerequisite } from "./manifests/crds.ts";
+export { definedKind, isPrerequisite, unmarkPrerequisite } from "./annotations/crds.ts";
 export { type InstallState, installState, nextRevision } from "./helm/install_state.ts";
 export { type RenderContent, type ResolvedRender, resolveRender } from "./resolve.ts";
 export { type ReadLog, TargetReader } from "./helm/target_reader.ts";
@@ -45,7 +45,7 @@ export {
   runsToCompletion,
   selectManagedObjects,
   wasCreatedAsHook,
-} from "./manifests/hooks.ts";
+} from "./annotations/hooks.ts";
 export { cleanPath, ListedFiles, MAX_SOURCE_BYTES, type SourceFiles } from "./files/source_files.ts";
 export { decodeVariable, Substitution, SubstitutionLimitError, type Variable } from "./substitute/mod.ts";
 export { digestSourceInputs, digestValuesInputs, type InputStore } from "./job/input_digest.ts";

@@ -1,7 +1,7 @@
 /** Runs Helm's engine until it has everything that the chart needs from the target cluster. @module */
 import { canonicalJson, stringifyJson } from "../../base/json/mod.ts";
 import { readCrds } from "./helm/chart.ts";
-import { type DefinedKind, definedKind } from "./manifests/crds.ts";
+import { type DefinedKind, definedKind } from "./annotations/crds.ts";
 import type { EngineLimits, Engines, HelmJob, HelmOutput, LookupRequest, LookupResponse } from "./engine/contract.ts";
 import { EngineError, TemplateError } from "./engine/failure.ts";
 import type { ChartJob } from "./job/job.ts";

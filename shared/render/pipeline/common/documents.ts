@@ -5,7 +5,7 @@ import { isObject, type JsonObject, type JsonValue } from "../../../base/json/mo
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import { formatCount, ParseBudget, parseDocuments, splitJsonObjects, YamlError } from "../../../base/yaml/mod.ts";
 import { createProblem, MAX_PROBLEMS, type RenderProblem } from "./error.ts";
-import { withHookName } from "./hook_names.ts";
+import { withHookName } from "../annotations/hook_names.ts";
 import { LFS_POINTER_MESSAGE } from "./lfs_pointers.ts";
 import { findAmbiguousLineBreaks } from "./line_breaks.ts";
 

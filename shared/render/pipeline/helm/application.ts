@@ -2,7 +2,7 @@
 import { checkOwnership } from "../../../cluster/apply/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import { readHelmRecord } from "./helm_record.ts";
-import { isHook, selectManagedObjects } from "../manifests/hooks.ts";
+import { isHook, selectManagedObjects } from "../annotations/hooks.ts";
 import { requireRead, type TargetReader } from "./target_reader.ts";
 
 /** Limits the requests of a first rollout. Workloads are checked first. */

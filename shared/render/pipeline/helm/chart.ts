@@ -8,7 +8,7 @@ import { readDependencies, scalarToString } from "./dependencies.ts";
 import { addDocument, type LocatedObject, type ManifestFile, parseManifests } from "../common/documents.ts";
 import type { EngineFile, HelmOutput } from "../engine/contract.ts";
 import { createFileError, createProblem, type RenderProblem } from "../common/error.ts";
-import { hasHookAnnotation } from "../manifests/hooks.ts";
+import { hasHookAnnotation } from "../annotations/hooks.ts";
 import { rejectLfsPointers } from "../common/lfs_pointers.ts";
 import { cleanPath, type FileDecryptor, readFiles, type SourceFiles } from "../files/source_files.ts";
 

@@ -6,7 +6,7 @@ import { parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts"
 import { type LocatedObject, parseManifests } from "../common/documents.ts";
 import type { HelmOutput } from "../engine/contract.ts";
 import { GeneratedTexts } from "./generated_text.ts";
-import { hookSlots } from "../manifests/hooks.ts";
+import { hookSlots } from "../annotations/hooks.ts";
 import { TextIndex } from "../secrets/text_index.ts";
 
 const MIN_CHECKSUM_LENGTH = 6;

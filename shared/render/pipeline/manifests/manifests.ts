@@ -2,9 +2,9 @@
 import { ObjectSizes, OWNER_ANNOTATION, OWNER_LABEL } from "../../../cluster/apply/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
 import { type ObjectMeta, parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts";
-import { markPrerequisite } from "./crds.ts";
+import { markPrerequisite } from "../annotations/crds.ts";
 import type { LocatedObject } from "../common/documents.ts";
-import { hookProblems, identitySlots, isHook } from "./hooks.ts";
+import { hookProblems, identitySlots, isHook } from "../annotations/hooks.ts";
 import { createProblem, RenderError, type RenderProblem } from "../common/error.ts";
 import { overrideNamespace } from "./override_namespace.ts";
 import { createScopeLookup, type Scope } from "./scope.ts";

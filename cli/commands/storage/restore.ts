@@ -6,12 +6,12 @@ import {
   getKeyName,
   readBackupFile,
   type RestoreRequest,
-} from "../../apiserver/backup/mod.ts";
-import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
+} from "../../../apiserver/backup/mod.ts";
+import { hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { formatKeys } from "./backup.ts";
 import { addEndpointFlags, type EndpointFlags, loadCodec, withEndpoint } from "./backup_endpoint.ts";
-import type { Print } from "./shared.ts";
-import { addCommand, type CommandHelp } from "../common/help.ts";
+import type { Print } from "../shared.ts";
+import { addCommand, type CommandHelp } from "../../common/help.ts";
 
 interface Flags extends EndpointFlags {
   overwrite?: boolean;

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
-import { servedKinds } from "../../apiserver/mod.ts";
-import { silentLogger } from "../../shared/base/runtime/mod.ts";
+import { servedKinds } from "../../../apiserver/mod.ts";
+import { silentLogger } from "../../../shared/base/runtime/mod.ts";
 import {
   type Closable,
   createSqliteTarget,
@@ -15,17 +15,17 @@ import {
   openSqliteSource,
   type ValueCodec,
   type WriteOptions,
-} from "../../apiserver/storage/mod.ts";
+} from "../../../apiserver/storage/mod.ts";
 import {
   addEtcdAccessFlags,
   completeEtcdOptions,
   ETCD_URL,
   type EtcdFlags,
   type EtcdOptions,
-} from "../run/etcd_options.ts";
-import { addCommand, type CommandHelp } from "../common/help.ts";
-import { parseFormat, serialize, UsageError } from "../common/output.ts";
-import type { Print } from "./shared.ts";
+} from "../../run/etcd_options.ts";
+import { addCommand, type CommandHelp } from "../../common/help.ts";
+import { parseFormat, serialize, UsageError } from "../../common/output.ts";
+import type { Print } from "../shared.ts";
 import { requireStoreFile } from "./storage_check.ts";
 
 interface Flags extends EtcdFlags {

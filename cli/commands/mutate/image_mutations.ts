@@ -1,11 +1,11 @@
 /** Builds the mutations of `convoy mutate --image`. @module */
 import { createHash } from "node:crypto";
-import type { Release } from "../../shared/api/mod.ts";
-import { isObject, type JsonObject } from "../../shared/base/json/mod.ts";
-import { field } from "../../shared/cluster/deletion/mod.ts";
-import type { Unstructured } from "../../shared/kube/client/mod.ts";
-import { getGroupVersionKind, selectManagedObjects } from "../../shared/render/pipeline/mod.ts";
-import { formatList, UsageError } from "../common/output.ts";
+import type { Release } from "../../../shared/api/mod.ts";
+import { isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
+import { field } from "../../../shared/cluster/deletion/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import { getGroupVersionKind, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
+import { formatList, UsageError } from "../../common/output.ts";
 
 type Mutation = NonNullable<Release["spec"]["mutations"]>[number];
 

@@ -1,6 +1,6 @@
 import { isObject, type JsonObject } from "../../../base/json/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
-import { hasHookAnnotation } from "../manifests/hooks.ts";
+import { hasHookAnnotation } from "./hooks.ts";
 import { sha256 } from "../../artifact/mod.ts";
 
 const MAX_NAME_LENGTH = 63, HASH_LENGTH = 8;

@@ -1,16 +1,16 @@
 import type { Command } from "commander";
-import { silentLogger } from "../../shared/base/runtime/mod.ts";
+import { silentLogger } from "../../../shared/base/runtime/mod.ts";
 import {
   checkEtcd,
   checkSqliteFile,
   loadEncryptionFile,
   NO_KEYS,
   type StorageReport,
-} from "../../apiserver/storage/mod.ts";
-import { addEtcdAccessFlags, completeEtcdOptions, type EtcdFlags } from "../run/etcd_options.ts";
-import { addCommand, type CommandHelp } from "../common/help.ts";
-import { parseFormat, serialize, UsageError } from "../common/output.ts";
-import type { Print } from "./shared.ts";
+} from "../../../apiserver/storage/mod.ts";
+import { addEtcdAccessFlags, completeEtcdOptions, type EtcdFlags } from "../../run/etcd_options.ts";
+import { addCommand, type CommandHelp } from "../../common/help.ts";
+import { parseFormat, serialize, UsageError } from "../../common/output.ts";
+import type { Print } from "../shared.ts";
 
 interface Flags extends EtcdFlags {
   storage: string;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { withTempDir } from "../../tests/support/apiserver/server.ts";
-import { SqliteStorage } from "../../apiserver/storage/mod.ts";
-import { runCommandLine } from "../program.ts";
+import { withTempDir } from "../../../tests/support/apiserver/server.ts";
+import { SqliteStorage } from "../../../apiserver/storage/mod.ts";
+import { runCommandLine } from "../../program.ts";
 
 /** An etcd endpoint on which nothing listens. */
 const UNREACHABLE = "etcd:http://127.0.0.1:1";

@@ -1,24 +1,24 @@
 /** Implements `convoy mutate`. @module */
 import type { Command } from "commander";
-import { activeRender, type Release, RELEASES } from "../../shared/api/mod.ts";
-import { isObject } from "../../shared/base/json/mod.ts";
-import { describeReadError, readTextFile } from "../../shared/base/text/mod.ts";
-import { parseDocuments } from "../../shared/base/yaml/mod.ts";
-import { applyOverridesToAll, MutationError, overridesKey } from "../../shared/cluster/apply/mod.ts";
-import { hasReason, type StatusError, type Unstructured } from "../../shared/kube/client/mod.ts";
-import { explainChanges } from "../../shared/rollout/mod.ts";
-import { type ApiConnection, type ConnectOptions, withConnection } from "../common/connect.ts";
-import { compareSides, readStoredSide, type Side } from "./preview/compare.ts";
-import { previewOnCluster, printPreview } from "./preview/preview_request.ts";
-import { addCommand, type CommandHelp } from "../common/help.ts";
+import { activeRender, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { isObject } from "../../../shared/base/json/mod.ts";
+import { describeReadError, readTextFile } from "../../../shared/base/text/mod.ts";
+import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
+import { applyOverridesToAll, MutationError, overridesKey } from "../../../shared/cluster/apply/mod.ts";
+import { hasReason, type StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { explainChanges } from "../../../shared/rollout/mod.ts";
+import { type ApiConnection, type ConnectOptions, withConnection } from "../../common/connect.ts";
+import { compareSides, readStoredSide, type Side } from "../preview/compare.ts";
+import { previewOnCluster, printPreview } from "../preview/preview_request.ts";
+import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { createImageMutations, parseImageRequest } from "./image_mutations.ts";
-import { parseFormat, UsageError } from "../common/output.ts";
-import { runTargetAction } from "../common/target_action.ts";
-import { addTargetArguments, parseSelection, type SelectOptions, type Target } from "../common/targets.ts";
-import { addWaitOptions, parseWait, type WaitOptions } from "../wait/request.ts";
-import { addOverrideOption, type OverrideOptions, withOverride } from "./freeze.ts";
-import { parseExpiry, warnIfInactive } from "./requests.ts";
-import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
+import { parseFormat, UsageError } from "../../common/output.ts";
+import { runTargetAction } from "../../common/target_action.ts";
+import { addTargetArguments, parseSelection, type SelectOptions, type Target } from "../../common/targets.ts";
+import { addWaitOptions, parseWait, type WaitOptions } from "../../wait/request.ts";
+import { addOverrideOption, type OverrideOptions, withOverride } from "../freeze.ts";
+import { parseExpiry, warnIfInactive } from "../requests.ts";
+import { addConnectOptions, type CommandIo, releasePath } from "../shared.ts";
 import { describeUnreached } from "./unreached.ts";
 
 interface Options extends ConnectOptions, SelectOptions, WaitOptions, OverrideOptions {

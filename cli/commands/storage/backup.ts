@@ -1,9 +1,9 @@
 import type { Command } from "commander";
-import { BackupChecksum, backupHeader, getKeyName, writeBackupFile } from "../../apiserver/backup/mod.ts";
-import { escapeControls, rfc3339, systemClock } from "../../shared/base/runtime/mod.ts";
+import { BackupChecksum, backupHeader, getKeyName, writeBackupFile } from "../../../apiserver/backup/mod.ts";
+import { escapeControls, rfc3339, systemClock } from "../../../shared/base/runtime/mod.ts";
 import { addEndpointFlags, type BackupEndpoint, type EndpointFlags, withEndpoint } from "./backup_endpoint.ts";
-import type { Print } from "./shared.ts";
-import { addCommand, type CommandHelp } from "../common/help.ts";
+import type { Print } from "../shared.ts";
+import { addCommand, type CommandHelp } from "../../common/help.ts";
 
 interface Report {
   objects: number;

@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { EncryptionCodec, parseEncryptionConfig, SqliteStorage, StorageUnreadable } from "../../apiserver/storage/mod.ts";
-import { runCommandLine } from "../program.ts";
+import {
+  EncryptionCodec,
+  parseEncryptionConfig,
+  SqliteStorage,
+  StorageUnreadable,
+} from "../../../apiserver/storage/mod.ts";
+import { runCommandLine } from "../../program.ts";
 
 const CONFIG = `apiVersion: apiserver.config.k8s.io/v1
 kind: EncryptionConfiguration

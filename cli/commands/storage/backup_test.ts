@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { API_VERSION, RELEASE_SETS, RELEASES, type ReleaseSet, SECRETS } from "../../shared/api/mod.ts";
-import { release, withServer, withTempDir } from "../../tests/support/apiserver/server.ts";
-import { assertRestored, seed, withCli } from "../../tests/support/storage/backup.ts";
-import { runCommandLine } from "../program.ts";
+import { API_VERSION, RELEASE_SETS, RELEASES, type ReleaseSet, SECRETS } from "../../../shared/api/mod.ts";
+import { release, withServer, withTempDir } from "../../../tests/support/apiserver/server.ts";
+import { assertRestored, seed, withCli } from "../../../tests/support/storage/backup.ts";
+import { runCommandLine } from "../../program.ts";
 
 Deno.test("P6: backup and restore", (t) =>
   withTempDir(async (dir) => {

@@ -9,16 +9,16 @@ import {
   type RestoreRequest,
   type RestoreResponse,
   runRestoreStep,
-} from "../../apiserver/backup/mod.ts";
-import { AGGREGATED_KEY, loadEncryptionFile, openStorage, type ValueCodec } from "../../apiserver/storage/mod.ts";
-import { API_VERSION } from "../../shared/api/mod.ts";
-import { silentLogger } from "../../shared/base/runtime/mod.ts";
-import type { JsonObject } from "../../shared/base/json/mod.ts";
-import { type KubeClient, StatusError } from "../../shared/kube/client/mod.ts";
-import { type ConnectOptions, withConnection } from "../common/connect.ts";
-import { addEtcdAccessFlags, completeEtcdOptions, type EtcdFlags } from "../run/etcd_options.ts";
-import { UsageError } from "../common/output.ts";
-import { KUBECONFIG_HELP } from "./shared.ts";
+} from "../../../apiserver/backup/mod.ts";
+import { AGGREGATED_KEY, loadEncryptionFile, openStorage, type ValueCodec } from "../../../apiserver/storage/mod.ts";
+import { API_VERSION } from "../../../shared/api/mod.ts";
+import { silentLogger } from "../../../shared/base/runtime/mod.ts";
+import type { JsonObject } from "../../../shared/base/json/mod.ts";
+import { type KubeClient, StatusError } from "../../../shared/kube/client/mod.ts";
+import { type ConnectOptions, withConnection } from "../../common/connect.ts";
+import { addEtcdAccessFlags, completeEtcdOptions, type EtcdFlags } from "../../run/etcd_options.ts";
+import { UsageError } from "../../common/output.ts";
+import { KUBECONFIG_HELP } from "../shared.ts";
 import { requireStoreFile } from "./storage_check.ts";
 
 export interface EndpointFlags extends ConnectOptions, EtcdFlags {

@@ -1,11 +1,11 @@
 /** Finds the mutated objects that a hook or an earlier wave keeps the active rollout from applying. @module */
-import { activeRender, type Release, type ReleaseInventory, rollbackRender } from "../../shared/api/mod.ts";
-import { equalJson } from "../../shared/base/json/mod.ts";
-import { matchesMutationTarget } from "../../shared/cluster/apply/mod.ts";
-import type { KubeClient } from "../../shared/kube/client/mod.ts";
-import { formatObjectRef, managedEntries, recordedHooks } from "../../shared/status/inventory/mod.ts";
-import { formatList } from "../common/output.ts";
-import { readInventory } from "./preview/compare.ts";
+import { activeRender, type Release, type ReleaseInventory, rollbackRender } from "../../../shared/api/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { matchesMutationTarget } from "../../../shared/cluster/apply/mod.ts";
+import type { KubeClient } from "../../../shared/kube/client/mod.ts";
+import { formatObjectRef, managedEntries, recordedHooks } from "../../../shared/status/inventory/mod.ts";
+import { formatList } from "../../common/output.ts";
+import { readInventory } from "../preview/compare.ts";
 
 type Mutation = NonNullable<Release["spec"]["mutations"]>[number];
 
