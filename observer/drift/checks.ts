@@ -9,12 +9,14 @@ import { isOlder, type Resource } from "../../shared/kube/client/mod.ts";
 import { createRenderRedactor, getRender, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
 import { entryId, isObserved, type ManagedEntry, toRenderName } from "../../shared/status/inventory/mod.ts";
 import { type ClusterView, findManifest, isApplied, type ObserverDeps } from "../live/mod.ts";
-import type { CachedCheck, DriftCache, DriftResult } from "./cache.ts";
+import type { CachedCheck, DriftCache, DriftResult, StoredDrift } from "./cache.ts";
 import { type CheckInput, checkObject } from "./check.ts";
 import type { EntryDrift } from "./condition.ts";
 import { CrdSchemas } from "./crd_schemas.ts";
 import { getStoredResult, isStoredResultTrusted } from "./entries.ts";
-import { checkWaitingEntry, WAITING_DELAY_MS } from "./waiting.ts";
+
+/** The change is usually Convoy's own apply, which the Release's status confirms within this time. */
+const WAITING_DELAY_MS = 5_000;
 
 const MAX_CONCURRENT_CHECKS = 4;
 /** After this time, a reconcile writes its partial results and requeues the Release. */
@@ -288,4 +290,24 @@ export function sweepOffset(key: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
   return (hash >>> 0) / 2 ** 32;
+}
+
+/**
+ * Returns the result to store for an entry that was checked before. The status lags behind the apply, so the object may
+ * match either Render. The result retains `checkedRenderRef`, so the controller does not treat it as drift to correct.
+ *
+ * @param compare Compares the object with a Render. Returns undefined if that is not possible.
+ */
+async function checkWaitingEntry(
+  { renderRef, drift }: ManagedEntry,
+  compare: (renderRef: string) => Promise<DriftResult | undefined>,
+): Promise<StoredDrift> {
+  const checkedRenderRef = drift?.checkedRenderRef ?? renderRef;
+  const next = await compare(renderRef);
+  if (next?.state === "InSync") return { ...next, checkedRenderRef };
+  const previous = checkedRenderRef === renderRef ? undefined : await compare(checkedRenderRef);
+  // Unless another manager caused it, a difference may come from a mutation or from a Render between the two.
+  const isKnown = previous && previous.state !== "Unknown" &&
+    (previous.state !== "Drifted" || previous.changedBy?.length);
+  return isKnown ? { ...previous, checkedRenderRef } : { state: "Unknown", checkedRenderRef };
 }

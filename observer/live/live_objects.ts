@@ -11,7 +11,6 @@ import { DiscoveryError, parseApiVersion, type Resource, type Unstructured } fro
 import { backoffDelay, type Clock } from "../../shared/base/runtime/mod.ts";
 import { type Target, TargetError, type Targets } from "../../shared/cluster/target/mod.ts";
 import { KindWatch, type Observation } from "./kind_watch.ts";
-import { ObserverIndex } from "./observer_index.ts";
 
 export type { Observation };
 
@@ -259,4 +258,26 @@ function getOwner(object: Unstructured): string | undefined {
 
 function getEntryId({ apiVersion, kind, metadata: { name, namespace = "" } }: Unstructured): string {
   return entryId({ group: parseApiVersion(apiVersion).group, kind, namespace, name });
+}
+
+/** Finds the observe-only Releases of an object, which has no owner label that would name them. */
+class ObserverIndex {
+  readonly #idsByRelease = new Map<string, string[]>();
+  readonly #releasesById = new Map<string, Set<string>>();
+
+  /** Replaces the objects that a Release observes. */
+  set(release: string, entries: readonly EntryKey[]): void {
+    for (const id of this.#idsByRelease.get(release) ?? []) {
+      const releases = this.#releasesById.get(id);
+      if (releases?.delete(release) && releases.size === 0) this.#releasesById.delete(id);
+    }
+    const ids = entries.map(entryId);
+    for (const id of ids) this.#releasesById.set(id, (this.#releasesById.get(id) ?? new Set<string>()).add(release));
+    if (ids.length > 0) this.#idsByRelease.set(release, ids);
+    else this.#idsByRelease.delete(release);
+  }
+
+  get(id: string): Iterable<string> {
+    return this.#releasesById.get(id) ?? [];
+  }
 }

@@ -4,7 +4,7 @@ import type { GrantDeps } from "../../shared/cluster/target/mod.ts";
 import type { Informer } from "../../shared/kube/client/mod.ts";
 import { type Action, findCondition } from "../../shared/kube/controller/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
-import { type ManagedEntry, monitoredEntries } from "../../shared/status/inventory/mod.ts";
+import { entryId, type ManagedEntry, monitoredEntries } from "../../shared/status/inventory/mod.ts";
 import {
   type ConditionResult,
   selectObserverDelay,
@@ -17,7 +17,6 @@ import { activeEntries, awaitsEmptyRender, checkApplyProgress, isRollingOut } fr
 import { KeyedCache, type ReleaseCache } from "./cache.ts";
 import { classifyClusterError, unknownCondition } from "./conditions.ts";
 import type { LiveObjects } from "./live_objects.ts";
-import { findUnmonitored } from "./unmonitored.ts";
 
 /** The requeue delay while a Release's cluster is unreachable. */
 const UNREACHABLE_RETRY_MS = 15_000;
@@ -205,4 +204,23 @@ export class ObserverReconciler<Cache extends ReleaseCache, Results> {
 
 function toAction(after: number): Action {
   return after === Infinity ? { await: "change" } : { after: Math.ceil(after) };
+}
+
+/**
+ * Returns the entries outside `active` whose results must become Unknown now, and the requeue delay in ms.
+ * @param isWriting Whether the loop writes the inventory anyway.
+ * @param now The monotonic time.
+ */
+function findUnmonitored(
+  inventory: ReleaseInventory | undefined,
+  active: readonly ManagedEntry[],
+  cache: ReleaseCache,
+  isWriting: boolean,
+  now: number,
+): { entries: ManagedEntry[]; after: number } {
+  const ids = new Set(active.map(entryId));
+  const entries = monitoredEntries(inventory).filter((entry) => !ids.has(entryId(entry)));
+  cache.unmonitoredSince = entries.length > 0 ? cache.unmonitoredSince ?? now : undefined;
+  const after = (cache.unmonitoredSince ?? Infinity) + WRITE_DELAYS_MS.unmonitoredEntries - now;
+  return isWriting || after <= 0 ? { entries, after: Infinity } : { entries: [], after };
 }

@@ -1,6 +1,6 @@
 /** Deletes or orphans the objects of inventory entries. @module */
 import { impersonation, releaseObject, removeObject, type RemoveOutcome } from "../../../shared/cluster/apply/mod.ts";
-import { DeletionGuard, type Denial } from "../../../shared/cluster/deletion/mod.ts";
+import { ClusterReader, DeletionGuard, type Denial, unlessForbidden } from "../../../shared/cluster/deletion/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, type ObjectKey, type Resource, StatusError } from "../../../shared/kube/client/mod.ts";
 import { applyRank, loadRedactor } from "../../../shared/render/pipeline/mod.ts";
@@ -10,7 +10,7 @@ import { formatObjectRef } from "../common/format.ts";
 import { toObjectKey } from "../common/object_key.ts";
 import type { Uses } from "../context.ts";
 import { formatCount, isKnownApplied, type LastManifests } from "../../common/mod.ts";
-import { checkRollbackHold } from "./rollback_hold.ts";
+import type { ReleaseStatus } from "../../../shared/api/mod.ts";
 import { deletionScope } from "./scope.ts";
 
 /** A reconcile deletes at most this many objects, so that it can report progress and yield to a newer commit. */
@@ -222,4 +222,21 @@ export async function orphanEntries(
     }
   });
   return failures;
+}
+
+/** Holds an object that the failed rollout adopted or took over, and a Secret, whose generated values retained data may need. */
+async function checkRollbackHold(
+  { target, signal }: Uses<"target" | "signal">,
+  remediation: ReleaseStatus["remediation"],
+  { resource, key }: { resource: Resource; key: ObjectKey },
+): Promise<Denial | undefined> {
+  if (!remediation?.rollback) return undefined;
+  const live = await unlessForbidden(new ClusterReader(target, signal).get(resource, key.name, key.namespace));
+  if (!live) return undefined;
+  if (resource.group === "" && resource.kind === "Secret") {
+    return { kind: "hold", reason: "an automatic rollback deletes no Secrets" };
+  }
+  return Date.parse(live.metadata.creationTimestamp ?? "") >= Date.parse(remediation.startedAt)
+    ? undefined
+    : { kind: "hold", reason: "it existed before the failed rollout" };
 }

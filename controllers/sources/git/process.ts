@@ -6,7 +6,7 @@ import process from "node:process";
 import type { Readable, Writable } from "node:stream";
 import { type Environment, formatByteLimit } from "../../../shared/base/net/mod.ts";
 import { diskFullFailure, SourceFailure } from "../common/mod.ts";
-import { processTreeMemory } from "./memory.ts";
+import { readFile } from "node:fs/promises";
 
 export interface GitOptions {
   cwd: string;
@@ -184,4 +184,14 @@ export function waitForExit(child: Child, program = "git"): Promise<number | nul
     });
     child.once("close", (code) => resolve(code));
   });
+}
+
+/** Returns the bytes that a process and its descendants hold, without mapped files. Returns 0 without Linux's /proc. */
+async function processTreeMemory(pid: number): Promise<number> {
+  const read = (file: string) => readFile(`/proc/${pid}/${file}`, "latin1").catch(() => "");
+  let bytes = Number(/^RssAnon:\s*(\d+) kB/m.exec(await read("status"))?.[1] ?? 0) * 1024;
+  for (const child of (await read(`task/${pid}/children`)).match(/\d+/g) ?? []) {
+    bytes += await processTreeMemory(Number(child));
+  }
+  return bytes;
 }

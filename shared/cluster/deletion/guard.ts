@@ -1,10 +1,10 @@
 /** Prevents deletions that would destroy data or break running workloads. @module */
-import { goesToHub, GROUP } from "../../api/mod.ts";
-import { keyOf, type Resource, StatusError, type Unstructured } from "../../kube/client/mod.ts";
+import { getClusterRef, getSourceRef, goesToHub, GROUP, type Release } from "../../api/mod.ts";
+import { keyOf, parseApiVersion, type Resource, StatusError, type Unstructured } from "../../kube/client/mod.ts";
 import { getOwner } from "../target/mod.ts";
 import { checkCrd, checkNamespace } from "./contents.ts";
 import { findDependents } from "./dependents.ts";
-import { checkHubObject } from "./hub.ts";
+import type { DeleteOptions, DeleteResult, DeletionCause, DeletionScope, Denial } from "./types.ts";
 import { allowsDataLoss, deleteDataHint, findKeepMarker } from "./markers.ts";
 import {
   CRD,
@@ -20,7 +20,6 @@ import { checkPodUse } from "./pods.ts";
 import { ClusterReader, CRDS, isForbidden } from "./reader.ts";
 import { canAdoptPods, deletesItsClaims, detachClaims } from "./stateful_set.ts";
 import { checkStorage } from "./storage.ts";
-import type { DeleteOptions, DeleteResult, DeletionScope, Denial } from "./types.ts";
 
 /** Field manager of the patches that prepare a deletion. */
 const FIELD_MANAGER = "convoy-deletion";
@@ -148,4 +147,20 @@ export class DeletionGuard {
       : await checkStorage(dependent, true, this.#reader, cause);
     return denial ? hold(denial.reason) : await checkPodUse(dependent, root, this.#reader, this.scope);
   }
+}
+
+/** Returns why a Release with `spec.hub` may not delete the object, or undefined if these rules allow it. */
+function checkHubObject(live: Unstructured, release: Release, cause: DeletionCause): Denial | undefined {
+  const { group } = parseApiVersion(live.apiVersion);
+  if (!goesToHub(release, group)) return undefined;
+  if (cause !== "prune") return { kind: "keep", reason: "objects in the hub are deleted only by pruning" };
+  const source = getSourceRef(release);
+  const needed = new Map<string, { namespace?: string; name: string }>([
+    ["Release", release.metadata],
+    ["Cluster", getClusterRef(release)],
+    [source.resource.kind, source],
+  ]).get(live.kind);
+  return group === GROUP && needed && keyOf({ metadata: needed }) === keyOf(live)
+    ? { kind: "keep", reason: "a Release does not delete itself, its source or its Cluster" }
+    : undefined;
 }

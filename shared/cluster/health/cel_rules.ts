@@ -2,9 +2,12 @@
 import { Environment } from "@marcbachmann/cel-js";
 import { HEALTH_STATE_FIELDS, type HealthRuleSpec } from "../../api/mod.ts";
 import { CelCompiler, type CelExpression, CostBudget, CostLimitError } from "../../base/cel/mod.ts";
-import { type JsonObject, type JsonValue, setKey } from "../../base/json/mod.ts";
-import { redactObject } from "./cel_redaction.ts";
+import { isObject, type JsonObject, type JsonValue, setKey } from "../../base/json/mod.ts";
 import { type Assessment, type CompiledHealthRules, MAX_MESSAGE_LENGTH } from "./types.ts";
+
+/** Smaller numbers, such as replica counts, stay visible. */
+const MIN_SECRET_NUMBER = 1000;
+const VISIBLE_PATHS = /^\/(apiVersion|kind|status|metadata\/(name|namespace|generation))$/;
 
 export type HealthRule = HealthRuleSpec;
 
@@ -186,4 +189,18 @@ function convertIntegers(value: JsonValue): JsonValue {
 function countValues(value: JsonValue | undefined): number {
   if (typeof value !== "object" || value === null) return 1;
   return Object.values(value).reduce<number>((sum, child) => sum + countValues(child), 1);
+}
+
+/** Returns a copy in which the values that a manifest can set are replaced with `[redacted]`. */
+function redactObject(object: JsonObject): JsonValue {
+  return redact(object, "");
+}
+
+function redact(value: JsonValue, path: string): JsonValue {
+  if (value === null || typeof value === "boolean" || VISIBLE_PATHS.test(path)) return value;
+  if (Array.isArray(value)) return value.map((item, i) => redact(item, `${path}/${i}`));
+  if (isObject(value)) {
+    return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, redact(item, `${path}/${key}`)]));
+  }
+  return typeof value === "number" && Math.abs(value) < MIN_SECRET_NUMBER ? value : "[redacted]";
 }

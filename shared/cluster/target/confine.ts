@@ -15,7 +15,6 @@ import {
 import { failure, type Informer, type KubeClient, type Resource, type WriteOptions } from "../../kube/client/mod.ts";
 import { type Target, TargetError, type Targets } from "./contract.ts";
 import { getHubName, withHub } from "./hub.ts";
-import { readOnlyClient } from "./read_only.ts";
 
 /** The paths of discovery and of the version, which every authenticated user may read. */
 const PUBLIC_PATH = /^\/(version|api(\/[^/]+)?|apis(\/[^/]+){0,2})$/;
@@ -130,4 +129,28 @@ export function asServiceAccount(
 
 function rejectWatch(): never {
   throw new TypeError("Watches are shared between Releases, so they need the unconfined target");
+}
+
+/** Returns a client that sends only reads and dry runs. Any other request fails with 403 and is not sent. */
+function readOnlyClient(client: KubeClient): KubeClient {
+  function check<O extends { dryRun?: boolean | undefined }>(options: O): O {
+    return options.dryRun ? options : rejectWrite();
+  }
+  // The methods are async so that a denial rejects the promise.
+  return {
+    get: (r, key, options) => client.get(r, key, options),
+    list: (r, options) => client.list(r, options),
+    watch: (r, options) => client.watch(r, options),
+    create: async (r, object, options = {}) => client.create(r, object, check(options)),
+    update: async (r, object, options = {}) => client.update(r, object, check(options)),
+    patch: async (r, key, patch, options = {}) => client.patch(r, key, patch, check(options)),
+    apply: async (r, object, options) => client.apply(r, object, check(options)),
+    delete: async () => rejectWrite(),
+    raw: async (request) => request.method === "GET" ? client.raw(request) : rejectWrite(),
+    close() {},
+  };
+}
+
+function rejectWrite(): never {
+  throw failure(403, "Forbidden", "The Release may not change its cluster while spec.observeOnly is true");
 }
