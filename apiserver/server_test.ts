@@ -169,7 +169,8 @@ Deno.test("sync, pin, mutations and lifecycle requests set the sync annotation, 
     assert.equal(one.kind, "Release");
     assert.ok(getSyncTime(one) < getSyncTime(two));
     assert.equal(two.metadata.generation, 1);
-    const key = { name: "shop", namespace: "default" }, revision = "main@sha1:1";
+    const key = { name: "shop", namespace: "default" };
+    const revision = "main@sha1:1";
     const row = { renderRef: "sha256-1", revision, time: "2026-01-01T00:00:00Z", size: 1, objects: 1 };
     const body = {
       apiVersion: "convoy.kumodo.io/v1alpha1",
@@ -269,7 +270,8 @@ Deno.test("/metrics requires authorization and counts requests by verb, resource
 Deno.test("objects, certificates and revisions survive a restart with SQLite storage", () =>
   withTempDir(async (folder) => {
     const options = { storage: `sqlite:${folder}/convoy.db`, dataDir: folder };
-    let before: KubeObject | undefined, ca = "";
+    let before: KubeObject | undefined;
+    let ca = "";
     await withServer(options, async (server, as) => {
       ca = server.caPem;
       before = await (await as("root", "system:masters")).create<KubeObject>(RELEASES, release("shop"));

@@ -58,7 +58,8 @@ async function measureChange(page: Page, client: KubeClient, status: string): Pr
     message: "",
     lastTransitionTime: "2026-01-01T00:00:00Z",
   };
-  const metadata = { name: LARGE_RELEASE, namespace: "default" }, started = performance.now();
+  const metadata = { name: LARGE_RELEASE, namespace: "default" };
+  const started = performance.now();
   const patch = { apiVersion: API_VERSION, kind: "Release", metadata, status: { conditions: [condition] } };
   await client.apply(RELEASES, patch as KubeObject, { fieldManager: "bench", force: true, subresource: "status" });
   await waitFor(page, `[aria-label^="${LARGE_RELEASE}: Applied ${status}"]`);
@@ -67,7 +68,11 @@ async function measureChange(page: Page, client: KubeClient, status: string): Pr
 
 async function measure(kubeconfig: string, client: KubeClient): Promise<Row[]> {
   await using browser = await startBrowser();
-  const page = await browser.open(kubeconfig), first = [], complete = [], changes = [], opened = [];
+  const page = await browser.open(kubeconfig);
+  const first = [];
+  const complete = [];
+  const changes = [];
+  const opened = [];
   await waitFor(page, ".causes");
   for (let round = 0; round < ROUNDS; round++) {
     await page.reload({ waitUntil: "commit" });
@@ -77,7 +82,8 @@ async function measure(kubeconfig: string, client: KubeClient): Promise<Row[]> {
   for (let round = 0; round < 2 * ROUNDS; round++) {
     changes.push(await measureChange(page, client, round % 2 ? "True" : "False"));
   }
-  const fleetFrame = await measureScrolling(page, ".fleet", "scrollLeft"), objects = '[aria-label="Objects"].scroller';
+  const fleetFrame = await measureScrolling(page, ".fleet", "scrollLeft");
+  const objects = '[aria-label="Objects"].scroller';
   for (let round = 0; round < ROUNDS; round++) {
     await page.goto(new URL(`/ui/releases/default/${LARGE_RELEASE}?tab=objects`, page.url()).href, {
       waitUntil: "commit",
@@ -100,7 +106,8 @@ const rows = await withTempDir(async (dir) => {
   const kubeconfig = await server.adminKubeconfig();
   const client = createKubeClient(kubeconfigTransport(kubeconfig, { label: "bench" }));
   try {
-    const size = await seed(storage, flags.releases, flags.objects), { script, styles } = await bundleUi();
+    const size = await seed(storage, flags.releases, flags.objects);
+    const { script, styles } = await bundleUi();
     await server.settled();
     return [
       createRow("Size of a Release", size / 1000, "KB"),

@@ -22,13 +22,15 @@ const { check } = createCommand("engines", "Compile the render engines to WebAss
   .parse(Deno.args, { from: "user" })
   .opts<{ check?: boolean }>();
 
-const PACKED = join(ENGINES, "gen/engines.wasm.br"), NOTICES = join(ENGINES, "gen/THIRD_PARTY_NOTICES.txt");
+const PACKED = join(ENGINES, "gen/engines.wasm.br");
+const NOTICES = join(ENGINES, "gen/THIRD_PARTY_NOTICES.txt");
 const LEGAL_FILE = /^(?!.*\.go$)(licen[cs]e|copying|notice|patents)\b/i;
 
 const tempDir = await Deno.makeTempDir({ prefix: "convoy-engines-" });
 try {
   const folder = join(tempDir, "engines");
-  const built = limitMemory(await build(folder), MEMORY_BYTES), notices = await collectNotices(folder);
+  const built = limitMemory(await build(folder), MEMORY_BYTES);
+  const notices = await collectNotices(folder);
   console.log(`engines: ${built.length} bytes, sha256 ${digest(built)}`);
   if (notices !== await Deno.readTextFile(NOTICES).catch(() => undefined)) {
     await updateFile(NOTICES, () => new TextEncoder().encode(notices));
@@ -69,7 +71,8 @@ async function collectNotices(folder: string): Promise<string> {
   const packages = await run("go", ["list", "-mod=vendor", "-deps", "-f", format, "."], folder);
   for (const line of packages.split("\n").sort()) {
     const [path, version, importPath] = line.split(" ") as [string, string, string];
-    const name = `${path} ${version}`, root = join(folder, "vendor", path);
+    const name = `${path} ${version}`;
+    const root = join(folder, "vendor", path);
     const module = modules.get(name) ?? { root, directories: new Set<string>() };
     modules.set(name, module);
     // Code that a module copied from another project has its own license in a subdirectory.

@@ -25,7 +25,8 @@ export async function main(
   out: (line: string) => void = console.log,
   err: (line: string) => void = console.error,
 ): Promise<number> {
-  let values: { dir?: string; raw?: boolean; help?: boolean }, positionals: string[];
+  let values: { dir?: string; raw?: boolean; help?: boolean };
+  let positionals: string[];
   try {
     ({ values, positionals } = parseArgs({
       args: [...args],

@@ -23,7 +23,8 @@ const { skipBuild, rootfs, maxSize } = createCommand("image", `Build dist/convoy
 function buildImage(): void {
   const work = Deno.makeTempDirSync({ dir: DIST, prefix: "image-" });
   try {
-    const root = join(work, "rootfs"), output = join(DIST, "convoy-image.tar");
+    const root = join(work, "rootfs");
+    const output = join(DIST, "convoy-image.tar");
     assembleRootfs(root, DIST, CACHE);
     // The revision is empty if the source is not a Git checkout.
     const revision = runTool("git", ["rev-parse", "--verify", "HEAD"], { cwd: ROOT, codes: [0, 128] }).trim();

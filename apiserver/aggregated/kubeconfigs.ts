@@ -13,7 +13,8 @@ import { readPhase } from "./namespaces.ts";
 
 const CLUSTER_PREFIX = `/${GROUP}/${CLUSTERS.plural}/`;
 /** Copies are stored as Secrets, so that they are encrypted like Secrets. */
-const SECRET_PREFIX = "/core/secrets/", NAME_PREFIX = "convoy-retained.";
+const SECRET_PREFIX = "/core/secrets/";
+const NAME_PREFIX = "convoy-retained.";
 /** The annotation of a copy that names the original Secret. */
 const COPY_OF = `${GROUP}/copy-of`;
 
@@ -31,9 +32,9 @@ export async function retainKubeconfigs(ctx: HostContext, queue: KeyQueue): Prom
   });
   const set = (key: string, value: string) => {
     const { metadata: { namespace = "", uid, generation }, spec } = parseJson(value) as unknown as Cluster;
-    const cluster = key.slice(CLUSTER_PREFIX.length),
-      name = spec.kubeconfigSecretRef?.name,
-      version = `${uid}/${generation}`;
+    const cluster = key.slice(CLUSTER_PREFIX.length);
+    const name = spec.kubeconfigSecretRef?.name;
+    const version = `${uid}/${generation}`;
     if (references.get(cluster)?.version === version) return;
     references.set(cluster, { secret: name ? `${namespace}/${name}` : "", version });
     // The first lookup starts the namespace's watch.
@@ -57,10 +58,12 @@ export async function retainKubeconfigs(ctx: HostContext, queue: KeyQueue): Prom
 }
 
 async function syncCopy(ctx: HostContext, clusterKey: string): Promise<void> {
-  const { storage } = ctx, [namespace = "", name = ""] = clusterKey.split("/"), key = copyKey(namespace, name);
+  const { storage } = ctx;
+  const [namespace = "", name = ""] = clusterKey.split("/");
+  const key = copyKey(namespace, name);
   const stored = await storage.get(key);
-  const cluster = await readStored<Cluster>(storage, CLUSTER_PREFIX + clusterKey),
-    ref = cluster?.spec.kubeconfigSecretRef;
+  const cluster = await readStored<Cluster>(storage, CLUSTER_PREFIX + clusterKey);
+  const ref = cluster?.spec.kubeconfigSecretRef;
   const secret = ref && await readFromHost<Secret>(ctx, SECRETS, { namespace, name: ref.name });
   try {
     if (!secret) {

@@ -66,8 +66,8 @@ export async function openAggregation(
   }
   try {
     const getConfig = await watchRequestHeaderConfig(ctx, () => onCaChange());
-    const getNamespace = watchNamespaces(ctx, registration),
-      checkLock = await openNamespaceLock(ctx, getNamespace, () => kinds);
+    const getNamespace = watchNamespaces(ctx, registration);
+    const checkLock = await openNamespaceLock(ctx, getNamespace, () => kinds);
     const authorizer = denyLocked(delegatedAuthorizer(ctx), checkLock);
     const getNamespacePhase = async (name: string) => {
       // The namespace is bound before its first object is created, even by a user who bypasses the authorizer.

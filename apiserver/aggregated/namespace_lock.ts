@@ -27,7 +27,9 @@ export async function openNamespaceLock(
   getNamespace: NamespaceLookup,
   getKinds: () => readonly KindDefinition[],
 ): Promise<LockCheck> {
-  const { storage, logger } = ctx, cache = new Map<string, string>(), logged = new Set<string>();
+  const { storage, logger } = ctx;
+  const cache = new Map<string, string>();
+  const logged = new Set<string>();
   const set = (key: string, value: string) => void cache.set(key, value);
   const stop = await follow({
     ...ctx,
@@ -47,12 +49,14 @@ export async function openNamespaceLock(
     // The users of Convoy's own namespace have its keys, and deleting it uninstalls nothing.
     const namespace = name && name !== ctx.systemNamespace && await getNamespace(name);
     if (!namespace) return undefined;
-    const { uid, annotations } = namespace.metadata, hostUid = (await getNamespace("kube-system"))?.metadata.uid;
+    const { uid, annotations } = namespace.metadata;
+    const hostUid = (await getNamespace("kube-system"))?.metadata.uid;
     const key = NAMESPACE_BINDINGS + name;
     const text = JSON.stringify({ metadata: { name }, namespaceUid: uid, hostUid } satisfies Binding);
     if (cache.get(key) === text) return undefined;
     // Objects are checked first, because a concurrent request writes the binding before it creates one.
-    const isUsed = await hasObjects(ctx, getKinds(), name), stored = await storage.get(key);
+    const isUsed = await hasObjects(ctx, getKinds(), name);
+    const stored = await storage.get(key);
     if (stored?.value === text) return undefined;
     const previous = stored && JSON.parse(stored.value) as Binding;
     if (isUsed && previous && previous.hostUid === hostUid && annotations?.[ADOPT] !== previous.namespaceUid) {

@@ -20,7 +20,8 @@ export interface RequestHeaderConfig {
 
 function parseConfig({ data = {} }: ConfigMap): RequestHeaderConfig {
   const list = (key: string): string[] => {
-    const value = JSON.parse(data[`requestheader-${key}`] || "[]") ?? [], strings = asStrings(value);
+    const value = JSON.parse(data[`requestheader-${key}`] || "[]") ?? [];
+    const strings = asStrings(value);
     if (strings.length !== value.length) throw new Error(`requestheader-${key} is not a list of strings`);
     return strings;
   };
@@ -82,7 +83,8 @@ export function requestHeaderAuthenticator(
   const subjects = certificateAuthenticator(() => Date.now());
   return {
     async authenticate(credentials) {
-      const { certificate, rawHeaders = [], onRejected } = credentials, config = getConfig();
+      const { certificate, rawHeaders = [], onRejected } = credentials;
+      const config = getConfig();
       const subject = await subjects.authenticate(credentials);
       if (!certificate || subject === "invalid") return subject;
       const isAllowed = config.allowedNames.length === 0 || config.allowedNames.includes(certificate.commonName);
@@ -104,7 +106,8 @@ function readUser(raw: readonly string[], config: RequestHeaderConfig): UserInfo
     headers.set(name, [...headers.get(name) ?? [], raw[i + 1]!]);
   }
   const values = (names: string[]) => names.flatMap((name) => headers.get(name) ?? []).filter(Boolean);
-  const [name] = values(config.usernameHeaders), [uid] = values(config.uidHeaders);
+  const [name] = values(config.usernameHeaders);
+  const [uid] = values(config.uidHeaders);
   if (name === undefined) return undefined;
   const extra = config.extraPrefixes.flatMap((prefix) =>
     [...headers].filter(([header]) => header.startsWith(prefix))

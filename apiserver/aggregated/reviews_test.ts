@@ -7,7 +7,8 @@ import { delegatedAuthorizer } from "./reviews.ts";
 
 Deno.test("delegated authorization reuses a decision briefly, for the same identity only, and fails closed", async () => {
   const clock = new FakeClock();
-  let requests = 0, isDown = false;
+  let requests = 0;
+  let isDown = false;
   const raw =
     () => (requests++, isDown ? Promise.reject(new Error("down")) : Promise.resolve({ status: { allowed: true } }));
   const authorizer = delegatedAuthorizer({ client: { raw } as unknown as KubeClient, clock, logger: silentLogger });

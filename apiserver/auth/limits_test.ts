@@ -5,7 +5,8 @@ import { FakeClock } from "../../tests/support/base/fake_clock.ts";
 import { createRequestLimiter, type LimitOptions } from "./limits.ts";
 
 function setUp(options: LimitOptions) {
-  const clock = new FakeClock(), metrics = createMetrics({ process: false });
+  const clock = new FakeClock();
+  const metrics = createMetrics({ process: false });
   const limiter = createRequestLimiter(options, metrics, clock);
   const enter = (
     name: string,

@@ -15,8 +15,8 @@ import { watchTlsFiles } from "./tls_files.ts";
 Deno.test("watchTlsFiles: reloads only after the new certificate and key match", () =>
   withTempDir(async (folder) => {
     const [certFile, keyFile] = [join(folder, "tls.crt"), join(folder, "tls.key")];
-    const one = await generateCertificates(["localhost"], systemClock),
-      two = await generateCertificates(["localhost"], systemClock);
+    const one = await generateCertificates(["localhost"], systemClock);
+    const two = await generateCertificates(["localhost"], systemClock);
     const write = (cert: typeof one, key: typeof one) =>
       Promise.all([Deno.writeTextFile(certFile, cert.server.certPem), Deno.writeTextFile(keyFile, key.server.keyPem)]);
     await write(one, one);

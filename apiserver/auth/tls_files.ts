@@ -32,7 +32,9 @@ export async function watchTlsFiles(
   }
   const state = await loadTlsFiles(options);
   if (!options.certFile && !options.clientCaFile) return { state, stop() {} };
-  let seen = JSON.stringify(state), lastError = "", stopped = false;
+  let seen = JSON.stringify(state);
+  let lastError = "";
+  let stopped = false;
   let cancel = () => {};
   const schedulePoll = () => {
     cancel = deps.clock.after(POLL_INTERVAL_MS, async () => {
@@ -66,8 +68,8 @@ export async function watchTlsFiles(
 }
 
 async function loadTlsFiles(options: TlsOptions): Promise<TlsState> {
-  const certPem = options.certFile && await readPem(options.certFile),
-    keyPem = options.keyFile && await readPem(options.keyFile);
+  const certPem = options.certFile && await readPem(options.certFile);
+  const keyPem = options.keyFile && await readPem(options.keyFile);
   const clientCaPem = options.clientCaFile ? await readPem(options.clientCaFile) : "";
   if (options.clientCaFile) {
     for (const pem of splitCertificates(clientCaPem, options.clientCaFile)) {

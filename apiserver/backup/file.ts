@@ -7,7 +7,9 @@ import { syncFolder } from "../storage/mod.ts";
 import { BackupReader } from "./format.ts";
 import type { BackupRecord } from "./record.ts";
 
-const BATCH_OBJECTS = 200, BATCH_BYTES = 2 ** 20, MAX_LINE = 32 * 2 ** 20;
+const BATCH_OBJECTS = 200;
+const BATCH_BYTES = 2 ** 20;
+const MAX_LINE = 32 * 2 ** 20;
 
 export type BackupSummary = ReturnType<BackupReader["finish"]>;
 
@@ -30,7 +32,8 @@ export async function readBackupFile(
       throw new Error(`Cannot read the backup ${name}: ${(error as Error).message}`);
     }
   }
-  let batch: BackupRecord[] = [], bytes = 0;
+  let batch: BackupRecord[] = [];
+  let bytes = 0;
   for await (const record of readRecords()) {
     if ((bytes += record.value.length) > BATCH_BYTES || batch.length === BATCH_OBJECTS) {
       await onBatch?.(batch);

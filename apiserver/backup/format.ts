@@ -3,7 +3,8 @@ import { createHash } from "node:crypto";
 import { z } from "zod";
 import { type BackupRecord, backupRecord } from "./record.ts";
 
-const FORMAT = "convoy-backup", VERSION = 1;
+const FORMAT = "convoy-backup";
+const VERSION = 1;
 
 const header = z.object({
   format: z.literal(FORMAT),

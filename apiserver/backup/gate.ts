@@ -24,7 +24,8 @@ const isHidden = (key: string): boolean => HIDDEN.some((prefix) => key.startsWit
 /** Returns a view of the store that is unavailable during a restore. Closing it leaves the store open. */
 export async function openRestoreGate(storage: Storage, deps: { clock: Clock; logger: Logger }): Promise<Storage> {
   const watches = new Set<{ prefix: string; end(): void }>();
-  let isRestoring = false, oldestRevision = 0;
+  let isRestoring = false;
+  let oldestRevision = 0;
   const onMarker = (_key: string, value?: string) => {
     const wasRestoring = isRestoring;
     isRestoring = value !== undefined;

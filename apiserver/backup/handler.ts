@@ -23,7 +23,8 @@ import type { BackupStore } from "./record.ts";
 import { restoreRequest, runRestoreStep } from "./restore.ts";
 import { backupRequest, readBackupPage } from "./snapshot.ts";
 
-const BACKUPS = `/apis/${API_VERSION}/backups`, RESTORES = `/apis/${API_VERSION}/restores`;
+const BACKUPS = `/apis/${API_VERSION}/backups`;
+const RESTORES = `/apis/${API_VERSION}/restores`;
 const ESCALATE = { verb: "escalate", group: "rbac.authorization.k8s.io", resource: "clusterroles" };
 
 /** Adds the two endpoints to `api`. The caller converts their errors to responses. */

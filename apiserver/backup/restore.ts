@@ -49,8 +49,10 @@ export interface RestoreResponse {
 }
 
 export async function runRestoreStep(store: BackupStore, request: RestoreRequest): Promise<RestoreResponse> {
-  const { storage } = store, { step, id, overwrite } = request;
-  const stored = await storage.get(RESTORE_KEY), marker = stored && JSON.parse(stored.value) as RestoreMarker;
+  const { storage } = store;
+  const { step, id, overwrite } = request;
+  const stored = await storage.get(RESTORE_KEY);
+  const marker = stored && JSON.parse(stored.value) as RestoreMarker;
   const isStarted = marker?.id === id;
   if (step === "check" || step === "begin") {
     if (store.aggregated && !request.aggregated) {
@@ -90,7 +92,9 @@ async function checkRecord(
   record: RestoreRequest["records"][number],
   mayReplace: boolean,
 ): Promise<void> {
-  const { storage, codec } = store, { key } = record, object = decodeObject(store, record);
+  const { storage, codec } = store;
+  const { key } = record;
+  const object = decodeObject(store, record);
   storage.checkSize?.(key, stringifyJson(object));
   if ((record.decrypted || getKeyName(record)) && !plaintext && !getKeyName(encodeRecord(key, "", codec))) {
     throw rejection(`${key} was encrypted, and this store would not encrypt it. Enable encryption, or add --plaintext`);
@@ -121,7 +125,8 @@ async function begin(storage: Storage, { id, revision }: RestoreRequest, isStart
 async function unbindNamespaces(storage: Storage, records: BackupRecord[]): Promise<void> {
   const names = records.flatMap(({ key }) => getConvoyNamespace(key) ?? []);
   for (const name of new Set(names)) {
-    const key = NAMESPACE_BINDINGS + name, binding = await storage.get(key);
+    const key = NAMESPACE_BINDINGS + name;
+    const binding = await storage.get(key);
     if (binding) await storage.delete(key, binding.revision);
   }
 }

@@ -7,7 +7,8 @@ import { NAMESPACE_BINDINGS, RESTORING, StorageCompacted } from "../storage/mod.
 import { RESTORE_KEY } from "./gate.ts";
 import { type BackupRecord, type BackupStore, encodeRecord, getConvoyNamespace } from "./record.ts";
 
-const PAGE_OBJECTS = 200, PAGE_BYTES = 8 * 2 ** 20;
+const PAGE_OBJECTS = 200;
+const PAGE_BYTES = 8 * 2 ** 20;
 /** Keys that expire, or that the server recreates. */
 const OMITTED = ["/core/events/", "/coordination.k8s.io/leases/", NAMESPACE_BINDINGS];
 const KUBECONFIG_COPY = /^\/core\/secrets\/[^/]+\/convoy-retained\./;
@@ -73,7 +74,8 @@ export function* findReferences(value: JsonValue | undefined, field: string, nam
   if (!isObject(value) || field === "values" || field === "mutations") return;
   const kind = field.endsWith("From") ? String(value.kind) : /secret(?=Ref$)|^configMap$/i.exec(field)?.[0];
   if (kind && /^(secret|configmap)$/i.test(kind) && /^[a-z0-9.-]+$/.test(String(value.name ?? ""))) {
-    const resource = /^secret$/i.test(kind) ? SECRETS : CONFIG_MAPS, name = String(value.name);
+    const resource = /^secret$/i.test(kind) ? SECRETS : CONFIG_MAPS;
+    const name = String(value.name);
     yield { key: `/core/${resource.plural}/${namespace}/${name}`, resource, name, optional: value.optional === true };
   }
   for (const [name, child] of Object.entries(value)) yield* findReferences(child, name, namespace);

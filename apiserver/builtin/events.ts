@@ -4,7 +4,8 @@ import { convertEvent, type FieldError, type KindStrategy, qualifiedNameErrors, 
 import { asObject, immutable, invalid, numberIn, objectAt, setDefault, stringIn } from "./fields.ts";
 
 /** The byte limits for an Event's short fields (reason, action, reportingInstance) and for its message. */
-const MAX_TEXT = 128, MAX_MESSAGE = 1024;
+const MAX_TEXT = 128;
+const MAX_MESSAGE = 1024;
 /** The string fields that a core/v1 Event serializes even when they are empty. */
 const ALWAYS_SERIALIZED = ["reportingComponent", "reportingInstance"];
 

@@ -44,7 +44,8 @@ export const roleBinding: KindStrategy = {
       if (!["ServiceAccount", "User", "Group"].includes(kind)) {
         errors.push(unsupported(`subjects[${i}].kind`, kind, ["Group", "ServiceAccount", "User"]));
       }
-      const apiGroup = stringIn(subject, "apiGroup"), prefix = `subjects[${i}]`;
+      const apiGroup = stringIn(subject, "apiGroup");
+      const prefix = `subjects[${i}]`;
       if (kind === "ServiceAccount") {
         const name = stringIn(subject, "name");
         if (name) errors.push(...validateName("dns1123Subdomain", `${prefix}.name`, name));
@@ -93,7 +94,8 @@ export const role: KindStrategy = {
       errors.push(required("aggregationRule.clusterRoleSelectors", detail));
     }
     objectsIn(aggregation, "clusterRoleSelectors").forEach((selector, i) => {
-      const prefix = `aggregationRule.clusterRoleSelectors[${i}]`, found = validateLabelSelector(selector, prefix);
+      const prefix = `aggregationRule.clusterRoleSelectors[${i}]`;
+      const found = validateLabelSelector(selector, prefix);
       if (found.length > 0) errors.push(...found, invalid(prefix, null, "invalid label selector."));
     });
     return errors;
@@ -270,7 +272,8 @@ export const apiService: KindStrategy = {
 /** Drops the Lease fields for coordinated leader election, whose feature gate is disabled by default. */
 export const lease: KindStrategy = {
   allocate(object, old) {
-    const spec = objectAt(object, "spec"), before = objectAt(old, "spec");
+    const spec = objectAt(object, "spec");
+    const before = objectAt(old, "spec");
     for (const field of ["strategy", "preferredHolder"]) if (spec && !before?.[field]) delete spec[field];
   },
   validate(object) {

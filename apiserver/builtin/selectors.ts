@@ -17,7 +17,8 @@ export function validateLabelSelector(selector: JsonObject, path: string): Field
 }
 
 function validateExpression(expression: JsonObject, path: string): FieldError[] {
-  const operator = stringIn(expression, "operator"), key = stringIn(expression, "key");
+  const operator = stringIn(expression, "operator");
+  const key = stringIn(expression, "key");
   const values = listIn(expression, "values");
   const errors: FieldError[] = [];
   if (operator === "In" || operator === "NotIn") {

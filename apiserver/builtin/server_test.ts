@@ -191,7 +191,8 @@ Deno.test("the OpenAPI document describes the fields of built-in kinds", () =>
   withServer(async (server) => {
     const { body } = await server.send("GET", "/openapi/v3/api/v1");
     const { schemas } = body["components"] as { schemas: Record<string, Record<string, JsonObject>> };
-    const secret = schemas["io.k8s.api.core.v1.Secret"]!, reference = schemas["io.k8s.api.core.v1.ObjectReference"]!;
+    const secret = schemas["io.k8s.api.core.v1.Secret"]!;
+    const reference = schemas["io.k8s.api.core.v1.ObjectReference"]!;
     for (const property of [secret["properties"]!["data"], reference["properties"]!["kind"]]) {
       assert.match(String((property as JsonObject)["description"]), /\w+ \w+/);
     }

@@ -60,7 +60,8 @@ function preserveAllocations(spec: JsonObject, oldSpec: JsonObject): void {
 
 /** Derives `clusterIPs` from `clusterIP` for older clients that set only the singular field. */
 function syncAddresses(spec: JsonObject, oldSpec: JsonObject | undefined): void {
-  const clusterIP = stringIn(spec, "clusterIP"), clusterIPs = listIn(spec, "clusterIPs");
+  const clusterIP = stringIn(spec, "clusterIP");
+  const clusterIPs = listIn(spec, "clusterIPs");
   if (!oldSpec) {
     if (clusterIP && clusterIPs.length === 0) spec.clusterIPs = [clusterIP];
   } else if (clusterIP !== stringIn(oldSpec, "clusterIP") && equalJson(clusterIPs, listIn(oldSpec, "clusterIPs"))) {

@@ -26,16 +26,19 @@ export function releaseSourceRead(api: () => ApiHandler): ReadHandler {
     kind: { group: GROUP, version: VERSION, kind: KIND },
     async run({ object, query }) {
       const client = createKubeClient(inProcessTransport(api(), LOOPBACK_USER));
-      const own = object as unknown as Release, release = query.get("part") === "values" ? getValuesUse(own) : own;
+      const own = object as unknown as Release;
+      const release = query.get("part") === "values" ? getValuesUse(own) : own;
       if (!release) throw failure(404, "NotFound", `Release "${own.metadata.name}" has no values repository`);
-      const ref = getSourceRef(release), { resource, namespace, name } = ref;
+      const ref = getSourceRef(release);
+      const { resource, namespace, name } = ref;
       const source = await ignoreNotFound(client.get<GitRepository & HelmRegistry>(resource, ref));
       const { items } = await client.list<Grant>(GRANTS, { namespace });
       const denied = checkSourceGrant(() => items, release.metadata.namespace ?? "", ref, source);
       if (denied) throw failure(403, "Forbidden", denied);
       if (!source) throw notFound({ group: GROUP, resource: resource.plural }, name);
       const { metadata: { generation, annotations }, spec: { suspend }, status } = source;
-      const requested = requestedArtifact(release.spec), original = annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
+      const requested = requestedArtifact(release.spec);
+      const original = annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
       const body = {
         apiVersion: API_VERSION,
         kind: KIND,

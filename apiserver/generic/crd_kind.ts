@@ -7,7 +7,9 @@ import { asArray, asRecord, asString, asStrings } from "./json_fields.ts";
 export function kindFromCrd(crd: JsonObject): KindDefinition | undefined {
   const spec = asRecord(crd.spec);
   const names = asRecord(spec.names);
-  const group = asString(spec.group), kind = asString(names.kind), plural = asString(names.plural);
+  const group = asString(spec.group);
+  const kind = asString(names.kind);
+  const plural = asString(names.plural);
   const versions = asArray(spec.versions).filter(isObject).map(convertVersion);
   if (!group || !kind || !plural || !versions.some((v) => v.storage)) return undefined;
   return {

@@ -4,7 +4,8 @@ import { builtinKinds } from "../builtin/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { TestServer } from "../../tests/support/generic/server.ts";
 
-const CORE = "/api/v1/namespaces/n/events", VIEW = "/apis/events.k8s.io/v1/namespaces/n/events";
+const CORE = "/api/v1/namespaces/n/events";
+const VIEW = "/apis/events.k8s.io/v1/namespaces/n/events";
 
 const eventsV1Event = (name: string, more: JsonObject = {}): JsonObject => ({
   apiVersion: "events.k8s.io/v1",

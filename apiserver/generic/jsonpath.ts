@@ -34,7 +34,8 @@ function children(value: JsonValue): JsonValue[] {
 
 /** Returns the values and their descendants. Each list or object is visited once, even if the values overlap. */
 function descendants(values: JsonValue[]): JsonValue[] {
-  const found: JsonValue[] = [], visited = new Set<JsonValue>();
+  const found: JsonValue[] = [];
+  const visited = new Set<JsonValue>();
   const visit = (value: JsonValue): void => {
     if (visited.has(value)) return;
     if (typeof value === "object" && value !== null) visited.add(value);
@@ -85,7 +86,8 @@ function parsePath(text: string, isInFilter = false): Step[] | undefined {
 
 /** Returns the index of the `]` that matches the `[` at `start`, ignoring quoted text, or -1 if there is none. */
 function findClosingBracket(path: string, start: number): number {
-  let depth = 0, quote = "";
+  let depth = 0;
+  let quote = "";
   for (let i = start; i < path.length; i++) {
     const c = path[i]!;
     if (quote) {

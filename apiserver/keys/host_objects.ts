@@ -53,7 +53,8 @@ export async function editSecret<T>(
 
 async function readSecret({ client, namespace, signal }: Host, name: string): Promise<SecretSnapshot> {
   const live = await ignoreNotFound(client.get<Secret>(SECRETS, { namespace, name }, { signal }));
-  const data = live?.data ?? {}, annotations = live?.metadata.annotations ?? {};
+  const data = live?.data ?? {};
+  const annotations = live?.metadata.annotations ?? {};
   return {
     exists: live !== undefined,
     entries: transcode(data, "base64", "utf8"),

@@ -22,10 +22,10 @@ const assertReadable = async (client: KubeClient) =>
 
 /** Returns helpers for an installation with its own database and keys Secret. */
 function createInstallation(host: KubeClient, dir: string, name: string) {
-  const key = { namespace: "convoy-system", name },
-    file = `${dir}/${name}.db`,
-    clock = pastClock(1),
-    logger = captureLogger();
+  const key = { namespace: "convoy-system", name };
+  const file = `${dir}/${name}.db`;
+  const clock = pastClock(1);
+  const logger = captureLogger();
   const options = (keys: KeyOptions = {}): StartApiServerOptions => ({
     storage: `sqlite:${file}`,
     hostKubeconfig: `${dir}/host`,
@@ -74,7 +74,8 @@ Deno.test("the keys Secret", (t) =>
       await t.step("a missing, different or damaged Secret stops the start and is left unchanged", async () => {
         const it = createInstallation(host, dir, "lost");
         await it.run(create);
-        const saved = await it.read(), config = atob(saved["encryption.yaml"]!);
+        const saved = await it.read();
+        const config = atob(saved["encryption.yaml"]!);
         await host.delete(SECRETS, it.key);
         for (const encrypt of [true, false]) {
           await assert.rejects(
@@ -118,7 +119,8 @@ Deno.test("the keys Secret", (t) =>
       });
 
       await t.step("a running server adds its encryption key to a Secret that was replaced", async () => {
-        const it = createInstallation(host, dir, "replaced"), other = createInstallation(host, dir, "other");
+        const it = createInstallation(host, dir, "replaced");
+        const other = createInstallation(host, dir, "other");
         await other.run(create);
         await it.run(async (client) => {
           await create(client);
@@ -153,7 +155,8 @@ Deno.test("the keys Secret", (t) =>
       });
 
       await t.step("DATA-DIR/pki and an existing encryption configuration are adopted", async () => {
-        const it = createInstallation(host, dir, "import"), dataDir = `${dir}/data`;
+        const it = createInstallation(host, dir, "import");
+        const dataDir = `${dir}/data`;
         const config = JSON.stringify({
           apiVersion: "apiserver.config.k8s.io/v1",
           kind: "EncryptionConfiguration",
@@ -182,8 +185,8 @@ Deno.test("the keys Secret", (t) =>
       });
 
       await t.step("--issue-secret does not overwrite a kubeconfig from another source", async () => {
-        const it = createInstallation(host, dir, "prod"),
-          issueSecrets = [{ name: "prod", identity: { user: "u", groups: [] } }];
+        const it = createInstallation(host, dir, "prod");
+        const issueSecrets = [{ name: "prod", identity: { user: "u", groups: [] } }];
         await create(host, it.key, { kubeconfig: VALUE });
         await assert.rejects(startApiServer(it.options({ secret: undefined, issueSecrets })), /Convoy did not issue/);
         assert.deepEqual(await it.read(), { kubeconfig: VALUE });

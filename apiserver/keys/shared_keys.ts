@@ -31,8 +31,11 @@ export interface SharedKeys {
 export type Entries = Record<string, string | undefined>;
 
 /** These two entries have the names and formats of the files in `DATA-DIR/pki`. */
-export const CA_ENTRY = "ca.pem", SIGNING_ENTRY = "service-account-keys.json";
-const PREVIOUS_CA_ENTRY = "previous-ca.crt", ENCRYPTION_ENTRY = "encryption.yaml", ROTATION_ENTRY = "rotation.json";
+export const CA_ENTRY = "ca.pem";
+export const SIGNING_ENTRY = "service-account-keys.json";
+const PREVIOUS_CA_ENTRY = "previous-ca.crt";
+const ENCRYPTION_ENTRY = "encryption.yaml";
+const ROTATION_ENTRY = "rotation.json";
 
 /** Parses the entries that are present. @throws Error that names `source` and the entry, without key material */
 export async function parseKeys(entries: Entries, source: string): Promise<Partial<SharedKeys>> {

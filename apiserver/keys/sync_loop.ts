@@ -14,7 +14,9 @@ export interface SyncLoop {
 export function createSyncLoop(
   { clock, logger, metrics }: { clock: Clock; logger: Logger; metrics: Metrics },
 ): SyncLoop {
-  const abort = new AbortController(), { signal } = abort, running: Promise<void>[] = [];
+  const abort = new AbortController();
+  const { signal } = abort;
+  const running: Promise<void>[] = [];
   const errors = metrics.counter(
     "convoy_apiserver_key_sync_errors_total",
     "Number of failed attempts to update keys, certificates, issued kubeconfigs or the APIService, by task",

@@ -13,7 +13,8 @@ async function names(store: MemoryStorage): Promise<string[]> {
 }
 
 Deno.test("expireEvents() deletes an Event one hour after its last change and leaves other objects alone", async () => {
-  const clock = new FakeClock(), storage = new MemoryStorage({ clock });
+  const clock = new FakeClock();
+  const storage = new MemoryStorage({ clock });
   const stop = await expireEvents({ storage, clock, logger: silentLogger });
   await storage.create("/core/secrets/default/s", "{}");
   await storage.create(key("once"), event(clock.now()));
@@ -34,7 +35,8 @@ Deno.test("expireEvents() deletes an Event one hour after its last change and le
 });
 
 Deno.test("expireEvents() uses the timestamps of Events that existed before startup", async () => {
-  const clock = new FakeClock(), storage = new MemoryStorage({ clock });
+  const clock = new FakeClock();
+  const storage = new MemoryStorage({ clock });
   await storage.create(key("old"), event(clock.now() - 2 * HOUR));
   await storage.create(key("young"), event(clock.now() - HOUR / 2));
   await storage.create(key("undated"), "{}");
@@ -51,7 +53,8 @@ Deno.test("expireEvents() uses the timestamps of Events that existed before star
 });
 
 Deno.test("expireEvents() deletes the oldest Events in batches when there are too many", async () => {
-  const clock = new FakeClock(), storage = new MemoryStorage({ clock });
+  const clock = new FakeClock();
+  const storage = new MemoryStorage({ clock });
   const stop = await expireEvents({ storage, clock, logger: silentLogger, max: 10 });
   for (let i = 0; i < 260; i++) await storage.create(key(String(i).padStart(3, "0")), event(clock.now()));
   await clock.advance(0);
@@ -64,9 +67,12 @@ Deno.test("expireEvents() deletes the oldest Events in batches when there are to
 });
 
 Deno.test("expireEvents() retries failed deletes and restarts a lost watch", async () => {
-  const clock = new FakeClock(), storage = new MemoryStorage({ clock });
-  let full = true, lose = (_: Error) => {};
-  const remove = storage.delete.bind(storage), watch = storage.watch.bind(storage);
+  const clock = new FakeClock();
+  const storage = new MemoryStorage({ clock });
+  let full = true;
+  let lose = (_: Error) => {};
+  const remove = storage.delete.bind(storage);
+  const watch = storage.watch.bind(storage);
   storage.delete = (key, expected) => full ? Promise.reject(new Error("the disk is full")) : remove(key, expected);
   storage.watch = (prefix, from, onEvent, onLost) => {
     lose = onLost!;

@@ -11,7 +11,8 @@ export function initialNamespaces(systemNamespace: string = SYSTEM_NAMESPACE): s
   return ["default", systemNamespace];
 }
 
-const NAMESPACES = "/core/namespaces/", ACCOUNTS = "/core/serviceaccounts/";
+const NAMESPACES = "/core/namespaces/";
+const ACCOUNTS = "/core/serviceaccounts/";
 const ACCOUNT = "default";
 const RETRY_MS = 1_000;
 

@@ -27,7 +27,9 @@ interface RewriteOptions {
  * watchers receive a MODIFIED event. Returns a function that stops the process.
  */
 export function rewriteStale(options: RewriteOptions): () => Promise<void> {
-  let stopped = false, rerun = false, cancelPause = () => {};
+  let stopped = false;
+  let rerun = false;
+  let cancelPause = () => {};
   let running: Promise<void> | undefined;
   const pause = () =>
     new Promise<void>((resolve) => {

@@ -17,7 +17,8 @@ ${identity ? "  - identity: {}\n" : ""}`;
 
 Deno.test("encryption can be enabled and its key rotated at runtime, and reads name a missing key", async () => {
   const dir = await Deno.makeTempDir({ prefix: "convoy-rotate-" });
-  const file = `${dir}/enc.yaml`, storage = `sqlite:${dir}/store.db`;
+  const file = `${dir}/enc.yaml`;
+  const storage = `sqlite:${dir}/store.db`;
   const bytes = async () =>
     Buffer.concat(
       await Promise.all(

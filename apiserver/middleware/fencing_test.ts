@@ -17,7 +17,8 @@ import { FakeClock } from "../../tests/support/base/fake_clock.ts";
 import { withFencing } from "./fencing.ts";
 
 function createFence() {
-  const clock = new FakeClock(), reads: string[] = [];
+  const clock = new FakeClock();
+  const reads: string[] = [];
   const host: { lease?: Lease | undefined; error?: Error | undefined } = {};
   const handler = withFencing({ handle: async () => ({ status: 200, headers: {}, body: "" }), async close() {} }, {
     systemNamespace: "system",
@@ -105,7 +106,8 @@ Deno.test("writes pass if the Lease is missing, forbidden or not one of Convoy's
 Deno.test("a leader that was replaced without noticing gets a transient error from the API server", async () => {
   const clock = new FakeClock();
   await withServer({}, async (server, as) => {
-    const admin = await as("admin", "system:masters"), stop = new AbortController();
+    const admin = await as("admin", "system:masters");
+    const stop = new AbortController();
     const client = createApiClient(kubeconfigTransport(await server.adminKubeconfig(), { label: "test" }), {});
     const lease = { namespace: "convoy-system", name: "convoy-controller-manager" };
     let outcome: Promise<void> | undefined;

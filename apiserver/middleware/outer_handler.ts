@@ -97,7 +97,8 @@ function crdList(): string {
   });
 }
 
-const OIDC_CONFIG_PATH = "/.well-known/openid-configuration", JWKS_PATH = "/openid/v1/jwks";
+const OIDC_CONFIG_PATH = "/.well-known/openid-configuration";
+const JWKS_PATH = "/openid/v1/jwks";
 
 function toErrorResponse(error: unknown, logger: Logger): ServerResponse {
   if (!(error instanceof StatusError)) logger.error("Request failed", error);

@@ -108,7 +108,8 @@ async function readKeyPair(path: string, hint: string): Promise<{ pair: KeyPair;
 
 /** Parses a private key, its certificate and any further certificates. @throws Error without key material */
 export async function parseKeyPair(text: string): Promise<{ pair: KeyPair; rest: string[] }> {
-  const [keyPem] = findPemBlocks(text, "PRIVATE KEY"), [certPem, ...rest] = parseCertificates(text);
+  const [keyPem] = findPemBlocks(text, "PRIVATE KEY");
+  const [certPem, ...rest] = parseCertificates(text);
   if (!keyPem || !certPem) throw new Error("the file must contain a private key and a certificate");
   await checkPair({ keyPem, certPem });
   return { pair: { keyPem, certPem }, rest };

@@ -267,7 +267,8 @@ export async function writeStream(
   if (!isClosed(response)) response.end();
 }
 
-let lastText = "", lastBytes = Buffer.alloc(0);
+let lastText = "";
+let lastBytes = Buffer.alloc(0);
 
 /** Encodes a chunk. The last result is cached, because a watch event is sent to all its watchers in succession. */
 function encodeChunk(text: string | Uint8Array): Uint8Array {

@@ -7,7 +7,9 @@ import { readRequiredFile } from "./files.ts";
 import { watchTokenFile } from "./token_file.ts";
 
 Deno.test("R11: configuration files are read as UTF-16, and rejected by name in Windows-1252", async () => {
-  const path = await Deno.makeTempFile(), logger = captureLogger(), line = "secret,jürgen,1\r\n";
+  const path = await Deno.makeTempFile();
+  const logger = captureLogger();
+  const line = "secret,jürgen,1\r\n";
   const readTokens = () => watchTokenFile(path, systemClock, logger)();
   try {
     await Deno.writeFile(path, Buffer.from(`\ufeff${line}`, "utf16le"));

@@ -8,7 +8,8 @@ const toByteString = (text: string) => Buffer.from(text).toString("latin1");
 
 for (const protocol of ["HTTP/1.1", "HTTP/2"]) {
   Deno.test(`serveHttps encodes a non-ASCII Warning header as UTF-8 exactly once over ${protocol}`, async () => {
-    const text = "größe Ċ … 🚀", warning = toByteString(`299 - "${text}"`);
+    const text = "größe Ċ … 🚀";
+    const warning = toByteString(`299 - "${text}"`);
     const bodies = {
       "/empty": "",
       "/small": "ü",

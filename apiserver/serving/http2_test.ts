@@ -26,7 +26,12 @@ import { json, requestHttp2, startListener, type TestListener } from "../../test
 import { eventually } from "../../tests/support/base/mod.ts";
 import type { ServerResponse } from "../generic/mod.ts";
 
-const NO_ERROR = 0, PROTOCOL_ERROR = 1, FLOW_CONTROL_ERROR = 3, FRAME_SIZE_ERROR = 6, REFUSED_STREAM = 7, CANCEL = 8;
+const NO_ERROR = 0;
+const PROTOCOL_ERROR = 1;
+const FLOW_CONTROL_ERROR = 3;
+const FRAME_SIZE_ERROR = 6;
+const REFUSED_STREAM = 7;
+const CANCEL = 8;
 const COMPRESSION_ERROR = 9;
 const INITIAL_WINDOW_SIZE = 4;
 
@@ -188,7 +193,8 @@ Deno.test("HTTP/2: a body that is reset or has the wrong length does not reach t
       frame(DATA, END_STREAM, 1, Buffer.from("more")),
     ]
   ) {
-    const entered = Promise.withResolvers<void>(), released = Promise.withResolvers<void>();
+    const entered = Promise.withResolvers<void>();
+    const released = Promise.withResolvers<void>();
     const enter = () => (entered.resolve(), Promise.resolve(released.resolve));
     await using r = await startListener(ok, { limiter: { acquire: enter } });
     const client = new RawClient(r);
@@ -235,7 +241,8 @@ Deno.test("HTTP/2: an invalid preface closes the connection", async () => {
 Deno.test("HTTP/2: only connections without a complete preface are closed after 10 seconds", async () => {
   const clock = new FakeClock();
   await using r = await startListener(ok, { clock });
-  const session = r.h2(), client = new RawClient(r, [PREFACE]);
+  const session = r.h2();
+  const client = new RawClient(r, [PREFACE]);
   await requestHttp2(session, { ":path": "/x" });
   await client.receive(SETTINGS, 0);
   await clock.advance(10_000);
@@ -258,7 +265,8 @@ Deno.test("HTTP/2: long headers and hundreds of headers are accepted", async () 
 });
 
 Deno.test("HTTP/2: close() sends GOAWAY, completes running requests and ignores new ones", async () => {
-  const entered = Promise.withResolvers<void>(), response = Promise.withResolvers<ServerResponse>();
+  const entered = Promise.withResolvers<void>();
+  const response = Promise.withResolvers<ServerResponse>();
   const r = await startListener(() => (entered.resolve(), response.promise));
   const client = new RawClient(r);
   client.send(request(1));
@@ -298,7 +306,8 @@ for (const flood of ["requests", "pings"]) {
     const body = new Uint8Array(120_000);
     await using r = await startListener(() => ({ status: 200, headers: {}, body }));
     using client = await connectWithoutReading(r);
-    const other = r.h2().setMaxListeners(0), pings = repeat(10_000, () => [frame(PING, 0, 0, Buffer.alloc(8))]);
+    const other = r.h2().setMaxListeners(0);
+    const pings = repeat(10_000, () => [frame(PING, 0, 0, Buffer.alloc(8))]);
     await assert.rejects(async () => {
       for (let batch = 0; batch < 40; batch++) {
         await client.send(

@@ -77,7 +77,8 @@ function parseImpersonationHeaders(raw: RawHeaders): RequestedIdentity | undefin
   const requested: RequestedIdentity = { name: "", groups: [], extra: new Map() };
   let hasHeaders = false;
   for (let i = 0; i + 1 < raw.length; i += 2) {
-    const header = raw[i]!.toLowerCase(), value = raw[i + 1]!;
+    const header = raw[i]!.toLowerCase();
+    const value = raw[i + 1]!;
     if (!header.startsWith("impersonate-")) continue;
     hasHeaders = true;
     if (header === "impersonate-user") requested.name = value;

@@ -122,7 +122,8 @@ Deno.test("serveHttps does not pass a truncated body to the handler", () =>
 
 Deno.test("serveHttps releases the concurrency slot immediately when a client disconnects before its body is read", async () => {
   for (const protocol of ["HTTP/1.1", "HTTP/2"]) {
-    const entered = Promise.withResolvers<void>(), released = Promise.withResolvers<void>();
+    const entered = Promise.withResolvers<void>();
+    const released = Promise.withResolvers<void>();
     const rejected: number[] = [];
     const limiter = {
       async acquire(_user: unknown, method: string, _path: string, signal: AbortSignal) {

@@ -258,7 +258,8 @@ class RequestPipeline {
       if (!path.startsWith("/")) throw badRequest("The request target must be a path");
       const headers = readHeaders(request);
       if (accept !== undefined) headers["accept"] = accept;
-      const method = request.method ?? "GET", sourceIp = getPeer(request).address;
+      const method = request.method ?? "GET";
+      const sourceIp = getPeer(request).address;
       pending = { method, path, headers, ...(sourceIp ? { sourceIp } : {}) };
       const { user, impersonator } = await this.#authenticate(request, headers, path, pending);
       pending.user = user;

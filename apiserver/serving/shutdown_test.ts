@@ -20,7 +20,8 @@ async function shutDownMidStream(
   }));
   try {
     const stream = running.h2().request({ ":path": "/x", authorization: "Bearer alice-token" });
-    let text = "", complete = false;
+    let text = "";
+    let complete = false;
     const closed = new Promise<void>((resolve) => stream.on("close", resolve));
     stream.on("error", () => {}).on("end", () => complete = !stream.aborted && stream.rstCode === 0);
     await new Promise<void>((resolve) =>

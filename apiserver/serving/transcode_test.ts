@@ -15,8 +15,8 @@ Deno.test("acceptJson selects transcoding only for protobuf-only clients and kin
     assert.equal(acceptJson(`${PROTOBUF},${other}`, maps), undefined, other);
   }
   assert.equal(acceptJson(`${PROTOBUF};as=Table;v=v1;g=meta.k8s.io`, maps), undefined);
-  const releases = "/apis/convoy.kumodo.io/v1alpha1/releases",
-    metadata = ";as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
+  const releases = "/apis/convoy.kumodo.io/v1alpha1/releases";
+  const metadata = ";as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
   for (const path of [releases, "/version", "/"]) assert.equal(acceptJson(PROTOBUF, path), undefined, path);
   assert.equal(acceptJson(PROTOBUF + metadata, releases), "application/json" + metadata);
 });

@@ -90,7 +90,8 @@ export class Credentials {
 
   /** Loads or creates the keys. Pass the storage if it uses the Secret's codec. @throws Error that names the fix */
   async start(storage: Storage | undefined): Promise<void> {
-    const { tls, apiService, logger } = this.#options, { secret } = this;
+    const { tls, apiService, logger } = this.#options;
+    const { secret } = this;
     await secret?.load(storage);
     await this.#renew();
     this.#files = await watchTlsFiles(tls, {
@@ -142,7 +143,8 @@ export class Credentials {
 
   /** Writes a kubeconfig with a client certificate, and rewrites it whenever the certificate or the CAs change. */
   maintainKubeconfigFile(file: string, server: string, identity: Identity): Promise<void> {
-    let written = "", checked = 0;
+    let written = "";
+    let checked = 0;
     return this.#maintain(async () => {
       // The certificates are reloaded twice a day, which is often enough to check the expiry.
       const generation = this.#generation;
@@ -157,7 +159,8 @@ export class Credentials {
 
   /** Like {@link maintainKubeconfigFile}, for a Secret in the host cluster. Replicas accept each other's kubeconfig. */
   maintainKubeconfigSecret(name: string, server: string, identity: Identity): Promise<void> {
-    let written = "", checked = 0;
+    let written = "";
+    let checked = 0;
     return this.#maintain(() =>
       editSecret(this.#host, name, async ({ entries: { kubeconfig = "" }, annotations, write }) => {
         const generation = this.#generation;
@@ -206,7 +209,10 @@ export class Credentials {
 
   /** Reloads or reissues the serving certificate twice a day, and when the shared CAs change. */
   async #renew(): Promise<void> {
-    const { hosts } = this.#options, clock = this.#clock, keys = this.secret?.keys, now = clock.now();
+    const { hosts } = this.#options;
+    const clock = this.#clock;
+    const keys = this.secret?.keys;
+    const now = clock.now();
     const isRecent = Math.abs(now - this.#loadedAt) < RELOAD_INTERVAL_MS;
     if (isRecent && (!keys || formatCaBundle(keys) === this.#generated.caPem)) return;
     if (keys) this.#generated = { ...await issueCertificates(keys.ca, hosts, clock), caPem: formatCaBundle(keys) };

@@ -34,10 +34,10 @@ Deno.test("P21: the serving certificate follows the extra names and the advertis
 for (const [age, caDays] of [[400, 3250], [3700, 3650]] as const) {
   Deno.test(`P21: a server and its clients that have run for ${age} days use renewed certificates`, () =>
     withTempDir(async (dataDir) => {
-      const clock = pastClock(age),
-        metrics = createMetrics(),
-        file = `${dataDir}/root`,
-        tokenFile = `${dataDir}/observer`;
+      const clock = pastClock(age);
+      const metrics = createMetrics();
+      const file = `${dataDir}/root`;
+      const tokenFile = `${dataDir}/observer`;
       await withServer({ dataDir, metrics, keys: { clock } }, async (server) => {
         await server.writeKubeconfig(file, ROOT);
         await server.writeTokenKubeconfig(tokenFile, "convoy-observer");
@@ -78,10 +78,12 @@ Deno.test("P21: a client follows a Secret volume, and ignores invalid files and 
           );
           return files;
         }
-        const ann = await issue(first, "ann"), bob = await issue(first, "bob");
+        const ann = await issue(first, "ann");
+        const bob = await issue(first, "bob");
         mount(ann);
         for (const name of Object.keys(ann)) Deno.symlinkSync(`..data/${name}`, `${dir}/${name}`);
-        const clock = new FakeClock(), logger = captureLogger();
+        const clock = new FakeClock();
+        const logger = captureLogger();
         const client = createKubeClient(await kubeconfigFileTransport(`${dir}/kubeconfig`, { clock, logger }));
         using _ = { [Symbol.dispose]: () => client.close() };
         for (

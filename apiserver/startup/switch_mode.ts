@@ -81,7 +81,8 @@ export async function switchMode(options: SwitchOptions): Promise<void> {
 
 /** The other server has no owner with the same UID, so its garbage collector would delete the object. */
 function dropBuiltinOwners(object: JsonObject, kinds: readonly KindDefinition[]): boolean {
-  const metadata = objectField(object, "metadata"), owners = objectItems(metadata.ownerReferences);
+  const metadata = objectField(object, "metadata");
+  const owners = objectItems(metadata.ownerReferences);
   const remaining = owners.filter((owner) => {
     const { group } = parseApiVersion(String(owner.apiVersion));
     return group === GROUP || !kinds.some((kind) => kind.group === group && kind.kind === owner.kind);

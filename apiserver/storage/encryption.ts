@@ -21,7 +21,9 @@ import {
 } from "./encryption_config.ts";
 import { type EncodedValue, ENCRYPTED, plainCodec, type ValueCodec } from "./value_codec.ts";
 
-const SALT_BYTES = 16, NONCE_BYTES = 12, TAG_BYTES = 16;
+const SALT_BYTES = 16;
+const NONCE_BYTES = 12;
+const TAG_BYTES = 16;
 const LABEL = "convoy value key v1";
 /** The maximum number of storage keys tracked as stale. Further stale values are detected when they are read again. */
 const MAX_STALE = 100_000;
@@ -114,7 +116,8 @@ function encrypt(key: EncryptionKey, storeKey: string, plain: EncodedValue): Uin
     throw new Error(`Cannot encrypt with the key ${JSON.stringify(key.name)}: its name exceeds 255 bytes`);
   }
   const random = randomBytes(SALT_BYTES + NONCE_BYTES);
-  const salt = random.subarray(0, SALT_BYTES), nonce = random.subarray(SALT_BYTES);
+  const salt = random.subarray(0, SALT_BYTES);
+  const nonce = random.subarray(SALT_BYTES);
   const cipher = createCipheriv("aes-256-gcm", deriveValueKey(key, salt), nonce);
   cipher.setAAD(Buffer.from(storeKey, "utf8"));
   // The first plaintext byte records whether the value is text or binary.
@@ -146,8 +149,8 @@ function decrypt(
       } for its resource. Add that key to the configuration, after the current write key`,
     );
   }
-  const salt = bytes.subarray(start, start + SALT_BYTES),
-    nonce = bytes.subarray(start + SALT_BYTES, start + SALT_BYTES + NONCE_BYTES);
+  const salt = bytes.subarray(start, start + SALT_BYTES);
+  const nonce = bytes.subarray(start + SALT_BYTES, start + SALT_BYTES + NONCE_BYTES);
   for (const key of keys) {
     try {
       const decipher = createDecipheriv("aes-256-gcm", deriveValueKey(key, salt), nonce);

@@ -32,7 +32,8 @@ storageConformance("sqlite::memory: encrypted", () => new SqliteStorage(":memory
 Deno.test("EncryptionCodec round-trips values with randomized ciphertexts that contain no plaintext", () => {
   const encrypting = codec(aes("k1"));
   for (const value of ["", PLAIN, "é\u{1f600}".repeat(30), `${PLAIN} `.repeat(5000)]) {
-    const a = encrypting.encode(KEY, value), b = encrypting.encode(KEY, value);
+    const a = encrypting.encode(KEY, value);
+    const b = encrypting.encode(KEY, value);
     assert.ok(a instanceof Uint8Array && b instanceof Uint8Array);
     assert.equal(encrypting.decode(KEY, a), value);
     assert.notDeepEqual(a, b);
@@ -71,7 +72,8 @@ Deno.test("EncryptionCodec names the object when a ciphertext was moved or modif
 });
 
 Deno.test("EncryptionCodec flags values that are unencrypted or use an old key as stale until they are rewritten", () => {
-  const old = codec(aes("k1")), rotated = codec(aes("k2", "k1"), "{identity: {}}");
+  const old = codec(aes("k1"));
+  const rotated = codec(aes("k2", "k1"), "{identity: {}}");
   rotated.decode(KEY, old.encode(KEY, PLAIN));
   assert.ok(rotated.takeStale(KEY));
   assert.ok(!rotated.takeStale(KEY));

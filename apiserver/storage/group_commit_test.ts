@@ -63,7 +63,8 @@ Deno.test("SqliteStorage rejects writes on a full disk, keeps acknowledged write
   const { page_count } = small.prepare("PRAGMA page_count").get() as { page_count: number };
   small.close();
   const store = new SqliteStorage(file, { maxPages: page_count + 30 });
-  let acknowledged = 0, seen = 0;
+  let acknowledged = 0;
+  let seen = 0;
   await store.watch("/", 1, () => seen++);
   const failed = await (async () => {
     for (let i = 0; i < 200; i++) {

@@ -4,7 +4,8 @@
 export function compareKeys(a: string, b: string): number {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i++) {
-    const x = a.charCodeAt(i), y = b.charCodeAt(i);
+    const x = a.charCodeAt(i);
+    const y = b.charCodeAt(i);
     if (x !== y) return rank(x) - rank(y);
   }
   return a.length - b.length;
@@ -32,7 +33,8 @@ export function prefixEnd(prefix: string): string | undefined {
 
 /** Returns the index of the first key that is at least `key`, or greater than `key` if `exclusive` is set. */
 export function lowerBound(keys: readonly string[], key: string, exclusive = false): number {
-  let low = 0, high = keys.length;
+  let low = 0;
+  let high = keys.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     const order = compareKeys(keys[middle]!, key);

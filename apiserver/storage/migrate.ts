@@ -2,7 +2,8 @@
 import { createHash } from "node:crypto";
 import type { Storage, StoredValue, WriteOptions } from "./contract.ts";
 
-const PAGE_SIZE = 200, WRITE_CONCURRENCY = 32;
+const PAGE_SIZE = 200;
+const WRITE_CONCURRENCY = 32;
 
 export interface MigrationSource {
   /** Yields all objects at a single revision, in key order. */
@@ -47,7 +48,8 @@ interface MigrationOptions {
 
 /** Yields all objects of a store at a single revision, one page at a time. */
 export async function* listStoragePages(store: Storage, prefix = ""): AsyncGenerator<StoredValue[]> {
-  let after: string | undefined, revision: number | undefined;
+  let after: string | undefined;
+  let revision: number | undefined;
   do {
     const page = await store.list(prefix, { limit: PAGE_SIZE, after, revision });
     revision ??= page.revision;

@@ -48,7 +48,10 @@ export async function openSqliteSource(
 export function createSqliteTarget(file: string, codec: ValueCodec | undefined): Closable<MigrationTarget> {
   const tempFile = `${file}.migrating`;
   assertNotExists(file);
-  let db: DatabaseSync | undefined, sql: SqliteStatements, revision = 0, uncommitted = 0;
+  let db: DatabaseSync | undefined;
+  let sql: SqliteStatements;
+  let revision = 0;
+  let uncommitted = 0;
   const commit = () => {
     if (uncommitted > 0) db!.exec("COMMIT");
     uncommitted = 0;

@@ -51,7 +51,8 @@ Deno.test("migrateStorage copies all pages above the source revision and complet
     Array.from({ length: 450 }, (_, i) => [`/a/${String(i).padStart(4, "0")}`, `v${i}`]),
   );
   const store = await createStore({ ...objects, "/events/e": "event" });
-  const target = new RecordingTarget(), phases = new Set<string>();
+  const target = new RecordingTarget();
+  const phases = new Set<string>();
   const report = await migrateStorage(toSource(store), target, {
     writeOptions,
     onProgress: (phase) => phases.add(phase),
@@ -87,7 +88,8 @@ Deno.test("migrateStorage does not complete if the source changes or the target 
     ["a missing object", (_, target) => target.objects.delete("/a/1"), /\(1 objects\) differs .* \(2 objects/],
   ];
   for (const [name, interfere, message] of cases) {
-    const store = await createStore({ "/a/1": "1", "/a/2": "2" }), target = new RecordingTarget();
+    const store = await createStore({ "/a/1": "1", "/a/2": "2" });
+    const target = new RecordingTarget();
     const put = target.put.bind(target);
     target.put = async (key, value, options) => {
       await put(key, value, options);

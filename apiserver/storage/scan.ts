@@ -20,7 +20,8 @@ export async function scan(
       if (error instanceof StorageUnreadable) return error;
       throw error;
     });
-  let after: string | undefined, limit = PAGE_SIZE;
+  let after: string | undefined;
+  let limit = PAGE_SIZE;
   for (;;) {
     const page = await list(after, limit);
     if (page instanceof StorageUnreadable) {

@@ -18,7 +18,8 @@ Deno.test("scan returns all readable values at one revision and reports each unr
     await storage.create(key(5_000 + page.revision + Math.floor(Math.random() * 1e9)), "later");
     return page;
   };
-  const seen: string[] = [], reported: string[] = [];
+  const seen: string[] = [];
+  const reported: string[] = [];
   const revision = await scan(
     storage,
     "/g/",

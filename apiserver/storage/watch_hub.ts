@@ -44,7 +44,8 @@ export class WatchHub {
   *#findWatchers(key: string): Generator<[prefix: string, watchers: Set<Watcher>]> {
     for (const length of this.#lengths.keys()) {
       if (length > key.length) continue;
-      const prefix = key.slice(0, length), watchers = this.#byPrefix.get(prefix);
+      const prefix = key.slice(0, length);
+      const watchers = this.#byPrefix.get(prefix);
       if (watchers) yield [prefix, watchers];
     }
   }

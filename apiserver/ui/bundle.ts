@@ -22,7 +22,8 @@ export function loadUiFiles(): Promise<UiFiles> {
 
 /** Bundles app/. `deno bundle` runs esbuild with the versions in deno.lock. */
 export async function bundleUi({ minify = true }: { minify?: boolean } = {}): Promise<UiFiles> {
-  const root = fileURLToPath(new URL("../..", import.meta.url)), app = join(root, "apiserver/ui/app");
+  const root = fileURLToPath(new URL("../..", import.meta.url));
+  const app = join(root, "apiserver/ui/app");
   const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
     args: ["bundle", "--platform=browser", "--quiet", ...minify ? ["--minify"] : [], join(app, "main.tsx")],
     cwd: root,

@@ -14,7 +14,8 @@ export function withUi(api: ApiHandler, oidc: UiOidcOptions | undefined, logger:
     : {};
   return {
     async handle(request) {
-      const { method, headers, body } = request, path = request.path.split("?", 1)[0]!;
+      const { method, headers, body } = request;
+      const path = request.path.split("?", 1)[0]!;
       // The UI uses no cookies, but a browser can attach an installed client certificate to any site's request.
       if (isCrossSite(headers) && !(isUiPath(path) && method === "GET")) {
         throw failure(403, "Forbidden", "Requests from other sites are not allowed");

@@ -28,11 +28,14 @@ const REVIEWS = ["authorization.k8s.io/selfsubjectaccessreviews", "authenticatio
 
 /** @throws Error if the port is in use */
 export function startLoopbackUi({ transport, port = 0, namespace }: LoopbackUiOptions): LoopbackUi {
-  const token = randomBytes(24).toString("base64url"), stop = new AbortController();
+  const token = randomBytes(24).toString("base64url");
+  const stop = new AbortController();
   const hash = (text: string) => createHash("sha256").update(text).digest();
 
   async function handle(request: Request): Promise<Response> {
-    const url = new URL(request.url), { method } = request, headers = Object.fromEntries(request.headers);
+    const url = new URL(request.url);
+    const { method } = request;
+    const headers = Object.fromEntries(request.headers);
     // A site can point its own name at 127.0.0.1. The port may differ, because it can be forwarded.
     if (!/^(127\.0\.0\.1|localhost)(:\d+)?$/.test(headers.host ?? "")) {
       throw failure(403, "Forbidden", "The Host header must be 127.0.0.1 or localhost");

@@ -41,7 +41,8 @@ Deno.test("the loopback server forwards only the UI's requests, with its token, 
   withServer({}, async (server, as) => {
     await (await as("admin", "system:masters")).create(RELEASES, release("web"));
     const transport = kubeconfigTransport(await server.adminKubeconfig(), { label: "test" });
-    const ui = startLoopbackUi({ transport }), { port, hash } = new URL(ui.url);
+    const ui = startLoopbackUi({ transport });
+    const { port, hash } = new URL(ui.url);
     const authorization = `Bearer ${hash.replace("#token=", "")}`;
     async function send(line: string, headers: Record<string, string> = {}): Promise<number> {
       const [method, path] = line.split(" ");

@@ -18,7 +18,8 @@ function checkExpiry(
   { notBefore, notAfter }: { notBefore: number; notAfter: number },
   fix = SERVER_FIX,
 ): Finding {
-  const left = notAfter - Date.now(), time = new Date(notAfter).toISOString().replace(/\.\d+/, "");
+  const left = notAfter - Date.now();
+  const time = new Date(notAfter).toISOString().replace(/\.\d+/, "");
   if (left <= 0) return { check, result: "failed", message: `expired at ${time}`, fix };
   if (left > Math.min(WARNING_MS, (notAfter - notBefore) / 10)) return passed(check, `valid until ${time}`);
   return { check, result: "warning", message: `expires at ${time}`, fix };

@@ -42,7 +42,9 @@ export async function checkRoles(
 }
 
 async function checkRole(api: ApiConnection, role: Role, metrics: string, options: RoleOptions): Promise<Finding> {
-  const check = role.name, namespace = options.systemNamespace, loop = LOOPS.find((name) => name === check);
+  const check = role.name;
+  const namespace = options.systemNamespace;
+  const loop = LOOPS.find((name) => name === check);
   const readLease = (name: string) => ignoreNotFound(api.client.get<Lease>(LEASES, { namespace, name }));
   const describeFix = (flags: string) =>
     options.isStandalone
@@ -72,7 +74,8 @@ async function checkRole(api: ApiConnection, role: Role, metrics: string, option
   }
   const getRenewal = (current: Lease | undefined) =>
     heartbeat ? current?.spec?.renewTime : current && findRoleHolder(current, check)?.renewTime;
-  const renewed = getRenewal(lease), subject = heartbeat ? "heartbeat" : "Lease";
+  const renewed = getRenewal(lease);
+  const subject = heartbeat ? "heartbeat" : "Lease";
   const isRunning = isRecent(renewed) || await poll(async () => {
     const current = getRenewal(await readLease(lease.metadata.name));
     return current && current !== renewed ? { done: true } : { pending: "" };

@@ -18,13 +18,15 @@ function readApiService(client: KubeClient): Promise<ApiService | undefined> {
 
 /** Checks how a host cluster reaches Convoy's API server in aggregated mode. */
 export async function checkApiService(client: KubeClient): Promise<Finding[]> {
-  const check = "APIService", name = `${VERSION}.${GROUP}`;
+  const check = "APIService";
+  const name = `${VERSION}.${GROUP}`;
   const found = await readApiService(client);
   if (!found) {
     const fix = "Select Convoy's cluster with --kubeconfig or --context, or install the chart in this one";
     return [{ check, result: "failed", message: `${name} is not registered in this cluster`, fix }];
   }
-  const { service, caBundle } = found.spec ?? {}, available = findCondition(found.status?.conditions, "Available");
+  const { service, caBundle } = found.spec ?? {};
+  const available = findCondition(found.status?.conditions, "Available");
   const certificate = caBundle ? [checkCaBundle("APIService CA", atob(caBundle))] : [];
   if (available?.status === "True") {
     return [passed(check, service ? `${name} is available` : "Convoy's kinds are served as CRDs"), ...certificate];
@@ -46,7 +48,8 @@ interface Schema {
  */
 export async function checkVersion(client: KubeClient): Promise<Finding> {
   type Definition = { spec: { names: { kind: string }; versions: { schema: { openAPIV3Schema: Schema } }[] } };
-  const check = "version", own = customResourceDefinitions() as Definition[];
+  const check = "version";
+  const own = customResourceDefinitions() as Definition[];
   const { components } = await client.raw<{ components: { schemas: Record<string, Schema> } }>({
     method: "GET",
     path: `/openapi/v3/apis/${API_VERSION}`,
@@ -56,9 +59,11 @@ export async function checkVersion(client: KubeClient): Promise<Finding> {
       (schema["x-kubernetes-group-version-kind"] ?? []).map(({ group, kind }) => [`${group}/${kind}`, schema] as const)
     ),
   );
-  const missing: string[] = [], unknown: string[] = [];
+  const missing: string[] = [];
+  const unknown: string[] = [];
   for (const { spec: { names: { kind }, versions } } of own) {
-    const ours = versions[0]!.schema.openAPIV3Schema, theirs = served.get(`${GROUP}/${kind}`);
+    const ours = versions[0]!.schema.openAPIV3Schema;
+    const theirs = served.get(`${GROUP}/${kind}`);
     missing.push(...findExtraFields(kind, ours, theirs));
     if (theirs) unknown.push(...findExtraFields(kind, theirs, ours));
   }

@@ -45,7 +45,8 @@ export async function getOwned<T extends KubeObject>(
 
 /** Plans to create an object, or to update `live` while preserving its other fields. */
 export function planWrite(client: KubeClient, resource: Resource, desired: DesiredObject, live?: KubeObject): Change {
-  const { kind } = resource, subject = `${kind} ${keyOf(desired)}`;
+  const { kind } = resource;
+  const subject = `${kind} ${keyOf(desired)}`;
   if (!live) {
     const object = { apiVersion: apiVersionOf(resource), kind, ...desired };
     return { summary: `${subject} created`, send: (dryRun) => client.create(resource, object, { dryRun }) };

@@ -5,7 +5,12 @@ import { formatNames } from "../../controllers/common/mod.ts";
 import { readTextFile } from "../../shared/base/text/mod.ts";
 import { parseKubeconfig } from "../../shared/kube/client/mod.ts";
 import { findKubeconfigFiles } from "../common/connect.ts";
-import { homeKubeconfigFiles, kubectlKubeconfigFiles, type LoadedKubeconfig, loadKubeconfig } from "../common/kubeconfig.ts";
+import {
+  homeKubeconfigFiles,
+  kubectlKubeconfigFiles,
+  type LoadedKubeconfig,
+  loadKubeconfig,
+} from "../common/kubeconfig.ts";
 import { UsageError } from "../common/output.ts";
 
 export type TargetContext = LoadedKubeconfig & { context: string };
@@ -73,7 +78,8 @@ export async function buildClusterEntry(target: TargetContext, overrides: Connec
   const pem = tls.ca && ("pem" in tls.ca ? tls.ca.pem : await readTextFile(tls.ca.file));
   // A CA file may also contain a private key.
   const ca = pem?.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----\s*/g)?.join("");
-  const serverName = overrides.tlsServerName ?? tls.serverName, proxy = overrides.proxyUrl ?? tls.proxy?.href;
+  const serverName = overrides.tlsServerName ?? tls.serverName;
+  const proxy = overrides.proxyUrl ?? tls.proxy?.href;
   return {
     server: overrides.server ?? server,
     ...(ca ? { "certificate-authority-data": Buffer.from(ca).toString("base64") } : {}),

@@ -22,7 +22,8 @@ Deno.test("the hub gets the context's CA and proxy, but no private key or proxy 
   withTempDir(async (dir) => {
     const pem = (type: string) => `-----BEGIN ${type}-----\nAAAA\n-----END ${type}-----\n`;
     await Deno.writeTextFile(join(dir, "ca.pem"), pem("PRIVATE KEY") + pem("CERTIFICATE"));
-    const targetKubeconfig = join(dir, "config"), server = "https://prod.example.com";
+    const targetKubeconfig = join(dir, "config");
+    const server = "https://prod.example.com";
     async function withProxy(url: string) {
       await Deno.writeTextFile(
         targetKubeconfig,
@@ -33,8 +34,8 @@ Deno.test("the hub gets the context's CA and proxy, but no private key or proxy 
       );
       return await findTargetContext("prod", { targetKubeconfig });
     }
-    const direct = { server, "certificate-authority-data": btoa(pem("CERTIFICATE")) },
-      proxy = "http://proxy.example.com/";
+    const direct = { server, "certificate-authority-data": btoa(pem("CERTIFICATE")) };
+    const proxy = "http://proxy.example.com/";
     assert.deepEqual(await buildClusterEntry(await withProxy(proxy), {}), { ...direct, "proxy-url": proxy });
     const personal = await withProxy("http://ann:password@proxy.example.com");
     await assert.rejects(buildClusterEntry(personal, {}), /contains your credentials/);

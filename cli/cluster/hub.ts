@@ -42,7 +42,8 @@ export async function readHub(client: KubeClient, key: ClusterKey): Promise<HubS
   const list = await client.list<Cluster>(CLUSTERS, { namespace: key.namespace }).catch((cause) => {
     throw new Error(`${cause.message}. To select another hub, use --context or --kubeconfig`, { cause });
   });
-  const cluster = list.items.find(({ metadata }) => metadata.name === key.name), metadata = secretMetadata(key);
+  const cluster = list.items.find(({ metadata }) => metadata.name === key.name);
+  const metadata = secretMetadata(key);
   if (cluster?.metadata.deletionTimestamp) {
     throw new Error(`Cluster ${keyOf(cluster)} is being deleted; wait for the deletion, or use another --name`);
   }
@@ -58,7 +59,8 @@ export async function readHub(client: KubeClient, key: ClusterKey): Promise<HubS
 export function mergeOverrides({ secret }: HubState, flags: ConnectionOverrides): ConnectionOverrides {
   const overrides: ConnectionOverrides = {};
   for (const name of OVERRIDES) {
-    const stored = secret?.data?.[name], value = flags[name] ?? (stored && Buffer.from(stored, "base64").toString());
+    const stored = secret?.data?.[name];
+    const value = flags[name] ?? (stored && Buffer.from(stored, "base64").toString());
     if (value !== undefined) overrides[name] = value;
   }
   return overrides;
@@ -66,7 +68,8 @@ export function mergeOverrides({ secret }: HubState, flags: ConnectionOverrides)
 
 /** Returns the changes to the hub. @throws Error if they would move a Cluster's Releases to a different cluster */
 export function planHub(client: KubeClient, hub: HubState, registration: Registration, token: string): Change[] {
-  const { key, cluster, secret } = hub, { clusterId, entry, overrides, labels } = registration;
+  const { key, cluster, secret } = hub;
+  const { clusterId, entry, overrides, labels } = registration;
   const metadata = { ...secretMetadata(key), annotations: { [CLUSTER_ID]: clusterId } };
   const otherId = [cluster?.status?.clusterID, secret?.metadata.annotations?.[CLUSTER_ID]]
     .find((id) => id && id !== clusterId);

@@ -32,7 +32,8 @@ export async function observeHolders(
   const first = new Set(holders.map(({ renewTime }) => renewTime));
   const isRunning = ({ renewTime }: ShardHolder) => isRecent(renewTime) || !first.has(renewTime);
   const classify = () => {
-    const running = holders.filter(isRunning), stopped = holders.filter((holder) => !running.includes(holder));
+    const running = holders.filter(isRunning);
+    const stopped = holders.filter((holder) => !running.includes(holder));
     return { running, stopped, uncovered: BUCKETS - new Set(running.flatMap(({ buckets }) => [...buckets])).size };
   };
   if (classify().uncovered === 0) return classify();

@@ -77,7 +77,8 @@ export async function planTarget(
 
 async function planBindings(client: KubeClient, account: ObjectMeta, permissions: Permissions): Promise<Change[]> {
   const resourceOf = ({ namespace }: ObjectMeta) => namespace ? ROLE_BINDINGS : CLUSTER_ROLE_BINDINGS;
-  const labels = account.labels!, labelSelector = formatSelector(account);
+  const labels = account.labels!;
+  const labelSelector = formatSelector(account);
   const lists = await Promise.all([CLUSTER_ROLE_BINDINGS, ROLE_BINDINGS].map((r) => client.list(r, { labelSelector })));
   const existing = new Map(lists.flatMap((list) => list.items).map((binding) => [keyOf(binding), binding]));
   // Running the command again, for example to add a label, must not widen limited permissions to the default.
@@ -94,7 +95,8 @@ async function planBindings(client: KubeClient, account: ObjectMeta, permissions
   const changes: Change[] = [];
   for (const scope of scopes) {
     // The name includes the role, because roleRef is immutable.
-    const metadata = { ...scope, name: `${account.name}:${role}`, labels }, resource = resourceOf(metadata);
+    const metadata = { ...scope, name: `${account.name}:${role}`, labels };
+    const resource = resourceOf(metadata);
     changes.push(planWrite(client, resource, {
       metadata,
       roleRef: { apiGroup: RBAC.group, kind: "ClusterRole", name: role },

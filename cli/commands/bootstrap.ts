@@ -75,7 +75,8 @@ export function addBootstrap(program: Command, print: Print, printError: Print):
       if (options.targetNamespace && !options.cluster) {
         throw new UsageError("Cannot use --target-namespace without --cluster");
       }
-      const timeoutMs = parseTimeout(options.timeout), source = buildSource({ ...options, values: [] }, undefined)!;
+      const timeoutMs = parseTimeout(options.timeout);
+      const source = buildSource({ ...options, values: [] }, undefined)!;
       if (options.export) return print(await exportObjects(name, source, options));
       await withConnection(options, async (api) => {
         const release = await createObjects(api, name, source, options, print, printError);
@@ -98,7 +99,8 @@ export function addBootstrap(program: Command, print: Print, printError: Print):
 async function exportObjects(name: string, source: NewSource, options: BootstrapOptions): Promise<string> {
   const { namespace } = options;
   if (!namespace) throw new UsageError("Cannot export without --namespace NAME, which the objects refer to");
-  const access = options.rbac ? buildAccess(namespace, options.allNamespaces) : [], root = { namespace, name };
+  const access = options.rbac ? buildAccess(namespace, options.allNamespaces) : [];
+  const root = { namespace, name };
   return serializeManifests([
     ...access.map(({ object }) => object),
     markAdoptable(source.object, root),
@@ -115,7 +117,8 @@ async function createObjects(
   print: Print,
   printError: Print,
 ): Promise<Release> {
-  const { client, namespace } = api, root = { namespace, name };
+  const { client, namespace } = api;
+  const root = { namespace, name };
   const existing = await ignoreNotFound(client.get<Release>(RELEASES, root));
   const reused = await findMatchingSource(api, source, existing && getSourceRef(existing).name);
   const sourceName = reused ?? source.object.metadata.name;

@@ -32,7 +32,8 @@ export function addCheck(program: Command, print: Print): void {
     .option("--timeout <seconds>", "time limit of each check, in seconds or as a duration such as 1m", "20")
     .option("-o, --output <format>", "output format: table|json|yaml", "table")
     .action(async (options: Options) => {
-      const format = parseFormat(options.output, ["table", "json", "yaml"]), checks: Finding[] = [];
+      const format = parseFormat(options.output, ["table", "json", "yaml"]);
+      const checks: Finding[] = [];
       for await (const finding of runChecks({ ...options, timeoutMs: parseTimeout(options.timeout) })) {
         checks.push(finding);
         if (format === "table") print(formatFinding(finding));
@@ -52,6 +53,7 @@ export function addCheck(program: Command, print: Print): void {
 }
 
 function formatFinding({ check, result, message, fix }: Finding): string {
-  const label = (result === "ok" ? result : result.toUpperCase()).padEnd(9), indent = " ".repeat(label.length);
+  const label = (result === "ok" ? result : result.toUpperCase()).padEnd(9);
+  const indent = " ".repeat(label.length);
   return [wrapText(`${check}: ${message}`, label, indent), ...fix ? [wrapText(`Fix: ${fix}`, indent)] : []].join("\n");
 }

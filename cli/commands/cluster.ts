@@ -72,7 +72,8 @@ export function addCluster(program: Command, print: Print, printError: Print): v
 }
 
 async function registerCluster(context: string, flags: AddFlags, print: Print, printError: Print): Promise<void> {
-  const name = flags.name ?? deriveClusterName(context), labels = parseLabels(flags.label ?? []);
+  const name = flags.name ?? deriveClusterName(context);
+  const labels = parseLabels(flags.label ?? []);
   const timeoutMs = parseTimeout(flags.timeout);
   validateFlags(name, flags);
   const config = await findTargetContext(context, flags);
@@ -93,7 +94,8 @@ async function registerCluster(context: string, flags: AddFlags, print: Print, p
   };
 
   const hub = await readHub(hubClient, { namespace, name }).catch(failOn("hub"));
-  const overrides = mergeOverrides(hub, flags), entry = await buildClusterEntry(config, overrides);
+  const overrides = mergeOverrides(hub, flags);
+  const entry = await buildClusterEntry(config, overrides);
   const clusterId = await readClusterId(target).catch(failOn("target"));
   const registration = { clusterId, entry, overrides, labels };
   // The hub must accept the objects before a credential is created on the target.

@@ -8,7 +8,13 @@ import { type ConnectOptions, withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { formatRows, parseFormat, serialize } from "../common/output.ts";
 import { listShardHolders, observeHolders } from "../cluster/shard_holders.ts";
-import { addTargetArguments, isSingleName, parseSelection, type SelectOptions, selectTargets } from "../common/targets.ts";
+import {
+  addTargetArguments,
+  isSingleName,
+  parseSelection,
+  type SelectOptions,
+  selectTargets,
+} from "../common/targets.ts";
 import { addConnectOptions, createSystemNamespaceOption, type Print } from "./shared.ts";
 
 interface Options extends ConnectOptions, SelectOptions {
@@ -70,7 +76,8 @@ async function readOwners(
   role: string,
 ): Promise<(bucket: number) => Owner | null> {
   const read = async () => {
-    const lease = await ignoreNotFound(client.get<Lease>(LEASES, key)), shards = listShardHolders(lease, role);
+    const lease = await ignoreNotFound(client.get<Lease>(LEASES, key));
+    const shards = listShardHolders(lease, role);
     const leader = lease && shards.length === 0 && findRoleHolder(lease, role);
     return leader ? [{ ...leader, buckets: new Set(Array(BUCKETS).keys()) }] : shards;
   };

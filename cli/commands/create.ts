@@ -95,7 +95,8 @@ export function addCreate(program: Command, print: Print, printError: Print): vo
 }
 
 async function exportObjects(name: string, options: CreateOptions): Promise<string> {
-  const { namespace, cluster } = options, source = buildSource(options, namespace)?.object;
+  const { namespace, cluster } = options;
+  const source = buildSource(options, namespace)?.object;
   if (!cluster) throw new UsageError("Cannot export a Release without --cluster NAME");
   const refs = {
     namespace,
@@ -114,7 +115,8 @@ async function createObjects(
   print: Print,
   printError: Print,
 ): Promise<Release> {
-  const { client, namespace } = api, fieldManager = "convoy-cli";
+  const { client, namespace } = api;
+  const fieldManager = "convoy-cli";
   const existing = await ignoreNotFound(client.get<Release>(RELEASES, { namespace, name }));
   const reused = source && await findMatchingSource(api, source, existing && getSourceRef(existing).name);
   const release = await buildRelease(name, options, {
@@ -143,7 +145,8 @@ async function createObjects(
     await client.create(RELEASES, release, { fieldManager, dryRun: true });
   }
   if (source) {
-    const { resource, object } = source, metadata = { ...object.metadata, namespace };
+    const { resource, object } = source;
+    const metadata = { ...object.metadata, namespace };
     if (!reused) await client.create(resource, { ...object, metadata }, { fieldManager });
     print(`${resource.kind.toLowerCase()} "${reused ?? metadata.name}" ${reused ? "reused" : "created"}`);
   }

@@ -76,7 +76,8 @@ export function addGet(program: Command, print: Print, printError: Print): void 
           const scope = resource.namespaced && !options.allNamespaces ? { namespace } : {};
           return { client, resource, scope, format, options, print, names };
         });
-        const ctx = requests[0]!, { resource, scope, names: [name] } = ctx;
+        const ctx = requests[0]!;
+        const { resource, scope, names: [name] } = ctx;
         if (requests.length > 1 || ctx.names.length > 1) return await printSeveral(requests);
         // An object's own resourceVersion may be too old to watch from, so the collection's is read first.
         const before = name && options.watch ? await client.list(resource, { ...scope, limit: 1 }) : undefined;
@@ -94,11 +95,13 @@ export function addGet(program: Command, print: Print, printError: Print): void 
 
 /** Prints one table for each resource, or a single List. */
 async function printSeveral(requests: (GetContext & { names: string[] })[]): Promise<void> {
-  const { client, format, options, print } = requests[0]!, items: KubeObject[] = [];
+  const { client, format, options, print } = requests[0]!;
+  const items: KubeObject[] = [];
   if (options.watch) throw new UsageError("Cannot watch several names or resources: select one, or use -l");
   const query = { labelSelector: options.selector ?? "", fieldSelector: options.fieldSelector ?? "" };
   for (const [index, ctx] of requests.entries()) {
-    const { resource, scope, names } = ctx, keys = names.map((name) => ({ ...scope, name }));
+    const { resource, scope, names } = ctx;
+    const keys = names.map((name) => ({ ...scope, name }));
     if (format === "table" || format === "wide") {
       if (index > 0) print("");
       const tables = await Promise.all(keys.map((key) => getTable(client, objectPath(resource, key))));

@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { crd, custom } from "../../tests/support/observer/fixtures.ts";
 import { runCommandLine } from "../program.ts";
 
-const APP = custom("App", {}), APP_KIND = { group: "demo.example", kind: "App" };
+const APP = custom("App", {});
+const APP_KIND = { group: "demo.example", kind: "App" };
 const healthRule = (name: string, spec: object) => ({
   kind: "HealthRule",
   metadata: { name },
@@ -12,14 +13,17 @@ const healthRule = (name: string, spec: object) => ({
 
 /** Runs `convoy health` on files with these YAML documents. */
 async function health(objects: unknown[], rules?: unknown[], output = "json"): Promise<{ code: number; text: string }> {
-  const dir = await Deno.makeTempDir(), args = ["health", "-o", output], lines: string[] = [];
+  const dir = await Deno.makeTempDir();
+  const args = ["health", "-o", output];
+  const lines: string[] = [];
   try {
     for (const [flag, documents] of Object.entries({ filename: objects, rules })) {
       if (!documents) continue;
       await Deno.writeTextFile(join(dir, flag), documents.map((d) => JSON.stringify(d)).join("\n---\n"));
       args.push(`--${flag}`, join(dir, flag));
     }
-    const print = (text: string) => void lines.push(text), version = { convoy: "0", deno: "0", platform: "p" };
+    const print = (text: string) => void lines.push(text);
+    const version = { convoy: "0", deno: "0", platform: "p" };
     return { code: await runCommandLine(args, { print, printError: print, version }), text: lines.join("\n") };
   } finally {
     await Deno.remove(dir, { recursive: true });

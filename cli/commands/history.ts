@@ -7,7 +7,13 @@ import { addCommand, type CommandHelp } from "../common/help.ts";
 import { formatRows, parseFormat, serialize } from "../common/output.ts";
 import { formatSetHistory } from "./set/history.ts";
 import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../set/selection.ts";
-import { addTargetArguments, isSingleName, listSelected, parseSelection, type SelectOptions } from "../common/targets.ts";
+import {
+  addTargetArguments,
+  isSingleName,
+  listSelected,
+  parseSelection,
+  type SelectOptions,
+} from "../common/targets.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
 
 const HELP: CommandHelp = {

@@ -65,11 +65,13 @@ async function runImport(tool: Tool, options: CommandOptions, { print, printErro
     const input = options.filename.length > 0
       ? await readFiles(options.filename, () => engines ??= createEngines({ workers: 1 }))
       : await readCluster(tool, options);
-    const importer = new Importer(input, options, validator), { report } = importer;
+    const importer = new Importer(input, options, validator);
+    const { report } = importer;
     for (const message of input.errors) report.addUnreadable(message);
     await tool.convert(importer);
     await importer.reportRemotes();
-    const objects = importer.listOutputs(), { converted, partial, failed, outOfScope, unreadable } = report.counts;
+    const objects = importer.listOutputs();
+    const { converted, partial, failed, outOfScope, unreadable } = report.counts;
     if (objects.length > 0) print(serializeManifests(objects, "yaml"));
     printError(report.format());
     if (converted + partial + failed + outOfScope === 0) {

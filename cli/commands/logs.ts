@@ -70,9 +70,11 @@ export function addLogs(program: Command, print: Print, printError: Print): void
     .action(async (name: string, object: string | undefined, options: LogsOptions) => {
       const { selector } = options;
       checkSelector(selector);
-      const query = buildQuery(options), maxPods = parseInteger("--max-pods", options.maxPods, 1);
+      const query = buildQuery(options);
+      const maxPods = parseInteger("--max-pods", options.maxPods, 1);
       await withWarnedConnection(options, async (api) => {
-        const details = await readReleaseDetails(api, name), { release } = details;
+        const details = await readReleaseDetails(api, name);
+        const { release } = details;
         let owners = object || selector && !options.hooks
           ? listPodOwners(details)
           : selectPodOwners(details, options.hooks === true);
@@ -137,7 +139,8 @@ async function printLogs(
 ): Promise<void> {
   let hasFailed = false;
   async function printLog({ pod, container }: LogSource): Promise<void> {
-    const title = `pod/${pod.name}/${container}`, prefix = sources.length > 1 ? `[${title}] ` : "";
+    const title = `pod/${pod.name}/${container}`;
+    const prefix = sources.length > 1 ? `[${title}] ` : "";
     try {
       for await (const line of readPodLog(transport, pod, { ...query, container })) {
         print(prefix + line.replace(/\r$/, ""));

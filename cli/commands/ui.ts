@@ -32,7 +32,8 @@ export function addUi(program: Command, print: Print): void {
         await client.list(RELEASES, { namespace, limit: 1 }).catch((error) => {
           if (!hasReason(error, "Forbidden")) throw error;
         });
-        const ui = startLoopbackUi({ transport, port, namespace }), stop = stopOnSignals({ logger: silentLogger });
+        const ui = startLoopbackUi({ transport, port, namespace });
+        const stop = stopOnSignals({ logger: silentLogger });
         const link = new URL(ui.url);
         if (options.namespace) link.searchParams.set("namespace", namespace);
         print(`Web UI: ${link}\nThe link acts with your permissions, so do not share it. Press Ctrl-C to stop.`);

@@ -9,7 +9,8 @@ export function createConfirm(): Confirm | undefined {
   if (!isTerminal || !["", "0", "false"].includes(Deno.env.get("CI") ?? "")) return undefined;
   return async (question) => {
     await Deno.stderr.write(new TextEncoder().encode(`${question} [y/N] `));
-    const line = new Uint8Array(4096), length = await Deno.stdin.read(line) ?? 0;
+    const line = new Uint8Array(4096);
+    const length = await Deno.stdin.read(line) ?? 0;
     return /^y(es)?$/i.test(new TextDecoder().decode(line.subarray(0, length)).trim());
   };
 }

@@ -13,7 +13,8 @@ function listCommands(parent: Command): Command[] {
 }
 
 Deno.test("every command has a summary and an example of itself, and top-level commands have a group", () => {
-  const program = createSilentProgram(), headings = Object.values(GROUPS).map((title) => `${title}:`);
+  const program = createSilentProgram();
+  const headings = Object.values(GROUPS).map((title) => `${title}:`);
   for (const command of listCommands(program)) {
     const hint = `add "${command.name()}" with addCommand from cli/common/help.ts`;
     assert.match(command.summary(), /^[A-Z].{5,60}$/, hint);

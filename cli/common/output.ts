@@ -77,7 +77,8 @@ export function formatRows(cells: readonly (readonly string[])[]): string {
 
 /** Breaks text between words so that lines fit the width. A longer word stays intact. */
 export function wrapText(text: string, firstIndent = "", indent = firstIndent, width = 80): string {
-  const [first, ...words] = escapeControls(text).trim().split(/\s+/), lines = [firstIndent + first];
+  const [first, ...words] = escapeControls(text).trim().split(/\s+/);
+  const lines = [firstIndent + first];
   for (const word of words) {
     if (lines.at(-1)!.length + word.length < width) lines[lines.length - 1] += ` ${word}`;
     else lines.push(indent + word);

@@ -43,7 +43,8 @@ Deno.test("JSON and YAML keep their meaning when control characters are escaped"
   });
   fc.assert(
     fc.property(text, text, (key, value) => {
-      const object = { [key]: [value] }, print = (output: string) => escapeControls(output) + "\n";
+      const object = { [key]: [value] };
+      const print = (output: string) => escapeControls(output) + "\n";
       assert.deepEqual(JSON.parse(print(serialize(object, "json"))), object);
       for (const yaml of [serialize(object, "yaml"), serializeManifests([object], "yaml")]) {
         assert.deepEqual(parseYaml(print(yaml)).value, object);

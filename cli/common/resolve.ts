@@ -74,7 +74,8 @@ export interface ResourceArgument {
 
 /** Resolves `KIND[,KIND] [NAME...]` or `KIND/NAME...`, with one entry for each resource. @throws UsageError */
 export async function resolveArguments(client: KubeClient, args: readonly string[]): Promise<ResourceArgument[]> {
-  const [first = "", ...rest] = args, hasSlash = first.includes("/");
+  const [first = "", ...rest] = args;
+  const hasSlash = first.includes("/");
   const pairs = hasSlash
     ? args.map((text) => text.split("/"))
     : first.split(",").flatMap((kind) => rest.length > 0 ? rest.map((n) => [kind, ...n.split("/")]) : [[kind]]);
@@ -83,7 +84,8 @@ export async function resolveArguments(client: KubeClient, args: readonly string
   }
   const found = new Map<string, ResourceArgument>();
   for (const [kind, group] of Map.groupBy(pairs, (pair) => pair[0]!)) {
-    const resource = await resolveResource(client, kind), key = `${resource.plural}.${resource.group}`;
+    const resource = await resolveResource(client, kind);
+    const key = `${resource.plural}.${resource.group}`;
     const names = new Set([...found.get(key)?.names ?? [], ...group.flatMap((pair) => pair.slice(1))]);
     found.set(key, { resource, names: [...names] });
   }

@@ -34,9 +34,12 @@ export async function runTargetAction<T extends KubeObject>(
   selection: Selection,
   action: TargetAction<T>,
 ): Promise<void> {
-  const { format, io } = action, isSingle = isSingleName(selection), targets = await selectTargets(api, selection);
+  const { format, io } = action;
+  const isSingle = isSingleName(selection);
+  const targets = await selectTargets(api, selection);
   await action.confirm?.(targets);
-  const items: T[] = [], pending = new Map<string, T>();
+  const items: T[] = [];
+  const pending = new Map<string, T>();
   const succeed = (title: string, result: T) => {
     items.push(result);
     if (format === "name") io.print(action.describe(result, title));

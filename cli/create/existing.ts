@@ -40,7 +40,8 @@ export async function findMatchingSource(
   { resource, object }: NewSource,
   preferred: string | undefined,
 ): Promise<string | undefined> {
-  const wanted = object.spec as Partial<Source["spec"]>, { name } = object.metadata;
+  const wanted = object.spec as Partial<Source["spec"]>;
+  const { name } = object.metadata;
   const normalize = (url = ""): string => url.replace(resource.kind === "GitRepository" ? /(\.git)?\/*$/ : /\/*$/, "");
   const matches = ({ metadata, spec }: Source): boolean =>
     !metadata.deletionTimestamp && !metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] && !spec.suspend &&

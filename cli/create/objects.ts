@@ -59,7 +59,8 @@ export function parseReference(text: string): Reference {
 export function buildSource(flags: ReleaseFlags, namespace: string | undefined): NewSource | undefined {
   checkFlags(flags);
   if (flags.source !== undefined) return undefined;
-  const { git, branch, tag, commit, secret, insecure } = flags, url = git ?? splitChart(flags).url!;
+  const { git, branch, tag, commit, secret, insecure } = flags;
+  const url = git ?? splitChart(flags).url!;
   const ref = { ...(branch && { branch }), ...(tag && { tag }), ...(commit && { commit }) };
   const spec = {
     url,
@@ -83,7 +84,8 @@ export async function buildRelease(
   refs: { namespace: string | undefined; cluster: Reference; source: Reference },
 ): Promise<NewObject> {
   const { path, chart, chartVersion: version, targetNamespace, createNamespace, serviceAccount } = flags;
-  const { name: sourceName, ...sourceNamespace } = refs.source, values = await readValues(flags.values);
+  const { name: sourceName, ...sourceNamespace } = refs.source;
+  const values = await readValues(flags.values);
   const render = {
     // Auto would ignore the values if the directory has no chart.
     ...(values && !chart && { type: "Helm" }),

@@ -3,7 +3,12 @@
  * @module
  */
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
-import { CONDITION_TYPES, readReleaseState, type ShownCondition, summarizeRelease } from "../../shared/api/state/mod.ts";
+import {
+  CONDITION_TYPES,
+  readReleaseState,
+  type ShownCondition,
+  summarizeRelease,
+} from "../../shared/api/state/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { formatRows, wrapText } from "../common/output.ts";
 

@@ -1,6 +1,14 @@
 /** Builds the demo's Git repository and Convoy objects from `examples/`. @module */
 import { dirname, join, relative } from "node:path";
-import { CLUSTERS, GIT_REPOSITORIES, GRANTS, NAMESPACES, RELEASE_SETS, RELEASES, SECRETS } from "../../shared/api/mod.ts";
+import {
+  CLUSTERS,
+  GIT_REPOSITORIES,
+  GRANTS,
+  NAMESPACES,
+  RELEASE_SETS,
+  RELEASES,
+  SECRETS,
+} from "../../shared/api/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { listAssets, readAsset } from "../../shared/base/runtime/mod.ts";
 import { parseDocuments } from "../../shared/base/yaml/mod.ts";

@@ -32,7 +32,8 @@ export function listPodOwners({ objects, hooks }: ReleaseDetails): PodOwner[] {
 
 /** Returns the failed hooks, or else the running ones, the unhealthy workloads, all workloads or all hooks. */
 export function selectPodOwners(details: ReleaseDetails, onlyHooks: boolean): PodOwner[] {
-  const { conditions, hooks } = details, objects = onlyHooks ? [] : details.objects;
+  const { conditions, hooks } = details;
+  const objects = onlyHooks ? [] : details.objects;
   // The record of a failed hook remains after a later rollout that did not run it.
   const isBlocked = conditions.some(({ status, reason, message }) =>
     status !== "True" && /hook/i.test(reason + message)
@@ -49,7 +50,8 @@ export function selectPodOwners(details: ReleaseDetails, onlyHooks: boolean): Po
 
 /** Finds `NAME` or `KIND/NAME` among the owners and the objects below them. @throws UsageError */
 export function findNamedOwners(argument: string, owners: readonly PodOwner[], workloads: Workloads): PodOwner[] {
-  const [name, type] = argument.split("/").reverse(), kindName = type?.toLowerCase().split(".")[0];
+  const [name, type] = argument.split("/").reverse();
+  const kindName = type?.toLowerCase().split(".")[0];
   const matches = (key: EntryKey): boolean => {
     const kind = key.kind.toLowerCase();
     return key.name === name && (!kindName || [kind, `${kind}s`].includes(SHORT_NAMES[kindName] ?? kindName));

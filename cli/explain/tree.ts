@@ -18,7 +18,8 @@ export interface ReleaseTree {
   stages: { title: string; objects: TreeNode[] }[];
 }
 
-const PHASES_BEFORE = ["PreApply", "Sync"], PHASES_AFTER = ["PostApply", "OnFailure", "PreDelete", "PostDelete"];
+const PHASES_BEFORE = ["PreApply", "Sync"];
+const PHASES_AFTER = ["PostApply", "OnFailure", "PreDelete", "PostDelete"];
 
 /** @param workloads undefined if the target cluster cannot be read */
 export function buildTree({ release, objects, hooks }: ReleaseDetails, workloads: Workloads | undefined): ReleaseTree {

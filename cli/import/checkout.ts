@@ -121,7 +121,8 @@ export class Checkout implements SourceFiles {
     const readOffline = (file: ManifestFile): ManifestFile => ({
       ...file,
       read: async () => {
-        const data = await file.read(), text = tryDecodeText(data);
+        const data = await file.read();
+        const text = tryDecodeText(data);
         if (text?.includes(SOPS_MARKER)) {
           isEncrypted = true;
           // Without the marker, the pipeline reads the file as it is.

@@ -63,7 +63,8 @@ export class Conversion {
 
   /** Adds a source and returns its name. Equal specs share one object. Credentials are removed from the URL. */
   addSource(kind: SourceKind, spec: Spec & { url: string }): string {
-    const url = removeCredentials(spec.url), clean = { ...spec, url };
+    const url = removeCredentials(spec.url);
+    const clean = { ...spec, url };
     if (url !== spec.url.trim()) {
       const reason = `the credentials or the query in the URL of ${url} were removed: put them in a Secret, and ` +
         `reference it in spec.secretRef of the ${kind}`;

@@ -96,7 +96,8 @@ export class Fields {
 
   /** Returns the positions of a list's items, whose fields are tracked individually. */
   items(path = ""): Fields[] {
-    const field = this.at(path), list = field.node ?? [];
+    const field = this.at(path);
+    const list = field.node ?? [];
     if (!Array.isArray(list)) throw new ConversionError(`${field.path} must be a list`);
     this.usage.entered.add(field.path);
     return list.map((item, i) => new Fields(item, `${field.path}[${i}]`, this.usage));

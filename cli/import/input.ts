@@ -56,13 +56,17 @@ export function getKey({ metadata }: JsonObject): { namespace: string; name: str
 
 /** Reads files, folders and `-` for standard input. @throws UsageError if a path does not exist */
 export async function readFiles(paths: readonly string[], engines: () => Engines): Promise<Input> {
-  const objects: InputObject[] = [], errors: string[] = [], folders = new Set<string>(), files = new Set<string>();
+  const objects: InputObject[] = [];
+  const errors: string[] = [];
+  const folders = new Set<string>();
+  const files = new Set<string>();
   for (const path of paths) {
     if (path === "-") {
       files.add(path);
       continue;
     }
-    const info = statSync(path, { throwIfNoEntry: false }), absolute = resolve(path);
+    const info = statSync(path, { throwIfNoEntry: false });
+    const absolute = resolve(path);
     if (!info) throw new UsageError(`Cannot import "${path}": there is no such file or folder`);
     folders.add(info.isDirectory() ? absolute : dirname(absolute));
     for (const file of info.isDirectory() ? listManifests(absolute, errors) : [absolute]) files.add(file);
@@ -96,7 +100,8 @@ function selectRoot(folder: string, objects: readonly InputObject[]): string {
     .map(({ object: { spec } }) => isObject(spec) && (isObject(spec.source) ? spec.source : spec).path)
     .filter((path) => typeof path === "string");
   const countFolders = (root: string): number => paths.filter((path) => existsSync(join(root, path))).length;
-  const root = Checkout.findRoot(folder), nearby = [".", "..", "../..", "../../.."].map((up) => resolve(folder, up));
+  const root = Checkout.findRoot(folder);
+  const nearby = [".", "..", "../..", "../../.."].map((up) => resolve(folder, up));
   const candidates = existsSync(join(root, ".git")) ? nearby.filter((at) => at.startsWith(`${root}/`)) : nearby;
   return candidates.reduce((best, at) => at !== "/" && countFolders(at) > countFolders(best) ? at : best, root);
 }
@@ -130,7 +135,8 @@ export async function readCluster(
   const kubeconfig = { ...await loadKubeconfig(files), ...(options.context && { context: options.context }) };
   const client = createKubeClient(kubeconfigTransport(kubeconfig.text, kubeconfig), { userAgent: "convoy-cli" });
   const mapper = createRestMapper(client, { clock: systemClock });
-  const objects: InputObject[] = [], errors: string[] = [];
+  const objects: InputObject[] = [];
+  const errors: string[] = [];
   try {
     for (const kind of kinds) {
       const resource = await mapper.resourceFor(kind);

@@ -33,10 +33,12 @@ export class RemoteChecker {
 
   /** Returns a note for each source that a Release or ReleaseSet needs and that the output lacks. */
   async listNotes(object: OutputObject): Promise<string[]> {
-    const fields = new Fields(object), spec = fields.at(object.kind === "ReleaseSet" ? "spec.template.spec" : "spec");
+    const fields = new Fields(object);
+    const spec = fields.at(object.kind === "ReleaseSet" ? "spec.template.spec" : "spec");
     const repository = this.#sources.find(({ name }) => name === spec.peek("source.git.repository"));
     if (!repository) return [];
-    const settings = getRemoteSettings((spec.peek("render") ?? {}) as RemoteSettings), notes = new Set<string>();
+    const settings = getRemoteSettings((spec.peek("render") ?? {}) as RemoteSettings);
+    const notes = new Set<string>();
     for (const checkout of this.checkouts) {
       if (checkout.remotes.length > 0 && !checkout.remotes.includes(repository.url)) continue;
       for (const folder of this.#listFolders(checkout, spec.string("source.git.path") ?? ".", fields)) {
@@ -56,7 +58,8 @@ export class RemoteChecker {
   }
 
   #hasSource({ type, repository }: MissingDependency): boolean {
-    const wanted = normalizeGitUrl(repository), isFile = type === "File" || type === "Resource";
+    const wanted = normalizeGitUrl(repository);
+    const isFile = type === "File" || type === "Resource";
     return this.#sources.some(({ kind, url }) =>
       (isFile || kind === (type ? "GitRepository" : "HelmRegistry")) &&
       (url === wanted || ((isFile || repository.startsWith("oci:")) && wanted.startsWith(`${url}/`)))

@@ -57,10 +57,12 @@ export async function readRegistries(client: KubeClient, namespace: string): Pro
 }
 
 export async function readReleaseRegistries(client: KubeClient, release: Release): Promise<Registries> {
-  const ref = getSourceRef(release), { git, oci } = release.spec.source;
+  const ref = getSourceRef(release);
+  const { git, oci } = release.spec.source;
   const source = await ifReadable(client.get<HelmRegistry>(ref.resource, ref)) ??
     await ifReadable(client.get<HelmRegistry>(RELEASES, release.metadata, { subresource: "source" }));
-  const path = cleanPath((git ?? oci)?.path ?? "."), dependencies = source?.status?.dependencies ?? [];
+  const path = cleanPath((git ?? oci)?.path ?? ".");
+  const dependencies = source?.status?.dependencies ?? [];
   return { ...await readRegistries(client, ref.namespace), source: { path, dependencies } };
 }
 
@@ -81,9 +83,11 @@ export async function addMissingDependencies(
   let missing = await findRemotes(files, folder, settings, "");
   if (subcharts.length + missing.length === 0) return { files, async [Symbol.asyncDispose]() {} };
   await using cleanup = new AsyncDisposableStack();
-  const workDir = await Deno.makeTempDir({ prefix: "convoy-charts-" }), artifacts = new DiskArtifactStore(workDir);
+  const workDir = await Deno.makeTempDir({ prefix: "convoy-charts-" });
+  const artifacts = new DiskArtifactStore(workDir);
   cleanup.defer(() => Deno.remove(workDir, { recursive: true }));
-  const registries = await findRegistries(), { namespace = "", items, repositories, source } = registries ?? {};
+  const registries = await findRegistries();
+  const { namespace = "", items, repositories, source } = registries ?? {};
   cleanup.defer(() => registries?.close?.());
   const sources = { namespace, registries: items ?? [], repositories: repositories ?? [] };
   const deps = {
@@ -111,7 +115,8 @@ export async function addMissingDependencies(
     // Without the list of sources, any host may have one.
     const isRestricted = items !== undefined && (!dependency.type || repositories !== undefined);
     const origin = findOrigin(dependency, sources, { ...deps, isRestricted });
-    const version = await findSelected(dependency), signal = AbortSignal.timeout(origin.timeoutMs);
+    const version = await findSelected(dependency);
+    const signal = AbortSignal.timeout(origin.timeoutMs);
     let session;
     try {
       session = await origin.open([dependency], signal);
@@ -131,7 +136,8 @@ export async function addMissingDependencies(
     }
   }
 
-  const charts = [], remotes = new Map<string, FetchedRemote>();
+  const charts = [];
+  const remotes = new Map<string, FetchedRemote>();
   for (const dependency of subcharts) {
     const { artifact, version = dependency.reference } = await download(dependency);
     charts.push({ path: `${folder}/charts/${dependency.name}-${version}.tgz`, artifact });

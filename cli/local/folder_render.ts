@@ -44,11 +44,13 @@ export async function renderFolder(
   release: Release,
   { convoy, cluster, load, valuesDir }: FolderContext,
 ): Promise<ResolvedRender> {
-  const files = new DiskFiles(), folder = resolve(dir).slice(1);
+  const files = new DiskFiles();
+  const folder = resolve(dir).slice(1);
   if (!files.isFolder(folder)) {
     throw new UsageError(`Cannot render "${dir}": there is no such folder at ${resolve(dir)}`);
   }
-  const { helm } = release.spec.render, valuesRoot = valuesDir && resolve(valuesDir).slice(1);
+  const { helm } = release.spec.render;
+  const valuesRoot = valuesDir && resolve(valuesDir).slice(1);
   if (helm?.valuesRepository && listValuesPaths(helm).length > 0 && !(valuesRoot && files.isFolder(valuesRoot))) {
     throw new UsageError(
       `Cannot render "${dir}": the Release reads values files from GitRepository ${helm.valuesRepository}. ` +
@@ -73,7 +75,8 @@ export async function renderFolder(
     const context = { ...getRenderDefaults(release), ...inputs, capabilities, valuesRepository };
     const registries = () => readReleaseRegistries(convoy, release);
     await using chart = await addMissingDependencies(files, folder, release.spec.render, registries);
-    const { git, oci } = release.spec.source, root = cleanPath((git ?? oci)?.path ?? ".");
+    const { git, oci } = release.spec.source;
+    const root = cleanPath((git ?? oci)?.path ?? ".");
     const job = await prepareRender(
       chart.files,
       folder,

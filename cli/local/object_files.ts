@@ -31,7 +31,8 @@ export async function readObjectFiles(paths: readonly string[]): Promise<FileIte
 
 function expandLists(value: JsonValue, location: string): FileItem[] {
   if (Array.isArray(value)) return value.flatMap((item, i) => expandLists(item, `${location}, item ${i + 1}`));
-  const kind = getString(value, "kind"), items = getField(value, "items");
+  const kind = getString(value, "kind");
+  const items = getField(value, "items");
   if (!isObject(value) || !kind.endsWith("List") || !(items === null || Array.isArray(items))) {
     return [{ value, location }];
   }

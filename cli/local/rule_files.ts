@@ -16,11 +16,14 @@ const FIELDS: readonly string[] = ["group", "kind", ...HEALTH_EXPRESSION_FIELDS]
 
 /** Compiles the rules of the HealthRules, Releases and ReleaseSets in the files. Other objects are ignored. */
 export async function readHealthRules(files: readonly string[]): Promise<CompiledHealthRules> {
-  const own: HealthRuleSpec[] = [], shared: NamedHealthRule[] = [];
+  const own: HealthRuleSpec[] = [];
+  const shared: NamedHealthRule[] = [];
   for (const file of files) {
     let hasRuleKind = false;
     for (const { value, location } of await readObjectFiles([file])) {
-      const kind = getString(value, "kind"), name = getString(value, "metadata", "name"), path = RULE_PATHS.get(kind);
+      const kind = getString(value, "kind");
+      const name = getString(value, "metadata", "name");
+      const path = RULE_PATHS.get(kind);
       const subject = `${location}: ${kind} "${name}"`;
       if (kind === "HealthRule") {
         shared.push({ metadata: { name }, spec: parseRule(getField(value, "spec"), `${subject}: spec`) });

@@ -114,7 +114,8 @@ export function completeAccessOptions(flags: AccessFlags, withServer: boolean): 
     );
   const splitList = (text: string | undefined) => (text ?? "").split(",").map((t) => t.trim()).filter(Boolean);
   const tls = pickStrings({ certFile: "tlsCertFile", keyFile: "tlsPrivateKeyFile", clientCaFile: "clientCaFile" });
-  const audiences = splitList(flags.apiAudiences), signingAlgs = splitList(flags.oidcSigningAlgs);
+  const audiences = splitList(flags.apiAudiences);
+  const signingAlgs = splitList(flags.oidcSigningAlgs);
   for (const [prefix, required] of [["oidc", "oidcIssuerUrl"], ["audit", "auditLogPath"]] as const) {
     const flag = present.find((name) => name.startsWith(prefix));
     if (flag && !flags[required]) {

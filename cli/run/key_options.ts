@@ -83,7 +83,8 @@ function parseIssueSecrets(flags: KeyFlags): KeyOptions["issueSecrets"] {
       "Cannot use --issue-secret without --advertise-url, the URL at which other pods reach the server",
     );
   }
-  const names = new Set([flags.keysSecret]), identities = Object.keys(IDENTITIES);
+  const names = new Set([flags.keysSecret]);
+  const identities = Object.keys(IDENTITIES);
   return flags.issueSecret.map((text) => {
     const [identity = "", name = ""] = text.split(/=(.*)/);
     if (!identities.includes(identity) || !DNS_NAME.test(name)) {

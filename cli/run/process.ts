@@ -1,7 +1,14 @@
 /** Starts the selected roles in order (health endpoints, servers, loops) and stops them in reverse. @module */
 import { createKubeClient, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { type Environment, findCertFileProblem } from "../../shared/base/net/mod.ts";
-import { type Clock, createMetrics, type Logger, serveHealth, sleep, systemClock } from "../../shared/base/runtime/mod.ts";
+import {
+  type Clock,
+  createMetrics,
+  type Logger,
+  serveHealth,
+  sleep,
+  systemClock,
+} from "../../shared/base/runtime/mod.ts";
 import { type BaseContext, Readiness, type ServerEndpoints, type ServerRole } from "../../shared/role/mod.ts";
 import { type RunningLoops, startLoops } from "./loops.ts";
 import { isLoopRole, selectRoles } from "./roles.ts";
@@ -50,7 +57,8 @@ export async function startProcess(
     throw new Error(`Cannot create the directory ${options.dataDir} (--data-dir): ${cause.message}`, { cause });
   });
   const ctx: BaseContext<RunOptions> = { options, clock, logger, metrics: createMetrics(), signal };
-  const roles = selectRoles(options.roles), loopRoles = roles.filter(isLoopRole);
+  const roles = selectRoles(options.roles);
+  const loopRoles = roles.filter(isLoopRole);
   const cleanups: (() => Promise<void> | void)[] = [];
   const stopLoops = new AbortController();
   const stop = async () => {
@@ -60,8 +68,10 @@ export async function startProcess(
   };
   try {
     const ready: ReadyLine = { ready: true, roles: [...options.roles], pid: Deno.pid };
-    const readiness = new Readiness(clock, logger), servers = new Map<string, ServerEndpoints>();
-    let connect: ServerEndpoints["connect"], loops: RunningLoops | undefined;
+    const readiness = new Readiness(clock, logger);
+    const servers = new Map<string, ServerEndpoints>();
+    let connect: ServerEndpoints["connect"];
+    let loops: RunningLoops | undefined;
     let isStarted = false;
     const notReady = async (): Promise<string[]> => {
       if (stopLoops.signal.aborted) return ["the process is shutting down"];
@@ -122,7 +132,8 @@ async function startServer(
   draining: AbortSignal,
 ): Promise<ServerEndpoints & { stop(): Promise<void> }> {
   ctx.signal.throwIfAborted();
-  const abort = new AbortController(), ready = Promise.withResolvers<ServerEndpoints>();
+  const abort = new AbortController();
+  const ready = Promise.withResolvers<ServerEndpoints>();
   const cancel = () => abort.abort(ctx.signal.reason);
   ctx.signal.addEventListener("abort", cancel);
   const running = role.run({ ...ctx, signal: abort.signal, draining, ready: ready.resolve });

@@ -64,7 +64,8 @@ Deno.test("startProcess() applies --workers to every loop, and each loop's defau
       health: 8,
     };
     for (const workers of [undefined, 3]) {
-      const sizes = new Map<unknown, unknown>(), started = Promise.withResolvers<void>();
+      const sizes = new Map<unknown, unknown>();
+      const started = Promise.withResolvers<void>();
       const createLogger = (bound: Record<string, unknown>): Logger => ({
         ...silentLogger,
         with: (fields) => createLogger({ ...bound, ...fields }),

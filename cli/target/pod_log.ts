@@ -1,7 +1,8 @@
 import { parseErrorResponse, type Transport, TransportError } from "../../shared/kube/client/mod.ts";
 import type { EntryKey } from "../../shared/status/inventory/mod.ts";
 
-const HEADERS_TIMEOUT_MS = 60_000, MAX_LINE_MIB = 16;
+const HEADERS_TIMEOUT_MS = 60_000;
+const MAX_LINE_MIB = 16;
 
 /**
  * Yields the lines of a container's log.
@@ -14,7 +15,8 @@ export async function* readPodLog(
   query: Record<string, string>,
 ): AsyncIterable<string> {
   const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(name)}/log`;
-  const abort = new AbortController(), fail = (cause: string): Error => new TransportError(cause);
+  const abort = new AbortController();
+  const fail = (cause: string): Error => new TransportError(cause);
   const limit = { max: MAX_LINE_MIB * 2 ** 20, error: () => fail(`a line exceeds the limit of ${MAX_LINE_MIB} MiB`) };
   const timer = setTimeout(() => abort.abort(fail("the cluster did not respond")), HEADERS_TIMEOUT_MS);
   const response = await transport.request({

@@ -3,14 +3,16 @@ import { httpTransport } from "../../shared/kube/client/mod.ts";
 import { readPodLog } from "./pod_log.ts";
 
 Deno.test("readPodLog() yields lines as they arrive, including empty and unterminated ones", async () => {
-  const { readable, writable } = new TextEncoderStream(), writer = writable.getWriter();
+  const { readable, writable } = new TextEncoderStream();
+  const writer = writable.getWriter();
   let url = "";
   await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, (request) => {
     url = request.url;
     return new Response(readable);
   });
   const transport = httpTransport({ server: `http://127.0.0.1:${server.addr.port}` });
-  const pod = { group: "", kind: "Pod", namespace: "shop", name: "web" }, lines: string[] = [];
+  const pod = { group: "", kind: "Pod", namespace: "shop", name: "web" };
+  const lines: string[] = [];
   const written = writer.write("first\n\n");
   try {
     for await (const line of readPodLog(transport, pod, { follow: "true", container: "app" })) {

@@ -27,7 +27,8 @@ export function listContainers(object: Unstructured): string[] {
 
 /** Returns the container that keeps the Pod from being ready, or else the one that kubectl would select. */
 export function selectContainer(object: Unstructured): string {
-  const pod = object as Pod, annotated = pod.metadata.annotations?.["kubectl.kubernetes.io/default-container"] ?? "";
+  const pod = object as Pod;
+  const annotated = pod.metadata.annotations?.["kubectl.kubernetes.io/default-container"] ?? "";
   return findBlocker(pod)?.name ??
     (listContainers(object).includes(annotated) ? annotated : pod.spec?.containers?.[0]?.name ?? "");
 }
@@ -40,7 +41,9 @@ export function isFailingPod(object: Unstructured): boolean {
 
 /** Returns a status such as `Running` or `CrashLoopBackOff`, and the number of restarts if there are any. */
 export function describePod(object: Unstructured): { status: string; message: string } {
-  const pod = object as Pod, { status = {} } = pod, state = findBlocker(pod)?.state;
+  const pod = object as Pod;
+  const { status = {} } = pod;
+  const state = findBlocker(pod)?.state;
   const restarts = getStatuses(pod).reduce((sum, { restartCount = 0 }) => sum + restartCount, 0);
   const unscheduled = status.conditions?.find((c) => c.type === "PodScheduled" && c.status === "False");
   const phase = status.phase === "Running" && isFailingPod(object) ? "NotReady" : status.phase ?? "Pending";

@@ -5,7 +5,8 @@ import { matchesRevision } from "../../shared/api/mod.ts";
 import { evaluateRollout, type Expectation } from "./rollout.ts";
 import type { SourceState } from "./source_state.ts";
 
-const OLD = `main@sha1:${"a".repeat(40)}`, NEW = `main@sha1:${"b".repeat(40)}`;
+const OLD = `main@sha1:${"a".repeat(40)}`;
+const NEW = `main@sha1:${"b".repeat(40)}`;
 
 interface State {
   applied?: string;

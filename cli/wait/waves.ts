@@ -5,7 +5,8 @@ import type { Release } from "../../shared/api/mod.ts";
 export function createWaveReporter(report: (text: string) => void): (release: Release) => void {
   const reported = new Map<number, string>();
   return ({ status }) => {
-    const rollout = status?.history?.at(-1), waves = status?.waves ?? [];
+    const rollout = status?.history?.at(-1);
+    const waves = status?.waves ?? [];
     // The waves of a rollout that ended before the wait began are not progress.
     if (!rollout || (rollout.finishedAt && reported.size === 0)) return;
     for (const [index, { wave, objects, applied, healthy, startedAt, finishedAt }] of waves.entries()) {

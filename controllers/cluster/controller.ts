@@ -59,7 +59,8 @@ export const clusterRole: Role = {
     });
     const unfollow = writeCache.follow(clusters);
     // If one of the two loops fails, the other must stop before the role is restarted.
-    const abort = new AbortController(), signal = AbortSignal.any([ctx.signal, abort.signal]);
+    const abort = new AbortController();
+    const signal = AbortSignal.any([ctx.signal, abort.signal]);
     try {
       const searches = runController({
         ...ctx,

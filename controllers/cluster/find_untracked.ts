@@ -32,14 +32,16 @@ export async function findUntracked(
   target: Target,
   signal: AbortSignal,
 ): Promise<NonNullable<ClusterStatus["untracked"]>> {
-  const { client, releases, inventories } = deps, foreign = new Map<string, Release | undefined>();
+  const { client, releases, inventories } = deps;
+  const foreign = new Map<string, Release | undefined>();
   const local = releases.byIndex(BY_CLUSTER, target.key);
   const known = local.flatMap((release) => listTracked(inventories.get(keyOf(release))));
   const tracked = new Set(known.map(entryId));
   const namespaces = [...new Set(known.map((key) => key.namespace))].filter(Boolean);
   const search = { labelSelector: OWNER_LABEL, namespaces, signal };
   const findOwner = ({ object }: LabeledObject): Release | undefined => {
-    const owner = getOwner(object), release = owner && (releases.get(owner.release) ?? foreign.get(owner.release));
+    const owner = getOwner(object);
+    const release = owner && (releases.get(owner.release) ?? foreign.get(owner.release));
     return release?.metadata.uid === owner?.uid ? release : undefined;
   };
   const isUntracked = (found: LabeledObject): boolean => {
@@ -64,7 +66,8 @@ export async function findUntracked(
     for (const key of listTracked(inventory)) tracked.add(entryId(key));
   });
   // An entry is removed after its object is pruned or handed over, so a second list excludes those objects.
-  const suspects = first.objects.filter(isUntracked), kinds = new Set(suspects.map(({ resource }) => resource.kind));
+  const suspects = first.objects.filter(isUntracked);
+  const kinds = new Set(suspects.map(({ resource }) => resource.kind));
   const identify = ({ object }: LabeledObject): string => `${object.metadata.uid} ${getOwner(object)?.uid}`;
   const ids = new Set(suspects.map(identify));
   const second = await listLabeled(target, { ...search, includeKind: ({ kind }) => kinds.has(kind) });

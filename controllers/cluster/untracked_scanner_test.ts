@@ -4,7 +4,8 @@ import { FakeClock } from "../../tests/support/base/fake_clock.ts";
 import { UntrackedScanner } from "./untracked_scanner.ts";
 
 Deno.test("each of 1,000 Clusters is searched once an hour, and not at startup", async () => {
-  const clock = new FakeClock(), cluster = { metadata: { namespace: "a", name: "b", uid: "1" } } as Cluster;
+  const clock = new FakeClock();
+  const cluster = { metadata: { namespace: "a", name: "b", uid: "1" } } as Cluster;
   let count = 0;
   const scanner = new UntrackedScanner({
     clock,

@@ -68,7 +68,8 @@ export function createPruner(ctx: PrunerContext): Pruner {
  * artifacts, because their process may not run a source role.
  */
 export function pruneDownloads(ctx: PrunerContext): () => void {
-  const pruner = createPruner(ctx), request = () => pruner.request();
+  const pruner = createPruner(ctx);
+  const request = () => pruner.request();
   const removers = [GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES].map((resource) =>
     ctx.informers.for(resource).addHandler({ onUpdate: request, onDelete: request })
   );

@@ -97,7 +97,9 @@ Deno.test("Pruner continues after a failure, and stop() cancels its timer", asyn
 });
 
 Deno.test("Pruner retains the artifacts that another running pruner of the store needs", async () => {
-  const pruned: string[] = [], clock = new FakeClock(), logger = silentLogger;
+  const pruned: string[] = [];
+  const clock = new FakeClock();
+  const logger = silentLogger;
   const artifacts = {
     prune: async (keep: Set<string>) => void pruned.push([...keep].join()),
   } as unknown as ArtifactStore;

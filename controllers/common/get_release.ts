@@ -9,7 +9,8 @@ export async function getRelease(
   key: string,
   signal: AbortSignal,
 ): Promise<Release | undefined> {
-  const cached = releases.get(key), [, namespace, name] = /^([a-z0-9-]+)\/([a-z0-9][a-z0-9.-]*)$/.exec(key) ?? [];
+  const cached = releases.get(key);
+  const [, namespace, name] = /^([a-z0-9-]+)\/([a-z0-9][a-z0-9.-]*)$/.exec(key) ?? [];
   if (cached || !shard || !namespace || !name) return cached;
   return await ignoreNotFound(client.get<Release>(RELEASES, { namespace, name }, { signal }));
 }

@@ -28,7 +28,9 @@ export async function listLabeled(
   target: Target,
   { labelSelector, signal, includeKind = () => true, namespaces = [] }: SearchOptions,
 ): Promise<{ objects: LabeledObject[]; listErrors: string[] }> {
-  const reader = new ClusterReader(target, signal), objects: LabeledObject[] = [], listErrors: string[] = [];
+  const reader = new ClusterReader(target, signal);
+  const objects: LabeledObject[] = [];
+  const listErrors: string[] = [];
   const list = async (resource: Resource, namespace?: string): Promise<StatusError | undefined> => {
     try {
       for (const object of await reader.list(resource, namespace, labelSelector)) objects.push({ resource, object });
@@ -39,7 +41,8 @@ export async function listLabeled(
     }
   };
   await inParallel((await listServedKinds(target)).filter(includeKind), async ({ group, kind }) => {
-    const resource = await target.resourceFor({ group, kind }), error = resource && await list(resource);
+    const resource = await target.resourceFor({ group, kind });
+    const error = resource && await list(resource);
     if (!error) return;
     listErrors.push(`${group}/${kind}: ${error.message}`);
     if (error.code === 403 && resource.namespaced) {
@@ -52,7 +55,9 @@ export async function listLabeled(
 async function listServedKinds(target: Target): Promise<GroupKind[]> {
   const { apiVersions } = await target.capabilities();
   const kinds = new Map(apiVersions.flatMap((text) => {
-    const parts = text.split("/"), group = parts.length === 3 ? parts[0]! : "", kind = parts.at(-1)!;
+    const parts = text.split("/");
+    const group = parts.length === 3 ? parts[0]! : "";
+    const kind = parts.at(-1)!;
     // Keep entries such as `v1/Pod` and `apps/v1/Deployment`, and skip plain API versions such as `apps/v1`.
     return /^[A-Z]/.test(kind) ? [[`${group}/${kind}`, { group, kind }] as const] : [];
   }));

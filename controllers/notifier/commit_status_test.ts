@@ -18,7 +18,8 @@ function deploy(h: NotifierHarness, name: string, digit: string, conditions: Con
 }
 
 function addNotification(h: NotifierHarness, type: string, source: object = { name: "apps" }) {
-  const name = type.toLowerCase(), apiURL = `${h.receiver.url}/${name}`;
+  const name = type.toLowerCase();
+  const apiURL = `${h.receiver.url}/${name}`;
   return h.addNotification(name, { type, commitStatus: { source, repository: "team/app", apiURL } });
 }
 
@@ -113,7 +114,8 @@ Deno.test("a source in another namespace needs a Grant, and its existence is not
 
 Deno.test("a commit is pending until a ReleaseSet has created and updated the Releases of its later steps", async () => {
   await using h = await NotifierHarness.start();
-  const name = "long-".repeat(20) + "name", metadata = { labels: { [RELEASE_SET]: setLabel(name) } };
+  const name = "long-".repeat(20) + "name";
+  const metadata = { labels: { [RELEASE_SET]: setLabel(name) } };
   const spec = { clusters: { selector: {} }, template: { spec: { source: { git: { repository: "apps" } } } } };
   const clusters = {
     total: 2,
@@ -139,7 +141,8 @@ Deno.test("a commit is pending until a ReleaseSet has created and updated the Re
 
 Deno.test("GitHub: a rate limit without Retry-After postpones the next attempt", async () => {
   await using h = await NotifierHarness.start();
-  const now = h.clock.now(), reset = String(Math.ceil(now / 1000) + 900);
+  const now = h.clock.now();
+  const reset = String(Math.ceil(now / 1000) + 900);
   const responses = [
     new Response("You have exceeded a secondary rate limit", { status: 403 }),
     new Response("", { status: 403, headers: { "x-ratelimit-remaining": "0", "x-ratelimit-reset": reset } }),
@@ -158,7 +161,8 @@ Deno.test("GitHub: a rate limit without Retry-After postpones the next attempt",
 Deno.test("a commit is pending while a Release waits for a sync, and an observe-only Release does not count", async () => {
   await using h = await NotifierHarness.start();
   await fetchCommit(h, "2");
-  const attemptedRevision = revision("2"), waiting = "Unknown:WaitingForSync";
+  const attemptedRevision = revision("2");
+  const waiting = "Unknown:WaitingForSync";
   await h.setRelease("observer", { Applied: "False:RenderFailed" }, {
     spec: { observeOnly: true },
     status: { attemptedRevision },

@@ -13,7 +13,8 @@ export interface OutgoingRequest {
 }
 
 /** GitHub's limit. GitLab allows 255 characters. */
-const MAX_DESCRIPTION = 140, MAX_CONTEXT = 255;
+const MAX_DESCRIPTION = 140;
+const MAX_CONTEXT = 255;
 const GITHUB_STATES = { Pending: "pending", Success: "success", Failure: "failure", Superseded: "error" };
 const GITLAB_STATES = { Pending: "running", Success: "success", Failure: "failed", Superseded: "canceled" };
 
@@ -26,7 +27,8 @@ export function buildMessageRequest(
   if (spec.type === "Slack") return { url, body: JSON.stringify(buildSlackPayload(namespace, message)) };
   if (spec.type === "Teams") return { url, body: JSON.stringify(buildTeamsPayload(namespace, message)) };
   // The format and the signature follow the Standard Webhooks specification.
-  const { id, time, groups } = message, timestamp = String(Math.floor(now / 1000));
+  const { id, time, groups } = message;
+  const timestamp = String(Math.floor(now / 1000));
   const data = { namespace, notification: name, groups };
   const body = JSON.stringify({ type: "releases.changed", timestamp: time, data });
   const signature = createHmac("sha256", signingKey!).update(`${id}.${timestamp}.${body}`).digest("base64");
@@ -41,7 +43,8 @@ export function buildCommitRequest(
 ): OutgoingRequest {
   const { repository, context = truncate(`convoy/${metadata.namespace}/${metadata.name}`, MAX_CONTEXT) } = spec
     .commitStatus!;
-  const base = url.href.replace(/\/$/, ""), description = truncate(text, MAX_DESCRIPTION);
+  const base = url.href.replace(/\/$/, "");
+  const description = truncate(text, MAX_DESCRIPTION);
   const authorization = `Bearer ${token}`;
   return spec.type === "GitHub"
     ? {

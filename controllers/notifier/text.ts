@@ -3,7 +3,8 @@ import { Buffer } from "node:buffer";
 
 /** Shortens text to at most `maxBytes` when it is encoded as a JSON string. No character is split. */
 export function truncate(text: string, maxBytes: number): string {
-  let result = "", bytes = Buffer.byteLength("…");
+  let result = "";
+  let bytes = Buffer.byteLength("…");
   for (const character of text.toWellFormed()) {
     bytes += Buffer.byteLength(JSON.stringify(character)) - 2;
     if (bytes > maxBytes) return `${result}…`;

@@ -11,7 +11,8 @@ import { truncate } from "./text.ts";
 
 /** At 21 bytes for each Release, `status.reported` stays below 420 kB. */
 export const MAX_RELEASES = 20_000;
-const MAX_LISTED = 10, MAX_DETAIL_BYTES = 400;
+const MAX_LISTED = 10;
+const MAX_DETAIL_BYTES = 400;
 /** The order is stored: an index is a bit in `status.reported`. */
 const PROBLEMS: readonly Problem[] = ["Failed", "Degraded", "Unreachable", "Drifted"];
 
@@ -46,7 +47,8 @@ export function findTransitions(
   const stored = new Map(reported.split(" ").map((entry) => [entry.slice(0, 12), entry]));
   const transitions: Transition[] = [];
   const entries = releases.map((release) => {
-    const id = release.metadata.uid!.slice(-12), entry = stored.get(id);
+    const id = release.metadata.uid!.slice(-12);
+    const entry = stored.get(id);
     const state = entry
       ? { problems: parseInt(entry[12]!, 16), rollout: parseInt(entry.slice(13), 36) }
       : readStateAt(release, since);
@@ -75,7 +77,8 @@ function advance(
   events: readonly NotificationEvent[],
   heartbeats: Staleness,
 ): Transition[] {
-  const signals = readSignals(release, heartbeats), found: Transition[] = [];
+  const signals = readSignals(release, heartbeats);
+  const found: Transition[] = [];
   const { history = [], conditions } = release.status ?? {};
   const add = (event: NotificationEvent, recovered: boolean, cause: Transition["cause"]): void =>
     void found.push({ event, recovered, release, cause });
@@ -95,7 +98,8 @@ function advance(
     state.rollout = toSeconds(failed.startedAt);
   }
   PROBLEMS.forEach((problem, i) => {
-    const { present, absent } = signals[problem], isOpen = (state.problems & 1 << i) !== 0;
+    const { present, absent } = signals[problem];
+    const isOpen = (state.problems & 1 << i) !== 0;
     // The unhealthy objects of a failed rollout are the same news.
     const isCovered = problem === "Degraded" && events.includes("Failed") && (state.problems & 1) !== 0 &&
       findCondition(conditions, "RolloutSucceeded")?.status !== "True";
@@ -104,7 +108,8 @@ function advance(
     add(problem, isOpen, cause);
     state.problems ^= 1 << i;
   });
-  const last = history.at(-1), { absent: success } = signals.Failed;
+  const last = history.at(-1);
+  const { absent: success } = signals.Failed;
   // A rollout that times out after an apply error is not a second failure.
   if (signals.Failed.present && last?.result === "Progressing" && !last.rollbackOf) {
     state.rollout = toSeconds(last.startedAt);

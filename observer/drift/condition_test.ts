@@ -19,7 +19,8 @@ const formatCondition = (r: Release, ...findings: (DriftResult | undefined)[]) =
   return `${status}/${reason}: ${message}`;
 };
 const APPLIED = release("True", "Applied");
-const inSync: DriftResult = { state: "InSync" }, drifted: DriftResult = { state: "Drifted", fields: ["/data/a"] };
+const inSync: DriftResult = { state: "InSync" };
+const drifted: DriftResult = { state: "Drifted", fields: ["/data/a"] };
 
 Deno.test("InSync is True when every object matches", () => {
   assert.equal(formatCondition(APPLIED, inSync, inSync), "True/InSync: 2 objects match the render");

@@ -33,7 +33,8 @@ Deno.test("drift: a manual edit sets InSync to False, records the paths and leav
   await using env = await createEnvironment();
   await env.createRelease("shop");
   env.start(driftRole);
-  const web = deployment("web", "web:1"), cfg = configMap("cfg", { a: "1" });
+  const web = deployment("web", "web:1");
+  const cfg = configMap("cfg", { a: "1" });
   const ref = await env.rollOut("shop", cfg, web);
   await env.untilCondition("shop", "InSync", "True/InSync");
   await env.edit(web, { spec: { replicas: 5, template: { spec: { containers: [{ name: "c", image: "evil:9" }] } } } });
@@ -62,7 +63,8 @@ Deno.test("drift: status changes and fields added by other field managers are no
   await using env = await createEnvironment();
   await env.createRelease("shop");
   env.start(driftRole);
-  const web = deployment("web", "web:1"), cfg = configMap("cfg", { a: "1" });
+  const web = deployment("web", "web:1");
+  const cfg = configMap("cfg", { a: "1" });
   await env.rollOut("shop", cfg, web);
   await env.untilCondition("shop", "InSync", "True/InSync");
   await env.advance(2000);
@@ -110,7 +112,8 @@ Deno.test("drift: a rollout never sets InSync to False", async () => {
   await using env = await createEnvironment();
   await env.createRelease("shop");
   env.start(driftRole);
-  const old = configMap("cfg", { a: "1" }), next = configMap("cfg", { a: "2" });
+  const old = configMap("cfg", { a: "1" });
+  const next = configMap("cfg", { a: "2" });
   const first = await env.rollOut("shop", old);
   await env.untilCondition("shop", "InSync", "True/InSync");
   const seen = new Set<string>();
@@ -267,7 +270,8 @@ Deno.test("drift: a drifted Secret is reported without its values and is not mod
   await env.untilCondition("shop", "InSync", "True/InSync");
   await env.edit(secret, { data: { token: btoa("period: 6h\n") } });
   await env.untilCondition("shop", "InSync", "False/Drifted");
-  const inventory = await env.inventory("shop"), release = await env.get("shop");
+  const inventory = await env.inventory("shop");
+  const release = await env.get("shop");
   assert.deepEqual(inventory.inventory?.[0]?.drift?.fields, ["/data/token"]);
   const text = JSON.stringify([inventory, release]);
   for (const value of ["period: 12h\n", "period: 6h\n"]) {
@@ -420,7 +424,8 @@ Deno.test("drift: InSync is Unknown during an outage, and only changed objects a
   await using env = await createEnvironment();
   await env.createRelease("shop");
   env.start(driftRole);
-  const a = configMap("a", { x: "1" }), b = configMap("b", { x: "1" });
+  const a = configMap("a", { x: "1" });
+  const b = configMap("b", { x: "1" });
   await env.rollOut("shop", a, b);
   await env.untilCondition("shop", "InSync", "True/InSync");
   env.down = true;
@@ -457,7 +462,8 @@ Deno.test("drift: after a restart, stored results are trusted at first and reche
   await using env = await createEnvironment();
   await env.createRelease("shop");
   env.start(driftRole);
-  const a = configMap("a", { x: "1" }), b = configMap("b", { x: "1" });
+  const a = configMap("a", { x: "1" });
+  const b = configMap("b", { x: "1" });
   await env.rollOut("shop", a, b);
   await env.untilCondition("shop", "InSync", "True/InSync");
   await env.advance(2000);
@@ -521,7 +527,8 @@ Deno.test("drift: deleting the objects of a retired Release is not drift", async
   await using env = await createEnvironment();
   await env.createRelease("shop");
   env.start(driftRole);
-  const a = configMap("a", { a: "1" }), b = configMap("b", { a: "1" });
+  const a = configMap("a", { a: "1" });
+  const b = configMap("b", { a: "1" });
   await env.rollOut("shop", a, b);
   await env.untilCondition("shop", "InSync", "True/InSync");
   await env.client.patch(RELEASES, { namespace: NS, name: "shop" }, {

@@ -8,8 +8,8 @@ for (const restarts of [false, true]) {
   Deno.test(`drift: a waiting rollout hides no change${restarts ? " made while the observer was down" : ""}`, async () => {
     await using env = await createEnvironment();
     const start = () => [driftRole, healthRole].forEach((role) => env.start(role));
-    const names = ["edited", "deleted", "applied", "untouched"],
-      config = (name: string, a = "1") => configMap(name, { a });
+    const names = ["edited", "deleted", "applied", "untouched"];
+    const config = (name: string, a = "1") => configMap(name, { a });
     await env.createRelease("shop");
     start();
     const first = await env.rollOut("shop", ...[...names, "removed"].map((name) => config(name)));

@@ -46,7 +46,8 @@ async function reflectsRender(
   entry: ManagedEntry,
 ): Promise<boolean> {
   // If a rollout went unassessed, a lagging watch could show the object from before it, which a revert would match.
-  const last = release.status?.history?.at(-1), before = release.status?.history?.at(-2)?.renderRef;
+  const last = release.status?.history?.at(-1);
+  const before = release.status?.history?.at(-2)?.renderRef;
   if (!before || before !== entry.assessedRenderRef) return false;
   if (last?.renderRef !== entry.renderRef || last.clusterReplaced) return false;
   const observed = view.lookup(entry);

@@ -69,7 +69,8 @@ Deno.test("health: a message cannot quote manifest values of a chart that looked
 
 Deno.test("health: status writes that increment the generation cause no inventory write", async () => {
   await using env = await createEnvironment();
-  const definition = crd("App", SPEC), app = custom("App", {});
+  const definition = crd("App", SPEC);
+  const app = custom("App", {});
   Object.assign(definition.spec.versions[0]!.schema.openAPIV3Schema.properties, {
     status: { type: "object", "x-kubernetes-preserve-unknown-fields": true },
   });
@@ -116,7 +117,8 @@ Deno.test("health: an object without a status is not Healthy while its CRD canno
 
 Deno.test("health: without observedGeneration, a spec change waits for a new status or the grace period", async () => {
   await using env = await createEnvironment();
-  const definition = crd("App", SPEC), app = custom("App", {});
+  const definition = crd("App", SPEC);
+  const app = custom("App", {});
   Object.assign(definition.spec, WITH_STATUS.spec);
   await env.addCrd(definition);
   await env.createRelease("app");

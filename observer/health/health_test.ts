@@ -59,7 +59,8 @@ Deno.test("health: objects are reassessed when their CRD is created, deleted and
   await using env = await createEnvironment();
   await env.createRelease("shop");
   env.start(healthRole);
-  const late = custom("Late", { a: 1 }), kind = crd("Late", { type: "object", properties: { a: { type: "integer" } } });
+  const late = custom("Late", { a: 1 });
+  const kind = crd("Late", { type: "object", properties: { a: { type: "integer" } } });
   await env.markApplied("shop", await env.startRollout("shop", late));
   await env.advance(3000);
   await env.addCrd(kind);
@@ -96,7 +97,8 @@ Deno.test("health: an entry is not assessed for a new Render until that Render i
   await using env = await createEnvironment();
   await env.createRelease("shop");
   env.start(healthRole);
-  const old = deployment("web", "web:1"), next = deployment("web", "web:2");
+  const old = deployment("web", "web:1");
+  const next = deployment("web", "web:2");
   const first = await env.rollOut("shop", old);
   await env.setObjectStatus(old, availableStatus(1));
   await env.untilCondition("shop", "Healthy", "True/Healthy");
@@ -123,7 +125,8 @@ Deno.test("health: a stale cached object does not count as healthy for the new R
   await using env = await createEnvironment();
   await env.createRelease("shop");
   env.start(healthRole);
-  const old = deployment("web", "web:1"), next = deployment("web", "web:2");
+  const old = deployment("web", "web:1");
+  const next = deployment("web", "web:2");
   await env.rollOut("shop", old);
   await env.setObjectStatus(old, availableStatus(1));
   await env.untilCondition("shop", "Healthy", "True/Healthy");
@@ -145,7 +148,8 @@ for (const name of ["updated", "added"]) {
     await env.rollOut("shop", configMap("updated", { a: "1" }));
     await env.untilCondition("shop", "Healthy", "True/Healthy");
     env.freezeWatches();
-    const object = configMap(name, { a: "2" }), getEntry = () => env.entry("shop", `ConfigMap/${name}`);
+    const object = configMap(name, { a: "2" });
+    const getEntry = () => env.entry("shop", `ConfigMap/${name}`);
     const ref = await env.rollOut("shop", object);
     await env.until("the new Render is assessed", async () => (await getEntry())?.assessedRenderRef === ref);
     assert.equal((await getEntry())?.state, "Healthy");
@@ -166,7 +170,8 @@ Deno.test("health: a wave that is applied is assessed while the next one waits",
   await using env = await createEnvironment();
   await env.createRelease("shop");
   env.start(healthRole);
-  const one = configMap("one", {}), two = configMap("two", {}, 1);
+  const one = configMap("one", {});
+  const two = configMap("two", {}, 1);
   const ref = await env.startRollout("shop", one, two);
   await env.apply("shop", one);
   await env.status("shop", (status) => {
@@ -306,7 +311,8 @@ Deno.test("health: a Release's results are written at most once per second", asy
   await env.until("web is assessed", async () => (await env.entry("shop", "Deployment/web"))?.state === "Progressing");
   await env.advance(2000);
   const version = async () => Number((await env.inventory("shop")).metadata.resourceVersion);
-  let last = await version(), writes = 0;
+  let last = await version();
+  let writes = 0;
   for (let i = 1; i <= 30; i++) {
     await env.setObjectStatus(web, { observedGeneration: 1, replicas: 50, updatedReplicas: i });
     await env.advance(100);
@@ -435,7 +441,8 @@ Deno.test("health: deleting the objects of a retired Release does not make it un
   await using env = await createEnvironment();
   await env.createRelease("shop");
   env.start(healthRole);
-  const a = configMap("a", { a: "1" }), b = configMap("b", { a: "1" });
+  const a = configMap("a", { a: "1" });
+  const b = configMap("b", { a: "1" });
   await env.rollOut("shop", a, b);
   await env.untilCondition("shop", "Healthy", "True/Healthy");
   await env.client.patch(RELEASES, { namespace: NS, name: "shop" }, {

@@ -7,7 +7,8 @@ import { createWriterDeps } from "../../shared/status/release/mod.ts";
 import { configMap, createEnvironment, getResource, NS } from "../../tests/support/observer/environment.ts";
 import { healthRole } from "./mod.ts";
 
-const run = "2026-01-01T00:00:00Z", phase = "PreApply" as const;
+const run = "2026-01-01T00:00:00Z";
+const phase = "PreApply" as const;
 const job = (name: string) => ({
   apiVersion: "batch/v1",
   kind: "Job",

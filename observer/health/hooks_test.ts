@@ -4,7 +4,8 @@ import { hookRunAnnotations } from "../../shared/render/pipeline/mod.ts";
 import { assessHook, hasFinished, hookEntry, runningHooks, type StartedHook } from "./hooks.ts";
 
 const NOW = Date.UTC(2026, 0, 1, 0, 5);
-const RUN = "2026-01-01T00:00:00Z", EARLIER = "2025-12-31T00:00:00Z";
+const RUN = "2026-01-01T00:00:00Z";
+const EARLIER = "2025-12-31T00:00:00Z";
 const hook = (overrides: Partial<StartedHook> = {}): StartedHook => ({
   name: "migrate",
   phase: "PreApply",

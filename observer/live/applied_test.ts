@@ -77,7 +77,8 @@ Deno.test("activeEntries omits entries that await pruning", () => {
 });
 
 Deno.test("activeEntries keeps all entries if the status is missing or older than the inventory", () => {
-  const old = entry("R1", { name: "old", assessedRenderRef: "R1" }), current = entry("R2", { assessedRenderRef: "R1" });
+  const old = entry("R1", { name: "old", assessedRenderRef: "R1" });
+  const current = entry("R2", { assessedRenderRef: "R1" });
   const all = [current, old];
   assert.deepEqual(activeEntries(release({ renderRef: "R1", renders: renders("R1") }), all), all);
   assert.deepEqual(activeEntries(release({}), all), all);

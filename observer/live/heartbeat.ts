@@ -11,7 +11,8 @@ export function startHeartbeat(
   loop: LoopName,
   enqueue: (key: string) => void,
 ): { sender: HeartbeatSender; stop(): Promise<void> } {
-  const releases = ctx.informers.for<Release>(RELEASES), informers = [releases, ctx.informers.for(RELEASE_INVENTORIES)];
+  const releases = ctx.informers.for<Release>(RELEASES);
+  const informers = [releases, ctx.informers.for(RELEASE_INVENTORIES)];
   const invalidate = (release: Release): void => {
     if (findCondition(release.status?.conditions, LOOP_CONDITIONS[loop])) sender.invalidate(keyOf(release));
   };
@@ -28,7 +29,8 @@ export function startHeartbeat(
       }
     },
   });
-  const removeHandler = releases.addHandler({ onAdd: invalidate }), abort = new AbortController();
+  const removeHandler = releases.addHandler({ onAdd: invalidate });
+  const abort = new AbortController();
   const running = ctx.heartbeats && sender.run(AbortSignal.any([ctx.signal, abort.signal]));
   if (!ctx.shard) ctx.heartbeats?.localLoops.add(loop);
   return {

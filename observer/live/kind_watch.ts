@@ -53,7 +53,8 @@ export class KindWatch {
     const ids = new Set<string>();
     for (const entry of entries) {
       for (const scope of this.#listScopes(entry)) {
-        const id = scopeId(scope), subscription = this.#subscriptions.get(id) ?? this.#subscribe(scope);
+        const id = scopeId(scope);
+        const subscription = this.#subscriptions.get(id) ?? this.#subscribe(scope);
         ids.add(id);
         subscription.releases.add(release);
         if (!isDenied(subscription.error)) break;
@@ -77,9 +78,11 @@ export class KindWatch {
   }
 
   lookup(entry: EntryKey): Observation {
-    const scopes = this.#listScopes(entry), objectScope = scopes.at(-1)!;
+    const scopes = this.#listScopes(entry);
+    const objectScope = scopes.at(-1)!;
     const errorOf = (scope: WatchScope) => this.#subscriptions.get(scopeId(scope))?.error;
-    const scope = scopes.find((scope) => !isDenied(errorOf(scope))) ?? objectScope, error = errorOf(scope);
+    const scope = scopes.find((scope) => !isDenied(errorOf(scope))) ?? objectScope;
+    const error = errorOf(scope);
     if (affectsOnlyItsObjects(error)) {
       const verb = scope === objectScope ? "get" : "watch";
       return { kind: "unwatchable", message: `cannot ${verb} ${this.resource.plural}: ${error.message}` };

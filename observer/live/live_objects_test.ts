@@ -64,8 +64,10 @@ const object = (name: string, release: string, resourceVersion = "1"): Unstructu
 const entry = (kind: string, name = "x") => ({ group: "", kind, namespace: "t1", name, version: "v1" });
 
 function setUp() {
-  const fake = new FakeTargets(), clock = new FakeClock();
-  const changes: LiveChange[] = [], enqueued: string[] = [];
+  const fake = new FakeTargets();
+  const clock = new FakeClock();
+  const changes: LiveChange[] = [];
+  const enqueued: string[] = [];
   const live = new LiveObjects(fake.targets, clock, {
     onChange: (c) => changes.push(c),
     onWatchStateChange: (r) => enqueued.push(r),
@@ -137,7 +139,8 @@ Deno.test("LiveObjects: a watch that never syncs makes the cluster count as unre
 Deno.test("LiveObjects narrows a denied watch for all Releases, and widens it again when it is granted", async () => {
   const env = setUp();
   const attachAll = async () => (await env.attach("t1/b", "Secret"), env.attach("t1/a", "ConfigMap", "Secret"));
-  const view = await attachAll(), handlers = env.fake.handlers.get("secrets")!;
+  const view = await attachAll();
+  const handlers = env.fake.handlers.get("secrets")!;
   for (const scopes of [2, 3, 3]) {
     [...handlers].at(-1)!.onLost?.(failure(403, "Forbidden", "no"));
     await attachAll();
@@ -153,7 +156,8 @@ Deno.test("LiveObjects narrows a denied watch for all Releases, and widens it ag
 });
 
 Deno.test("LiveObjects: an unavailable aggregated API affects only its own kinds and is retried", async () => {
-  const env = setUp(), { resourceFor } = env.fake.target;
+  const env = setUp();
+  const { resourceFor } = env.fake.target;
   env.fake.target.resourceFor = (gk) =>
     gk.kind === "Thing" ? Promise.reject(new DiscoveryError("its discovery failed")) : resourceFor(gk);
   await env.attach("t1/a", "ConfigMap", "Secret", "Thing");

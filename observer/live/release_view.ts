@@ -23,12 +23,14 @@ import type { ClusterView, LiveObjects } from "./live_objects.ts";
  * @throws TargetError if the cluster is not granted, does not exist, is suspended or is unreachable
  */
 export const attachRelease: typeof attachToCluster = async (deps, release, entries, eager) => {
-  const key = keyOf(release), isInHub = ({ group }: { group?: string | undefined }) => goesToHub(release, group);
+  const key = keyOf(release);
+  const isInHub = ({ group }: { group?: string | undefined }) => goesToHub(release, group);
   if (!release.spec.hub) {
     deps.live.hub.detach(key);
     return await attachToCluster(deps, release, entries, eager);
   }
-  const onCluster = entries.filter((entry) => !isInHub(entry)), { namespace = "" } = release.metadata;
+  const onCluster = entries.filter((entry) => !isInHub(entry));
+  const { namespace = "" } = release.metadata;
   const cluster = isHubOnly(release) ? undefined : await attachToCluster(deps, release, onCluster, eager);
   const hub = await deps.live.hub.attach(key, namespace, getHubName(release), entries.filter(isInHub), eager);
   const select = (entry: Parameters<typeof isInHub>[0]) => cluster && !isInHub(entry) ? cluster : hub;
@@ -50,7 +52,9 @@ async function attachToCluster(
   entries: Parameters<LiveObjects["attach"]>[3],
   eager: boolean,
 ): Promise<ClusterView> {
-  const { live } = deps, key = keyOf(release), { namespace, name } = getClusterRef(release);
+  const { live } = deps;
+  const key = keyOf(release);
+  const { namespace, name } = getClusterRef(release);
   let grant: Grant | undefined;
   try {
     grant = requireGrant(deps, release);

@@ -40,7 +40,8 @@ export async function benchRender(rounds: number, chart = join(CHARTS_DIR, "web"
   const dir = await mkdtemp(join(tmpdir(), "convoy-bench-render-"));
   const engines = createEngines({ workers: 1 });
   try {
-    const helm = await goProgram("helm"), kustomize = await goProgram("kustomize");
+    const helm = await goProgram("helm");
+    const kustomize = await goProgram("kustomize");
     await writeSources(dir);
     const values = join(dir, "values.yaml");
     const workloads: Workload[] = [
@@ -73,7 +74,8 @@ export async function benchRender(rounds: number, chart = join(CHARTS_DIR, "web"
         ok: cold < 1000,
       });
       for (let i = 0; i < WARM_UP; i++) await renderEmbedded(engines, workload.folder, i);
-      const embeddedMs: number[] = [], referenceMs: number[] = [];
+      const embeddedMs: number[] = [];
+      const referenceMs: number[] = [];
       for (let i = 0; i < rounds; i++) {
         embeddedMs.push(await measureMs(() => renderEmbedded(engines, workload.folder, WARM_UP + i)));
         const [program, args] = await workload.referenceCommand(i);

@@ -12,7 +12,9 @@ import { configMap, deployment, namespace } from "../../tests/support/system/man
 import { TestRepository } from "../../tests/support/sources/repository.ts";
 import { type ConvoyProcess, readRss, startConvoy, wait, waitUntilStable } from "./convoy_process.ts";
 
-const CLUSTER_COUNT = 20, PER_CLUSTER = 10, WINDOW_MS = 60_000;
+const CLUSTER_COUNT = 20;
+const PER_CLUSTER = 10;
+const WINDOW_MS = 60_000;
 
 /** Rolls out the Releases, observes the steady state for `windowMs`, and prints the results. */
 export async function benchSteadyState(print: (line: string) => void, windowMs = WINDOW_MS): Promise<void> {

@@ -20,7 +20,8 @@ export async function compileBinary(
   binary: string,
   platform: string = Deno.build.target,
 ): Promise<{ tested: boolean }> {
-  const target = TARGETS[platform] ?? platform, isNative = target === Deno.build.target;
+  const target = TARGETS[platform] ?? platform;
+  const isNative = target === Deno.build.target;
   await rm(binary, { force: true });
   if (!isNative && Deno.env.get("DENORT_BIN")) {
     throw new Error(`Cannot compile for ${platform}: DENORT_BIN replaces the runtime of every target. Unset it.`);

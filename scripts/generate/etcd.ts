@@ -143,7 +143,8 @@ function printMessage(type: protobuf.Type, location: string): string {
     );
     properties.push(`${protoCamelCase(oneof.name)}: ${cases.join(" | ")} | { case: undefined; value?: undefined }`);
   }
-  const name = printTypeName(type), fullName = type.fullName.slice(1);
+  const name = printTypeName(type);
+  const fullName = type.fullName.slice(1);
   const { messages, enums } = listUsedTypes(type);
   return `\n/** ${fullName} */\nexport type ${name} = Message<"${fullName}"> & {\n` +
     properties.map((property) => `  ${property};\n`).join("") +

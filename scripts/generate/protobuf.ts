@@ -129,7 +129,8 @@ async function resolveType(goType: string, currentPackage: string): Promise<{ co
   const basic: Record<string, string> = { string: "s", bool: "b", int: "i", int32: "i", int64: "i" };
   if (basic[goType]) return { code: basic[goType] };
   const dot = goType.indexOf(".");
-  let packageName = currentPackage, name = goType;
+  let packageName = currentPackage;
+  let name = goType;
   if (dot > 0) {
     const path = (await loadPackage(currentPackage)).imports.get(goType.slice(0, dot)) ?? "";
     name = goType.slice(dot + 1);
@@ -157,7 +158,8 @@ function addPrefix(prefix: string, type: { code: string; message?: string }): { 
 }
 
 export async function generate(): Promise<string> {
-  const lines: string[] = [], roots: string[] = [];
+  const lines: string[] = [];
+  const roots: string[] = [];
   const numbers = new Map<string, number>();
   const queue: string[] = [];
   const assignIndex = (message: string) => {

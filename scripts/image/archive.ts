@@ -11,7 +11,9 @@ const CONVOY_PATHS = ["./usr/lib/convoy", "./usr/local/bin/convoy", "./usr/share
 
 /** Writes the compressed image in the temporary directory `work` and returns the path of the archive. */
 export function writeArchive(root: string, labels: Record<string, string>, work: string, cache: string): string {
-  const layout = join(work, "layout"), layer = join(work, "layer.tar"), archive = join(work, "image.tar");
+  const layout = join(work, "layout");
+  const layer = join(work, "layer.tar");
+  const archive = join(work, "image.tar");
   const image = `--image=${layout}:dev`;
   const paths = CONVOY_PATHS.filter((path) => existsSync(join(root, path)));
   runTool("tar", [...TAR_FLAGS, "--file", layer, ...paths.map((path) => `--exclude=${path}`), "."], { cwd: root });
@@ -57,7 +59,8 @@ function nameImage(layout: string): void {
   const read = (path: string) => JSON.parse(Deno.readTextFileSync(join(layout, path)));
   const write = (path: string, value: unknown) => Deno.writeTextFileSync(join(layout, path), JSON.stringify(value));
   const blobPath = ({ digest }: { digest: string }): string => `blobs/${digest.replace(":", "/")}`;
-  const index = read("index.json"), { config, layers } = read(blobPath(index.manifests[0]));
+  const index = read("index.json");
+  const { config, layers } = read(blobPath(index.manifests[0]));
   index.manifests[0].annotations["io.containerd.image.name"] = IMAGE_NAME;
   write("index.json", index);
   write("manifest.json", [{ Config: blobPath(config), RepoTags: [IMAGE_NAME], Layers: layers.map(blobPath) }]);

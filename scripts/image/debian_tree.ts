@@ -33,7 +33,8 @@ export class DebianTree {
     const source = join(this.copy(dirname(path)), basename(path));
     const info = lstatSync(source);
     if (info.isSymbolicLink()) {
-      const target = readlinkSync(source), link = this.prepare(source);
+      const target = readlinkSync(source);
+      const link = this.prepare(source);
       if (!lstatSync(link, { throwIfNoEntry: false })) Deno.symlinkSync(target, link);
       return this.copy(resolve(dirname(source), target));
     }
@@ -79,7 +80,8 @@ export class DebianTree {
     if (foreign) throw new ImageError(`${foreign} is not part of a Debian package. Build the Dockerfile instead`);
     const statuses = runTool("dpkg-query", ["--status", ...new Set([...owners.values(), ...extra])]);
     for (const status of statuses.trim().split("\n\n")) {
-      const name = /^Package: (.*)$/m.exec(status)![1]!, license = `/usr/share/doc/${name}/copyright`;
+      const name = /^Package: (.*)$/m.exec(status)![1]!;
+      const license = `/usr/share/doc/${name}/copyright`;
       this.write(`/var/lib/dpkg/status.d/${name}`, `${status}\n`);
       if (!existsSync(license)) throw new ImageError(`${license} is missing. Run: apt-get reinstall ${name}`);
       this.copy(license);

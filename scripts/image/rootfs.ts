@@ -37,7 +37,8 @@ export function assembleRootfs(root: string, dist: string, cache: string): void 
 
 /** Installs the binary as `convoy`, or Deno and the bundle if there is no binary. */
 function addConvoy(tree: DebianTree, dist: string): void {
-  const bundle = join(dist, "convoy.js"), binary = join(dist, "convoy");
+  const bundle = join(dist, "convoy.js");
+  const binary = join(dist, "convoy");
   if (!existsSync(bundle)) throw new ImageError(`${bundle} does not exist. Run: deno task build`);
   for (const name of readdirSync(dist).filter((name) => /^(LICENSE|NOTICE|THIRD_PARTY)/.test(name))) {
     copyFileSync(join(dist, name), tree.prepare(`/usr/share/doc/convoy/${name}`));

@@ -55,8 +55,8 @@ Deno.test("fuzz: substitution changes only the field with the expression, or thr
 for (const name of ["secret.yaml", "several.yaml", "config.json", "app.env", "token.bin"]) {
   Deno.test(`fuzz: a damaged SOPS file never decrypts to other values, and errors contain none: ${name}`, async () => {
     const read = (name: string) => Deno.readFileSync(new URL(`./sops/testdata/${name}`, import.meta.url));
-    const keys = new Keyring({ ageKeys: [Buffer.from(read("ours.agekey")).toString()] }),
-      options = { identities: () => keys };
+    const keys = new Keyring({ ageKeys: [Buffer.from(read("ours.agekey")).toString()] });
+    const options = { identities: () => keys };
     const { secrets } = (await decryptFile(name, read(name), options))!;
     const tokens = fc.constantFrom(
       "",

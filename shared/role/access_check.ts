@@ -5,7 +5,8 @@ import { hasReason, type ObjectKey, type Resource } from "../kube/client/mod.ts"
 import { LEASES } from "../kube/controller/mod.ts";
 import type { Role, RoleContext } from "./role.ts";
 
-const RETRY_MS = 1_000, RECHECK_MS = 30_000;
+const RETRY_MS = 1_000;
+const RECHECK_MS = 30_000;
 
 const OBSERVED = [api.RELEASES, api.RELEASE_INVENTORIES];
 const WATCHED: Record<Role["group"], readonly Resource[]> = {

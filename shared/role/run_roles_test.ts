@@ -41,7 +41,8 @@ function role(name: string, group: Role["group"], run: Role["run"]): Role {
 }
 
 Deno.test("runRoles() restarts a crashed role with backoff without affecting other roles", async () => {
-  let crashes = 0, others = 0;
+  let crashes = 0;
+  let others = 0;
   const abortedRuns: boolean[] = [];
   const runner = start([
     role("drift", "observer", (ctx) => {
@@ -130,7 +131,8 @@ Deno.test("runRoles() uses one Lease per group for leader election", async () =>
 });
 
 Deno.test("P10: a crash loop makes the process unready until the role runs stably, with one log line a minute", async () => {
-  const logger = captureLogger(), readiness = new Readiness(new FakeClock(), logger);
+  const logger = captureLogger();
+  const readiness = new Readiness(new FakeClock(), logger);
   let runs = 0;
   const run: Role["run"] = (ctx) => ++runs <= 3 ? Promise.reject(new Error("boom")) : whenAborted(ctx.signal);
   const runner = start([role("drift", "observer", run)], { readiness });

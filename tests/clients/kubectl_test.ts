@@ -278,7 +278,8 @@ const CHECKS: Record<string, (kubectl: Kubectl) => Promise<void>> = {
       stdout: "piped",
       stderr: "null",
     }).spawn();
-    let seen = "", patched = 1;
+    let seen = "";
+    let patched = 1;
     for await (const chunk of watching.stdout.pipeThrough(new TextDecoderStream())) {
       seen += chunk;
       // Make the next change only after kubectl has printed the previous one.

@@ -129,7 +129,8 @@ export class FaultInjector {
 
   /** Returns the watches of a resource, or all watches if the resource has none. */
   #findStreams(id: string): Stream[] {
-    const all = [...this.#streams], own = all.filter((s) => s.id === id);
+    const all = [...this.#streams];
+    const own = all.filter((s) => s.id === id);
     return own.length > 0 ? own : all;
   }
 

@@ -29,7 +29,9 @@ const MAX_ATTEMPTS = 6;
 export async function runCrashSuite(options: CrashOptions): Promise<{ passed: number; failed: number }> {
   const started = performance.now();
   const references: Reference[] = [];
-  let passed = 0, failed = 0, slowest = 0;
+  let passed = 0;
+  let failed = 0;
+  let slowest = 0;
   for (const script of Object.keys(SCRIPTS) as ScriptName[]) {
     try {
       references.push(await recordReference(script));

@@ -23,7 +23,8 @@ function formatEvent({ key, type, value }: StorageEvent): string {
     lines.push(`history ${history.map((h) => `${h.revision} ${h.result}`).join(", ")}`);
   }
   if (object.kind === "ReleaseInventory") {
-    const inventory = object as ReleaseInventory, short = (ref = "-") => ref.slice(7, 11);
+    const inventory = object as ReleaseInventory;
+    const short = (ref = "-") => ref.slice(7, 11);
     for (const m of managedEntries(inventory)) {
       const observed = `${m.state ?? "-"} at ${short(m.assessedRenderRef)}, ${m.drift?.state ?? "-"}`;
       lines.push(`${m.kind} ${m.name} of ${short(m.renderRef)}: ${observed}`);

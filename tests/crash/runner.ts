@@ -87,7 +87,8 @@ function compareSideEffects(
   reference: Reference,
   { target, injector: tap, invariants: watchman }: Simulation,
 ): string[] {
-  const steps = SCRIPTS[reference.script].map((s) => s.name), later = steps.slice(steps.indexOf(tap.phase) + 1);
+  const steps = SCRIPTS[reference.script].map((s) => s.name);
+  const later = steps.slice(steps.indexOf(tap.phase) + 1);
   const wasRun = (line: string) => !later.includes(line.split(/[:,]/)[0]!);
   const countTargetWrites = (writes: readonly string[]) =>
     writes.filter((w) => wasRun(w) && w.includes("on the target")).length;
@@ -117,7 +118,8 @@ async function runScript(
   await simulation.runUntilIdle(5_000);
   const steps = SCRIPTS[script];
   for (const [i, step] of steps.entries()) {
-    const wasHit = simulation.injector.hit, wasAway = wasHit && simulation.injector.fault?.kind === "away";
+    const wasHit = simulation.injector.hit;
+    const wasAway = wasHit && simulation.injector.fault?.kind === "away";
     await startStep(simulation, step);
     if (wasAway && i < steps.length - 2) {
       await simulation.runUntilIdle(10_000);

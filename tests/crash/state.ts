@@ -85,7 +85,8 @@ export function diffStates(expected: State, actual: State): string[] {
 }
 
 function firstDifference(expected: string, actual: string): string {
-  const a = expected.split("\n"), b = actual.split("\n");
+  const a = expected.split("\n");
+  const b = actual.split("\n");
   const at = a.findIndex((line, i) => line !== b[i]);
   const excerpt = (lines: string[]) => lines.slice(Math.max(0, at - 2), at + 3).map((l) => l.trim()).join(" ");
   return `expected … ${excerpt(a)} …, found … ${excerpt(b)} …`;

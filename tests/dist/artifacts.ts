@@ -25,7 +25,9 @@ export interface Program extends AsyncDisposable {
 /** Starts a command in a new process group, as an interactive shell does. `env` is its entire environment. */
 export function startProgram([program, ...args]: readonly string[], cwd: string, env: Record<string, string>): Program {
   const child = spawn(program!, args, { cwd, env, detached: true, stdio: ["ignore", "pipe", "pipe"] });
-  let stdout = "", stderr = "", hasExited = false;
+  let stdout = "";
+  let stderr = "";
+  let hasExited = false;
   child.stdout.on("data", (chunk) => stdout += chunk);
   child.stderr.on("data", (chunk) => stderr += chunk);
   const exited = once(child, "close").then(([code]) => ({ code, stdout, stderr })).finally(() => hasExited = true);

@@ -6,7 +6,8 @@ import { withTempDir } from "../../scripts/build/run.ts";
 import { ensureBundle } from "./artifacts.ts";
 
 Deno.test("the bundle is ASCII, has no path of the build machine and credits the components of its SBOM", async () => {
-  const bundle = await ensureBundle(), text = await Deno.readTextFile(bundle);
+  const bundle = await ensureBundle();
+  const text = await Deno.readTextFile(bundle);
   assert.equal(text.match(/[\u0080-\uffff]|\.\.\/[\w./-]*\/npm\//)?.[0], undefined);
   const { components } = JSON.parse(await Deno.readTextFile(join(bundle, "../convoy.cdx.json")));
   const versions = new Map(components.map((c: Record<string, string>) => [c.name, c.version]));
@@ -19,7 +20,9 @@ Deno.test("the bundle is ASCII, has no path of the build machine and credits the
 
 Deno.test("a binary that does not run Convoy is discarded, along with the previous one", () =>
   withTempDir(async (dir) => {
-    const bundle = join(dir, "convoy.js"), binary = join(dir, "convoy"), previous = Deno.env.get("DENORT_BIN");
+    const bundle = join(dir, "convoy.js");
+    const binary = join(dir, "convoy");
+    const previous = Deno.env.get("DENORT_BIN");
     for (const file of [bundle, binary]) await Deno.writeTextFile(file, "");
     // deno compile accepts any executable as the runtime.
     Deno.env.set("DENORT_BIN", Deno.execPath());

@@ -30,7 +30,8 @@ const SOPS = join(ROOT, "shared/render/sops/testdata");
 
 Deno.test(`the ${BINARY ? "binary" : "bundle"} works alone in an empty folder`, (t) =>
   withTempDir(async (dir) => {
-    const copy = join(dir, BINARY ? "renamed" : "renamed.js"), cache = join(dir, "cache");
+    const copy = join(dir, BINARY ? "renamed" : "renamed.js");
+    const cache = join(dir, "cache");
     await Deno.copyFile(BINARY ?? await ensureBundle(), copy);
     const command = BINARY ? [copy] : [Deno.execPath(), "run", "-A", "--cached-only", copy];
     const env = { PATH: Deno.env.get("PATH")!, HOME: dir, DENO_DIR: cache, DENO_NO_UPDATE_CHECK: "1" };
@@ -59,7 +60,8 @@ Deno.test(`the ${BINARY ? "binary" : "bundle"} works alone in an empty folder`, 
       "up starts a process that uses etcd, OpenPGP and Sigstore, and ui serves the embedded script": async () => {
         await using cleanup = new AsyncDisposableStack();
         const etcd = cleanup.adopt(await startEtcd({ version: "3.4" }), (etcd) => etcd.stop());
-        const kubeconfig = join(dir, "kubeconfig"), uiPort = await freePort();
+        const kubeconfig = join(dir, "kubeconfig");
+        const uiPort = await freePort();
         const args = [
           "run",
           "--role=all",
@@ -106,7 +108,8 @@ async function expectUnsignedArtifactsRejected(client: KubeClient): Promise<void
     source: { oci: { registry: "ociregistries", repository: "web", tag: "latest" } },
   }];
   for (const { resource, url, stringData, verify, source } of cases) {
-    const name = resource.plural, metadata = { name, namespace: "default" };
+    const name = resource.plural;
+    const metadata = { name, namespace: "default" };
     const apply = (resource: Resource, fields: object) =>
       client.apply(resource, { apiVersion: API_VERSION, kind: resource.kind, metadata, ...fields }, {
         fieldManager: "test",

@@ -30,7 +30,8 @@ export function startContainer(
   args: string[],
   { uid, nameserver }: { uid?: number; nameserver?: string } = {},
 ): Container {
-  const bundle = Deno.makeTempDirSync({ dir, prefix: "convoy-" }), id = basename(bundle);
+  const bundle = Deno.makeTempDirSync({ dir, prefix: "convoy-" });
+  const id = basename(bundle);
   const spec = JSON.parse(Deno.readTextFileSync(join(dir, "image/config.json")));
   spec.root = { path: join(dir, "image/rootfs"), readonly: true };
   Object.assign(spec.process, { terminal: false, capabilities: {}, args: [...spec.process.args, ...args] });

@@ -46,7 +46,8 @@ Deno.test("the container image", { ignore: !canRunImage }, (t) =>
     await t.step("it has the public CA certificates, and each package's version and license", () => {
       const certificates = readFileSync(join(root, "etc/ssl/certs/ca-certificates.crt"), "utf8").match(/BEGIN CERT/g);
       assert.equal(certificates?.length, readdirSync("/usr/share/ca-certificates/mozilla").length);
-      const folder = join(root, "var/lib/dpkg/status.d"), packages = readdirSync(folder);
+      const folder = join(root, "var/lib/dpkg/status.d");
+      const packages = readdirSync(folder);
       for (const name of ["libc6", "git", "openssh-client", "tini", ...packages]) {
         assert.match(readFileSync(join(folder, name), "utf8"), /^Version: \d/m);
         assert.ok(existsSync(join(root, "usr/share/doc", name, "copyright")), name);
@@ -87,14 +88,16 @@ async function testServer(t: Deno.TestContext, dir: string): Promise<void> {
   const args = ["run", "--role=apiserver,gitrepository", "--listen=127.0.0.1:0", "--kubeconfig-out=/tmp/kubeconfig"];
   const container = cleanup.use(startContainer(dir, args, { uid: 1000680000, nameserver: dns.address }));
 
-  const git = cleanup.use(await GitFixture.create()), signers = cleanup.use(new Signers(git.folder));
+  const git = cleanup.use(await GitFixture.create());
+  const signers = cleanup.use(new Signers(git.folder));
   await git.submodules({ lib: { url: "../lib.git", commit: await git.createSibling("lib", { b: "1" }) } });
   await git.commit({ a: "1" });
   const keys = {
     "ann.asc": await pushSigned(git, "gpg", await signers.gpg("ann")),
     "bob.pub": await pushSigned(git, "ssh", await signers.ssh()),
   };
-  const sshd = cleanup.use(await startSshd()), ca = await createTestCa();
+  const sshd = cleanup.use(await startSshd());
+  const ca = await createTestCa();
   const http = cleanup.adopt(await startGitHttp(git.folder, { user: "git", password: "secret" }), (s) => s.close());
   const https = cleanup.use(
     await startProxy(http.url, { tls: await ca.server("git.test"), before: ({ url }) => url!.includes("hang") }),
@@ -108,7 +111,8 @@ async function testServer(t: Deno.TestContext, dir: string): Promise<void> {
   const kubeconfig = await eventually(() => run(["cat", `${root}/tmp/kubeconfig`], dir), POLLING);
   const transport = cleanup.adopt(kubeconfigTransport(kubeconfig, { label: "test" }), (opened) => opened.close());
   const client = createKubeClient(transport);
-  const secretRef = await createSecret(client, secret), verify = { secretRef: await createSecret(client, keys) };
+  const secretRef = await createSecret(client, secret);
+  const verify = { secretRef: await createSecret(client, keys) };
 
   for (const url of [httpsUrl, sshUrl]) {
     await t.step(`verifies GPG and SSH signatures and fetches submodules over ${url.split(":")[0]}`, async () => {

@@ -22,7 +22,8 @@ Deno.test("the npm package has the version, the Deno and the V8 flags of the che
 
 Deno.test("npm installs Convoy without warnings", (t) =>
   withTempDir(async (dir) => {
-    const project = join(dir, "my project"), tools = join(dir, "tools");
+    const project = join(dir, "my project");
+    const tools = join(dir, "tools");
     for (const folder of [project, tools]) await Deno.mkdir(folder);
     for (const name of ["node", "git"]) await Deno.symlink((await run(["which", name], dir)).trim(), join(tools, name));
     await Deno.writeTextFile(join(project, "package.json"), '{"type": "commonjs"}');

@@ -13,7 +13,8 @@ Deno.test(
     withTempDir(async (dir) => {
       await ensureBundle();
       await run([Deno.execPath(), "task", "package", "--skip-build"], ROOT);
-      const bin = await condaBin("node"), image = "registry.test/team/convoy";
+      const bin = await condaBin("node");
+      const image = "registry.test/team/convoy";
       const release = (version: string) =>
         run(["env", `PATH=${bin}:${Deno.env.get("PATH")}`, "scripts/package/release.sh", version, image, dir], ROOT);
       await assert.rejects(release("0.0.0"), /Cannot release 0\.0\.0/);

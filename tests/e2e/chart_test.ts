@@ -100,8 +100,10 @@ Deno.test("any release name gives valid object names that differ between namespa
 });
 
 Deno.test("pod settings and etcd credentials reach the pod", { ignore }, async () => {
-  const tolerations = [{ operator: "Exists" }], annotations = { role: "deployer" };
-  const variable = { name: "HTTPS_PROXY", value: "http://proxy" }, volume = { name: "audit", emptyDir: {} };
+  const tolerations = [{ operator: "Exists" }];
+  const annotations = { role: "deployer" };
+  const variable = { name: "HTTPS_PROXY", value: "http://proxy" };
+  const volume = { name: "audit", emptyDir: {} };
   const objects = await render({
     image: { repository: "example.com/convoy", tag: 20260101 },
     etcd: { endpoints, auth: { username: "convoy", passwordSecret: "login" } },
@@ -113,7 +115,8 @@ Deno.test("pod settings and etcd credentials reach the pod", { ignore }, async (
       extraVolumes: [volume],
     },
   });
-  const pod = find(objects, "Deployment", "convoy-apiserver").spec.template.spec, [container] = pod.containers;
+  const pod = find(objects, "Deployment", "convoy-apiserver").spec.template.spec;
+  const [container] = pod.containers;
   assert.deepEqual(find(objects, "ServiceAccount", "convoy-apiserver").metadata.annotations, annotations);
   assert.deepEqual(pod.tolerations, tolerations);
   assert.deepEqual(pod.volumes.slice(-2), [{ name: "etcd-auth", secret: { secretName: "login" } }, volume]);

@@ -6,7 +6,9 @@ import { runConvoy } from "../support/system/run_convoy.ts";
 import { condition, hasCondition, startSystem, targetResource } from "../support/system/system.ts";
 import { TOOLS_IMAGE } from "./tools.ts";
 
-const NAMESPACE = "e2e-failing", QUOTA = "e2e-quota", RESTRICTED = "e2e-restricted";
+const NAMESPACE = "e2e-failing";
+const QUOTA = "e2e-quota";
+const RESTRICTED = "e2e-restricted";
 const EVENTS = targetResource("", "v1", "events", "Event");
 const SECRET = "hunter2";
 const WAIT = { timeout: 180_000, every: 500 };
@@ -86,7 +88,9 @@ const HOOKS: Record<string, Failure> = {
 };
 
 function manifest(name: string, failure: Failure, annotations = {}): string {
-  const { kind, namespace = NAMESPACE } = failure, metadata = { name, namespace, annotations }, labels = { app: name };
+  const { kind, namespace = NAMESPACE } = failure;
+  const metadata = { name, namespace, annotations };
+  const labels = { app: name };
   const pod = {
     terminationGracePeriodSeconds: 1,
     restartPolicy: kind === "Job" ? "Never" : "Always",
@@ -125,7 +129,8 @@ export async function testFailingPods(t: Deno.TestContext, { cluster }: { cluste
   await using system = await startSystem();
   await system.addCluster("node", await Deno.readTextFile(cluster.node.kubeconfig));
 
-  const files: Record<string, string> = {}, failures = Object.entries({ ...WORKLOADS, ...HOOKS });
+  const files: Record<string, string> = {};
+  const failures = Object.entries({ ...WORKLOADS, ...HOOKS });
   const hook = { "helm.sh/hook": "pre-install", "helm.sh/hook-delete-policy": "hook-failed" };
   for (const [name, failure] of failures) {
     files[`${name}/workload.yaml`] = manifest(name, failure, name in HOOKS ? hook : {});
@@ -142,7 +147,8 @@ export async function testFailingPods(t: Deno.TestContext, { cluster }: { cluste
   }
 
   async function checkReports(name: string, { expected }: Failure): Promise<boolean> {
-    const release = await system.release(name), inventory = await system.inventory(name);
+    const release = await system.release(name);
+    const inventory = await system.inventory(name);
     assert.match(condition(release, "RolloutSucceeded")!.message, expected);
     assert(hasCondition(release, "RolloutSucceeded", "False"));
     if (name in WORKLOADS) assert.match(condition(release, "Healthy")!.message, expected);

@@ -39,7 +39,8 @@ export async function testHighAvailability(t: Deno.TestContext, tools: Tools): P
 
   /** Returns the shard that works on the application's Cluster, or the other one, once both have their share. */
   async function findPod(component: string, state: "owner" | "other"): Promise<Pod> {
-    const pods = await convoy.readyPods(component, 2), bucket = clusterBucket(`${convoy.namespace}/local`);
+    const pods = await convoy.readyPods(component, 2);
+    const bucket = clusterBucket(`${convoy.namespace}/local`);
     let owner: ShardHolder | undefined;
     await waitFor(`two shards of the ${component}`, async () => {
       const lease = await cluster.client.get<Lease>(LEASES, {

@@ -21,7 +21,8 @@ function deployment(namespace: string, name: string) {
 
 /** @param client A client of Convoy's API. */
 export async function testTakeover(tools: Tools, namespace: string, client: KubeClient): Promise<void> {
-  const target = `${namespace}-takeover`, key = { namespace, name: "takeover" };
+  const target = `${namespace}-takeover`;
+  const key = { namespace, name: "takeover" };
   const kubectl = (args: string) => tools.cluster.kubectl(`-n ${target} ${args}`);
   const apply = (resource: typeof RELEASES, spec: object) => {
     const object = { apiVersion: API_VERSION, kind: resource.kind, metadata: key, spec };

@@ -46,7 +46,10 @@ const values = program.opts<
 >();
 const stores = STORES[values.storage]!;
 const { runs, seed: firstSeed } = values;
-let passed = 0, failed = 0, operations = 0, events = 0;
+let passed = 0;
+let failed = 0;
+let operations = 0;
+let events = 0;
 for (let seed = firstSeed; seed < firstSeed + runs; seed++) {
   const started = performance.now();
   const storage = stores[seed % stores.length]!;

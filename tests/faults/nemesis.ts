@@ -118,7 +118,8 @@ export async function runNemesis(
 
 async function injectFault(fault: Fault, targets: FaultTargets, recorder: Recorder): Promise<void> {
   const waitForOperations = (n = fault.for) => recorder.waitForOperations(recorder.count + n);
-  const proxy = targets.proxies[fault.proxy]!, server = targets.servers[fault.proxy % targets.servers.length]!;
+  const proxy = targets.proxies[fault.proxy]!;
+  const server = targets.servers[fault.proxy % targets.servers.length]!;
   const withProxyMode = async (
     p: { drop(): void; setMode(withProxyMode: ProxyMode): void },
     m: ProxyMode,

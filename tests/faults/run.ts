@@ -44,7 +44,8 @@ export interface RunResult {
 
 const CLIENTS = 6;
 /** A run is aborted if no write is acknowledged for the first duration, or if it exceeds the second. */
-const STALL_TIMEOUT_MS = 60_000, RUN_TIMEOUT_MS = 300_000;
+const STALL_TIMEOUT_MS = 60_000;
+const RUN_TIMEOUT_MS = 300_000;
 
 /** Performs one fault injection run and cleans up its processes and files. */
 export async function run(options: RunOptions): Promise<RunResult> {
@@ -112,8 +113,10 @@ async function execute(options: RunOptions, disk: SmallDisk, cleanups: (() => un
       members,
       shortHistory: options.seed % 3 === 0,
     });
-  let stage = "startup", seen = { written: -1, at: 0 };
-  const startedAt = performance.now(), stuck = Promise.withResolvers<never>();
+  let stage = "startup";
+  let seen = { written: -1, at: 0 };
+  const startedAt = performance.now();
+  const stuck = Promise.withResolvers<never>();
   // Detect a stall by the absence of acknowledged writes, so that a slow machine does not fail the run.
   const watchdog = setInterval(() => {
     const now = performance.now();

@@ -135,7 +135,8 @@ export class Watcher {
         }
         continue;
       }
-      const key = `${resource.plural}/${object.metadata.name}`, seen = this.#observe(object);
+      const key = `${resource.plural}/${object.metadata.name}`;
+      const seen = this.#observe(object);
       if (initial) initial.set(key, seen);
       else {
         this.log.entries.push({ entry: "event", type, key, seen, at });

@@ -41,7 +41,8 @@ export class Workload {
 
   async step(stopped: () => boolean): Promise<void> {
     const random = this.#random;
-    const resource = random.pick(RESOURCES), name = `k${random.below(this.keys)}`;
+    const resource = random.pick(RESOURCES);
+    const name = `k${random.below(this.keys)}`;
     const roll = random.next();
     if (roll < 0.04) return await this.list(resource, false, stopped);
     if (roll < 0.07) return await this.list(resource, true, stopped);
@@ -161,7 +162,8 @@ export class Workload {
     known: Json,
     patch: string,
   ): [method: string, path: string, body?: unknown, type?: string] {
-    const path = `${resource.base}/${name}`, manager = `c${this.number}`;
+    const path = `${resource.base}/${name}`;
+    const manager = `c${this.number}`;
     switch (effect) {
       case "get":
         return ["GET", path];
@@ -207,7 +209,9 @@ export class Workload {
       const invoked = this.recorder.tick();
       try {
         const items = new Map<string, ObservedState>();
-        let next = "", returned = 0, revision = 0;
+        let next = "";
+        let returned = 0;
+        let revision = 0;
         do {
           const query = paged ? `?limit=2${next ? `&continue=${encodeURIComponent(next)}` : ""}` : "";
           const { status, body } = await this.http.send("GET", resource.base + query);
@@ -244,7 +248,8 @@ export class Workload {
 
   /** Writes the sentinel object that marks the end of the run, and retries until the write is acknowledged. */
   async writeSentinel(resource: WorkloadResource): Promise<void> {
-    const name = "mark", key = `${resource.plural}/${name}`;
+    const name = "mark";
+    const key = `${resource.plural}/${name}`;
     for (;;) {
       const id = this.recorder.nextEvenId();
       const operation = this.recorder.begin({ id, client: this.number, key, effect: "apply" });

@@ -140,8 +140,8 @@ export const ANOMALIES: Record<string, AnomalyInjector> = {
   "one revision for two writes": (history, random) => {
     const writes = history.operations.filter(isAcknowledgedWrite);
     if (writes.length < 4) return false;
-    const op = random.pick(writes.slice(1)),
-      other = writes.find((w) => w.response!.revision !== op.response!.revision)!;
+    const op = random.pick(writes.slice(1));
+    const other = writes.find((w) => w.response!.revision !== op.response!.revision)!;
     moveRevision(history, op.response!.revision, other.response!.revision);
     return true;
   },

@@ -49,7 +49,8 @@ export function collectCommittedChanges(history: History): CommittedChanges {
       );
     }
     if (content !== null) {
-      const contentKey = `${key}\n${content}`, before = committed.revisionByContent.get(contentKey);
+      const contentKey = `${key}\n${content}`;
+      const before = committed.revisionByContent.get(contentKey);
       if (before === undefined) committed.revisionByContent.set(contentKey, seen.revision);
       else if (before !== seen.revision) {
         report(

@@ -35,7 +35,8 @@ export function checkRevisions(history: History): Violation[] {
   }
   known.sort((a, b) => a.at - b.at);
   requests.sort((a, b) => a.at - b.at);
-  let newest = { at: 0, revision: 0, label: "" }, i = 0;
+  let newest = { at: 0, revision: 0, label: "" };
+  let i = 0;
   for (const a of requests) {
     for (; i < known.length && known[i]!.at < a.at; i++) if (known[i]!.revision > newest.revision) newest = known[i]!;
     if (a.revision < newest.revision || (a.write && a.revision === newest.revision)) {

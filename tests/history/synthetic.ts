@@ -31,7 +31,10 @@ export function syntheticHistory(options: SyntheticOptions): History {
   const history: History = { operations: [], lists: [], watches: [], final: [] };
   const state = new Map<string, ObservedState>();
   const log: Event[] = [];
-  let now = 0, revision = 1, uid = 0, started = 0;
+  let now = 0;
+  let revision = 1;
+  let uid = 0;
+  let started = 0;
   const names = Array.from({ length: keys }, (_, i) => `r/k${i}`);
   /** The in-flight request of each client. */
   const inFlight = new Map<number, { op: Operation; applied: boolean; invoked: boolean }>();

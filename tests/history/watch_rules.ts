@@ -9,7 +9,8 @@ export function checkWatch(watch: WatchLog, committed: CommittedChanges): Violat
 
 /** Replays a watch to get the client's state at `revision`. Returns undefined if the watch never reached it. */
 export function viewAt(watch: WatchLog, revision: number): Map<string, ObservedState> | undefined {
-  let view: Map<string, ObservedState> | undefined, reached = 0;
+  let view: Map<string, ObservedState> | undefined;
+  let reached = 0;
   for (const e of watch.entries) {
     if (e.entry === "state") {
       if (view && reached >= revision) break;
@@ -141,7 +142,8 @@ class WatchCheck {
 /** Counts the write IDs that differ between two content strings. */
 function countDifferences(a: string, b: string): number {
   let n = a.slice(0, a.indexOf("|")) === b.slice(0, b.indexOf("|")) ? 0 : 1;
-  const x = parseStatusWrites(a), y = parseStatusWrites(b);
+  const x = parseStatusWrites(a);
+  const y = parseStatusWrites(b);
   for (const manager of new Set([...x.keys(), ...y.keys()])) if (x.get(manager) !== y.get(manager)) n++;
   return n;
 }

@@ -67,7 +67,8 @@ function normalize(value: unknown): unknown {
 
 const RBAC = "/apis/rbac.authorization.k8s.io/v1";
 const NS = `${RBAC}/namespaces/default`;
-const AUTHZ = "/apis/authorization.k8s.io/v1", AUTHN = "/apis/authentication.k8s.io/v1";
+const AUTHZ = "/apis/authorization.k8s.io/v1";
+const AUTHN = "/apis/authentication.k8s.io/v1";
 const role = (rules: unknown, name = "r") => ({ metadata: { name }, rules });
 const binding = (kind: string, to: string, name = "b", subjects: unknown[] = [{ kind: "User", name: "ann" }]) => ({
   metadata: { name },
@@ -83,8 +84,8 @@ Deno.test("access: denials, RBAC validation, escalation checks, reviews and Toke
     await Deno.writeTextFile(join(folder, "tokens"), "our-token,admin,admin,system:masters");
     const convoy = await startApiServer({ tokenFile: join(folder, "tokens") });
     try {
-      const sendToConvoy = createSender(convoy.url, "our-token"),
-        sendToReference = createSender(reference.url, reference.token);
+      const sendToConvoy = createSender(convoy.url, "our-token");
+      const sendToReference = createSender(reference.url, reference.token);
       const differences: string[] = [];
       const compare = async (...args: Parameters<Send>) => {
         const [a, b] = await Promise.all([sendToConvoy(...args), sendToReference(...args)]);

@@ -31,7 +31,8 @@ Deno.test("convoy cluster add", async (t) => {
   await using stack = new AsyncDisposableStack();
   const plane = stack.adopt(await startControlPlane(), (plane) => plane.stop());
   const target = stack.adopt(createKubeClient(await kubeconfigFileTransport(plane.kubeconfig)), (c) => c.close());
-  const system = stack.use(await startSystem()), hub = system.ready.kubeconfig!;
+  const system = stack.use(await startSystem());
+  const hub = system.ready.kubeconfig!;
   const kubectl = createKubectl(await kubectlPath(), system.dir);
   const onTarget = async (args: string) => expectOk(await kubectl(args, undefined, plane.kubeconfig));
   const file = join(plane.dir, "user.kubeconfig");
@@ -100,7 +101,8 @@ Deno.test("convoy cluster add", async (t) => {
     }).output();
     const output = new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
     assert.match(output, /Cluster default\/prod is reachable/);
-    const text = await stored("prod"), { tls, user } = parseKubeconfig(text, { label: "prod" });
+    const text = await stored("prod");
+    const { tls, user } = parseKubeconfig(text, { label: "prod" });
     const pem = await Deno.readTextFile(join(plane.dir, cluster["certificate-authority"]));
     assert.deepEqual(tls, { ca: { pem }, serverName: "kubernetes.default" });
     const printed = output + JSON.stringify(await add("--dry-run"));
@@ -108,7 +110,8 @@ Deno.test("convoy cluster add", async (t) => {
   });
 
   await t.step("running it again changes only what is new, and recreates what is missing", async () => {
-    const before = await getSecret("prod"), key = { namespace: NS, name: "prod" };
+    const before = await getSecret("prod");
+    const key = { namespace: NS, name: "prod" };
     expectOk(await add("-l", "env=prod,region=eu"));
     for (const flags of [[], ["--cluster-role=cluster-admin"], ["--dry-run"]]) {
       assert.doesNotMatch(expectOk(await add(...flags)), /created|configured|deleted/);
@@ -121,7 +124,9 @@ Deno.test("convoy cluster add", async (t) => {
   });
 
   await t.step("it never points a Cluster to a different cluster", async () => {
-    const before = await getSecret("prod"), other = join(system.dir, "other"), text = system.cluster().kubeconfig();
+    const before = await getSecret("prod");
+    const other = join(system.dir, "other");
+    const text = system.cluster().kubeconfig();
     await Deno.writeTextFile(other, text);
     const context = /current-context"?: *"?([\w-]+)/.exec(text)![1]!;
     expectFailure(

@@ -65,7 +65,8 @@ const autoscaler = (minReplicas: number) =>
 Deno.test("drift correction on a real cluster", async (t) => {
   await using real = await realCluster();
   await using system = await startSystem({ clusters: [] });
-  const { client } = real, steps: Promise<boolean>[] = [];
+  const { client } = real;
+  const steps: Promise<boolean>[] = [];
   await system.addCluster("real", real.kubeconfigText);
   let head = system.repository.commit({ "README.md": "" });
   await head;
@@ -112,7 +113,8 @@ Deno.test("drift correction on a real cluster", async (t) => {
 
   for (const namespaced of [true, false]) {
     step(`O10: a ${namespaced ? "namespaced" : "cluster-scoped"} object returns with its external CRD`, async (id) => {
-      const resource = widgets(id, namespaced), definition = crd(resource);
+      const resource = widgets(id, namespaced);
+      const definition = crd(resource);
       await client.create(CRDS, definition);
       await deploy(id, { widget: widget(id) });
       await expectRecovery(id, resource, async () => {
@@ -204,7 +206,8 @@ Deno.test("drift correction on a real cluster", async (t) => {
     step(
       `O12: a CA bundle from ${fieldManager} survives corrections and rollouts, unless the manifest has one`,
       async (id) => {
-        const injected = btoa("-----BEGIN CERTIFICATE-----a"), own = btoa("-----BEGIN CERTIFICATE-----b");
+        const injected = btoa("-----BEGIN CERTIFICATE-----a");
+        const own = btoa("-----BEGIN CERTIFICATE-----b");
         // The webhook has no rules, so it is never called.
         const manifest = (caBundle: string | undefined, timeoutSeconds: number) => ({
           apiVersion: `${WEBHOOKS.group}/v1`,

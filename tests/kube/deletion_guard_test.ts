@@ -60,7 +60,8 @@ class App {
   }
 
   async configure(spec: object = {}): Promise<void> {
-    const { name } = this, source = { git: { repository: name, path: name } };
+    const { name } = this;
+    const source = { git: { repository: name, path: name } };
     await this.system.addRelease(name, {
       spec: { cluster: { name: "real" }, source, render: { targetNamespace: name }, pruneHandover: "None", ...spec },
     });
@@ -167,7 +168,9 @@ function thingCrd(group: string): Unstructured {
 
 const SCENARIOS: Record<string, (app: App) => Promise<void>> = {
   async "C34: uninstalling keeps a CRD whose foreign resource has an owner"(app) {
-    const group = `${app.name}.example`, crd = thingCrd(group), own = object(`${group}/v1`, "Thing", "own");
+    const group = `${app.name}.example`;
+    const crd = thingCrd(group);
+    const own = object(`${group}/v1`, "Thing", "own");
     await app.install(crd, own);
     const theirs = await app.create(object(`${group}/v1`, "Thing", "theirs", {}, ownedBy(await app.create(anchor))));
     await app.uninstall();
@@ -177,7 +180,9 @@ const SCENARIOS: Record<string, (app: App) => Promise<void>> = {
   },
 
   async "a custom resource that owns a claim is held until deleting its data is allowed"(app) {
-    const group = `${app.name}.example`, crd = thingCrd(group), database = object(`${group}/v1`, "Thing", "db");
+    const group = `${app.name}.example`;
+    const crd = thingCrd(group);
+    const database = object(`${group}/v1`, "Thing", "db");
     await app.install(anchor, crd, database);
     const live = (await app.get(database))!;
     const claim = await app.create(core("PersistentVolumeClaim", "data", { spec: storage() }, ownedBy(live)));
@@ -211,7 +216,8 @@ const SCENARIOS: Record<string, (app: App) => Promise<void>> = {
           volumeClaimTemplates: [{ metadata: { name: "data" }, spec: storage(size) }],
         },
       }, FORCE);
-    const claim = core("PersistentVolumeClaim", "data-db-0"), pod = core("Pod", "db-0");
+    const claim = core("PersistentVolumeClaim", "data-db-0");
+    const pod = core("Pod", "db-0");
     const isOwned = async () => (await app.get(claim))?.metadata.ownerReferences?.[0]?.uid === await app.uid(set(""));
     await app.provision("data-db-0");
     await app.install(anchor, set("1Gi"));
@@ -361,7 +367,8 @@ const SCENARIOS: Record<string, (app: App) => Promise<void>> = {
   },
 
   async "P22: an object that the credentials could never create blocks neither pruning nor deletion"(app) {
-    const rbac = "rbac.authorization.k8s.io", { name } = app;
+    const rbac = "rbac.authorization.k8s.io";
+    const { name } = app;
     await app.create(core("ServiceAccount", "limited"));
     await app.create(
       object(`${rbac}/v1`, "Role", "limited", { rules: [{ apiGroups: [""], resources: ["secrets"], verbs: ["*"] }] }),

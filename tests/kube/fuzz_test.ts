@@ -41,7 +41,8 @@ Deno.test(`fuzz: ${COUNT} malformed HTTP/1.1 and HTTP/2 exchanges cause no 500, 
 
 Deno.test("fuzz: 3 MiB bombs stay within the CPU budget, and stalled clients time out", async (t) => {
   await withServer(undefined, async (server) => {
-    const budgetMs = measureCpuBudget(), openFiles = await server.files();
+    const budgetMs = measureCpuBudget();
+    const openFiles = await server.files();
     // The server's 30 s timeouts elapse while the bombs are sent.
     const notTimedOut = runStalledClients(server);
     for (const name of Object.keys(BOMBS)) {

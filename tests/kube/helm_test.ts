@@ -122,7 +122,8 @@ class App {
   }
 
   async diff(...args: string[]): Promise<{ code: number; text: string }> {
-    const lines: string[] = [], print = (line: string) => void lines.push(line);
+    const lines: string[] = [];
+    const print = (line: string) => void lines.push(line);
     const code = await runCommandLine(["diff", this.name, ...args, "--kubeconfig", this.system.ready.kubeconfig!], {
       print,
       printError: print,
@@ -136,7 +137,8 @@ const scenarios: Record<string, (app: App) => Promise<void>> = {
   "C30, C31: a password survives an upgrade, a rollback, and retire and resume": async (app) => {
     await app.create(PASSWORD + STATE);
     await app.deploy("a");
-    const password = await app.data(SECRETS, "db"), { renderRef } = (await app.system.release(app.name)).status!;
+    const password = await app.data(SECRETS, "db");
+    const { renderRef } = (await app.system.release(app.name)).status!;
     const expect = async (release: string, v: string) =>
       assert.deepEqual([await app.data(SECRETS, "db"), await app.data(CONFIG_MAPS, "state")], [password, {
         release,
@@ -186,7 +188,8 @@ const scenarios: Record<string, (app: App) => Promise<void>> = {
     await app.run("helm", "install", "app", app.dir);
     await app.run("helm", "upgrade", "app", app.dir);
     const secrets = () => Promise.all(["db", "seed", "token"].map((name) => app.data(SECRETS, name)));
-    const before = await secrets(), helm = { keepGenerated: true };
+    const before = await secrets();
+    const helm = { keepGenerated: true };
     await app.apply("b", helm, { suspend: true });
     await app.system.until(app.name, (r) => r.status?.next !== undefined, "the preview", 90_000);
     assert.match((await app.diff("--from", "live", "--to", "next")).text, /\+ +release: true 3/);
@@ -202,8 +205,8 @@ const scenarios: Record<string, (app: App) => Promise<void>> = {
   "an orphaned and recreated Release, and a renamed one, upgrade the application": async (app) => {
     await app.create(PASSWORD + STATE + HOOKS + TOKEN);
     await app.deploy("a", {}, { deletionPolicy: "Orphan" });
-    const secrets = () => Promise.all(["db", "seed", "token"].map((name) => app.data(SECRETS, name))),
-      before = await secrets();
+    const secrets = () => Promise.all(["db", "seed", "token"].map((name) => app.data(SECRETS, name)));
+    const before = await secrets();
     await app.remove();
     assert.deepEqual(await app.deploy("b"), ["Upgrade"]);
     const renamed = `${app.name}-new`;
@@ -327,7 +330,8 @@ spec:
   },
 
   "C38: crds/ is installed first, may be duplicated and shared, and is never deleted": async (app) => {
-    const group = `${app.name}.example`, other = new App(app.system, app.real);
+    const group = `${app.name}.example`;
+    const other = new App(app.system, app.real);
     const template = `{{ if not (.Capabilities.APIVersions.Has "${group}/v1/Thing") }}{{ fail "no CRD" }}{{ end }}
 {{ $_ := lookup "${group}/v1" "Thing" "" "" }}
 {apiVersion: ${group}/v1, kind: Thing, metadata: {name: first, annotations: {helm.sh/hook: pre-install}}}\n${STATE}`;

@@ -81,7 +81,10 @@ async function testTtl(system: System, client: KubeClient): Promise<void> {
   assert.ok(await getCreationTime(DEPLOYMENTS, "web") <= await getCreationTime(JOBS, "check"));
 
   // The two watches are not ordered, so events are compared by resourceVersion.
-  const completed: number[] = [], deleted: number[] = [], watches: Promise<void>[] = [], abort = new AbortController();
+  const completed: number[] = [];
+  const deleted: number[] = [];
+  const watches: Promise<void>[] = [];
+  const abort = new AbortController();
   const follow = async (resource: Resource) => {
     const { metadata } = await client.list(resource, { namespace: TARGET_NS });
     const { resourceVersion = "" } = metadata as { resourceVersion?: string };
@@ -120,8 +123,10 @@ function hook({ group, version, kind }: Resource, name: string, events: string, 
 }
 
 async function testRecreate(system: System, client: KubeClient): Promise<void> {
-  const targetNs = `${TARGET_NS}-${crypto.randomUUID().slice(0, 8)}`, group = `${targetNs}.example.com`;
-  const rbac = "rbac.authorization.k8s.io", schema = { openAPIV3Schema: { type: "object" } };
+  const targetNs = `${TARGET_NS}-${crypto.randomUUID().slice(0, 8)}`;
+  const group = `${targetNs}.example.com`;
+  const rbac = "rbac.authorization.k8s.io";
+  const schema = { openAPIV3Schema: { type: "object" } };
   const claims = targetResource("", "v1", "persistentvolumeclaims", "PersistentVolumeClaim");
   const storage = { accessModes: ["ReadWriteOnce"], storageClassName: targetNs };
   const hooks = (n: number, key = "password"): [Resource, string, object?][] => [
@@ -190,7 +195,8 @@ async function testRecreate(system: System, client: KubeClient): Promise<void> {
 }
 
 async function testAfterApply(system: System, client: KubeClient): Promise<void> {
-  const targetNs = `${TARGET_NS}-${crypto.randomUUID().slice(0, 8)}`, render = { targetNamespace: targetNs };
+  const targetNs = `${TARGET_NS}-${crypto.randomUUID().slice(0, 8)}`;
+  const render = { targetNamespace: targetNs };
   await system.repository.commit({
     "post/ns.yaml": namespace(targetNs),
     // Pods cannot be created until their ServiceAccount exists.

@@ -11,15 +11,17 @@ import { startEtcd } from "../support/storage/etcd.ts";
 import { realCluster } from "./suite.ts";
 
 const WAIT = { timeout: 30_000, every: 50 };
-const KEYS = { namespace: "default", name: "test-keys" },
-  ISSUED = { ...KEYS, name: "test-admin" },
-  DB = { ...KEYS, name: "db" };
+const KEYS = { namespace: "default", name: "test-keys" };
+const ISSUED = { ...KEYS, name: "test-admin" };
+const DB = { ...KEYS, name: "db" };
 const API_SERVICE = { name: "v1.keys.example.com" };
 
 Deno.test("API server replicas with a keys Secret", async (t) => {
   await using real = await realCluster();
   await using cleanup = new AsyncDisposableStack();
-  const host = real.client, clock = pastClock(300), logger = captureLogger();
+  const host = real.client;
+  const clock = pastClock(300);
+  const logger = captureLogger();
   cleanup.defer(async () => void await Promise.allSettled([host.delete(SECRETS, KEYS), host.delete(SECRETS, ISSUED)]));
   const etcd = cleanup.adopt(await startEtcd(), (e) => e.stop());
   const options: StartApiServerOptions = {
@@ -116,7 +118,8 @@ Deno.test("API server replicas with a keys Secret", async (t) => {
 
   await t.step("new keys are trusted before they are used, and old credentials stay valid", async () => {
     const metadata = { annotations: { "convoy.kumodo.io/rotate": "ca,signing,encryption" } };
-    const before = await read(), token = await createToken();
+    const before = await read();
+    const token = await createToken();
     await host.patch(SECRETS, KEYS, { type: "merge", body: { metadata } });
     await eventually(async () => (await read())["rotation.json"], WAIT);
     await awaitCaBundle();

@@ -32,7 +32,8 @@ Deno.test("limited credentials on a real control plane", async (t) => {
 
   /** Creates two namespaces, and a Cluster whose ServiceAccount has no permissions yet. */
   async function setUp() {
-    const name = `limited-${crypto.randomUUID().slice(0, 8)}`, other = `${name}-other`;
+    const name = `limited-${crypto.randomUUID().slice(0, 8)}`;
+    const other = `${name}-other`;
     for (const namespace of [name, other]) {
       await client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } });
     }
@@ -58,7 +59,8 @@ Deno.test("limited credentials on a real control plane", async (t) => {
         commits = commits.then(() => system.repository.commit({ [`${name}/app.yaml`]: manifests.join("---\n") })),
       /** Without `verbs`, grants the `admin` ClusterRole. */
       async grant(namespace: string, verbs?: string[], resources = ["*"]) {
-        const base = { apiVersion: `${RBAC}/v1`, metadata: { name, namespace } }, options = { fieldManager: "test" };
+        const base = { apiVersion: `${RBAC}/v1`, metadata: { name, namespace } };
+        const options = { fieldManager: "test" };
         const role = { ...base, kind: "Role", rules: [{ apiGroups: ["*"], resources, verbs }] };
         if (verbs) await client.apply(ROLES, role, options);
         const roleRef = {

@@ -135,7 +135,8 @@ patches: [{target: {name: l-values}, patch: '- {op: add, path: /data/patched, va
         "app",
       );
       // Convoy runs first, because Kustomize leaves the charts that it pulls in the directory.
-      let out = "", err = "";
+      let out = "";
+      let err = "";
       const code = await runCommandLine(["render", app], {
         print: (text) => void (out += text),
         printError: (text) => void (err += text),

@@ -64,7 +64,9 @@ Deno.test("Releases roll out through a priority level with one seat and no queue
 
 Deno.test("kubectl keeps the rate limit that version 0.1.0 stored, until it is patched", async () => {
   await using system = await startSystem({ clusters: [] });
-  const program = await kubectl(), file = join(system.dir, "cluster.json"), key = { namespace: NS, name: "prod" };
+  const program = await kubectl();
+  const file = join(system.dir, "cluster.json");
+  const key = { namespace: NS, name: "prod" };
   const spec = { kubeconfigSecretRef: { name: "prod" } };
   const manifest = { apiVersion: API_VERSION, kind: "Cluster", metadata: key, spec };
   await Deno.writeTextFile(file, JSON.stringify(manifest));

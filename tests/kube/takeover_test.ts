@@ -71,7 +71,8 @@ Deno.test("takeover on a real control plane", async (t) => {
 
   /** Adds a Cluster with the namespace's name, whose credentials can only read that namespace. */
   async function addReadOnlyCluster(name: string): Promise<void> {
-    const metadata = { namespace: name, name }, apiVersion = `${RBAC}/v1`;
+    const metadata = { namespace: name, name };
+    const apiVersion = `${RBAC}/v1`;
     const path = `/api/v1/namespaces/${name}/serviceaccounts`;
     await client.raw({ method: "POST", path, body: { metadata } });
     const rules = [{ apiGroups: ["*"], resources: ["*"], verbs: ["get", "list", "watch"] }];
@@ -97,7 +98,8 @@ Deno.test("takeover on a real control plane", async (t) => {
   }
 
   async function testTool(title: string, tool: Tool): Promise<void> {
-    const name = await createNamespace(title), reader = `${name}-reader`;
+    const name = await createNamespace(title);
+    const reader = `${name}-reader`;
     const env = "env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]";
     for (const object of parse(manifests(name, env))) await createAs(tool, client, object);
     await addReadOnlyCluster(name);
@@ -128,9 +130,11 @@ Deno.test("takeover on a real control plane", async (t) => {
   }
 
   async function testHelm(): Promise<void> {
-    const name = await createNamespace("helm"), program = await goProgram("helm");
+    const name = await createNamespace("helm");
+    const program = await goProgram("helm");
     const helm = (...args: string[]) => run(program, ["--kubeconfig", real.kubeconfig, "-n", name, ...args]);
-    const chart = join(system.repository.folder, name), render = { targetNamespace: name };
+    const chart = join(system.repository.folder, name);
+    const render = { targetNamespace: name };
     const template = manifests(name, "env: [{name: V, value: {{ .Values.v | quote }}}]");
     await push({
       [`${name}/Chart.yaml`]: "{apiVersion: v2, name: app, version: 1.0.0}",
@@ -162,8 +166,10 @@ Deno.test("takeover on a real control plane", async (t) => {
 
   /** helm-controller stores Helm's record in the namespace of the HelmRelease, which its labels name. */
   async function testHelmRecord(): Promise<void> {
-    const name = await createNamespace("record"), storage = await createNamespace("storage");
-    const program = await goProgram("helm"), chart = join(system.repository.folder, name);
+    const name = await createNamespace("record");
+    const storage = await createNamespace("storage");
+    const program = await goProgram("helm");
+    const chart = join(system.repository.folder, name);
     const helm = (...args: string[]) => run(program, ["--kubeconfig", real.kubeconfig, "-n", storage, ...args]);
     await push({
       [`${name}/Chart.yaml`]: "{apiVersion: v2, name: app, version: 1.0.0}",
@@ -175,7 +181,8 @@ Deno.test("takeover on a real control plane", async (t) => {
       const patch = { type: "merge", body: { metadata: { labels } } } as const;
       await client.patch(resourceOf(object), object.metadata, patch, { fieldManager: "helm-controller" });
     }
-    const before = await identities(name), render = { targetNamespace: name };
+    const before = await identities(name);
+    const render = { targetNamespace: name };
     await system.addRelease(name, { spec: { render, observeOnly: true } });
     await system.until(name, inSync("True"), "a match");
     await system.addRelease(name, { spec: { render } });

@@ -106,7 +106,8 @@ Deno.test("parsePattern() throws only SyntaxError, and a reported drift path ign
 Deno.test("jsonPatch() agrees with the rfc6902 library", () => {
   fc.assert(
     fc.property(object, object, (from, to) => {
-      const ops = createPatch(from, to), expected = cloneJson(from);
+      const ops = createPatch(from, to);
+      const expected = cloneJson(from);
       applyPatch(expected, cloneJson(ops));
       assert.deepEqual(jsonPatch(cloneJson(from), ops as unknown as JsonPatchOp[]), expected);
     }),
@@ -162,7 +163,8 @@ Deno.test("compileGlobs() throws only GlobError, and never skips the directory o
 
 Deno.test("compileGlobs() agrees with git check-ignore", async () => {
   const part = fc.constantFrom("a", "*", "**", "a*", "*b", "?", "a?b", "[ab]", "[!a]", "a[.a-z]b", "*.b", "a\\.b");
-  const slash = fc.constantFrom("", "/"), parts = fc.array(part, { minLength: 1, maxLength: 3 });
+  const slash = fc.constantFrom("", "/");
+  const parts = fc.array(part, { minLength: 1, maxLength: 3 });
   const pattern = fc.tuple(slash, parts, slash).map(([start, parts, end]) => start + parts.join("/") + end);
   const cases = fc.sample(fc.tuple(pattern, filePath.map((parts) => parts.join("/"))), runs(3000));
   const dir = await Deno.makeTempDir();

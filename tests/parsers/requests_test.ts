@@ -35,7 +35,8 @@ Deno.test("an invalid selector is a bad request", () => {
 });
 
 Deno.test("a label selector in text selects the same objects as its structured form", () => {
-  const key = fc.constantFrom("a", "in", "x.io/notin", "constructor"), value = fc.constantFrom("", "1", "in", "a.b");
+  const key = fc.constantFrom("a", "in", "x.io/notin", "constructor");
+  const value = fc.constantFrom("", "1", "in", "a.b");
   const requirement = fc.record({
     key,
     operator: fc.constantFrom("In", "NotIn", "Exists", "DoesNotExist"),

@@ -92,7 +92,8 @@ Deno.test("a signer pattern matches like the plain regular expression, without b
 });
 
 async function scan(text: string, chart: string, chunkSize: number): Promise<(JsonValue | undefined)[]> {
-  const bytes = new TextEncoder().encode(text), versions: (JsonValue | undefined)[] = [];
+  const bytes = new TextEncoder().encode(text);
+  const versions: (JsonValue | undefined)[] = [];
   async function* chunks() {
     for (let at = 0; at < bytes.length; at += chunkSize) yield bytes.subarray(at, at + chunkSize);
   }

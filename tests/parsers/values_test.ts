@@ -41,7 +41,9 @@ Deno.test("a parsed version survives formatting, and versions have a total order
 Deno.test("Range.parse() never throws or hangs, and || is the union of its alternatives", () => {
   fc.assert(
     fc.property(hostileText(RANGE_TOKENS, 490), version, version, (text, other, candidate) => {
-      const range = Range.parse(text), union = Range.parse(`${other} ||${text}`), parsed = parseVersion(candidate)!;
+      const range = Range.parse(text);
+      const union = Range.parse(`${other} ||${text}`);
+      const parsed = parseVersion(candidate)!;
       if (range && union) assert.equal(union.has(parsed), range.has(parsed) || other === candidate);
     }),
     { ...OPTIONS, examples: [["1, ".repeat(160) + "!", "1.0.0", "1.0.0"], ["1.1,".repeat(120), "1.0.0", "1.0.0"]] },
@@ -52,7 +54,8 @@ Deno.test("the drift loop and the API server agree on the value of a quantity", 
   const tokens = ["0", "1", "5", "1024", ".", "-", "+", "e", "E", "m", "k", "Ki", "Gi", "G", "u"];
   fc.assert(
     fc.property(hostileText(tokens, 20_000), (text) => {
-      const value = parseQuantity(text), canonical = canonicalQuantity(text);
+      const value = parseQuantity(text);
+      const canonical = canonicalQuantity(text);
       if (value === undefined) return;
       assert.ok(canonical !== undefined);
       // The API server rounds up to 1e-9.
@@ -66,7 +69,8 @@ Deno.test("the drift loop and the API server agree on the value of a quantity", 
 Deno.test("a duration is the sum of its parts, and other text is rejected", () => {
   fc.assert(
     fc.property(fc.nat(999), fc.nat(999), fc.nat(999), fc.nat(999), (h, m, s, ms) => {
-      const text = `${h}h${m}m${s}.5s${ms}ms`, expected = ((h * 60 + m) * 60 + s) * 1000 + 500 + ms;
+      const text = `${h}h${m}m${s}.5s${ms}ms`;
+      const expected = ((h * 60 + m) * 60 + s) * 1000 + 500 + ms;
       assert.deepEqual([durationMs(text), parseDuration(text)], [expected, expected]);
     }),
   );
@@ -84,9 +88,11 @@ Deno.test("parseGoTime() never throws, and agrees with Date on the timestamps th
   const noise = tokenSoup(["0", "9", "-", ":", "T", "Z", "+02:00", "."]);
   fc.assert(
     fc.property(valid, fc.nat(24), fc.nat(2), noise, (date, at, removed, inserted) => {
-      const iso = date.toISOString(), text = iso.slice(0, at) + inserted.slice(0, 6) + iso.slice(at + removed);
+      const iso = date.toISOString();
+      const text = iso.slice(0, at) + inserted.slice(0, 6) + iso.slice(at + removed);
       assert.deepEqual(parseGoTime(iso), { value: `${iso.slice(0, 19)}Z` });
-      const parsed = parseGoTime(text), expected = Math.floor(Date.parse(text) / 1000) * 1000;
+      const parsed = parseGoTime(text);
+      const expected = Math.floor(Date.parse(text) / 1000) * 1000;
       if ("value" in parsed && parsed.value && expected) assert.equal(Date.parse(parsed.value), expected);
     }),
     OPTIONS,
@@ -113,11 +119,14 @@ Deno.test("a window that validateWindow() accepts can be evaluated", () => {
 });
 
 Deno.test("nextOpening() agrees with a search over all minutes", () => {
-  const MINUTE = 60_000, start = Date.UTC(2026, 0, 1);
-  const offset = fc.nat(400 * 86_400_000), minutes = fc.integer({ min: 1, max: 3000 });
+  const MINUTE = 60_000;
+  const start = Date.UTC(2026, 0, 1);
+  const offset = fc.nat(400 * 86_400_000);
+  const minutes = fc.integer({ min: 1, max: 3000 });
   fc.assert(
     fc.property(fc.nat(59), fc.nat(23), fc.nat(6), minutes, offset, (minute, hour, day, length, elapsed) => {
-      const now = start + elapsed, opens = new Date((Math.floor(now / MINUTE) - length + 1) * MINUTE);
+      const now = start + elapsed;
+      const opens = new Date((Math.floor(now / MINUTE) - length + 1) * MINUTE);
       while (opens.getUTCMinutes() !== minute || opens.getUTCHours() !== hour || opens.getUTCDay() !== day) {
         opens.setTime(opens.getTime() + MINUTE);
       }

@@ -71,7 +71,8 @@ Deno.test("the membership writer and the hooks writer do not clear each other's 
 Deno.test("a finished hook stays finished when the health loop writes another hook", async () => {
   await using server = await Server.start();
   const release = await server.addRelease("web");
-  const controller = deps(server), health = deps(server);
+  const controller = deps(server);
+  const health = deps(server);
   await membershipWriter.run({ writer: controller, release, entries: [entry("a")] });
   await hooksWriter.run({
     writer: controller,
@@ -101,7 +102,9 @@ Deno.test("a finished hook stays finished when the health loop writes another ho
 Deno.test("a removed entry is no longer managed, and disappears with the next drift and health writes", async () => {
   await using server = await Server.start();
   const release = await server.addRelease("web");
-  const controller = deps(server), health = deps(server), drift = deps(server);
+  const controller = deps(server);
+  const health = deps(server);
+  const drift = deps(server);
   await membershipWriter.run({ writer: controller, release, entries: [entry("a"), entry("b")] });
   await healthWriter.run({
     writer: health,
@@ -180,11 +183,12 @@ Deno.test("no inventory writer loses fields, regardless of write order and cache
       const snapshots = [await server.inventory(name)];
       // Each writer's cache is an index into the snapshots. It can lag but never moves backward.
       const cacheIndex = { put: 0, hooks: 0, health: 0, drift: 0 };
-      let expectedEntries = ["a r1"], expectedHooks: string[] = [];
+      let expectedEntries = ["a r1"];
+      let expectedHooks: string[] = [];
       // Track the latest drift and health results for the entries that were managed in each writer's cached inventory.
-      let states = new Map<string, string>(),
-        drifts = new Map<string, string>(),
-        hookStates = new Map<string, string>();
+      let states = new Map<string, string>();
+      let drifts = new Map<string, string>();
+      let hookStates = new Map<string, string>();
       for (const operation of ops) {
         cacheIndex[operation.writer] = Math.max(cacheIndex[operation.writer], snapshots.length - 1 - operation.lag);
         const cached = snapshots[cacheIndex[operation.writer]]!;

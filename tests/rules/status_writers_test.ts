@@ -120,7 +120,8 @@ Deno.test("an unchanged status is not written, and reconciledAt changes only wit
 
 Deno.test("unchanged conditions are not written, and lastTransitionTime changes only with the condition's status", async () => {
   await using server = await Server.start();
-  const drift = deps(server), health = deps(server);
+  const drift = deps(server);
+  const health = deps(server);
   let release = await server.addRelease("web");
   await writeInSync(drift, release, result("True"), NOW);
   await writeHealth(health, release, result("True"), summary(1), NOW);

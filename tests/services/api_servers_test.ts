@@ -13,7 +13,8 @@ const RBAC = "rbac.authorization.k8s.io";
 const ROLES = targetResource(RBAC, "v1", "roles", "Role");
 const ROLE_BINDINGS = targetResource(RBAC, "v1", "rolebindings", "RoleBinding");
 const SERVICE_ACCOUNTS = targetResource("", "v1", "serviceaccounts", "ServiceAccount");
-const WORKERS = 9, ROUNDS = 15;
+const WORKERS = 9;
+const ROUNDS = 15;
 
 const configMap = (name: string, data: Record<string, string>, namespace = "default") => ({
   apiVersion: "v1",
@@ -124,7 +125,8 @@ async function testConflicts([a, b, c]: KubeClient[]): Promise<void> {
 
 async function testReadAfterWrite(admins: KubeClient[]): Promise<void> {
   for (let n = 0; n < 60; n++) {
-    const writer = admins[n % admins.length]!, others = admins.filter((a) => a !== writer);
+    const writer = admins[n % admins.length]!;
+    const others = admins.filter((a) => a !== writer);
     const { metadata } = await writer.apply<ConfigMap>(CONFIG_MAPS, configMap("fresh", { n: String(n) }), {
       fieldManager: "t",
     });
@@ -205,7 +207,8 @@ async function testResourceVersions(admins: KubeClient[]): Promise<void> {
     }
   }
   const names: string[] = [];
-  let token = "", revision: string | undefined;
+  let token = "";
+  let revision: string | undefined;
   for (let page = 0; page === 0 || token; page++) {
     const list = await admins[page % admins.length]!.list<ConfigMap>(CONFIG_MAPS, {
       namespace: "default",

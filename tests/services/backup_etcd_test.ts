@@ -6,7 +6,9 @@ import { startEtcd } from "../support/storage/etcd.ts";
 
 Deno.test("P6: a backup moves from SQLite to two servers on etcd, and back", () =>
   withTempDir(async (dir) => {
-    const file = `${dir}/backup`, etcd = await startEtcd(), storage = `etcd:${etcd.url}`;
+    const file = `${dir}/backup`;
+    const etcd = await startEtcd();
+    const storage = `etcd:${etcd.url}`;
     try {
       const objects = await withCli({ storage: `sqlite:${dir}/a.db` }, async (convoy, client) => {
         const objects = await seed(client);

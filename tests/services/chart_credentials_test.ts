@@ -42,8 +42,8 @@ Deno.test("chart: the manual's EKS, GKE and AKS values install the plugins and a
     "https://203.0.113.10",
     "https://a.hcp.azmk8s.io:443",
   ];
-  const values = examples("docs/credentials.md", "values.yaml"),
-    kubeconfigs = examples("docs/credentials.md", "kubeconfig");
+  const values = examples("docs/credentials.md", "values.yaml");
+  const kubeconfigs = examples("docs/credentials.md", "kubeconfig");
   const checksums = new Set<string>();
   for (const [i, server] of servers.entries()) {
     const find = await render(values[i]!);

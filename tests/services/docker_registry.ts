@@ -33,7 +33,8 @@ export class DockerRegistry {
   static async start(options: { tokenServer?: TokenServer } = {}): Promise<DockerRegistry> {
     const folder = await Deno.makeTempDir({ prefix: "convoy-docker-registry-" });
     const authority = options.tokenServer?.authority ?? await createTestCa();
-    const port = await freePort(), tls = await authority.server("127.0.0.1");
+    const port = await freePort();
+    const tls = await authority.server("127.0.0.1");
     const file = async (name: string, text: string) => {
       await Deno.writeTextFile(join(folder, name), text);
       return join(folder, name);

@@ -79,7 +79,8 @@ Deno.test(
       const file = (name: string) => `${folder}/${name}`;
       const renew = async () => {
         const authority = await createTestCa();
-        const server = await authority.server("127.0.0.1"), client = await authority.client("convoy");
+        const server = await authority.server("127.0.0.1");
+        const client = await authority.client("convoy");
         const texts = {
           ca: authority.ca,
           "s.crt": server.cert,
@@ -129,10 +130,14 @@ for (const version of ETCD_VERSIONS) {
         await Deno.writeTextFile(`${folder}/${name}`, text, { mode: 0o600 });
         return `${folder}/${name}`;
       };
-      const authority = await createTestCa(), other = await createTestCa();
-      const server = await authority.server("127.0.0.1"), client = await authority.client("convoy");
-      const caFile = await write("ca", authority.ca), wrongCa = await write("wrong-ca", other.ca);
-      const certFile = await write("cert", client.cert), keyFile = await write("key", client.key);
+      const authority = await createTestCa();
+      const other = await createTestCa();
+      const server = await authority.server("127.0.0.1");
+      const client = await authority.client("convoy");
+      const caFile = await write("ca", authority.ca);
+      const wrongCa = await write("wrong-ca", other.ca);
+      const certFile = await write("cert", client.cert);
+      const keyFile = await write("key", client.key);
       const etcd = await startEtcd({
         version,
         tls: true,
@@ -214,7 +219,8 @@ for (const version of ETCD_VERSIONS) {
           const migrated = await migrate(...args, ...flags);
           assert.equal(migrated.code, 0, migrated.err);
           const store = new EtcdStorage([etcd.url], { user: "convoy", passwordFile, compactEveryMs: 0 });
-          const seen: string[] = [], lost: Error[] = [];
+          const seen: string[] = [];
+          const lost: Error[] = [];
           const revision = await store.currentRevision();
           await store.watch("/core/", revision, (e) => seen.push(e.value), (error) => lost.push(error));
           let { items: [current] } = await store.list("");

@@ -10,7 +10,8 @@ Deno.test(
   "storage check names corrupt and undecryptable objects in etcd without revealing their values",
   { sanitizeOps: false, sanitizeResources: false },
   async () => {
-    const folder = await Deno.makeTempDir({ prefix: "convoy-etcd-check-" }), keys = `${folder}/keys.yaml`;
+    const folder = await Deno.makeTempDir({ prefix: "convoy-etcd-check-" });
+    const keys = `${folder}/keys.yaml`;
     const etcd = await startEtcd();
     const url = `etcd:${etcd.url}`;
     const codec = new EncryptionCodec(parseEncryptionConfig(encryptionConfig("one"), "keys"));

@@ -4,7 +4,8 @@ import { EtcdStorage } from "../../apiserver/storage/etcd/mod.ts";
 import { type Etcd, ETCD_VERSIONS, startEtcd } from "../support/storage/etcd.ts";
 
 for (const version of ETCD_VERSIONS) {
-  let etcd: Etcd | undefined, n = 0;
+  let etcd: Etcd | undefined;
+  let n = 0;
   Deno.test(`etcd ${version}: starts`, { sanitizeOps: false, sanitizeResources: false }, async () => {
     etcd = await startEtcd({ version });
   });

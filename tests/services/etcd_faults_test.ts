@@ -188,7 +188,8 @@ withEtcd(
   (etcd) =>
     withStore(etcd, {}, async (store) => {
       const first = await store.create("/g/r/a", "0");
-      const lost: Error[] = [], seen: string[] = [];
+      const lost: Error[] = [];
+      const seen: string[] = [];
       await store.watch("/g/", first.revision, (e) => seen.push(e.value), (e) => lost.push(e));
       // Another store compacts immediately after writing, possibly before this store has received the events.
       let a: { revision: number } = first;

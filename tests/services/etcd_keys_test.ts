@@ -49,7 +49,8 @@ Deno.test(
             assert.equal(await readKeyName("s"), "one");
 
             // The correct order is to add the key on every server before making it the write key.
-            let failed = 0, stop = false;
+            let failed = 0;
+            let stop = false;
             const reading = (async () => {
               while (!stop) for (const client of [a, b]) await get(client, "s").catch(() => failed++);
             })();

@@ -82,7 +82,8 @@ Deno.test("P9: failover to a process with an empty data directory", async (t) =>
   await using registry = await FakeRegistry.start();
   await using system = await startSystem({ flags: { role: ["apiserver"] } });
   await using cleanup = new AsyncDisposableStack();
-  const { client, repository } = system, kubeconfig = system.ready.kubeconfig!;
+  const { client, repository } = system;
+  const kubeconfig = system.ready.kubeconfig!;
   const target = cleanup.adopt(await system.cluster().client(), (opened) => opened.close());
   const add = (resource: Resource, name: string, spec: object) =>
     system.apply(resource, {
@@ -133,7 +134,8 @@ Deno.test("P9: failover to a process with an empty data directory", async (t) =>
   };
   const assertQuietFailover = async () => {
     const stop = cleanup.adopt(new AbortController(), (abort) => abort.abort());
-    const disturbances = await recordDisturbances(system, stop.signal), old = leader.ready.metrics;
+    const disturbances = await recordDisturbances(system, stop.signal);
+    const old = leader.ready.metrics;
     await failOver();
     for (const resource of SOURCES) {
       await until(
@@ -188,7 +190,8 @@ Deno.test("P9: failover to a process with an empty data directory", async (t) =>
 Deno.test("P10: probes follow what a process can do", async (t) => {
   await using cleanup = new AsyncDisposableStack();
   const dir = cleanup.adopt(await Deno.makeTempDir(), (path) => Deno.remove(path, { recursive: true }));
-  const systemNamespace = "delivery", file = (name: string) => join(dir, name);
+  const systemNamespace = "delivery";
+  const file = (name: string) => join(dir, name);
   const server = cleanup.use(
     await start(dir, {
       role: ["apiserver"],
@@ -198,8 +201,8 @@ Deno.test("P10: probes follow what a process can do", async (t) => {
       issueToken: [`observer=${file("observer")}`],
     }),
   );
-  const url = server.ready.url!,
-    proxy = cleanup.adopt(await TcpProxy.start(Number(new URL(url).port)), (p) => p.close());
+  const url = server.ready.url!;
+  const proxy = cleanup.adopt(await TcpProxy.start(Number(new URL(url).port)), (p) => p.close());
   await Deno.writeTextFile(
     file("proxied"),
     (await Deno.readTextFile(file("observer"))).replace(url, `https://127.0.0.1:${proxy.port}`),
@@ -210,9 +213,11 @@ Deno.test("P10: probes follow what a process can do", async (t) => {
     until(`readiness to be ${expected}`, async () => (await probe(ready.metrics) === "ok\n") === expected);
 
   await t.step("split roles and their standby are ready, and a forbidden standby is not", async () => {
-    await using drift = await observe("drift", "observer"), health = await observe("health", "observer");
+    await using drift = await observe("drift", "observer");
+    await using health = await observe("health", "observer");
     await Promise.all([untilReady(drift), untilReady(health)]);
-    await using standby = await observe("observer", "observer"), forbidden = await observe("observer", "view");
+    await using standby = await observe("observer", "observer");
+    await using forbidden = await observe("observer", "view");
     await untilReady(standby);
     assert.doesNotMatch(await probe(standby.ready.metrics, "/metrics"), /convoy_role_running\S* 1/);
     await until("the denial", async () => /forbidden/.test(await probe(forbidden.ready.metrics)));
@@ -253,7 +258,8 @@ Deno.test("P10: probes follow what a process can do", async (t) => {
   });
 
   await t.step("an API server is live but not ready while it waits for etcd", async () => {
-    const metricsListen = `127.0.0.1:${await freePort()}`, abort = new AbortController();
+    const metricsListen = `127.0.0.1:${await freePort()}`;
+    const abort = new AbortController();
     proxy.mode = "refuse";
     const flags = { role: ["apiserver"], storage: `etcd:http://127.0.0.1:${proxy.port}`, metricsListen };
     const starting = start(dir, flags, silentLogger, { signal: abort.signal });

@@ -26,10 +26,12 @@ const createObjects = (prefix: string, count: number, version: string): Record<s
 async function startFleet(cleanup: AsyncDisposableStack, first: Revision) {
   const etcd = cleanup.adopt(await startEtcd(), (started) => started.stop());
   const flags = { role: ["apiserver,gitrepository"], storage: `etcd:${etcd.url}` };
-  const system = cleanup.use(await startSystem({ flags })), { url, kubeconfig } = system.ready;
+  const system = cleanup.use(await startSystem({ flags }));
+  const { url, kubeconfig } = system.ready;
   const replicas = await Promise.all(["a", "b"].map(async (name) => {
     const proxy = cleanup.adopt(await TcpProxy.start(Number(new URL(url!).port)), (started) => started.close());
-    const file = join(system.dir, `${name}.kubeconfig`), [program, ...args] = convoyCommand();
+    const file = join(system.dir, `${name}.kubeconfig`);
+    const [program, ...args] = convoyCommand();
     await Deno.writeTextFile(
       file,
       (await Deno.readTextFile(kubeconfig!)).replace(url!, `https://127.0.0.1:${proxy.port}`),
@@ -43,7 +45,8 @@ async function startFleet(cleanup: AsyncDisposableStack, first: Revision) {
     });
     return { child, proxy };
   }));
-  const cluster = system.cluster(), handle = cluster.handle.bind(cluster);
+  const cluster = system.cluster();
+  const handle = cluster.handle.bind(cluster);
   const target = cleanup.adopt(await cluster.client(), (client) => client.close());
   let intercept: Interceptor | undefined;
   cluster.handle = (request) =>
@@ -115,14 +118,16 @@ async function testPause(): Promise<void> {
     small: createObjects("small", 1, version),
     app: createObjects("app", count, version),
   });
-  const fleet = await startFleet(cleanup, revision("1")), { system, owner } = fleet;
+  const fleet = await startFleet(cleanup, revision("1"));
+  const { system, owner } = fleet;
 
   const cut = Promise.withResolvers<void>();
   cleanup.defer(cut.resolve);
 
   // The small apply finishes, and the write that reports it waits in the proxy. The large one is paused halfway, and its
   // responses wait in the replica's socket.
-  let isSmallApplying = false, largeWrites = 0;
+  let isSmallApplying = false;
+  let largeWrites = 0;
   fleet.interceptWrites((request, handle) => {
     if (request.path.includes("/small-")) {
       isSmallApplying = true;
@@ -146,13 +151,15 @@ async function testPause(): Promise<void> {
 
   // The observer may still report on the newest revision, so its fields are omitted.
   const readRelease = async (name: string) => {
-    const release = await system.release(name), { history, renders } = release.status!;
+    const release = await system.release(name);
+    const { history, renders } = release.status!;
     const conditions = ["Applied", "RolloutSucceeded"].map((type) => condition(release, type));
     const entries = managedEntries(await system.inventory(name)).map(({ name, renderRef }) => [name, renderRef]);
     return { history, renders, conditions, entries };
   };
   const readState = () => Promise.all([fleet.listObjects(), readRelease("small"), readRelease("app")]);
-  const before = await readState(), staleWrites: string[] = [];
+  const before = await readState();
+  const staleWrites: string[] = [];
   fleet.interceptWrites(({ path, body }, handle) => {
     const text = body instanceof Uint8Array ? new TextDecoder().decode(body) : body;
     if (!text?.includes('"version":"3"')) staleWrites.push(path);
@@ -170,13 +177,16 @@ async function testPause(): Promise<void> {
 async function testPartition(): Promise<void> {
   await using cleanup = new AsyncDisposableStack();
   const first = { short: createObjects("short", 2, "1"), long: createObjects("long", 40, "1") };
-  const fleet = await startFleet(cleanup, first), { owner } = fleet;
-  const cut = Promise.withResolvers<void>(), reverted = Promise.withResolvers<void>();
+  const fleet = await startFleet(cleanup, first);
+  const { owner } = fleet;
+  const cut = Promise.withResolvers<void>();
+  const reverted = Promise.withResolvers<void>();
   cleanup.defer(() => [cut, reverted].forEach(({ resolve }) => resolve()));
 
   // The short prune finishes during the partition, and its inventory write waits in the proxy. The long prune is still
   // running when the term ends. Its first delete reaches the target only after the revert.
-  let isShortPruning = false, late: { name: string; response: Promise<ServerResponse> } | undefined;
+  let isShortPruning = false;
+  let late: { name: string; response: Promise<ServerResponse> } | undefined;
   fleet.interceptWrites(async (request, handle) => {
     const name = request.path.split("/").at(-1)!;
     if (request.method !== "DELETE") return await handle();

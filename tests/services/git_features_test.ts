@@ -47,8 +47,8 @@ test("spec.ref.name accepts any full ref", async (env, url) => {
 
 test("a client certificate is presented to servers that request one", async (env, url) => {
   await env.git.commit({ a: "1" });
-  const server = await makeCertificate(env.git.folder, "server"),
-    client = await makeCertificate(env.git.folder, "client");
+  const server = await makeCertificate(env.git.folder, "server");
+  const client = await makeCertificate(env.git.folder, "client");
   const tls = { ...server, ca: client.cert, requestCert: true, rejectUnauthorized: false };
   const before: Interceptor = ({ socket }, response) => {
     const { authorized } = socket as TLSSocket;

@@ -12,7 +12,8 @@ Deno.test("gitrepository transport", async (t) => {
   await using sshd = await startSshd();
   const first = await git.commit({ a: "1" });
   await git.commit({ a: "2" });
-  const server = `ssh://${sshd.user}@127.0.0.1:${sshd.port}`, env = new GitHarness(git);
+  const server = `ssh://${sshd.user}@127.0.0.1:${sshd.port}`;
+  const env = new GitHarness(git);
   const fetch = async (url: string, secret: Record<string, string> = {}): Promise<string> => {
     env.api.putSecret("s", { identity: sshd.identity, known_hosts: sshd.knownHosts, ...secret });
     env.api.put({ url, secretRef: { name: "s" } });
@@ -31,10 +32,12 @@ Deno.test("gitrepository transport", async (t) => {
   });
 
   await t.step("an encrypted identity is decrypted with password", async () => {
-    const file = join(git.folder, "identity"), password = "correct horse";
+    const file = join(git.folder, "identity");
+    const password = "correct horse";
     await Deno.writeTextFile(file, sshd.identity, { mode: 0o600 });
     await new Deno.Command("ssh-keygen", { args: ["-p", "-a", "1", "-N", password, "-f", file] }).output();
-    const identity = await Deno.readTextFile(file), url = server + git.bare;
+    const identity = await Deno.readTextFile(file);
+    const url = server + git.bare;
     assert.match(await fetch(url, { identity }), /^AuthFailed/);
     assert.match(await fetch(url, { identity, password: "wrong horse" }), /^SecretInvalid: .*wrong passphrase/);
     assert.match(await fetch(url, { identity, password }), /^Succeeded/);

@@ -43,7 +43,8 @@ function test(name: string, run: (env: SigningHarness) => Promise<void>): void {
 }
 
 test("a commit signed with a trusted GPG key is accepted, and the signer is reported", async (env) => {
-  const ann = await env.signers.gpg("ann"), bob = await env.signers.gpg("bob");
+  const ann = await env.signers.gpg("ann");
+  const bob = await env.signers.gpg("bob");
   const commit = await env.commit("1", ann);
   const keys = { "bob.asc": bob.publicKey, "ann.asc": ann.publicKey };
   assert.match(await env.verify(keys), /^Succeeded: Fetched .*, signed by ann <ann@example\.org> \([0-9A-F]{40}\)$/);
@@ -53,7 +54,8 @@ test("a commit signed with a trusted GPG key is accepted, and the signer is repo
 });
 
 test("missing, untrusted and invalid signatures have distinct reasons and retain the artifact", async (env) => {
-  const ann = await env.signers.gpg("ann"), eve = await env.signers.gpg("eve");
+  const ann = await env.signers.gpg("ann");
+  const eve = await env.signers.gpg("eve");
   const keys = { "ann.asc": ann.publicKey };
   const first = await env.commit("1", ann);
   assert.match(await env.verify(keys), /^Succeeded/);
@@ -84,7 +86,8 @@ test("expired and revoked keys are rejected", async (env) => {
 });
 
 test("SSH keys are read from NAME.pub and allowed_signers", async (env) => {
-  const ann = await env.signers.ssh(), eve = await env.signers.ssh();
+  const ann = await env.signers.ssh();
+  const eve = await env.signers.ssh();
   await env.commit("1", ann);
   assert.match(await env.verify({ "ann.pub": ann.publicKey }), /^Succeeded: .*signed by ann \(SHA256:\S+\)$/);
   const line = `# ours\nann@example.org namespaces="git" ${ann.publicKey}`;
@@ -98,7 +101,8 @@ test("SSH keys are read from NAME.pub and allowed_signers", async (env) => {
 });
 
 test("Tag and TagAndHEAD verify the signature and name of the tag object", async (env) => {
-  const ann = await env.signers.gpg("ann"), bob = await env.signers.ssh();
+  const ann = await env.signers.gpg("ann");
+  const bob = await env.signers.ssh();
   const keys = { "ann.asc": ann.publicKey, "bob.pub": bob.publicKey };
   await env.commit("1");
   await env.tag("v1", ann);
@@ -137,7 +141,8 @@ test("unusable Secret entries are reported by name without leaking private keys"
 });
 
 test("removing a key from the Secret fails the next reconcile of the same commit", async (env) => {
-  const ann = await env.signers.ssh(), bob = await env.signers.ssh();
+  const ann = await env.signers.ssh();
+  const bob = await env.signers.ssh();
   await env.commit("1", ann);
   assert.match(await env.verify({ "ann.pub": ann.publicKey }), /^Succeeded/);
   const { writes } = env.api;

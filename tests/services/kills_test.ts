@@ -92,7 +92,8 @@ Deno.test("rollout, pruning and deletion complete although the controller proces
   const sim = await startSimClusters({ names: ["c1"], delays: { ready: 100 } });
   const server = await startApiServer({ wrapStorage: (storage) => interceptWrites(storage, () => controller) });
   const client = createKubeClient(inProcessTransport(server.handler, { name: "test", groups: ["system:masters"] }));
-  const cluster = sim.cluster("c1"), handle = cluster.handle.bind(cluster);
+  const cluster = sim.cluster("c1");
+  const handle = cluster.handle.bind(cluster);
   cluster.handle = (request: ServerRequest) => {
     const isWrite = request.method !== "GET" && !request.path.includes("dryRun=");
     return isWrite && controller ? controller.write(() => handle(request)) : handle(request);

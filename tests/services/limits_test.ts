@@ -16,7 +16,8 @@ import { TestRepository } from "../support/sources/repository.ts";
 import { configMap } from "../support/system/manifests.ts";
 import { CONFIG_MAPS, NS, System } from "../support/system/system.ts";
 
-const MIB = 2 ** 20, TIMEOUT_MS = 90_000;
+const MIB = 2 ** 20;
+const TIMEOUT_MS = 90_000;
 const COSTLY_RULE = COSTLY_EXPRESSIONS["list concatenation"];
 /** These rules pass admission, because they are cheap on an empty object. */
 const LATE_RULES =
@@ -68,7 +69,8 @@ class Convoy {
 
 /** Responds to every request with 900 MiB of JSON. */
 function serveLargeResponses(): Deno.HttpServer<Deno.NetAddr> {
-  const encoder = new TextEncoder(), chunk = encoder.encode("a".repeat(MIB));
+  const encoder = new TextEncoder();
+  const chunk = encoder.encode("a".repeat(MIB));
   const chunks = [encoder.encode('{"gitVersion":"'), ...Array(900).fill(chunk), encoder.encode('"}')];
   return Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen() {} },
@@ -148,11 +150,13 @@ Deno.test({
   ignore: Deno.build.os !== "linux",
   async fn() {
     await using cleanup = new AsyncDisposableStack();
-    const dir = await Deno.makeTempDir({ prefix: "convoy-limits-" }), dataDir = join(dir, "data");
+    const dir = await Deno.makeTempDir({ prefix: "convoy-limits-" });
+    const dataDir = join(dir, "data");
     cleanup.defer(() => Deno.remove(dir, { recursive: true }));
     const sim = cleanup.adopt(await startSimClusters({ names: ["c1"] }), (sim) => sim.close());
     const largeServer = cleanup.use(serveLargeResponses());
-    const repository = await TestRepository.create(dir), port = await freePort();
+    const repository = await TestRepository.create(dir);
+    const port = await freePort();
 
     for (const isRestart of [false, true]) {
       if (isRestart) await editStore(dataDir);

@@ -8,8 +8,8 @@ import { RegistryHarness } from "../support/sources/registry_harness.ts";
 import { TcpProxy } from "../support/base/tcp_proxy.ts";
 import { DockerRegistry, LOGIN, TokenServer } from "./docker_registry.ts";
 
-const FLUX = "application/vnd.cncf.flux.content.v1.tar+gzip",
-  CHART = "application/vnd.cncf.helm.chart.content.v1.tar+gzip";
+const FLUX = "application/vnd.cncf.flux.content.v1.tar+gzip";
+const CHART = "application/vnd.cncf.helm.chart.content.v1.tar+gzip";
 const oci = (repository: string, more: object = {}) => ({ oci: { registry: "r", repository, path: ".", ...more } });
 
 function createHarness(): Promise<RegistryHarness<OCIRegistry>> {

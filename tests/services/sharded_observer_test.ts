@@ -24,7 +24,8 @@ function untilOutput(kubeconfig: string, command: string, ...patterns: RegExp[])
 Deno.test("rollouts pass their gates on the heartbeats of two shards, and the CLI shows the shards", async () => {
   await using cleanup = new AsyncDisposableStack();
   const flags = { role: ["apiserver,controller-manager"], sharded: true };
-  const system = cleanup.use(await startSystem({ flags })), kubeconfig = system.ready.kubeconfig!;
+  const system = cleanup.use(await startSystem({ flags }));
+  const kubeconfig = system.ready.kubeconfig!;
   for (const name of ["a", "b"]) {
     const options = completeRunOptions({
       role: ["observer"],

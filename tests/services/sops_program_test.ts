@@ -9,7 +9,8 @@ import { decryptFile, Keyring, SopsProgram } from "../../shared/render/sops/mod.
 import { condaBin, hasMicromamba } from "../support/programs/conda.ts";
 import { condition, NS, startSystem } from "../support/system/system.ts";
 
-const PASSWORD = "correct horse", TOKEN = "dummy-token";
+const PASSWORD = "correct horse";
+const TOKEN = "dummy-token";
 const MANIFEST = `apiVersion: v1\nkind: Secret\nmetadata:\n    name: login\nstringData:\n    password: ${PASSWORD}\n`;
 
 async function run(command: string, args: string[], env: Record<string, string>): Promise<string> {
@@ -21,10 +22,13 @@ async function run(command: string, args: string[], env: Record<string, string>)
 
 /** A temporary folder with the real sops, and a transit API whose ciphertext is a random handle. */
 async function startFixture() {
-  const sops = join(await condaBin("sops"), "sops"), dir = await Deno.makeTempDir();
-  const plaintexts = new Map<string, string>(), decrypted: string[] = [];
+  const sops = join(await condaBin("sops"), "sops");
+  const dir = await Deno.makeTempDir();
+  const plaintexts = new Map<string, string>();
+  const decrypted: string[] = [];
   const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, async (request) => {
-    const { plaintext, ciphertext } = await request.json(), { pathname } = new URL(request.url);
+    const { plaintext, ciphertext } = await request.json();
+    const { pathname } = new URL(request.url);
     if (ciphertext) decrypted.push(pathname);
     if (request.headers.get("x-vault-token") !== TOKEN) return Response.json({ errors: ["denied"] }, { status: 403 });
     if (ciphertext) return Response.json({ data: { plaintext: plaintexts.get(ciphertext) } });
@@ -64,7 +68,8 @@ Deno.test("PGP keys that gpg exported decrypt what sops encrypted", { ignore: !h
     const text = await fixture.gpg("--passphrase", passphrase, "--armor", "--export-secret-keys", name);
     return { text, file: await fixture.encrypt("a.yaml", MANIFEST, "--pgp", fingerprint) };
   };
-  const rsa = await create("first", "default"), curve = await create("second", "future-default");
+  const rsa = await create("first", "default");
+  const curve = await create("second", "future-default");
   const both = new Keyring({ pgpKeys: { "keys.asc": (rsa.text + curve.text).replaceAll("\n", "\r\n"), "x.asc": "x" } });
   for (const { file } of [rsa, curve]) assert.equal(await decrypt("a.yaml", file, both), MANIFEST);
 
@@ -110,7 +115,8 @@ Deno.test(
   { ignore: !hasMicromamba },
   async () => {
     await using fixture = await startFixture();
-    const credentialPlugins = join(fixture.dir, "plugins.yaml"), key = fixture.key("web");
+    const credentialPlugins = join(fixture.dir, "plugins.yaml");
+    const key = fixture.key("web");
     const entry = { command: fixture.sops, namespaces: [NS], keys: [key], inheritEnv: [] };
     await Deno.writeTextFile(credentialPlugins, JSON.stringify([entry]));
     await using system = await startSystem({ flags: { credentialPlugins } });

@@ -40,7 +40,8 @@ for (const version of ETCD_VERSIONS) {
     noSanitizers,
     () =>
       withEtcd(version, async (etcd, folder) => {
-        const file = `${folder}/convoy.db`, keys = `${folder}/keys.yaml`;
+        const file = `${folder}/convoy.db`;
+        const keys = `${folder}/keys.yaml`;
         await Deno.writeTextFile(keys, encryptionConfig("one"));
         const encryptionProviderConfig = keys;
         const before = await withApi({ storage: `sqlite:${file}`, encryptionProviderConfig }, async (client) => {
@@ -104,7 +105,8 @@ for (const version of ETCD_VERSIONS) {
     noSanitizers,
     () =>
       withEtcd(version, async (etcd, folder) => {
-        const file = `${folder}/convoy.db`, storage = `etcd:${etcd.url}`;
+        const file = `${folder}/convoy.db`;
+        const storage = `etcd:${etcd.url}`;
         const before = await withApi({ storage: `sqlite:${file}` }, async (client) => {
           await populateStore(client, 3_000);
           return await listAllObjects(client);
@@ -126,7 +128,8 @@ for (const version of ETCD_VERSIONS) {
         assert.deepEqual(after.bodies, before.bodies);
 
         // In the other direction, the target file appears only when the migration is complete.
-        const to = `${folder}/back.db`, back = ["--from", storage, "--to", `sqlite:${to}`];
+        const to = `${folder}/back.db`;
+        const back = ["--from", storage, "--to", `sqlite:${to}`];
         await migrateUntil(/copying/, ...back);
         await assert.rejects(Deno.stat(to), Deno.errors.NotFound);
         assert.equal((await migrate(...back)).code, 0);

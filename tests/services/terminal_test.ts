@@ -57,8 +57,8 @@ Deno.test("the CLI on a terminal", async (t) => {
     await using terminal = await openTerminal(system, SHELLS.bash[0]);
     let runs = 0;
     const run = async (command: string, answer: string | undefined, code: number) => {
-      const end = new RegExp(`run ${++runs} exited with ${code}`),
-        line = `clear; ${command}; echo run ${runs} exited with $?\r`;
+      const end = new RegExp(`run ${++runs} exited with ${code}`);
+      const line = `clear; ${command}; echo run ${runs} exited with $?\r`;
       const screen = await terminal.type(line, answer === undefined ? end : /\[y\/N\]\s*$/);
       if (answer !== undefined) await terminal.type(answer, end);
       return screen;

@@ -18,8 +18,11 @@ const versionOf = (object: KubeObject) => Number(object.metadata.resourceVersion
 
 /** Each new watch of Releases delays its events by the next of the `lags`. */
 async function start(lags: number[]) {
-  const simulation = await Simulation.start({ withoutProcesses: true }), { clock, client } = simulation;
-  const abort = new AbortController(), { signal } = abort, lists: string[] = [];
+  const simulation = await Simulation.start({ withoutProcesses: true });
+  const { clock, client } = simulation;
+  const abort = new AbortController();
+  const { signal } = abort;
+  const lists: string[] = [];
   let watches = 0;
   const watch = async (...[resource, query]: Parameters<KubeClient["watch"]>) => {
     const events = await client.watch(resource, query);
@@ -75,8 +78,10 @@ Deno.test("a shard's view of a Cluster never goes back in time, and ends with th
   const lags = fc.array(fc.constantFrom(0, 10, 200), { minLength: 5, maxLength: 5 });
   const property = fc.asyncProperty(steps, lags, async (steps, lags) => {
     await using test = await start(lags);
-    const { simulation, shard } = test, releases = shard.for<api.Release>(api.RELEASES);
-    const newest = new Map<string, number>(), regressions: string[] = [];
+    const { simulation, shard } = test;
+    const releases = shard.for<api.Release>(api.RELEASES);
+    const newest = new Map<string, number>();
+    const regressions: string[] = [];
     const record = (release: api.Release) => {
       const name = `${release.spec.cluster.name}/${release.metadata.name}`;
       if (versionOf(release) < (newest.get(name) ?? 0)) regressions.push(`${name} at ${versionOf(release)}`);

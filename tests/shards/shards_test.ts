@@ -162,7 +162,8 @@ Deno.test("replicas that join, stop and die during rollouts lose no object and r
 
 Deno.test("spec.dependsOn orders rollouts and deletions across shards, and a cycle is reported", async () => {
   await using fleet = await start(2);
-  const { simulation } = fleet, [here, there] = fleet.replicas.map(findCluster);
+  const { simulation } = fleet;
+  const [here, there] = fleet.replicas.map(findCluster);
   const after = (name: string) => ({ dependsOn: [{ name }] });
   const readApplied = (name: string) => readCondition(simulation, "Applied", name);
   await simulation.push({ ...applications("broken", ["appdb"]), ...applications("1", ["appweb", "appbase"]) });
@@ -198,7 +199,8 @@ Deno.test("spec.dependsOn orders rollouts and deletions across shards, and a cyc
 
 Deno.test("an inventory that names no Cluster is used, and then cached by one shard only", async () => {
   await using fleet = await start(2);
-  const { simulation, replicas } = fleet, key = { namespace: "default", name: "app0" };
+  const { simulation, replicas } = fleet;
+  const key = { namespace: "default", name: "app0" };
   await simulation.push(applications("1"));
   await addRelease(simulation, "app0");
   await simulation.runFor(20_000);
@@ -247,7 +249,10 @@ Deno.test("a list with a malformed buckets parameter is rejected", async () => {
 
 Deno.test("many shards keep their roles while the API server is slow, and one takes a free claim only once", async () => {
   await using simulation = await Simulation.start({ withoutProcesses: true });
-  const { clock, logs } = simulation, abort = new AbortController(), terms: string[] = [], winners = new Set<string>();
+  const { clock, logs } = simulation;
+  const abort = new AbortController();
+  const terms: string[] = [];
+  const winners = new Set<string>();
   const slow = <A extends unknown[], R>(send: (...args: A) => Promise<R>) => async (...args: A) => {
     await sleep(clock, 700);
     return await send(...args);

@@ -48,7 +48,8 @@ const TYPED = /^failed to create (typed (patch|live) object|manager for existing
 const RULES: Record<string, (context: DifferenceContext) => boolean> = {
   "typed-error-is-400"({ expected, outcome }) {
     if (expected.code !== 500 || outcome.code !== 400 || getReason(outcome) !== "BadRequest") return false;
-    const want = getMessage(expected.status), got = getMessage(outcome.body);
+    const want = getMessage(expected.status);
+    const got = getMessage(outcome.body);
     if (!TYPED.test(want) || !isUnchanged(outcome) || getCauses(outcome.body).length === 0) return false;
     if (expected.messageVaries) return TYPED.test(got);
     // Convoy reports all errors, whereas kube-apiserver stops at the first error in a struct or list.
@@ -68,7 +69,8 @@ const RULES: Record<string, (context: DifferenceContext) => boolean> = {
   "emptied-parent-stays"({ expected, outcome, step }) {
     // kube-apiserver rejects the emptied map as null. Convoy retains it and reports its missing required fields.
     if (step.op !== "apply" || expected.code !== 422 || outcome.code !== 422) return false;
-    const causes = getCauses(expected.status), actual = getCauses(outcome.body);
+    const causes = getCauses(expected.status);
+    const actual = getCauses(outcome.body);
     return causes.length > 0 &&
       causes.every((c) => /must be of type (object|array): "null"$/.test(String(c.message))) &&
       actual.length > 0 &&
@@ -85,7 +87,8 @@ const RULES: Record<string, (context: DifferenceContext) => boolean> = {
   },
 
   "no-storage-key-in-answers"({ difference, expected, outcome }) {
-    const want = getMessage(expected.status), got = getMessage(outcome.body);
+    const want = getMessage(expected.status);
+    const got = getMessage(outcome.body);
     return difference.path === "status.message" && expected.code === 409 && outcome.code === 409 &&
       /StorageError: .*Key: \/registry\//.test(want) && !got.includes("/registry") &&
       got.includes("Precondition failed: UID in precondition: ");

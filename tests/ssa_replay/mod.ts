@@ -18,7 +18,8 @@ export async function replayRecordings(recordings: Recordings, only = ""): Promi
   const schemas = new Map<string, JsonObject>();
   const differences: Difference[] = [];
   for (const file of files) {
-    let sequence: Sequence, schema: JsonObject;
+    let sequence: Sequence;
+    let schema: JsonObject;
     try {
       sequence = readJson(recordings, file) as unknown as Sequence;
       schema = schemas.get(sequence.schemaRef) ?? readJson(recordings, sequence.schemaRef) as JsonObject;

@@ -15,7 +15,8 @@ import { applySchemaStep, buildKind } from "./kinds.ts";
 import { EXACT_NUMBERS, findAcceptingRule } from "./accepted.ts";
 import type { Difference, Expectation, Outcome, Sequence, Step } from "./types.ts";
 
-const NAMESPACE = "ns1", NAME = "obj";
+const NAMESPACE = "ns1";
+const NAME = "obj";
 const START = Date.UTC(2026, 5, 1);
 /** The maximum object size of the etcd used for the recordings, in bytes. */
 const STORE_LIMIT = 1_572_864;

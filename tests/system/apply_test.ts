@@ -182,7 +182,8 @@ spec:
   system.target.close();
 });
 
-const FLUX_SSA = "kustomize.toolkit.fluxcd.io/ssa", FLUX_RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
+const FLUX_SSA = "kustomize.toolkit.fluxcd.io/ssa";
+const FLUX_RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
 
 function annotated(kind: string, name: string, annotations: object, content: object, apiVersion = "v1"): string {
   return JSON.stringify({ apiVersion, kind, metadata: { ...key(name), annotations }, ...content });
@@ -195,7 +196,8 @@ async function deploy(system: System, files: Record<string, string | null>): Pro
 }
 
 Deno.test("C40: protected objects survive drift correction and later commits, and excluded ones need not exist", async () => {
-  const data = { a: "1" }, edited = { a: btoa("real") };
+  const data = { a: "1" };
+  const edited = { a: btoa("real") };
   await using system = await start({
     "app/key.yaml": annotated("Secret", "key", { [FLUX_SSA]: "IfNotPresent" }, { stringData: data }),
     "app/excluded.yaml": annotated("ConfigMap", "excluded", { [FLUX_SSA]: "Ignore" }, { data }),

@@ -24,7 +24,8 @@ Deno.test("CLI guidance", async (t) => {
 
   await t.step("create release --wait fetches an existing source", async () => {
     for (const [index, line] of [`b ${git} --path b`, "c --source apps --path c", `b ${git} --path b`].entries()) {
-      const sha = await commit(`new-${index}`), { out, err } = await create(line);
+      const sha = await commit(`new-${index}`);
+      const { out, err } = await create(line);
       assert.ok(out.includes(sha), out + err);
     }
   });

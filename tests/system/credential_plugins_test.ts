@@ -22,7 +22,8 @@ Deno.test("--credential-plugins provides the credentials of a Cluster, a HelmReg
   await using system = await startSystem({ flags: { credentialPlugins } });
 
   const kubeconfig = parseYaml(system.cluster().kubeconfig()).value as unknown as Kubeconfig;
-  const { user } = kubeconfig.users[0], apiVersion = "client.authentication.k8s.io/v1";
+  const { user } = kubeconfig.users[0];
+  const apiVersion = "client.authentication.k8s.io/v1";
   const decode = (field: string) => user[field] && atob(String(user[field]));
   const status = {
     token: user["token"],
@@ -42,7 +43,8 @@ Deno.test("--credential-plugins provides the credentials of a Cluster, a HelmReg
     });
     registry.push(name!, "1.0.0", [{ mediaType: "application/vnd.cncf.helm.chart.content.v1.tar+gzip", data }]);
   }
-  const metadata = { name: "charts", namespace: NS }, stringData = { ".dockerconfigjson": '{"credsStore": "cloud"}' };
+  const metadata = { name: "charts", namespace: NS };
+  const stringData = { ".dockerconfigjson": '{"credsStore": "cloud"}' };
   await system.apply(SECRETS, { apiVersion: "v1", kind: "Secret", metadata, stringData });
   const spec = { url: registry.url, insecure: true, secretRef: { name: "charts" } };
   await system.apply(HELM_REGISTRIES, { apiVersion: API_VERSION, kind: "HelmRegistry", metadata, spec });

@@ -27,7 +27,8 @@ async function start(files: Record<string, string>, spec: object = {}) {
   await fixture.push(files);
   await fixture.server.addRelease("web", spec);
   await fixture.untilApplied("web");
-  const target = await fixture.target(), { client } = fixture.server;
+  const target = await fixture.target();
+  const { client } = fixture.server;
   return {
     fixture,
     kill,
@@ -228,7 +229,8 @@ Deno.test("a terminating Cluster remains usable for cleanup after its Secret is 
 Deno.test("deleting a Convoy namespace first deletes the objects that its Releases applied", async () => {
   await using t = await start({ "web/a.yaml": configMap("a") });
   const { server } = t.fixture;
-  const namespace = "team", inTeam = (name: string) => ({ name, namespace });
+  const namespace = "team";
+  const inTeam = (name: string) => ({ name, namespace });
   await t.client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } });
   const { status } = await t.client.get<KubeObject & { status: object }>(GIT_REPOSITORIES, {
     namespace: NS,

@@ -139,7 +139,8 @@ Deno.test("R12: convoy render DIR and diff -f DIR download dependencies as the c
   assert.match((await convoy("render", join(local, "api"))).out, /value: 17\.3\.1/);
 
   let output = "";
-  const print = (text: string) => void (output += text), version = { convoy: "0", deno: "0", platform: "p" };
+  const print = (text: string) => void (output += text);
+  const version = { convoy: "0", deno: "0", platform: "p" };
   const renderOffline = (name: string) =>
     runCommandLine(["render", join(local, name)], { print, printError: print, version });
   assert.deepEqual([await renderOffline("web"), await renderOffline("api")], [0, 1]);

@@ -22,7 +22,8 @@ const WEB = {
 
 /** Returns the kubeconfig of a user who may diff Releases but may not read Secrets. */
 async function createReviewerKubeconfig(system: System): Promise<string> {
-  const rbac = `/apis/rbac.authorization.k8s.io/v1/namespaces/${NS}`, apiGroup = "rbac.authorization.k8s.io";
+  const rbac = `/apis/rbac.authorization.k8s.io/v1/namespaces/${NS}`;
+  const apiGroup = "rbac.authorization.k8s.io";
   const post = <T>(path: string, body: object) => system.client.raw<T>({ method: "POST", path, body });
   const metadata = { name: "reviewer", namespace: NS };
   const account = { apiVersion: "v1", kind: "ServiceAccount", metadata };

@@ -123,16 +123,17 @@ Deno.test("status, tree and logs explain failures", async (t) => {
   });
 
   await t.step("drift names its fields", async () => {
-    const target = await system.cluster().client(), body = { spec: { replicas: 3 } };
+    const target = await system.cluster().client();
+    const body = { spec: { replicas: 3 } };
     await target.patch(DEPLOYMENTS, { namespace: "apps", name: "web" }, { type: "merge", body }, { fieldManager: "me" })
       .finally(target.close);
     await untilOutput("status web", /Drifted +.*\/spec\/replicas changed by me[^]*convoy diff web/);
   });
 
   await t.step("a user who may read only Releases and one inventory sees what was not checked", async () => {
-    const apiGroup = "rbac.authorization.k8s.io",
-      apiVersion = `${apiGroup}/v1`,
-      metadata = { name: "team", namespace: NS };
+    const apiGroup = "rbac.authorization.k8s.io";
+    const apiVersion = `${apiGroup}/v1`;
+    const metadata = { name: "team", namespace: NS };
     await system.apply(targetResource(apiGroup, "v1", "roles", "Role"), {
       ...{ apiVersion, kind: "Role", metadata },
       rules: [{ apiGroups: [GROUP], resources: ["releases"], verbs: ["get", "list"] }, {

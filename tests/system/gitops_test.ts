@@ -142,7 +142,8 @@ for (const flags of [[], ["--observe"]]) {
       };
       await target.create(CONFIG_MAPS, object);
     }
-    const printed: string[] = [], report: string[] = [];
+    const printed: string[] = [];
+    const report: string[] = [];
     const code = await runCommandLine(
       ["import", "argocd", "-f", `${system.repository.folder}/argocd`, "--cluster", "c1", ...flags],
       {
@@ -258,7 +259,8 @@ Deno.test("spec.hub.maxDelete allows small deletions; a ReleaseSet is guarded an
     });
   await commit(system, { ...app("s"), "hub/set.yaml": set({}) });
   await system.untilRolledOut("fleet");
-  const key = { namespace: NS, name: "set" }, approvals = { deletion: { id: "d" } };
+  const key = { namespace: NS, name: "set" };
+  const approvals = { deletion: { id: "d" } };
   await system.client.patch(RELEASE_SETS, key, { type: "merge", body: { spec: { approvals } } });
   await commit(system, { "hub/set.yaml": set({ onUnmatch: "Delete", maxDelete: "100%" }) }, "PruneBlocked");
   await commit(system, { "hub/set.yaml": set({ deletionDelay: "1m" }) });
@@ -373,7 +375,8 @@ Deno.test("hub objects of built-in kinds default to the Release's namespace, and
 
 Deno.test("a Cluster from Git keeps the rate limit that version 0.1.0 stored", async () => {
   await using system = await startFleet();
-  const key = { namespace: NS, name: "old" }, spec = { kubeconfigSecretRef: { name: "c1-kubeconfig" }, suspend: true };
+  const key = { namespace: NS, name: "old" };
+  const spec = { kubeconfigSecretRef: { name: "c1-kubeconfig" }, suspend: true };
   const metadata = { ...key, annotations: { [OWNER_ANNOTATION]: `${NS}/fleet` } };
   const stored = { apiVersion: API_VERSION, kind: "Cluster", metadata, spec: { ...spec, qps: 50, burst: 100 } };
   await system.client.create(CLUSTERS, stored, { fieldManager: "kubectl-create" });

@@ -27,9 +27,9 @@ async function start(
   roles = [releaseRole, healthRole],
   extraFiles: Record<string, string> = {},
 ) {
-  const fixture = await TestEnvironment.start(),
-    gate = Promise.withResolvers<void>(),
-    client = fixture.server.loggedClient();
+  const fixture = await TestEnvironment.start();
+  const gate = Promise.withResolvers<void>();
+  const client = fixture.server.loggedClient();
   const get: KubeClient["get"] = async (resource, key, o) => {
     if (key.name === "gate") await gate.promise;
     return await client.get(resource, key, o);

@@ -281,7 +281,8 @@ Deno.test("C10: each hook runs exactly once if the controller crashes during Ret
   const all = Object.entries(hooks).map(([name, phase]) => [name, job(name, { [HOOK]: phase }, { in: "default" })]);
   for (const ms of [150, 900, 2400, 4300]) {
     await using simulation = await startWithRelease({ app: configMap("app", {}), ...Object.fromEntries(all) });
-    const creations = new Map(Object.keys(hooks).map((name) => [name, 0])), abort = new AbortController();
+    const creations = new Map(Object.keys(hooks).map((name) => [name, 0]));
+    const abort = new AbortController();
     for (const name of ["before", "after"]) assert.ok(await getJobUid(simulation, name, "default"));
     const events = await simulation.targetClient.watch<Unstructured>(JOBS, { signal: abort.signal });
     const counting = (async () => {

@@ -216,7 +216,8 @@ Deno.test("C10: no object is deleted until the PreDelete hook succeeds", async (
   system.cluster().faults.set({});
   await request(system, "POST", "sync");
   await eventually(() => isDeleted(system, "web"), { on: "the Release to be deleted", timeout: 20_000 });
-  const changes = recorder.next(), at = (text: string) => changes.indexOf(text);
+  const changes = recorder.next();
+  const at = (text: string) => changes.indexOf(text);
   assert.deepEqual(changes.slice(0, 3), ["-Job/backup", "+Job/backup", "*Job/backup"]);
   assert.ok(at("-ConfigMap/app") > 2 && at("+Job/bye") > at("-ConfigMap/app"), changes.join(" "));
   assert.ok(at("-Job/bye") > at("*Job/bye"), changes.join(" "));

@@ -72,7 +72,8 @@ for (const [name, rename] of Object.entries(RENAMES)) {
 
 Deno.test("C33: a successor that takes the workloads continues the application, also across a restart", async () => {
   const held = configMap("held", {}).replace("metadata: {", "metadata: {finalizers: [example.test/never], ");
-  const web = deployment("web"), shop = { app, held, web, ...HOOKS };
+  const web = deployment("web");
+  const shop = { app, held, web, ...HOOKS };
   await using simulation = await startWithRelease(shop);
   await simulation.push({ ...files(shop), ...files({ web }, "new") });
   await addRelease(simulation, "new", { source: { git: { repository: "apps", path: "new" } } });
@@ -90,7 +91,8 @@ Deno.test("C33: a successor that takes the workloads continues the application, 
 });
 
 Deno.test("moving one object to another Release, or keeping objects, is still an uninstall", async () => {
-  const keep = { "helm.sh/resource-policy": "keep" }, moved = configMap("moved", {});
+  const keep = { "helm.sh/resource-policy": "keep" };
+  const moved = configMap("moved", {});
   const shop = { moved, app: annotated(app, keep), ...HOOKS };
   await using simulation = await startWithRelease(shop);
   await simulation.push({ ...files(shop), ...files({ moved }, "other") });
@@ -178,7 +180,8 @@ Deno.test("C33: a renamed chart or OCI Release waits for its successor's source 
     ["oci", OCI_REGISTRIES, { url: oci.url, insecure: true }, { repository: "web", tag: "v1" }],
   ] as const;
   await Promise.all(sources.map(async ([type, resource, spec, reference]) => {
-    const old = `${type}-old`, renamed = `${type}-new`;
+    const old = `${type}-old`;
+    const renamed = `${type}-new`;
     const addRegistry = (name: string) =>
       system.apply(resource, { apiVersion: API_VERSION, kind: resource.kind, metadata: { name, namespace: NS }, spec });
     const add = (name: string) =>

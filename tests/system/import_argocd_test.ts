@@ -87,7 +87,8 @@ Deno.test("the Releases for an app of apps deploy what Argo CD would", async () 
 
 Deno.test("a live cluster is imported without its Secret values", async () => {
   await using system = await startSystem();
-  const client = await system.cluster().client(), kubeconfig = join(system.dir, "argocd.kubeconfig");
+  const client = await system.cluster().client();
+  const kubeconfig = join(system.dir, "argocd.kubeconfig");
   await Deno.writeTextFile(kubeconfig, system.cluster().kubeconfig());
   const resourceOf = (kind: string) => targetResource("argoproj.io", "v1alpha1", `${kind.toLowerCase()}s`, kind);
   const apply = (resource: typeof CRDS, object: object) => client.apply(resource, object as Unstructured, WRITE);

@@ -21,7 +21,8 @@ interface Result {
 }
 
 async function importFlux(...args: string[]): Promise<Result> {
-  const out: string[] = [], err: string[] = [];
+  const out: string[] = [];
+  const err: string[] = [];
   const code = await runCommandLine(["import", "flux", ...args], {
     print: (text) => void out.push(text),
     printError: (text) => void err.push(text),
@@ -374,7 +375,8 @@ Deno.test("import flux: reads a live cluster without changing it or printing sub
     ];
     const getPlural = (kind: string) => `${kind.toLowerCase().replace(/y$/, "ie")}s`;
     for (const [kind, apiVersion] of new Map<string, string>(installed.map((o) => [o.kind, o.apiVersion]))) {
-      const group = apiVersion.split("/")[0], plural = getPlural(kind);
+      const group = apiVersion.split("/")[0];
+      const plural = getPlural(kind);
       const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } };
       const versions = [{ name: "v1", served: true, storage: true, schema }];
       await post("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", {
@@ -389,7 +391,9 @@ Deno.test("import flux: reads a live cluster without changing it or printing sub
       await eventually(() => client.raw({ method: "GET", path }), { timeout: 60_000 });
       await post(path, object);
     }
-    const cluster = sim.cluster("c1"), handle = cluster.handle.bind(cluster), methods = new Set<string>();
+    const cluster = sim.cluster("c1");
+    const handle = cluster.handle.bind(cluster);
+    const methods = new Set<string>();
     cluster.handle = (request) => (methods.add(request.method), handle(request));
     await withTempDir(async (dir) => {
       await Deno.writeTextFile(join(dir, "kubeconfig"), cluster.kubeconfig());

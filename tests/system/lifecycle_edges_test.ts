@@ -94,8 +94,8 @@ Deno.test("Suspend and Resume restore an autoscaler's replica count that spec.dr
   await using simulation = await startWithRelease({ web: deployment("web", { replicas: 2 }) }, {
     drift: { mode: "Correct", ignore },
   });
-  const key = { namespace: "apps", name: "web" },
-    scaled = { type: "merge", body: { spec: { replicas: 7 } } } as const;
+  const key = { namespace: "apps", name: "web" };
+  const scaled = { type: "merge", body: { spec: { replicas: 7 } } } as const;
   await simulation.targetClient.patch(DEPLOYMENTS, key, scaled, { fieldManager: "autoscaler" });
   for (const [action, replicas] of [["Suspend", 0], ["Resume", 7]] as const) {
     await requestAction(simulation, action);
@@ -247,8 +247,8 @@ Deno.test("a render failure stays reported and does not block a mutation, Restar
   });
   await simulation.push(files({ web: "a: [" }));
   await simulation.runUntilIdle(MINUTE);
-  const target = { group: "apps", kind: "Deployment" },
-    expiresAt = new Date(simulation.clock.now() + 2 * MINUTE).toISOString();
+  const target = { group: "apps", kind: "Deployment" };
+  const expiresAt = new Date(simulation.clock.now() + 2 * MINUTE).toISOString();
   const mutations = [{ name: "m", target, mergePatch: { spec: { replicas: 5 } }, expiresAt }];
   await simulation.request("PUT", "mutations", { mutations });
   await simulation.runUntilIdle(MINUTE);
@@ -333,7 +333,8 @@ kind: Job
 metadata: {name: once, namespace: apps}
 spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: "a:1"}]}}}
 `;
-  const after = inWave(configMap("after", {}), 1), key = { namespace: "apps", name: "once" };
+  const after = inWave(configMap("after", {}), 1);
+  const key = { namespace: "apps", name: "once" };
   for (const ended of [true, false]) {
     await using simulation = await Simulation.start();
     await simulation.push(files({ job, after }));
@@ -361,7 +362,8 @@ kind: Job
 metadata: {name: once, namespace: apps}
 spec: {ttlSecondsAfterFinished: 60, template: {spec: {restartPolicy: Never, containers: [{name: c, image: "a:1"}]}}}
 `;
-  const key = { namespace: "apps", name: "once" }, after = inWave(configMap("after", {}), 1);
+  const key = { namespace: "apps", name: "once" };
+  const after = inWave(configMap("after", {}), 1);
   await using simulation = await startWithRelease({ job, web: deployment("web"), after });
   assert.match(await readCondition(simulation, "RolloutSucceeded"), /^True/);
   await simulation.targetClient.delete(JOBS, key);

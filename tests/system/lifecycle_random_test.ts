@@ -85,7 +85,8 @@ class Scenario {
   async push(commit: Commit): Promise<void> {
     this.desired.commit = commit;
     this.#commits.set(`main@sha1:${String(++this.#pushed).padStart(4, "0")}`, commit);
-    const after = configMap("after", { tag: commit.tag }), isGood = commit.tag !== UNREADABLE;
+    const after = configMap("after", { tag: commit.tag });
+    const isGood = commit.tag !== UNREADABLE;
     await this.simulation.push({
       "shop/ns.yaml": namespace(),
       "shop/web.yaml": isGood ? deployment("web", { image: `web:${commit.tag}`, replicas: commit.replicas }) : "a: [",
@@ -118,7 +119,8 @@ class Scenario {
         delete desired.pin;
         return await simulation.request("DELETE", "pin");
       case "mutate": {
-        const target = { group: "apps", kind: "Deployment" }, mergePatch = { spec: { replicas: operation.replicas } };
+        const target = { group: "apps", kind: "Deployment" };
+        const mergePatch = { spec: { replicas: operation.replicas } };
         const mutations = [{ name: "m", target, mergePatch, ...this.buildExpiry(operation.lifetimeMs) }];
         await simulation.request("PUT", "mutations", { mutations });
         if (operation.lifetimeMs === undefined) desired.mutation = operation.replicas;
@@ -166,12 +168,15 @@ class Scenario {
 
   /** Asserts that the target cluster and the Release status match the desired state. */
   async check(): Promise<void> {
-    const { simulation, desired } = this, { commit, pin, mutation, state } = desired, { status } = await this.release();
+    const { simulation, desired } = this;
+    const { commit, pin, mutation, state } = desired;
+    const { status } = await this.release();
     const getStatus = (type: string) => findCondition(status?.conditions, type)?.status;
     assert.notEqual(getStatus("LifecycleSucceeded"), "Unknown");
     const key = { namespace: "apps", name: "web" };
     if (state === "Retired") return await assert.rejects(simulation.targetClient.get(DEPLOYMENTS, key));
-    const { tag } = pin ?? commit, replicas = state === "Suspended" ? 0 : mutation ?? (pin ?? commit).replicas;
+    const { tag } = pin ?? commit;
+    const replicas = state === "Suspended" ? 0 : mutation ?? (pin ?? commit).replicas;
     const works = tag !== "broken" || replicas === 0;
     const web = await simulation.targetClient.get<Unstructured>(DEPLOYMENTS, key);
     const spec = web.spec as { replicas: number; template: { spec: { containers: { image: string }[] } } };

@@ -223,14 +223,16 @@ Deno.test("Retire deletes the objects but keeps the Release and its history, and
 const OPERATOR = `system:serviceaccount:${NS}:operator`;
 
 Deno.test("each subresource requires its own permission, and events and the audit log name the requester", async () => {
-  const dir = await Deno.makeTempDir({ prefix: "convoy-verbs-" }), log = join(dir, "audit.log");
+  const dir = await Deno.makeTempDir({ prefix: "convoy-verbs-" });
+  const log = join(dir, "audit.log");
   {
     await using system = await startSystem({ flags: { auditLogPath: log } });
     await system.repository.commit({ "web/ns.yaml": namespace(), "web/app.yaml": deployment("web") });
     await system.addRepository();
     await system.addRelease("web");
     const { status } = await system.untilRolledOut("web");
-    const rbac = `/apis/rbac.authorization.k8s.io/v1/namespaces/${NS}`, apiGroup = "rbac.authorization.k8s.io";
+    const rbac = `/apis/rbac.authorization.k8s.io/v1/namespaces/${NS}`;
+    const apiGroup = "rbac.authorization.k8s.io";
     const post = <T>(path: string, body: object) => system.client.raw<T>({ method: "POST", path, body });
     const metadata = { name: "operator", namespace: NS };
     await post(`/api/v1/namespaces/${NS}/serviceaccounts`, { apiVersion: "v1", kind: "ServiceAccount", metadata });

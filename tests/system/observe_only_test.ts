@@ -20,7 +20,8 @@ const is = (type: string, status: string, reason?: string) => (release: Release)
   hasCondition(release, type, status, reason);
 
 async function start(files: Record<string, string>, deployed: readonly string[]) {
-  const system = await startSystem(), target = await system.cluster().client();
+  const system = await startSystem();
+  const target = await system.cluster().client();
   for (const text of deployed) {
     await createAs(TOOLS["flux-kustomize"], target, parseYaml(text).value as unknown as Unstructured);
   }
@@ -49,7 +50,8 @@ async function start(files: Record<string, string>, deployed: readonly string[])
 
 Deno.test("an observe-only Release reports differences and health, and no request changes the target", async () => {
   await using t = await start({ "web/a.yaml": [settings("1"), WEB, HOOK].join("---\n") }, [settings("1"), WEB]);
-  const { system, convoy } = t, before = await t.snapshot();
+  const { system, convoy } = t;
+  const before = await t.snapshot();
   await system.addRelease("web", {
     spec: { observeOnly: true, drift: { mode: "Correct" }, createNamespace: {}, render: { targetNamespace: "new" } },
   });
@@ -98,7 +100,8 @@ Deno.test("an observe-only Release reports differences and health, and no reques
 Deno.test("an observe-only Release follows changes by the other tool, and takes over only what it renders", async () => {
   const files = { "web/a.yaml": settings("2"), "web/b.yaml": settings("1", "dropped"), "late/a.yaml": WEB };
   await using t = await start(files, [settings("1"), settings("1", "dropped")]);
-  const { system } = t, key = { namespace: NS, name: "settings" };
+  const { system } = t;
+  const key = { namespace: NS, name: "settings" };
   await system.addRelease("web", OBSERVE);
   await system.until("web", is("InSync", "False"), "a difference");
   await system.addRelease("late", { spec: { clusterWave: 1 } });
@@ -158,7 +161,8 @@ Deno.test("an observe-only Release is handed no object, and observes under a Gra
   await system.until("peer", is("InSync", "False"), "the prune");
   assert.equal(await t.live("moved"), undefined);
 
-  const key = { namespace: "team", name: "peer" }, apiVersion = API_VERSION;
+  const key = { namespace: "team", name: "peer" };
+  const apiVersion = API_VERSION;
   await system.apply(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: "team" } });
   const sources = [{ kind: "GitRepository", name: "apps" }];
   await system.apply(GRANTS, {

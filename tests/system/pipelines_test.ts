@@ -45,7 +45,8 @@ async function startWithRelease(): Promise<System> {
 
 /** Returns the kubeconfig of a user who may only read and sync Releases. */
 async function pipelineKubeconfig(system: System): Promise<string> {
-  const apiGroup = "rbac.authorization.k8s.io", apiGroups = [RELEASES.group];
+  const apiGroup = "rbac.authorization.k8s.io";
+  const apiGroups = [RELEASES.group];
   await create(system, targetResource(apiGroup, "v1", "roles", "Role"), "ci", {
     rules: [{ apiGroups, resources: ["releases"], verbs: ["get"] }, {
       apiGroups,
@@ -70,9 +71,11 @@ async function pipelineKubeconfig(system: System): Promise<string> {
 
 Deno.test("R4: sync deploys the pushed commit and reports a failed fetch, without permissions on the source", async () => {
   await using system = await startWithRelease();
-  const kubeconfig = await pipelineKubeconfig(system), { repository } = system;
+  const kubeconfig = await pipelineKubeconfig(system);
+  const { repository } = system;
   const sync = (...args: string[]) => runConvoy(kubeconfig, "sync", "web", "--wait", ...args);
-  const first = await repository.head(), second = await repository.commit({ "web/a.yaml": settings("2") });
+  const first = await repository.head();
+  const second = await repository.commit({ "web/a.yaml": settings("2") });
   assertDeployed(await sync("--no-fetch"), first);
   assertDeployed(await sync(), second);
   assert.equal(await liveValue(system), "2");
@@ -87,8 +90,8 @@ Deno.test("R4: sync fetches a new chart version and a moved OCI tag, and reports
   await using charts = await ChartRepository.start();
   await using registry = await FakeRegistry.start();
   await using system = await startSystem();
-  const convoy = cli(system),
-    syncAll = () => Promise.all(["chart", "oci"].map((name) => convoy("sync", name, "--wait")));
+  const convoy = cli(system);
+  const syncAll = () => Promise.all(["chart", "oci"].map((name) => convoy("sync", name, "--wait")));
   await create(system, HELM_REGISTRIES, "r", { spec: { url: charts.url, interval: "1h" } });
   await create(system, OCI_REGISTRIES, "r", { spec: { url: `${registry.url}/team`, insecure: true, interval: "1h" } });
   await system.addRelease("chart", { spec: { source: { chart: { registry: "r", name: "web" } } } });
@@ -108,11 +111,13 @@ Deno.test("R4: sync fetches a new chart version and a moved OCI tag, and reports
 
 Deno.test("R12: wait reports the result of the given commit, not that of the previous rollout", async () => {
   await using system = await startWithRelease();
-  const convoy = cli(system), first = await system.repository.head();
+  const convoy = cli(system);
+  const first = await system.repository.head();
   const wait = (revision: string) => convoy("wait", "web", "--revision", revision, "--timeout", "1m");
   const broken = `${deployment("web", { namespace: NS, image: "img:broken" })}  progressDeadlineSeconds: 1\n`;
   const push = async (files: Record<string, string | null>) => {
-    const commit = await system.repository.commit(files), waiting = wait(commit.slice(0, 7));
+    const commit = await system.repository.commit(files);
+    const waiting = wait(commit.slice(0, 7));
     await convoy("sync", "web");
     return await waiting;
   };
@@ -143,7 +148,8 @@ Deno.test("R12: wait reports the result of the given commit, not that of the pre
 
 Deno.test("--wait fails when a rollback is undone or the Release is deleted", async () => {
   await using system = await startWithRelease();
-  const convoy = cli(system), commit = await system.repository.commit({ "web/a.yaml": settings("2") });
+  const convoy = cli(system);
+  const commit = await system.repository.commit({ "web/a.yaml": settings("2") });
   assertDeployed(await convoy("sync", "web", "--wait"), commit);
   // spec.suspend keeps the actions pending.
   await system.addRelease("web", { spec: { suspend: true } });
@@ -160,7 +166,8 @@ Deno.test("--wait fails when a rollback is undone or the Release is deleted", as
 
 Deno.test("wait accepts a commit that a ReleaseSet skips because its files are unchanged", async () => {
   await using system = await startWithRelease();
-  const convoy = cli(system), first = await system.repository.commit({ "set/a.yaml": settings("1", "set") });
+  const convoy = cli(system);
+  const first = await system.repository.commit({ "set/a.yaml": settings("1", "set") });
   await convoy("sync", "web", "--wait");
   const template = { spec: { source: { git: { repository: "apps", path: "set" } } } };
   await create(system, RELEASE_SETS, "set", { spec: { clusters: { selector: {} }, template } });

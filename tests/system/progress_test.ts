@@ -20,7 +20,8 @@ const MAX_LAG_MS = 10_000;
 
 /** Advances the clock until `isDone`, and returns the elapsed ms. Fails after `limitMs`. */
 async function runUntil(simulation: Simulation, limitMs: number, isDone: () => Promise<boolean>): Promise<number> {
-  const { clock } = simulation, start = clock.now();
+  const { clock } = simulation;
+  const start = clock.now();
   for (;;) {
     await simulation.settle();
     if (await isDone()) return clock.now() - start;
@@ -53,7 +54,8 @@ async function setImage(simulation: Simulation, name: string, image: string): Pr
 
 /** Makes each PATCH request to the target take one second. */
 function delayPatches(simulation: Simulation): void {
-  const { cluster, clock, injector } = simulation, handle = cluster.handle.bind(cluster);
+  const { cluster, clock, injector } = simulation;
+  const handle = cluster.handle.bind(cluster);
   cluster.handle = async (request) => {
     if (request.method !== "PATCH") return await handle(request);
     // The clock only advances while no request is in flight.
@@ -186,7 +188,8 @@ Deno.test("a new health message is at most 10 s behind, however long the rollout
   });
   await simulation.runUntilIdle(2 * MINUTE);
   for (const replicas of [7, 8, 9]) {
-    const key = { namespace: "apps", name: "web" }, pattern = new RegExp(`of ${replicas} `);
+    const key = { namespace: "apps", name: "web" };
+    const pattern = new RegExp(`of ${replicas} `);
     await simulation.targetClient.patch(DEPLOYMENTS, key, { type: "merge", body: { spec: { replicas } } });
     await runUntil(simulation, MAX_LAG_MS, shows(simulation, "RolloutSucceeded", pattern));
     assert.match(await readCondition(simulation, "Healthy"), pattern);

@@ -63,7 +63,8 @@ Deno.test("exceeding spec.maxPrune requires a confirmation, which applies once a
   );
 
   // Further reconciles send no requests to the target cluster.
-  const log = fixture.targetLog.get("c1")!, before = log.length;
+  const log = fixture.targetLog.get("c1")!;
+  const before = log.length;
   await fixture.server.client.patch(RELEASES, { namespace: NS, name: "web" }, {
     type: "merge",
     body: { metadata: { labels: { a: "b" } } },
@@ -350,12 +351,15 @@ Deno.test("an object keeps its UID when its manifest moves to another API group 
 
 Deno.test("a newer commit supersedes a large rollout before all objects are applied", async () => {
   await using t = await start({}, files("first"));
-  const { fixture, target } = t, sim = fixture.sim(), handle = sim.handle.bind(sim);
+  const { fixture, target } = t;
+  const sim = fixture.sim();
+  const handle = sim.handle.bind(sim);
   await fixture.server.client.patch(CLUSTERS, { namespace: NS, name: "c1" }, {
     type: "merge",
     body: { spec: { qps: 10_000, burst: 10_000 } },
   });
-  let newer: Promise<string> | undefined, sent = 0;
+  let newer: Promise<string> | undefined;
+  let sent = 0;
   sim.handle = async (request) => {
     if (request.method === "PATCH" && /\/configmaps\/c\d/.test(request.path)) {
       sent++;

@@ -16,7 +16,8 @@ function put(client: KubeClient, resource: Resource, name: string, data: Record<
 Deno.test("a change of a referenced object rolls out without a sync, and a target's Secret stays masked", async () => {
   await using system = await startSystem();
   using cleanup = new DisposableStack();
-  const hub = system.client, target = cleanup.adopt(await system.cluster().client(), (client) => client.close());
+  const hub = system.client;
+  const target = cleanup.adopt(await system.cluster().client(), (client) => client.close());
   const untilLive = (expected: string) =>
     eventually(async () => {
       const live = await ignoreNotFound(target.get<Unstructured>(CONFIG_MAPS, { namespace: NS, name: "web" }));

@@ -288,7 +288,8 @@ Deno.test("the example ReleaseSet adopts existing Releases without changing thei
 
 Deno.test("an object is handed over between two sets that reach the commit at different times", async () => {
   await using system = await start(["c1"]);
-  const moved = configMap("moved", {}), ns = namespace();
+  const moved = configMap("moved", {});
+  const ns = namespace();
   await system.repository.commit({ "one/ns.yaml": ns, "one/x.yaml": moved, "two/b.yaml": configMap("b", {}) });
   const set = async (name: string, suspend = false) =>
     await system.apply<ReleaseSet>(RELEASE_SETS, {
@@ -413,7 +414,8 @@ Deno.test("ReleaseSet: renaming a directory and merging one into another keep ev
   assert.deepEqual(await readUids(), before);
 
   // A rename deletes no object, so it skips the delay. Both names render the same commit here, which is a conflict at first.
-  const name = "${{ item.name == 'd2' ? 'e' : item.name }}", git = { repository: "apps", directories: ["apps/*"] };
+  const name = "${{ item.name == 'd2' ? 'e' : item.name }}";
+  const git = { repository: "apps", directories: ["apps/*"] };
   await apply({ deletionDelay: "1h", items: { git, name } });
   await waitForReason(system, "Succeeded", (set) => !set.status?.unmatched);
   assert.deepEqual(await readUids(), before);

@@ -19,7 +19,8 @@ const WEB = {
   "web/app.yaml": deployment("web"),
   "web/config.yaml": configMap("cfg", { a: "1" }),
 };
-const web = { namespace: "apps", name: "web" }, cfg = { namespace: "apps", name: "cfg" };
+const web = { namespace: "apps", name: "web" };
+const cfg = { namespace: "apps", name: "cfg" };
 
 async function deployWeb(system: System): Promise<Release> {
   await system.repository.commit(WEB);

@@ -19,7 +19,8 @@ Deno.test("a chart that generates values is rolled back once, with its rollback 
   });
   await system.addRepository();
   await system.addRelease("web", { spec: { remediation: { retries: 1, rollback: true } } });
-  const metadata = { namespace: NS, name: "web" }, stringData = { url: `${receiver.url}/slack`, token: "dummy" };
+  const metadata = { namespace: NS, name: "web" };
+  const stringData = { url: `${receiver.url}/slack`, token: "dummy" };
   await system.apply(SECRETS, { apiVersion: "v1", kind: "Secret", metadata, stringData });
   const commitStatus = { source: { name: "apps" }, repository: "team/apps", apiURL: receiver.url };
   for (const spec of [{ type: "Slack", groupWait: "1s" }, { type: "GitHub", commitStatus }]) {
@@ -51,8 +52,8 @@ Deno.test("a chart that generates values is rolled back once, with its rollback 
     /^.*\n.*Succeeded.*\n.*HookFailed.*Retry 1: hook migrate.*\n.*Succeeded.*Automatic rollback of .*$/,
   );
 
-  const options = { timeout: 60_000, every: 20 },
-    texts = () => receiver.at("slack").map(({ body }) => JSON.stringify(body));
+  const options = { timeout: 60_000, every: 20 };
+  const texts = () => receiver.at("slack").map(({ body }) => JSON.stringify(body));
   const states = (sha: string) => receiver.requests.filter(({ path }) => path.endsWith(sha)).map((r) => r.body.state);
   await eventually(() => texts().some((text) => text.includes("RolledBack")), { ...options, on: "the message" });
   await eventually(() => states(unrelated).includes("failure"), { ...options, on: "the commit status" });

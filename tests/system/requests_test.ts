@@ -28,7 +28,8 @@ class Scenario {
   #manifests: Manifests = {};
 
   private constructor(readonly world: Simulation) {
-    const { cluster } = world, handle = cluster.handle.bind(cluster);
+    const { cluster } = world;
+    const handle = cluster.handle.bind(cluster);
     cluster.handle = (request) => {
       const info = parseRequest(request.method, request.path);
       // Discovery, shared watches and the Cluster controller's requests do not grow with the number of Releases.
@@ -116,7 +117,8 @@ Deno.test("an updated object costs one request, and an unchanged one none", coun
 Deno.test("an update makes only the necessary writes to Convoy's API", counting, async (t) => {
   await using s = await Scenario.start(true);
   const countWrites = async (changed: Manifests): Promise<Record<string, number>> => {
-    const { writes } = s.world.injector, before = writes.length;
+    const { writes } = s.world.injector;
+    const before = writes.length;
     await s.commit(changed);
     const counts: Record<string, number> = {};
     for (const write of writes.slice(before)) {

@@ -27,7 +27,8 @@ import {
   targetResource,
 } from "../support/system/system.ts";
 
-const JOBS = targetResource("batch", "v1", "jobs", "Job"), SECRETS = targetResource("", "v1", "secrets", "Secret");
+const JOBS = targetResource("batch", "v1", "jobs", "Job");
+const SECRETS = targetResource("", "v1", "secrets", "Secret");
 const config = (name: string, v: string) => configMap(name, { v }, NS);
 const files = (v: string) => ({
   "web/config.yaml": config("web", v),
@@ -68,7 +69,9 @@ Deno.test("P6: a restore does not revert, orphan or repeat what happened after t
     return stack.adopt(running, () => running.stop());
   };
   const loops = await startLoops();
-  const { client, repository } = system, target = await system.cluster().client(), file = join(system.dir, "backup");
+  const { client, repository } = system;
+  const target = await system.cluster().client();
+  const file = join(system.dir, "backup");
   const convoy = async (...args: string[]) => {
     const { code, err } = await runConvoy(system.ready.kubeconfig!, ...args);
     assert.equal(code, 0, err);
@@ -147,7 +150,8 @@ Deno.test("P6: a restore does not revert, orphan or repeat what happened after t
     ])).map(({ metadata }) => `${metadata.name} ${metadata.uid} ${metadata.generation ?? metadata.resourceVersion}`);
   // --overwrite requires this: a reconcile in progress could write its status over the restored one.
   await loops.stop();
-  const before = await snapshot(), job = await live("migrate", JOBS);
+  const before = await snapshot();
+  const job = await live("migrate", JOBS);
 
   const folder = new URL(repository.url).pathname;
   await Deno.rename(folder, `${folder}.away`);

@@ -135,8 +135,10 @@ class Invariants {
   isUninstalling = false;
 
   observe({ type, value }: StorageEvent): void {
-    const current: Unstructured = JSON.parse(value), { kind, metadata: { name, deletionTimestamp } } = current;
-    const id = `${kind}/${name}`, previous = this.live.get(id);
+    const current: Unstructured = JSON.parse(value);
+    const { kind, metadata: { name, deletionTimestamp } } = current;
+    const id = `${kind}/${name}`;
+    const previous = this.live.get(id);
     if (type === "DELETE" || deletionTimestamp) {
       this.live.delete(id);
       if (name === "foreign" || kind.startsWith("PersistentVolume")) this.violations.push(`${id} was lost`);
@@ -175,7 +177,8 @@ async function perform(simulation: Simulation, invariants: Invariants, step: Ope
     }
     return await simulation.request("POST", "lifecycle", { action: step.request }).catch(ignoreRejection);
   }
-  const { object: foreign, owner: ownerId } = FOREIGN[step.create]!, owner = ownerId && invariants.live.get(ownerId);
+  const { object: foreign, owner: ownerId } = FOREIGN[step.create]!;
+  const owner = ownerId && invariants.live.get(ownerId);
   const ownerReferences = owner
     ? [{ apiVersion: owner.apiVersion, kind: owner.kind, name: owner.metadata.name, uid: owner.metadata.uid! }]
     : [];

@@ -22,7 +22,8 @@ async function startIssuer(caFile: string) {
     [Symbol.asyncDispose]: () => server.shutdown(),
   };
   async function handle(request: Request): Promise<Response> {
-    const { pathname, searchParams } = new URL(request.url), { url } = issuer;
+    const { pathname, searchParams } = new URL(request.url);
+    const { url } = issuer;
     if (pathname === "/keys") return Response.json({ keys: [await exportJWK(publicKey)] });
     if (pathname === "/authorize") {
       authorization = searchParams;
@@ -48,7 +49,9 @@ async function startIssuer(caFile: string) {
 
 Deno.test("signing in at the API server", (t) =>
   withTempDir(async (dir) => {
-    const caFile = join(dir, "ca.pem"), tokenFile = join(dir, "tokens.csv"), token = "a-static-token-for-the-test";
+    const caFile = join(dir, "ca.pem");
+    const tokenFile = join(dir, "tokens.csv");
+    const token = "a-static-token-for-the-test";
     await Deno.writeTextFile(tokenFile, `${token},bob,1,convoy:view\n`);
     await using issuer = await startIssuer(caFile);
     const oidc = { issuerUrl: issuer.url, clientId: "convoy", caFile, usernamePrefix: "oidc:", groupsClaim: "groups" };

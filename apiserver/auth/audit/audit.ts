@@ -101,7 +101,8 @@ const UNDECODED_BODY_CODES = new Set([400, 401, 403, 405, 413, 415]);
 /** Fills in `objectRef` fields that the URL does not provide from the request body, as kube-apiserver does. */
 function completeRef(ref: JsonValue | undefined, info: RequestInfo, body: ServerRequest["body"]): void {
   if (!isObject(ref) || (info.verb !== "create" && info.verb !== "update")) return;
-  const value = parseBody(body), meta = isObject(value) ? objectField(value, "metadata") : {};
+  const value = parseBody(body);
+  const meta = isObject(value) ? objectField(value, "metadata") : {};
   for (const key of ["namespace", "name", "uid", "resourceVersion"]) {
     if (typeof meta[key] === "string" && meta[key] !== "") ref[key] ??= meta[key];
   }

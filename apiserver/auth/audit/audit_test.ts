@@ -235,7 +235,8 @@ Deno.test("openAuditFile: loses no events when another process has moved the fil
 
 Deno.test("openAuditFile: leaves no partial line on a full disk, and resumes when space is available", () =>
   withTempDir(async (folder) => {
-    const disk = join(folder, "disk"), path = join(disk, "audit.log");
+    const disk = join(folder, "disk");
+    const path = join(disk, "audit.log");
     await Deno.mkdir(disk);
     const run = async (...args: string[]) =>
       (await new Deno.Command(args[0]!, { args: args.slice(1), stdout: "null", stderr: "null" }).output()).success;

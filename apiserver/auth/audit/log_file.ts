@@ -18,7 +18,8 @@ export interface AuditFileOptions {
 }
 
 /** The queue and each batch are also limited by size, because a single event can contain an entire list response. */
-const MAX_QUEUED_CHARS = 64 * 1024 * 1024, MAX_BATCH_CHARS = 4 * 1024 * 1024;
+const MAX_QUEUED_CHARS = 64 * 1024 * 1024;
+const MAX_BATCH_CHARS = 4 * 1024 * 1024;
 
 export interface AuditSink {
   write(line: string): void;
@@ -91,7 +92,8 @@ class AuditFile implements AuditSink {
     // Yield once so that events from concurrent requests are written in one batch.
     await new Promise((resolve) => setTimeout(resolve, 0));
     while (this.#queue.length > 0) {
-      let n = 0, chars = 0;
+      let n = 0;
+      let chars = 0;
       while (n < this.#queue.length && n < 500 && (n === 0 || chars < MAX_BATCH_CHARS)) {
         chars += this.#queue[n++]!.length;
       }
@@ -128,7 +130,8 @@ class AuditFile implements AuditSink {
     const { path } = this.#options;
     this.#file?.close();
     this.#file = undefined;
-    const extension = extname(path), stem = basename(path, extension);
+    const extension = extname(path);
+    const stem = basename(path, extension);
     const stamp = new Date().toISOString().replace(/[:.]/g, "-");
     try {
       await Deno.rename(path, join(dirname(path), `${stem}-${stamp}${extension}`));

@@ -18,7 +18,8 @@ export function aggregateClusterRoles(
   options: { cache: RbacCache; api: ApiHandler; clock: Clock; logger: Logger },
 ): { settled(): Promise<void>; stop(): Promise<void> } {
   const { cache, api, clock, logger } = options;
-  let stopped = false, dirty = true;
+  let stopped = false;
+  let dirty = true;
   let cancel = () => {};
   let running: Promise<void> | undefined;
   const run = () => {

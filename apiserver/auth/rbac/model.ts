@@ -78,7 +78,8 @@ export function parseRole(object: JsonObject): RoleObject {
 }
 
 export function parseBinding(object: JsonObject): BindingObject {
-  const meta = objectField(object, "metadata"), ref = objectField(object, "roleRef");
+  const meta = objectField(object, "metadata");
+  const ref = objectField(object, "roleRef");
   return {
     namespace: stringField(meta, "namespace"),
     name: stringField(meta, "name"),

@@ -49,20 +49,23 @@ async function reconcile(api: ApiHandler, desired: JsonObject): Promise<void> {
 
 /** Adds missing defaults to `live`. Returns undefined if none are missing, or "replace" if the roleRef differs. */
 function mergeDefaults(live: JsonObject, desired: JsonObject): JsonObject | "replace" | undefined {
-  const meta = objectField(live, "metadata"), desiredMeta = objectField(desired, "metadata");
+  const meta = objectField(live, "metadata");
+  const desiredMeta = objectField(desired, "metadata");
   if (objectField(meta, "annotations")[AUTOUPDATE] === "false" || desired["kind"] === "ServiceAccount") {
     return undefined;
   }
   const next: JsonObject = { ...live, metadata: { ...meta } };
   let changed = false;
   for (const field of ["labels", "annotations"]) {
-    const actual = objectField(meta, field), expected = objectField(desiredMeta, field);
+    const actual = objectField(meta, field);
+    const expected = objectField(desiredMeta, field);
     if (Object.entries(expected).every(([key, value]) => Object.hasOwn(actual, key) && actual[key] === value)) continue;
     (next["metadata"] as JsonObject)[field] = { ...actual, ...expected };
     changed = true;
   }
   if (desired["roleRef"] !== undefined) {
-    const actual = objectField(live, "roleRef"), expected = objectField(desired, "roleRef");
+    const actual = objectField(live, "roleRef");
+    const expected = objectField(desired, "roleRef");
     if (actual["kind"] !== expected["kind"] || actual["name"] !== expected["name"]) return "replace";
     const missing = missingItems(live["subjects"], desired["subjects"], ["kind", "name", "namespace"]);
     if (missing.length > 0) next["subjects"] = [...objectItems(live["subjects"]), ...missing];

@@ -13,12 +13,18 @@ function random(seed: number) {
   };
 }
 
-const VERBS = ["get", "list", "*", "create"], GROUPS = ["", "apps", "*"], NAMES = ["", "a", "b"];
+const VERBS = ["get", "list", "*", "create"];
+const GROUPS = ["", "apps", "*"];
+const NAMES = ["", "a", "b"];
 const RESOURCES = ["pods", "pods/status", "*/status", "*", "secrets", "*/*"];
-const URLS = ["/a", "/a*", "*", "/a/**", "/b"], USERS = ["ann", "bob"], NAMESPACES = ["", "x", "y"];
+const URLS = ["/a", "/a*", "*", "/a/**", "/b"];
+const USERS = ["ann", "bob"];
+const NAMESPACES = ["", "x", "y"];
 
 Deno.test("RuleIndex: agrees with a linear scan of all rules after random changes", async () => {
-  const next = random(7), cache = new RbacCache(), authorizer = createRbacAuthorizer(cache);
+  const next = random(7);
+  const cache = new RbacCache();
+  const authorizer = createRbacAuthorizer(cache);
   const sample = (values: string[]) => Array.from({ length: 1 + next(2) }, () => values[next(values.length)]);
   const rule = () =>
     next(4) === 0 ? { verbs: sample(VERBS), nonResourceURLs: sample(URLS) } : {
@@ -28,7 +34,9 @@ Deno.test("RuleIndex: agrees with a linear scan of all rules after random change
       resourceNames: next(2) ? sample(NAMES) : [],
     };
   const step = () => {
-    const namespace = NAMESPACES[next(3)]!, name = `n${next(4)}`, isRole = next(2) === 0;
+    const namespace = NAMESPACES[next(3)]!;
+    const name = `n${next(4)}`;
+    const isRole = next(2) === 0;
     const plural = `${namespace ? "" : "cluster"}role${isRole ? "" : "binding"}s`;
     const key = `${RBAC_PREFIX}${plural}/${namespace ? `${namespace}/` : ""}${name}`;
     if (next(5) === 0) return cache.remove(key);
@@ -46,7 +54,8 @@ Deno.test("RuleIndex: agrees with a linear scan of all rules after random change
   for (let i = 0; i < 20_000; i++) {
     step();
     const user = { name: USERS[next(2)]!, groups: [`g${next(2)}`] };
-    const isResourceRequest = next(4) > 0, full = RESOURCES[next(6)]!.split("/");
+    const isResourceRequest = next(4) > 0;
+    const full = RESOURCES[next(6)]!.split("/");
     const request: RequestAttributes = {
       verb: VERBS[next(4)]!,
       isResourceRequest,
@@ -74,7 +83,8 @@ Deno.test("RuleIndex: applies a rule that has too many combinations to index", a
   const many = (p: string) => Array.from({ length: 40 }, (_, i) => `${p}${i}`);
   const rule: Partial<PolicyRule> = { verbs: many("v"), apiGroups: many("g"), resources: many("r") };
   cache.set(`${RBAC_PREFIX}clusterroles/c`, JSON.stringify({ metadata: { name: "c" }, rules: [rule] }));
-  const subjects = [{ kind: "User", name: "ann" }], roleRef = { kind: "ClusterRole", name: "c" };
+  const subjects = [{ kind: "User", name: "ann" }];
+  const roleRef = { kind: "ClusterRole", name: "c" };
   cache.set(`${RBAC_PREFIX}clusterrolebindings/b`, JSON.stringify({ metadata: { name: "b" }, roleRef, subjects }));
   const isAllowed = async (resource: string) => {
     const blank = { isResourceRequest: true, path: "", version: "", subresource: "", namespace: "", name: "" };

@@ -71,7 +71,8 @@ export function copyReview(object: JsonObject): JsonObject {
 
 function validateSpec(spec: JsonObject, kind: string, namespace: string, meta: JsonObject): FieldError[] {
   const errors: FieldError[] = [];
-  const resource = spec["resourceAttributes"], nonResource = spec["nonResourceAttributes"];
+  const resource = spec["resourceAttributes"];
+  const nonResource = spec["nonResourceAttributes"];
   const addError = (field: string, value: JsonValue, detail: string) =>
     errors.push({
       field,

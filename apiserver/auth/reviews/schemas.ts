@@ -45,7 +45,8 @@ interface ReviewKind {
   status: OpenApiSchema;
 }
 
-const AUTHORIZATION = "authorization.k8s.io", AUTHENTICATION = "authentication.k8s.io";
+const AUTHORIZATION = "authorization.k8s.io";
+const AUTHENTICATION = "authentication.k8s.io";
 
 const REVIEW_KINDS = {
   SubjectAccessReview: { group: AUTHORIZATION, spec: accessSpec, status: accessStatus },

@@ -30,7 +30,9 @@ interface ServiceAccountOptions {
 
 const GROUP = "authentication.k8s.io";
 /** The default and the allowed range of `spec.expirationSeconds`. */
-const DEFAULT_SECONDS = 3_600, MIN_SECONDS = 600, MAX_SECONDS = 2 ** 32;
+const DEFAULT_SECONDS = 3_600;
+const MIN_SECONDS = 600;
+const MAX_SECONDS = 2 ** 32;
 const USER_PREFIX = "system:serviceaccount:";
 /** Allowed clock skew between API servers for the `nbf` claim. `exp` has no leeway. */
 const NBF_LEEWAY_SECONDS = 60;
@@ -62,7 +64,8 @@ export function createServiceAccountTokens(options: ServiceAccountOptions): Serv
     secret?: { name: string; uid: string },
   ) => {
     const { signing } = await options.keys.current();
-    const now = Math.floor(options.clock.now() / 1000), exp = now + seconds;
+    const now = Math.floor(options.clock.now() / 1000);
+    const exp = now + seconds;
     const { namespace, name, uid } = account;
     const claims = { namespace, serviceaccount: { name, uid }, ...(secret ? { secret } : {}) };
     const token = await new SignJWT({ "kubernetes.io": claims })
@@ -87,7 +90,8 @@ export function createServiceAccountTokens(options: ServiceAccountOptions): Serv
         if (String(body["kind"] ?? "TokenRequest") !== "TokenRequest") {
           throw badRequest("the body must be a TokenRequest");
         }
-        const meta = objectField(body, "metadata"), spec = objectField(body, "spec");
+        const meta = objectField(body, "metadata");
+        const spec = objectField(body, "spec");
         const uid = await getUid("serviceaccounts", namespace, name);
         if (!uid) throw notFound({ group: "", resource: "serviceaccounts" }, name);
         checkMeta(meta, namespace, name, uid);
@@ -137,7 +141,8 @@ async function verify(
   if (issuer !== options.issuer) return undefined;
   const { verifying } = await options.keys.current();
   const now = options.clock.now();
-  let payload: JsonObject, matched: string[];
+  let payload: JsonObject;
+  let matched: string[];
   try {
     const verified = await jwtVerify(token, ({ kid, alg }) => {
       const key = verifying.find((k) => k.kid === kid);
@@ -157,8 +162,10 @@ async function verify(
     return { error: "the service account token is not valid: it has an invalid signature or has expired" };
   }
   if (matched.length === 0) return { error: "the service account token does not match the requested audiences" };
-  const claims = objectField(payload, "kubernetes.io"), account = objectField(claims, "serviceaccount");
-  const namespace = String(claims["namespace"] ?? ""), name = String(account["name"] ?? "");
+  const claims = objectField(payload, "kubernetes.io");
+  const account = objectField(claims, "serviceaccount");
+  const namespace = String(claims["namespace"] ?? "");
+  const name = String(account["name"] ?? "");
   if (payload["sub"] !== `${USER_PREFIX}${namespace}:${name}`) {
     return { error: "the token's subject does not match its service account claim" };
   }
@@ -215,7 +222,8 @@ async function resolveBoundSecret(
   namespace: string,
   getUid: GetUid,
 ): Promise<{ name: string; uid: string }> {
-  const kind = String(ref["kind"] ?? ""), name = String(ref["name"] ?? "");
+  const kind = String(ref["kind"] ?? "");
+  const name = String(ref["name"] ?? "");
   if (kind !== "Secret" || ref["apiVersion"] !== "v1") {
     throw badRequest(
       `cannot bind token to object of type ${groupVersion(String(ref["apiVersion"] ?? ""))}, Kind=${kind}`,

@@ -136,8 +136,8 @@ Deno.test("loadFileKeys: loads RSA and EC keys with stable IDs, reloads changes 
   withTempDir(async (folder) => {
     const clock = new FakeClock();
     const [signingFile, extra] = [join(folder, "sign.pem"), join(folder, "more.pem")];
-    const rsa = generateKeyPairSync("rsa", { modulusLength: 2048 }),
-      ec = generateKeyPairSync("ec", { namedCurve: "P-384" });
+    const rsa = generateKeyPairSync("rsa", { modulusLength: 2048 });
+    const ec = generateKeyPairSync("ec", { namedCurve: "P-384" });
     const pem = (key: typeof rsa.privateKey) => key.export({ type: "pkcs8", format: "pem" }) as string;
     await Deno.writeTextFile(signingFile, pem(rsa.privateKey));
     await Deno.writeTextFile(extra, ec.publicKey.export({ type: "spki", format: "pem" }) as string);
@@ -172,7 +172,8 @@ Deno.test("serviceaccounts/token: allows 60 seconds of clock skew and 60 seconds
     await clock.advance(-2_000);
     assert.equal(await verify(), false);
     await clock.advance(61_000);
-    const key = "/core/serviceaccounts/default/bot", stored = (await storage.get(key))!;
+    const key = "/core/serviceaccounts/default/bot";
+    const stored = (await storage.get(key))!;
     const object = JSON.parse(stored.value);
     object.metadata.deletionTimestamp = new Date(clock.now()).toISOString();
     object.metadata.finalizers = ["a.b/hold"];
@@ -206,7 +207,8 @@ Deno.test("serviceaccounts/token: rejects a correctly signed token that is bound
 
 Deno.test("openGeneratedKeys: keeps the old key and retries when a new key cannot be saved", () =>
   withTempDir(async (parent) => {
-    const clock = new FakeClock(), folder = join(parent, "pki");
+    const clock = new FakeClock();
+    const folder = join(parent, "pki");
     const keys = await openGeneratedKeys({ folder, maxTokenMs: DAY, clock });
     const first = (await keys.current()).signing.kid;
     await Deno.rename(folder, join(parent, "away"));

@@ -20,13 +20,15 @@ export async function checkGrants(storage: Storage, namespace: string, object: J
   // Validation reports an invalid spec.
   if (!parsed.success) return [];
   const release = { metadata: { namespace }, spec: { ...parsed.data, render: render ?? {} } } as Release;
-  const clusterRef = getClusterRef(release), sourceRef = getSourceRef(release);
+  const clusterRef = getClusterRef(release);
+  const sourceRef = getSourceRef(release);
   if (sourceRef.namespace === namespace && clusterRef.namespace === namespace) return [];
   const read = async <T>(plural: string, ref: { namespace: string; name: string }): Promise<T | undefined> => {
     const stored = await storage.get(`/${GROUP}/${plural}/${ref.namespace}/${ref.name}`);
     return stored && parseJson(stored.value) as T;
   };
-  const target = await read<Cluster>("clusters", clusterRef), grants = new Map<string, Grant[]>();
+  const target = await read<Cluster>("clusters", clusterRef);
+  const grants = new Map<string, Grant[]>();
   for (const owner of new Set([clusterRef.namespace, sourceRef.namespace])) {
     const { items } = await storage.list(`/${GROUP}/grants/${owner}/`);
     grants.set(owner, items.map(({ value }) => parseJson(value) as unknown as Grant));

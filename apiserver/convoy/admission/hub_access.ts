@@ -16,7 +16,8 @@ export function listHubPermissions(
   old: JsonObject | undefined,
   { user, namespace, resource }: AdmissionRequest,
 ): Permission[] {
-  const spec = objectField(release, "spec"), before = objectField(old ?? {}, "spec");
+  const spec = objectField(release, "spec");
+  const before = objectField(old ?? {}, "spec");
   if (!isObject(spec["hub"])) return [];
   const metadata = objectField(release, "metadata");
   if (objectField(metadata, "labels")[RELEASE_SET] !== undefined) {

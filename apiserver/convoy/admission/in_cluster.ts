@@ -10,8 +10,10 @@ export function admitInCluster(
   old: JsonObject | undefined,
   request: AdmissionRequest,
 ): Permission[] {
-  const spec = objectField(cluster, "spec"), before = objectField(old ?? {}, "spec");
-  const requested = getApprover(cluster), stored = getApprover(old ?? {});
+  const spec = objectField(cluster, "spec");
+  const before = objectField(old ?? {}, "spec");
+  const requested = getApprover(cluster);
+  const stored = getApprover(old ?? {});
   if (spec["inCluster"] !== true) {
     setApprover(cluster, undefined);
     return [];
@@ -36,7 +38,8 @@ function getApprover(cluster: JsonObject): unknown {
 
 function setApprover(cluster: JsonObject, user: unknown): void {
   if (getApprover(cluster) === user) return;
-  const metadata = { ...objectField(cluster, "metadata") }, annotations = { ...objectField(metadata, "annotations") };
+  const metadata = { ...objectField(cluster, "metadata") };
+  const annotations = { ...objectField(metadata, "annotations") };
   if (user === undefined) delete annotations[IN_CLUSTER_APPROVED_BY];
   else annotations[IN_CLUSTER_APPROVED_BY] = String(user);
   if (Object.keys(annotations).length > 0) metadata["annotations"] = annotations;

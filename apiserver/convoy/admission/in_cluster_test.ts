@@ -9,7 +9,8 @@ import { MemoryStorage } from "../../storage/mod.ts";
 import { openAdmission } from "./mod.ts";
 
 Deno.test("P1: a stored inCluster Cluster stays writable, with warnings until a permitted user approves it", async () => {
-  const storage = new MemoryStorage(), key = { namespace: "team", name: "local" };
+  const storage = new MemoryStorage();
+  const key = { namespace: "team", name: "local" };
   const metadata = { ...key, uid: crypto.randomUUID(), generation: 1, creationTimestamp: "2026-01-01T00:00:00Z" };
   const stored = { apiVersion: API_VERSION, kind: "Cluster", metadata, spec: { inCluster: true } };
   await storage.create(`/${GROUP}/clusters/team/local`, JSON.stringify(stored));
@@ -21,7 +22,8 @@ Deno.test("P1: a stored inCluster Cluster stays writable, with warnings until a 
   });
   const api = createApiHandler({ kinds: servedKinds(), storage, checkNamespaces: false, admit: admission.admit });
   const patch = async (name: string, body: object) => {
-    const warnings: string[] = [], client = createKubeClient(inProcessTransport(api, { name, groups: [] }));
+    const warnings: string[] = [];
+    const client = createKubeClient(inProcessTransport(api, { name, groups: [] }));
     const cluster = await client.patch<Cluster>(CLUSTERS, key, { type: "merge", body }, {
       onWarning: (w) => warnings.push(w),
     });

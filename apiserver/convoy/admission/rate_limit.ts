@@ -11,7 +11,8 @@ const FIX = `to let Convoy adapt to the cluster's load, patch the Cluster with {
  * remove them, as would an apply that took over the fields of the Cluster's creator. A patch can remove them.
  */
 export function preserveRateLimit(cluster: JsonObject, old: JsonObject | undefined, request: AdmissionRequest): void {
-  const spec = objectField(cluster, "spec"), before = objectField(old ?? {}, "spec");
+  const spec = objectField(cluster, "spec");
+  const before = objectField(old ?? {}, "spec");
   const omitted = FIELDS.filter((field) => spec[field] === undefined);
   if (request.isManifest && omitted.length > 0 && omitted.every((f) => before[f] === RATE_LIMIT_FALLBACKS[f])) {
     cluster["spec"] = { ...spec, ...Object.fromEntries(omitted.map((field) => [field, before[field]!])) };

@@ -31,7 +31,8 @@ const CASES: [stored: Limit, verb: Verb, sent: Limit, result: Limit, warning?: R
 for (const [stored, verb, sent, result, warning] of CASES) {
   const [before, body, after] = [stored, sent, result].map((limit) => JSON.stringify(limit));
   Deno.test(`a Cluster with ${before} has ${after} after the ${verb} of ${body}`, async () => {
-    const storage = new MemoryStorage(), key = { namespace: "team", name: "prod" };
+    const storage = new MemoryStorage();
+    const key = { namespace: "team", name: "prod" };
     const base = { kubeconfigSecretRef: { name: "prod", key: "kubeconfig" }, inCluster: false, suspend: false };
     const build = (limit: Limit, metadata = {}) =>
       ({

@@ -15,7 +15,8 @@ interface IndexedRelease {
 
 /** Builds the index entry for a Release, or returns undefined if it has no cluster or source. */
 export function toIndexedRelease(release: JsonObject, requestNamespace = ""): IndexedRelease | undefined {
-  const meta = objectField(release, "metadata"), spec = objectField(release, "spec");
+  const meta = objectField(release, "metadata");
+  const spec = objectField(release, "spec");
   const cluster = stringField(objectField(spec, "cluster"), "name");
   const { git, chart, oci } = objectField(spec, "source");
   const location = isObject(git)

@@ -37,8 +37,10 @@ async function collectEvents(requests: [string, string, JsonObject?][]): Promise
 }
 
 Deno.test("actions emit an event with the user and reason only when they change the Release", async () => {
-  const expiresAt = "2026-01-03T00:00:00Z", target = { kind: "Pod" };
-  const a = { name: "a", target, mergePatch: {}, reason: "hot" }, b = { name: "b", target, mergePatch: {} };
+  const expiresAt = "2026-01-03T00:00:00Z";
+  const target = { kind: "Pod" };
+  const a = { name: "a", target, mergePatch: {}, reason: "hot" };
+  const b = { name: "b", target, mergePatch: {} };
   assert.deepEqual(
     await collectEvents([
       ["pin", "PUT", { revision: "v1", reason: "slow", expiresAt }],

@@ -19,7 +19,8 @@ export function checkSetExpressions(spec: JsonObject): FieldError[] {
 
 /** The schema cannot tell whether expressions are enabled, so it accepts them in any set. */
 function checkLiterals(spec: JsonObject): FieldError[] {
-  const template = objectField(spec, "template"), release = objectField(template, "spec");
+  const template = objectField(spec, "template");
+  const release = objectField(template, "spec");
   const unexpanded = new Set(listExpressions(release, "spec.template.spec").map(([field]) => field));
   const issues = unexpanded.size > 0 ? releaseSpec.safeParse(release).error?.issues ?? [] : [];
   const fields = issues.map(({ path }) =>
@@ -50,7 +51,8 @@ function checkSyntax(spec: JsonObject): FieldError[] {
 }
 
 function checkItems(spec: JsonObject): FieldError[] {
-  const items = objectField(spec, "items"), errors: FieldError[] = [];
+  const items = objectField(spec, "items");
+  const errors: FieldError[] = [];
   for (const [field, text] of [["spec.items.name", items["name"]], ["spec.where", spec["where"]]] as const) {
     if (typeof text === "string" && !hasExpression(text)) {
       errors.push(invalid(field, "must contain an expression in ${{ }}"));
@@ -61,7 +63,8 @@ function checkItems(spec: JsonObject): FieldError[] {
     errors.push(invalid(`spec.items.list[${i}].name`, "must be a name such as web, unless spec.items.name is set"));
   });
   for (const key of ["directories", "files", "exclude"]) {
-    const field = `spec.items.git.${key}`, patterns = asArray(objectField(items, "git")[key]).slice(0, 100).map(String);
+    const field = `spec.items.git.${key}`;
+    const patterns = asArray(objectField(items, "git")[key]).slice(0, 100).map(String);
     errors.push(...catchError(field, () => compilePathPatterns(patterns, field)));
   }
   return errors;

@@ -22,12 +22,15 @@ export async function checkSetMember(
   { fieldManager, namespace, resource }: AdmissionRequest,
 ): Promise<void> {
   const getLabels = (object: JsonObject) => objectField(objectField(object, "metadata"), "labels");
-  const labels = getLabels(release), set = stringField(labels, RELEASE_SET);
+  const labels = getLabels(release);
+  const set = stringField(labels, RELEASE_SET);
   if (!set || set !== getLabels(old)[RELEASE_SET] || fieldManager === SET_MANAGER) return;
-  const spec = objectField(release, "spec"), before = objectField(old, "spec");
+  const spec = objectField(release, "spec");
+  const before = objectField(old, "spec");
   const changed = SET_FIELDS.filter(([field, unset]) => (spec[field] ?? unset) !== (before[field] ?? unset));
   if (changed.length === 0 || !await hasSet(storage, `/${GROUP}/releasesets/${namespace}/`, set)) return;
-  const item = stringField(labels, SET_ITEM), cluster = stringField(objectField(spec, "cluster"), "name");
+  const item = stringField(labels, SET_ITEM);
+  const cluster = stringField(objectField(spec, "cluster"), "name");
   const values = changed.map(([field, unset]) => `${field}: ${spec[field] ?? unset}`).join(", ");
   throw forbidden(
     { group: GROUP, resource },

@@ -22,7 +22,8 @@ const SECRET = {
 
 /** Stores a Render that contains a Secret, and returns its `spec.data` and the raw database files. */
 async function storeRender(folder: string, encrypted: boolean): Promise<{ data: string; bytes: Buffer }> {
-  const name = `${folder}/${encrypted}`, file = `${name}.yaml`;
+  const name = `${folder}/${encrypted}`;
+  const file = `${name}.yaml`;
   await Deno.writeTextFile(file, CONFIG);
   const options = { storage: `sqlite:${name}.db`, ...(encrypted ? { encryptionProviderConfig: file } : {}) };
   let data = "";

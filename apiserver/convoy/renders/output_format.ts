@@ -29,7 +29,8 @@ const YIELD_AFTER_MS = 5;
 /** Builds a response that is serialized while it is sent, so that only one chunk is in memory at a time. */
 export async function streamResponse(format: OutputFormat, parts: Iterable<string>): Promise<ServerResponse> {
   const headers = { "content-type": format === "text" ? `${MEDIA_TYPES.text}; charset=utf-8` : MEDIA_TYPES[format] };
-  const chunks = toChunks(parts), first = await chunks.next();
+  const chunks = toChunks(parts);
+  const first = await chunks.next();
   // A response that fits in one chunk is sent as a string, so that it has a Content-Length.
   return first.done || first.value.length < CHUNK_CHARS
     ? { status: 200, headers, body: first.done ? "" : first.value }
@@ -37,7 +38,8 @@ export async function streamResponse(format: OutputFormat, parts: Iterable<strin
 }
 
 async function* toChunks(parts: Iterable<string>): AsyncGenerator<string, undefined> {
-  let chunk = "", since = performance.now();
+  let chunk = "";
+  let since = performance.now();
   for (const part of parts) {
     chunk += part;
     if (performance.now() - since > YIELD_AFTER_MS) {

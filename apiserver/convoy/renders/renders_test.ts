@@ -251,7 +251,8 @@ Deno.test("releases/render and releases/diff require separate permissions and ap
 
 Deno.test("a large Render is served intact over TLS and is omitted from the audit log", () =>
   withTempDir(async (folder) => {
-    const policy = `${folder}/policy.yaml`, log = `${folder}/audit.log`;
+    const policy = `${folder}/policy.yaml`;
+    const log = `${folder}/audit.log`;
     await Deno.writeTextFile(policy, "apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: RequestResponse}]\n");
     const large = Array.from(
       { length: 300 },
@@ -293,7 +294,8 @@ Deno.test("GET /diff?mask=strict hides Secret data in other kinds, also after th
     });
     const diff = async (query: string) => (await get(server, `/diff?mask=strict&${query}`)).text;
     for (const query of ["from=r0&to=r1", "from=r1&to=r0", "from=r1&to=r3"]) {
-      const report = JSON.parse(await diff(query)), text = await diff(`${query}&output=text`);
+      const report = JSON.parse(await diff(query));
+      const text = await diff(`${query}&output=text`);
       assert.equal(report.valuesHidden, true);
       assert.deepEqual(report.objects[0].fields, [{ path: "/data/url", from: "*** (before)", to: "*** (after)" }]);
       assert.match(text, /^# Values are hidden/);

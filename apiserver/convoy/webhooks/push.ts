@@ -103,8 +103,8 @@ function collectUrls(object: JsonObject): string[] {
 
 /** Builds URLs from a Bitbucket Data Center project key and slug. Its payloads include the host only in links. */
 function dataCenterAddresses(repository: JsonObject, addresses: ReadonlySet<string>): string[] {
-  const key = nonEmptyString(objectField(repository, "project")["key"])?.toLowerCase(),
-    slug = nonEmptyString(repository["slug"])?.toLowerCase();
+  const key = nonEmptyString(objectField(repository, "project")["key"])?.toLowerCase();
+  const slug = nonEmptyString(repository["slug"])?.toLowerCase();
   if (!key || !slug) return [];
   const hosts = new Set([...addresses].map((address) => address.split("/")[0]!));
   // HTTPS clone URLs have an additional /scm prefix.

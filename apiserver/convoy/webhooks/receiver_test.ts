@@ -122,7 +122,8 @@ test("P18 accepts curl's form content type, a large GitHub push and an Azure Dev
   await fixture.add("z", { url: "https://git.example/last" });
   await waitUntilIndexed(fixture, "https://git.example/last");
   await fixture.fetchRequests();
-  const ref = "refs/heads/main", repository = { clone_url: url, default_branch: "main" };
+  const ref = "refs/heads/main";
+  const repository = { clone_url: url, default_branch: "main" };
   const payload = { ref, repository, commits: [{ added: Array(100_000).fill("a/".repeat(25)) }] };
   const resource = { refUpdates: [{ name: ref }], repository: { remoteUrl: url, defaultBranch: ref } };
   const calls = [
@@ -167,7 +168,8 @@ test("rejects an invalid signature or token, and unsigned requests from a provid
 });
 
 test("rejects a signed GitLab request that was replayed or has a different key, body, ID or timestamp", async (fixture) => {
-  const call = gitlabSigned(fixture.secret, Date.now()), { headers, body } = call;
+  const call = gitlabSigned(fixture.secret, Date.now());
+  const { headers, body } = call;
   const signature = headers["webhook-signature"]!;
   // This is a published Standard Webhooks test vector.
   const known = {

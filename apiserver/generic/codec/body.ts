@@ -85,7 +85,8 @@ export function parseYamlBody(text: string): ParsedBody {
 
 /** Parses a server-side apply body. `duplicates` contains an error message for each repeated key. */
 export function parseApplyBody(text: string): { config: JsonObject; duplicates: string[] } {
-  let value: JsonValue, duplicates: string[];
+  let value: JsonValue;
+  let duplicates: string[];
   try {
     ({ value, duplicates } = readYaml(text));
   } catch (error) {

@@ -147,7 +147,8 @@ class Scanner {
 
   #recordNumber(text: string, stack: Frame[]): void {
     if (/^-?\d{1,15}$/.test(text)) return;
-    const value = Number(text), overflow = !Number.isFinite(value);
+    const value = Number(text);
+    const overflow = !Number.isFinite(value);
     if (overflow) this.#overflow ??= text;
     if ((!overflow && !Number.isInteger(value)) || this.#totalPathLength >= MAX_TOTAL_PATH_LENGTH) return;
     const path = formatPath(stack);

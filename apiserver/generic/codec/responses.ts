@@ -8,12 +8,14 @@ import { htmlEscape } from "../../../shared/kube/patch/mod.ts";
 import { type ResponseFormat, wantsYamlStatus } from "./negotiate.ts";
 
 /** kube-apiserver's limits, in characters. The per-warning limit applies only after the total is exceeded. */
-const MAX_TOTAL_WARNING_LENGTH = 4_096, MAX_WARNING_LENGTH = 256;
+const MAX_TOTAL_WARNING_LENGTH = 4_096;
+const MAX_WARNING_LENGTH = 256;
 
 /** Deduplicates warnings. If they exceed the total limit, truncates each one and drops those that still do not fit. */
 function limitWarnings(warnings: readonly string[]): string[] {
   const result: string[] = [];
-  let written = 0, truncating = false;
+  let written = 0;
+  let truncating = false;
   const truncate = (text: string) => [...text.slice(0, 2 * MAX_WARNING_LENGTH)].slice(0, MAX_WARNING_LENGTH).join("");
   const seen = new Set<string>();
   for (const text of warnings) {

@@ -42,7 +42,8 @@ function compareVersions(a: string, b: string): number {
     if (!m) return undefined;
     return [m[2] === undefined ? 2 : m[2] === "beta" ? 1 : 0, Number(m[1]), Number(m[3] ?? 0)] as const;
   };
-  const x = parse(a), y = parse(b);
+  const x = parse(a);
+  const y = parse(b);
   if (!x || !y) return x ? 1 : y ? -1 : a < b ? 1 : a > b ? -1 : 0;
   return x[0] - y[0] || x[1] - y[1] || x[2] - y[2];
 }

@@ -16,7 +16,8 @@ const owned = (name: string, ...owners: JsonObject[]) => widget(name, {}, { owne
 
 Deno.test("gc: deletes dependents transitively after their last owner is deleted", async () => {
   await withServer(async (server) => {
-    const a = await server.create(WIDGETS, widget("a")), b = await server.create(WIDGETS, widget("b"));
+    const a = await server.create(WIDGETS, widget("a"));
+    const b = await server.create(WIDGETS, widget("b"));
     const child = await server.create(WIDGETS, owned("child", owner(a), owner(b)));
     await server.create(WIDGETS, owned("grandchild", owner(child)));
     await server.send("DELETE", `${WIDGETS}/a`);

@@ -64,7 +64,8 @@ Deno.test("namespace deletion: completes if the last object is removed while the
     await createTerminatingNamespace(server, 1);
     dropWatch();
     // The workers miss this event. They rescan on the next request or after one second.
-    const key = "/demo.example/widgets/n/w0", stored = (await server.storage.get(key))!;
+    const key = "/demo.example/widgets/n/w0";
+    const stored = (await server.storage.get(key))!;
     await server.storage.delete(key, stored.revision);
     await server.clock.advance(1_000);
     await server.api.settled();

@@ -19,7 +19,8 @@ interface WorkersOptions {
 }
 
 /** The garbage collector parses only objects whose JSON contains one of these strings. */
-const OWNED = '"ownerReferences"', DELETING = '"deletionTimestamp"';
+const OWNED = '"ownerReferences"';
+const DELETING = '"deletionTimestamp"';
 
 export class Workers {
   readonly #options: WorkersOptions;
@@ -120,7 +121,8 @@ export class Workers {
   #onStored(key: string, text: string, checkOwners: boolean): void {
     if (this.#options.serveCrds && this.#crds.isCrd(key)) this.#crds.onStored(key, parseJson(text) as JsonObject);
     if (!this.#options.collectGarbage) return;
-    const owned = text.includes(OWNED), deleting = text.includes(DELETING);
+    const owned = text.includes(OWNED);
+    const deleting = text.includes(DELETING);
     if (!owned) this.#gc.forget(key);
     if (!owned && !deleting) return;
     const object = parseJson(text) as JsonObject;

@@ -40,7 +40,9 @@ export function decodeBody(
   old?: JsonObject,
 ): DecodedBody {
   const { kind } = served;
-  let value: JsonValue, duplicates: string[], body: ParsedBody;
+  let value: JsonValue;
+  let duplicates: string[];
+  let body: ParsedBody;
   try {
     body = format === "json" ? parseJsonBody(text) : parseYamlBody(text);
     // Treat a null body as an object without a kind.

@@ -18,7 +18,8 @@ import type { WriteHost } from "./write.ts";
 import { asArray, asRecord } from "../json_fields.ts";
 
 /** Finalizers that a propagation policy adds and the garbage collector removes. */
-export const FOREGROUND = "foregroundDeletion", ORPHAN = "orphan";
+export const FOREGROUND = "foregroundDeletion";
+export const ORPHAN = "orphan";
 
 const POLICIES = ["Foreground", "Background", "Orphan"];
 
@@ -41,12 +42,14 @@ export interface ParsedDeleteOptions {
 
 /** Parses DeleteOptions from the body, or from the query if the body is empty. @throws StatusError 400, 422 */
 export function parseDeleteOptions(params: URLSearchParams, text: string, yaml: boolean): ParsedDeleteOptions {
-  let body: JsonObject = {}, numbers: ParsedBody["numbers"];
+  let body: JsonObject = {};
+  let numbers: ParsedBody["numbers"];
   // kube-apiserver ignores the query parameters when there is a body.
   const query = text === "" ? params : new URLSearchParams();
   if (text !== "") {
     try {
-      const parsed: ParsedBody = yaml ? parseYamlBody(text) : parseJsonBody(text), { value } = parsed;
+      const parsed: ParsedBody = yaml ? parseYamlBody(text) : parseJsonBody(text);
+      const { value } = parsed;
       numbers = parsed.numbers;
       // A `null` body sets no options.
       if (!isObject(value) && value !== null) throw new GoJsonError(formatNonObjectError(value));
@@ -180,7 +183,8 @@ function checkPreconditions(
 ): void {
   const { group, kind } = served.kind.def;
   const gk = { group, resource: kind };
-  const uid = getMetaString(object, "uid"), version = getMetaString(object, "resourceVersion");
+  const uid = getMetaString(object, "uid");
+  const version = getMetaString(object, "resourceVersion");
   if (options.uid !== undefined && options.uid !== uid) {
     throw conflict(
       gk,

@@ -68,7 +68,9 @@ Deno.test("LiveCache: evicts the least recently used entries to stay within its 
 });
 
 Deno.test("LiveCache: an object is evicted however it is deleted from the storage", async () => {
-  const storage = new MemoryStorage(), liveCache = new LiveCache(), { key, value } = stored("a", 1);
+  const storage = new MemoryStorage();
+  const liveCache = new LiveCache();
+  const { key, value } = stored("a", 1);
   const host = { storage, liveCache, clock: systemClock, registry: new Registry() } as unknown as ResourceHost;
   const workers = new Workers({
     host,

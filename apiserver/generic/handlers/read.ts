@@ -152,7 +152,8 @@ export async function listObjects(
   const match = query.get("resourceVersionMatch") ?? "";
   checkVersionParameters(query);
   const prefix = namespace ? `${kind.prefix}${namespace}/` : kind.prefix;
-  let revision: number | undefined, after: string | undefined;
+  let revision: number | undefined;
+  let after: string | undefined;
   if (token) {
     const position = decodeContinue(token);
     revision = position.rv;
@@ -166,7 +167,10 @@ export async function listObjects(
 
   const parts: string[] = [];
   const include = format.as === "Table" ? parseIncludeObject(query) : "None";
-  let more = false, remaining: number | undefined, lastKey = "", listRevision = revision;
+  let more = false;
+  let remaining: number | undefined;
+  let lastKey = "";
+  let listRevision = revision;
   const addItem = (item: StoredValue): void => {
     let object: JsonObject | undefined;
     const parse = () => object ??= parseStored(kind, version, item.value, item.revision);
@@ -269,7 +273,8 @@ export function parseInt64Parameter(query: URLSearchParams, name: string): bigin
 
 /** Validates the resourceVersion, resourceVersionMatch and continue parameters. @throws StatusError 422 */
 export function checkVersionParameters(query: URLSearchParams): void {
-  const rv = query.get("resourceVersion") ?? "", match = query.get("resourceVersionMatch") ?? "";
+  const rv = query.get("resourceVersion") ?? "";
+  const match = query.get("resourceVersionMatch") ?? "";
   const errors: FieldError[] = [];
   if (match !== "") {
     const forbid = (detail: string) => errors.push(forbiddenField("resourceVersionMatch", detail));

@@ -55,7 +55,8 @@ export async function handleResource(
   // The legacy /watch/ paths are read-only.
   if (info.verb === "watch" && request.method !== "GET" && request.method !== "HEAD") throw methodNotAllowed();
   if (found.kind.def.namespaced) {
-    const allNamespaces = info.namespace === "" && info.name === "", { custom } = found.kind;
+    const allNamespaces = info.namespace === "" && info.name === "";
+    const { custom } = found.kind;
     // Only list and watch are supported across all namespaces.
     if (allNamespaces && !custom && info.verb !== "list" && info.verb !== "watch") throw methodNotAllowed();
     if (allNamespaces && ["create", "update", "deletecollection"].includes(info.verb)) throw unknownPath();
@@ -360,7 +361,8 @@ class ResourceRequest {
     if (format.as === "PartialObjectMetadata") {
       return jsonResponse(status, partialMetadata(object, format.version), format);
     }
-    const include = parseIncludeObject(this.info.query), now = this.host.clock.now();
+    const include = parseIncludeObject(this.info.query);
+    const now = this.host.clock.now();
     const row = serializeTableRow(version, object, () => stringifyJson(object), include, now, format.version);
     const meta = { resourceVersion: getMetaString(object, "resourceVersion") };
     return encodeResponse({ status, headers: {}, body: serializeTable(version, [row], meta, format.version) }, format);

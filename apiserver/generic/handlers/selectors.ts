@@ -88,7 +88,8 @@ function matchesLabels(requirements: readonly Requirement[], labels: unknown): b
         return has && includesValue(r, value!);
       case "<":
       case ">": {
-        const number = has ? parseInt64(value!) : undefined, bound = parseInt64(r.values[0]!);
+        const number = has ? parseInt64(value!) : undefined;
+        const bound = parseInt64(r.values[0]!);
         return number !== undefined && bound !== undefined && (r.op === "<" ? number < bound : number > bound);
       }
       default:

@@ -29,7 +29,8 @@ const MAX_BUFFERED_LENGTH = 32 * 1024 * 1024;
 /** Number of objects per storage read while the initial state is sent. */
 const PAGE_SIZE = 500;
 /** A watch without timeoutSeconds ends after a random time in this range. */
-const MIN_TIMEOUT_SECONDS = 1_800, MAX_TIMEOUT_SECONDS = 3_600;
+const MIN_TIMEOUT_SECONDS = 1_800;
+const MAX_TIMEOUT_SECONDS = 3_600;
 /** How long before the timeout the final bookmark is sent. */
 const FINAL_BOOKMARK_LEAD_MS = 2_000;
 const INITIAL_EVENTS_END = "k8s.io/initial-events-end";
@@ -222,7 +223,8 @@ class EventEncoder {
 
   /** Encodes an initial ADDED event. Returns an empty string if the object does not match the selector. */
   added(stored: StoredValue): string {
-    const { kind, version } = this.served, { value: text, revision } = stored;
+    const { kind, version } = this.served;
+    const { value: text, revision } = stored;
     let object: JsonObject | undefined;
     const parse = () => object ??= parseStored(kind, version, text, revision);
     if (!matchesListSelector(this.selector, text, parse, stored)) return "";

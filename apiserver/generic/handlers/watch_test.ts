@@ -226,7 +226,8 @@ Deno.test("watch: a bookmark is not older than an event that arrived while it wa
     await server.clock.advance(60_000);
     await server.create(WIDGETS, widget("a"));
     revision.resolve(1);
-    const added = await watch.next(), bookmark = await watch.next();
+    const added = await watch.next();
+    const bookmark = await watch.next();
     assert.equal(bookmark?.type, "BOOKMARK");
     assert.equal(getResourceVersion(bookmark!.object), getResourceVersion(added!.object));
     await watch.close();

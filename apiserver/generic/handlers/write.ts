@@ -315,7 +315,8 @@ function uidMismatchError({ served, name }: WriteRequest, expected: string, uid:
 
 /** Makes the path in an error message relative to `status`, as kube-apiserver does for the status subresource. */
 function makeStatusRelative(error: FieldError): FieldError {
-  const { field, message } = error, path = field.replace(/^status\./, "");
+  const { field, message } = error;
+  const path = field.replace(/^status\./, "");
   return { ...error, message: message.replace(`: ${field} in body `, () => `: ${path} in body `) };
 }
 

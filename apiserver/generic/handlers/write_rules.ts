@@ -66,7 +66,8 @@ export function malformedVersionError(text: string) {
 export function dedupeOwnerReferences(object: JsonObject, warnings: string[], admitted: boolean): void {
   const owners = ensureMetadata(object).ownerReferences;
   if (!Array.isArray(owners) || owners.length < 2) return;
-  const unique: JsonValue[] = [], repeated: string[] = [];
+  const unique: JsonValue[] = [];
+  const repeated: string[] = [];
   const seen = new Set<string>();
   for (const owner of owners) {
     const text = canonicalJson(owner);
@@ -86,7 +87,8 @@ export function dedupeOwnerReferences(object: JsonObject, warnings: string[], ad
 
 /** Copies the metadata fields that clients may omit or cannot change from the live object. */
 export function preserveServerFields(next: JsonObject, live: JsonObject): void {
-  const meta = ensureMetadata(next), old = ensureMetadata(live);
+  const meta = ensureMetadata(next);
+  const old = ensureMetadata(live);
   meta.resourceVersion = old.resourceVersion!;
   for (const key of ["uid", "namespace", "deletionGracePeriodSeconds"]) {
     if (meta[key] === undefined && old[key] !== undefined) meta[key] = old[key];

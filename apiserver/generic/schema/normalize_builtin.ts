@@ -298,7 +298,8 @@ function normalizeBytes(value: JsonValue, at: FieldLocation, state: DecodeState)
 
 function normalizeTime(value: JsonValue, at: FieldLocation): JsonValue | undefined {
   if (typeof value !== "string") throw typeError(value, at, "string", true);
-  const micro = isMicroTime(at.schema), time = parseGoTime(value, micro);
+  const micro = isMicroTime(at.schema);
+  const time = parseGoTime(value, micro);
   if ("error" in time) throw new DecodeError(time.error, true);
   return time.value ?? (micro ? null : undefined);
 }
@@ -346,7 +347,8 @@ function recordTypeError(value: JsonValue, at: FieldLocation, type: string, stat
 }
 
 function typeError(value: JsonValue, at: FieldLocation, type: string, fatal = false, state?: DecodeState): DecodeError {
-  const text = state?.numbers.get(at.path), name = goValueName(value, type);
+  const text = state?.numbers.get(at.path);
+  const name = goValueName(value, type);
   const description = text && name.startsWith("number ") ? `number ${text}` : name;
   return new DecodeError(
     `json: cannot unmarshal ${description} into Go struct field ${at.owner}.${at.goPath} of type ${type}`,

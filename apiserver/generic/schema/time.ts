@@ -1,6 +1,7 @@
 /** Parses timestamps like Go's time package and formats them like kube-apiserver. @module */
 
-const MICRO = "2006-01-02T15:04:05.000000Z07:00", SECOND = "2006-01-02T15:04:05Z07:00";
+const MICRO = "2006-01-02T15:04:05.000000Z07:00";
+const SECOND = "2006-01-02T15:04:05Z07:00";
 
 type GoTime = {
   /** The timestamp in UTC with second or microsecond precision, or null for Go's zero time. */
@@ -76,7 +77,8 @@ class TimeReader {
       this.#rest = this.#rest.slice(1);
       return 0;
     }
-    const hours = /^.(\d\d).:?/s.exec(this.#rest)?.[1], zone = /^([+-])(\d\d):(\d\d)/;
+    const hours = /^.(\d\d).:?/s.exec(this.#rest)?.[1];
+    const zone = /^([+-])(\d\d):(\d\d)/;
     if (this.#rest.length >= 6 && this.#rest[3] === ":") {
       if (Number(hours) > 24) this.#fail(": time zone offset hour out of range");
       if (hours && Number(/^\d\d/.exec(this.#rest.slice(4))) > 60) {

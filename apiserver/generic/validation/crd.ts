@@ -19,9 +19,9 @@ export function validateCrd(crd: JsonObject, old: JsonObject | undefined): Field
   const spec = asRecord(crd.spec);
   const names = asRecord(spec.names);
   const errors: FieldError[] = [];
-  const group = asString(spec.group),
-    plural = asString(names.plural),
-    name = asString((crd.metadata as JsonObject).name);
+  const group = asString(spec.group);
+  const plural = asString(names.plural);
+  const name = asString((crd.metadata as JsonObject).name);
   for (const e of subdomainErrors(group)) errors.push(invalidValue("spec.group", group, e));
   if (group !== "" && !group.includes(".")) {
     errors.push(invalidValue("spec.group", group, "should be a domain with at least one dot"));

@@ -16,11 +16,14 @@ import { asString, asStrings } from "../json_fields.ts";
 const MAX_ANNOTATION_BYTES = 256 * 1024;
 /** Maximum number of errors for extra controller references, because each error quotes all owner references. */
 const MAX_CONTROLLERS = 5;
-const MAX_MANAGER_BYTES = 128, MAX_SUBRESOURCE_BYTES = 256;
+const MAX_MANAGER_BYTES = 128;
+const MAX_SUBRESOURCE_BYTES = 256;
 
 export function validateMetaCreate(meta: JsonObject, namespaced: boolean, format: NameRule): FieldError[] {
   const errors: FieldError[] = [];
-  const name = asString(meta.name), generateName = asString(meta.generateName), namespace = asString(meta.namespace);
+  const name = asString(meta.name);
+  const generateName = asString(meta.generateName);
+  const namespace = asString(meta.namespace);
   if (generateName) {
     for (const e of nameErrors(format, generateName, true)) {
       errors.push(invalidValue("metadata.generateName", generateName, e));
@@ -144,7 +147,8 @@ export function validateManagedFields(meta: JsonObject): FieldError[] {
 function validateOwnerReferences(owners: JsonValue | undefined): FieldError[] {
   if (!Array.isArray(owners)) return [];
   const errors: FieldError[] = [];
-  let controller: string | undefined, extraControllers = 0;
+  let controller: string | undefined;
+  let extraControllers = 0;
   for (const owner of owners) {
     if (errors.length >= MAX_ERRORS) break;
     if (!isObject(owner)) continue;

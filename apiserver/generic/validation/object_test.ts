@@ -25,7 +25,8 @@ Deno.test("validation: list map keys and set items are distinguished by type and
       },
     });
   const errors = (n: SchemaNode, list: JsonValue) => validateBySchema(n, { list }).map((e) => e.field);
-  const map = node("map", ["a", "b"]), set = node("set");
+  const map = node("map", ["a", "b"]);
+  const set = node("set");
   const distinct: JsonValue[] = [
     { a: "1", b: '"2' },
     { a: '1"', b: "2" },

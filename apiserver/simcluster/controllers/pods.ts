@@ -106,7 +106,8 @@ function podStatus(object: JsonObject, state: PodState, ctx: SimContext): JsonOb
   const build = (type: string, ok: boolean, reason = "", message = "") =>
     buildCondition(before, type, ok ? "True" : "False", ok ? "" : reason, ok ? "" : message, ctx.now, "lastProbeTime");
   const notReadyReason = state === "done" ? "PodCompleted" : "ContainersNotReady";
-  const number = uidToNumber(object), podIP = `10.244.${(number >> 8) & 255}.${number & 255}`;
+  const number = uidToNumber(object);
+  const podIP = `10.244.${(number >> 8) & 255}.${number & 255}`;
   const pending = state === "starting" || state === "pull";
   const containers = getItems(getObject(object, "spec"), "containers").map((c) => {
     const previous = getItems(before, "containerStatuses").find((s) => getString(s, "name") === getString(c, "name")) ??

@@ -29,7 +29,8 @@ export class SortedKeys {
   }
 
   delete(key: string): void {
-    const index = this.#findChunk(key), chunk = this.#chunks[index];
+    const index = this.#findChunk(key);
+    const chunk = this.#chunks[index];
     if (!chunk) return;
     const position = lowerBound(chunk, key);
     if (chunk[position] !== key) return;
@@ -80,7 +81,8 @@ export class SortedKeys {
 
   /** Returns the index of the first chunk whose last key is at least `key`, or the chunk count if there is none. */
   #findChunk(key: string): number {
-    let low = 0, high = this.#chunks.length;
+    let low = 0;
+    let high = this.#chunks.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (compareKeys(this.#chunks[middle]!.at(-1)!, key) < 0) low = middle + 1;

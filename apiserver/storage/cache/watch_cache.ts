@@ -255,7 +255,8 @@ export class WatchCache {
   #trim(): void {
     const { count, size } = this.#limits;
     if (this.#history.length <= count * 1.25 && this.#size <= size * 1.25) return;
-    let n = 0, remainingSize = this.#size;
+    let n = 0;
+    let remainingSize = this.#size;
     while (n < this.#history.length && (this.#history.length - n > count || remainingSize > size)) {
       remainingSize -= this.#history[n++]!.event.value.length;
     }
@@ -274,7 +275,8 @@ export class WatchCache {
 
   /** Returns the index of the first change after `revision`. */
   #indexAfter(revision: number): number {
-    let low = 0, high = this.#history.length;
+    let low = 0;
+    let high = this.#history.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (this.#history[middle]!.event.revision <= revision) low = middle + 1;

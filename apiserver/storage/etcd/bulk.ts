@@ -22,7 +22,8 @@ import { compareRevision, createTxn, getCurrentValue, putTxn, type TxnOperation 
 import { compactHistory } from "./compactor.ts";
 
 /** The number of keys that one request reads or deletes. */
-const READ_PAGE_SIZE = 200, DELETE_PAGE_SIZE = 2_000;
+const READ_PAGE_SIZE = 200;
+const DELETE_PAGE_SIZE = 2_000;
 /** Raising the revision uses this many concurrent empty writes, and checks the revision after each batch. */
 const RAISE_CONCURRENCY = 128;
 export const RAISE_BATCH_SIZE = 10_000;
@@ -99,8 +100,8 @@ export class EtcdBulk {
   async raiseRevision(revision: number, onProgress: (remaining: number) => void): Promise<void> {
     const key = this.#space.internalKey("raised");
     for (let step = 0;; step++) {
-      const current = Number((await this.#range({ key, countOnly: true })).header!.revision),
-        remaining = revision - current;
+      const current = Number((await this.#range({ key, countOnly: true })).header!.revision);
+      const remaining = revision - current;
       if (remaining <= 0) return;
       onProgress(remaining);
       // Without compaction, millions of writes would exhaust etcd's quota.

@@ -24,12 +24,17 @@ import { openWatch, type RunningWatch } from "./watch_stream.ts";
 import { createTxn } from "./txn.ts";
 
 /** The first page has a fixed number of keys. Later pages are sized to hold about {@link PAGE_BYTES}. */
-const FIRST_PAGE_SIZE = 100, MAX_PAGE_SIZE = 10_000, PAGE_BYTES = 8_388_608;
+const FIRST_PAGE_SIZE = 100;
+const MAX_PAGE_SIZE = 10_000;
+const PAGE_BYTES = 8_388_608;
 const REWATCH_BACKOFF: BackoffOptions = { minMs: 50, maxMs: 2_000, jitter: 0 };
 /** The watch is checked at this interval, and is restarted if it does not catch up within the maximum lag. */
-const LAG_CHECK_INTERVAL_MS = 10_000, MAX_LAG_MS = 3_000;
+const LAG_CHECK_INTERVAL_MS = 10_000;
+const MAX_LAG_MS = 3_000;
 /** The initial delay before a waiting reader triggers a progress request or a dummy write, and the backoff limit. */
-const PROGRESS_DELAY_MS = 4, TOUCH_DELAY_MS = 30, MAX_PROGRESS_DELAY_MS = 500;
+const PROGRESS_DELAY_MS = 4;
+const TOUCH_DELAY_MS = 30;
+const MAX_PROGRESS_DELAY_MS = 500;
 
 export class EtcdFeed {
   readonly #probe: RevisionProbe;

@@ -8,7 +8,8 @@ import type { EncodedValue, ValueCodec } from "../value_codec.ts";
  * Tags in the first byte of a stored value. Binary codec output is always tagged. Text is stored as is, so that
  * `etcdctl get` can display it, and is tagged only if it starts with one of these bytes, which JSON never does.
  */
-const BINARY_TAG = 0, TEXT_TAG = 1;
+const BINARY_TAG = 0;
+const TEXT_TAG = 1;
 
 /** The prefix of the store's internal keys. It is inside the watched range, and no storage key starts with it. */
 const INTERNAL_PREFIX = "/.convoy/";

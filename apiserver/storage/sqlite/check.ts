@@ -260,7 +260,9 @@ function checkIndex(db: DatabaseSync | undefined, newest: Map<string, { row: Log
   const unindexed = new Set([...newest].filter(([, n]) => !n.row.deleted).map(([key]) => key));
   try {
     for (const row of db?.prepare("SELECT key, revision FROM current").all() ?? []) {
-      const key = String(row["key"]), revision = Number(row["revision"]), known = newest.get(key);
+      const key = String(row["key"]);
+      const revision = Number(row["revision"]);
+      const known = newest.get(key);
       unindexed.delete(key);
       if (!known) addProblem("index", `the index refers to revision ${revision}, which is not in the log table`, key);
       else if (known.row.deleted || known.row.revision !== revision) {

@@ -52,9 +52,11 @@ Deno.test("checkSqliteFile detects truncation, flipped bits and zeroed pages, an
     const good = `${folder}/good.db`;
     await createStore(good);
     const bytes = await Deno.readFile(good);
-    let damaged = 0, saved = 0;
+    let damaged = 0;
+    let saved = 0;
     for (let seed = 1; seed <= 60; seed++) {
-      const below = random(seed), file = `${folder}/d${seed}.db`;
+      const below = random(seed);
+      const file = `${folder}/d${seed}.db`;
       let corrupted = bytes.slice();
       if (seed % 3 === 0) corrupted = corrupted.slice(0, below(corrupted.length));
       else if (seed % 3 === 1) {
@@ -103,7 +105,8 @@ Deno.test("checkSqliteFile salvages the rest of a truncated file and warns about
     const bytes = await Deno.readFile(`${folder}/good.db`);
     let before = KEYS;
     for (const part of [0.9, 0.7, 0.5]) {
-      const file = `${folder}/${part}.db`, size = Math.floor(bytes.length * part);
+      const file = `${folder}/${part}.db`;
+      const size = Math.floor(bytes.length * part);
       await Deno.writeFile(file, bytes.subarray(0, size));
       const report = checkSqliteFile(file, { salvageTo: `${folder}/${part}.new` });
       assert.ok(
@@ -124,7 +127,8 @@ Deno.test("checkSqliteFile loses only the rows on a page whose header is corrupt
     const liveObjects = KEYS - KEYS / 10;
     let untouched = 0;
     for (let page = 0; page < bytes.length / 4096; page++) {
-      const file = `${folder}/${page}.db`, corrupted = bytes.slice().fill(255, page * 4096, page * 4096 + 4);
+      const file = `${folder}/${page}.db`;
+      const corrupted = bytes.slice().fill(255, page * 4096, page * 4096 + 4);
       await Deno.writeFile(file, corrupted);
       const report = checkSqliteFile(file, { salvageTo: `${folder}/${page}.new` });
       // At most four of this store's rows fit entirely on one page.

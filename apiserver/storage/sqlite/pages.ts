@@ -93,7 +93,8 @@ class Pages {
   }
 
   row(page: DataView, offset: number): LogRow | undefined {
-    const length = readVarint(page, offset), revision = readVarint(page, length.next);
+    const length = readVarint(page, offset);
+    const revision = readVarint(page, length.next);
     const payload = this.#readPayload(page, revision.next, length.value);
     return payload && parseRecord(revision.value, payload);
   }
@@ -101,7 +102,8 @@ class Pages {
   /** Reads the payload of a cell from its page and from its chain of overflow pages. */
   #readPayload(page: DataView, offset: number, length: number): DataView | undefined {
     if (length > this.count * this.size) return undefined;
-    const maxLocal = this.usable - 35, minLocal = Math.floor(((this.usable - 12) * 32) / 255) - 23;
+    const maxLocal = this.usable - 35;
+    const minLocal = Math.floor(((this.usable - 12) * 32) / 255) - 23;
     const fitting = minLocal + ((length - minLocal) % (this.usable - 4));
     const local = length <= maxLocal ? length : fitting <= maxLocal ? fitting : minLocal;
     const out = new Uint8Array(length);

@@ -142,7 +142,8 @@ export class SqliteStatements {
   }
 
   #toEvent(row: Row): StorageEvent {
-    const key = row["key"] as string, revision = Number(row["revision"]);
+    const key = row["key"] as string;
+    const revision = Number(row["revision"]);
     if (!row["previous"]) return { type: "CREATE", key, value: this.#decode(key, row["value"]), revision };
     const previous = this.#decode(key, row["before"]);
     if (row["deleted"]) return { type: "DELETE", key, value: previous, previous, revision };

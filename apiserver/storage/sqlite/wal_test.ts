@@ -13,7 +13,9 @@ async function copyStoreFiles(from: string, to: string, suffixes: string[]): Pro
 
 Deno.test("SqliteStorage and checkSqliteFile reject a file whose WAL is missing, on every attempt", () =>
   withTempDir(async (folder) => {
-    const file = `${folder}/a.db`, killed = `${folder}/killed.db`, bare = `${folder}/bare.db`;
+    const file = `${folder}/a.db`;
+    const killed = `${folder}/killed.db`;
+    const bare = `${folder}/bare.db`;
     const store = new SqliteStorage(file);
     for (let i = 0; i < 20; i++) await store.create(`/g/r/k${i}`, value(`k${i}`));
     await copyStoreFiles(file, killed, ["", "-wal", "-using"]);
@@ -61,7 +63,8 @@ Deno.test("SqliteStorage and checkSqliteFile reject a corrupt, truncated or outd
     await Deno.truncate(`${folder}/cut.db-wal`, log.length >> 1);
 
     for (const name of ["bit", "cut", "old"]) {
-      const lost = `${folder}/${name}.db`, before = [await Deno.readFile(lost), await Deno.readFile(`${lost}-wal`)];
+      const lost = `${folder}/${name}.db`;
+      const before = [await Deno.readFile(lost), await Deno.readFile(`${lost}-wal`)];
       for (let i = 0; i < 2; i++) {
         assert.throws(() => new SqliteStorage(lost), (e) => {
           assert.ok(e instanceof StorageOpenError);
@@ -102,7 +105,8 @@ Deno.test("SqliteStorage and checkSqliteFile reject a corrupt, truncated or outd
 
 Deno.test("SqliteStorage does not create an empty store when the file of an open store has disappeared", () =>
   withTempDir(async (folder) => {
-    const file = `${folder}/a.db`, missing = `${folder}/gone.db`;
+    const file = `${folder}/a.db`;
+    const missing = `${folder}/gone.db`;
     const store = new SqliteStorage(file);
     await store.create("/g/r/k", value("k"));
     await copyStoreFiles(`${file}-using`, `${missing}-using`, [""]);

@@ -7,7 +7,10 @@ import { runCommandLine } from "../../program.ts";
 
 Deno.test("P6: backup and restore", (t) =>
   withTempDir(async (dir) => {
-    const file = join(dir, "backup"), plain = join(dir, "plain"), oldKey = join(dir, "old"), newKey = join(dir, "new");
+    const file = join(dir, "backup");
+    const plain = join(dir, "plain");
+    const oldKey = join(dir, "old");
+    const newKey = join(dir, "new");
     for (const [path, letter] of [[oldKey, "a"], [newKey, "b"]] as const) {
       await Deno.writeTextFile(
         path,
@@ -34,9 +37,12 @@ Deno.test("P6: backup and restore", (t) =>
 
     await t.step("an unusable backup or an occupied store is rejected before any write", () =>
       withCli({}, async (convoy, client) => {
-        const text = await Deno.readTextFile(plain), lines = text.split("\n"), bad = join(dir, "bad");
+        const text = await Deno.readTextFile(plain);
+        const lines = text.split("\n");
+        const bad = join(dir, "bad");
         const rejects = async (message: RegExp, ...args: string[]) => {
-          const before = await client.list(RELEASES), { code, err } = await convoy("restore", ...args);
+          const before = await client.list(RELEASES);
+          const { code, err } = await convoy("restore", ...args);
           assert.equal(code, 1);
           assert.match(err, message);
           assert.deepEqual(await client.list(RELEASES), before);
@@ -104,7 +110,8 @@ Deno.test("P6: backup and restore", (t) =>
 
     await t.step("a ReleaseSet is suspended if --overwrite changes its spec", () =>
       withCli({}, async (convoy, client) => {
-        const { spec: { source }, ...base } = release("fleet"), key = base.metadata;
+        const { spec: { source }, ...base } = release("fleet");
+        const key = base.metadata;
         await client.create(RELEASE_SETS, {
           ...base,
           kind: "ReleaseSet",
@@ -137,7 +144,8 @@ Deno.test("P6: backup and restore", (t) =>
 
 Deno.test("P6: the standard roles and the loops may neither back up nor restore", () =>
   withServer({}, async (_, as) => {
-    const admin = await as("root", "system:masters"), apiGroup = "rbac.authorization.k8s.io";
+    const admin = await as("root", "system:masters");
+    const apiGroup = "rbac.authorization.k8s.io";
     await admin.raw({
       method: "POST",
       path: `/apis/${apiGroup}/v1/clusterrolebindings`,

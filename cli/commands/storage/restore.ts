@@ -51,14 +51,16 @@ export function addRestore(program: Command, print: Print, printError: Print): v
 
 /** Returns the message to print. */
 async function restore(path: string, name: string, flags: Flags, printError: Print): Promise<string> {
-  const { overwrite, plaintext } = flags, codec = loadCodec(flags);
+  const { overwrite, plaintext } = flags;
+  const codec = loadCodec(flags);
   const isDirect = (flags.storage ?? flags.dataDir) !== undefined;
   const decrypt = (record: BackupRecord) =>
     (codec || isDirect) && getKeyName(record)
       ? { ...encodeRecord(record.key, decodeRecord(record, codec)), decrypted: true }
       : record;
   const backup = await readBackupFile(path, name, async (records) => records.forEach(decrypt));
-  const { sha256: id, revision, aggregated } = backup, contents = `${backup.objects} objects from ${backup.createdAt}`;
+  const { sha256: id, revision, aggregated } = backup;
+  const contents = `${backup.objects} objects from ${backup.createdAt}`;
   return await withEndpoint("restore", flags, async (endpoint) => {
     const missing = await findMissing(endpoint.client, backup.hostObjects, printError);
     requireHostObjects(missing, flags);
@@ -95,7 +97,8 @@ async function restore(path: string, name: string, flags: Flags, printError: Pri
 }
 
 async function findMissing(client: KubeClient | undefined, keys: string[], printError: Print): Promise<string[]> {
-  const missing: string[] = [], unchecked = client ? [] : keys;
+  const missing: string[] = [];
+  const unchecked = client ? [] : keys;
   for (const key of keys) {
     const path = key.replace(/^\/core\/(\w+)\/(.+)\//, "/core/namespaces/$2/$1/").replace("/core/", "/api/v1/");
     await client?.raw({ method: "GET", path })

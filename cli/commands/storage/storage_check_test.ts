@@ -29,7 +29,8 @@ async function check(...args: string[]): Promise<{ code: number; output: string 
 Deno.test("storage check reports an encrypted store as encrypted, not damaged, when the keys are missing", async () => {
   const folder = await Deno.makeTempDir({ prefix: "convoy-check-cli-" });
   try {
-    const file = `${folder}/convoy.db`, config = `${folder}/enc.yaml`;
+    const file = `${folder}/convoy.db`;
+    const config = `${folder}/enc.yaml`;
     await Deno.writeTextFile(config, CONFIG);
     const store = new SqliteStorage(file, { codec: new EncryptionCodec(parseEncryptionConfig(CONFIG, config)) });
     await store.create(KEY, VALUE);

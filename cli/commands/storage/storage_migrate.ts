@@ -124,7 +124,8 @@ async function migrate(
     return store;
   };
   try {
-    let source: MigrationSource, target: MigrationTarget;
+    let source: MigrationSource;
+    let target: MigrationTarget;
     if (migration.toEtcd) {
       source = track(await openSqliteSource(file, codec));
       target = track(await openEtcdTarget(endpoints, etcd, { replace: migration.replace, from: file }));
@@ -156,7 +157,9 @@ function createProgressPrinter(printError: Print): MigrationProgressCallback {
     copy: "copying",
     compare: "comparing",
   };
-  let phase: string | undefined, startedAt = 0, last = 0;
+  let phase: string | undefined;
+  let startedAt = 0;
+  let last = 0;
   return (currentPhase, done, total) => {
     const at = performance.now();
     if (currentPhase !== phase) {

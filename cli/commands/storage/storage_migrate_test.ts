@@ -53,7 +53,8 @@ Deno.test("storage migrate rejects a missing, locked, damaged or foreign source 
     assert.equal((await migrate("--from", `sqlite:${folder}`, "--to", UNREACHABLE)).code, 2);
     assert.deepEqual([...Deno.readDirSync(folder)], [], "no file should be created");
 
-    const file = `${folder}/convoy.db`, from = `sqlite:${file}`;
+    const file = `${folder}/convoy.db`;
+    const from = `sqlite:${file}`;
     const store = new SqliteStorage(file);
     for (let i = 0; i < 300; i++) {
       await store.create(`/core/configmaps/d/c${i}`, `{"metadata":{"name":"c${i}"},"data":"${"x".repeat(400)}"}`);

@@ -14,14 +14,16 @@ export function getWave({ object }: Entry): number {
 
 /** Adds patches to a Release's spec that remove these objects from its render. */
 export function removeChildren(spec: JsonObject, children: readonly Entry[]): void {
-  const render = spec.render as JsonObject, kustomize = (render.kustomize ??= {}) as JsonObject;
+  const render = spec.render as JsonObject;
+  const kustomize = (render.kustomize ??= {}) as JsonObject;
   const patches = (kustomize.patches ??= []) as JsonObject[];
   // The patches run before the overlay renames the objects.
   const [start, end] = [kustomize.namePrefix, kustomize.nameSuffix].map((affix) => String(affix ?? "").length);
   for (const kind of KINDS) {
     const patterns: string[] = [];
     for (const { object } of children.filter(({ object }) => object.kind === kind)) {
-      const name = getKey(object).name.slice(start, -end! || undefined).replaceAll(".", "[.]"), last = patterns.at(-1);
+      const name = getKey(object).name.slice(start, -end! || undefined).replaceAll(".", "[.]");
+      const last = patterns.at(-1);
       if (last && last.length + name.length < MAX_PATTERN_LENGTH) patterns[patterns.length - 1] += `|${name}`;
       else patterns.push(name);
     }

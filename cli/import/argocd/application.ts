@@ -42,7 +42,8 @@ const RENDER_TYPES = { helm: "Helm", kustomize: "Kustomize", directory: "Manifes
  * @throws PluginError
  */
 export function convertApplication(application: Fields, context: ApplicationContext): ConvertedApplication {
-  const metadata = application.at("metadata"), spec = application.at("spec");
+  const metadata = application.at("metadata");
+  const spec = application.at("spec");
   const destination = spec.at("destination");
   const identity: ApplicationIdentity = {
     name: metadata.requireString("name"),
@@ -59,7 +60,8 @@ export function convertApplication(application: Fields, context: ApplicationCont
     }),
   };
 
-  const sources = readSources(spec), references = new Map<string, Fields>();
+  const sources = readSources(spec);
+  const references = new Map<string, Fields>();
   for (const source of sources) {
     const ref = source.string("ref");
     if (ref) references.set(ref, source);
@@ -124,7 +126,8 @@ function convertSource(
   const type = isChart ? "Helm" : explicit[0]?.[1] ?? (folder ? detectType(folder) : "Auto");
   source.ignore(...Object.keys(RENDER_TYPES).filter((key) => !isSet(source, key)));
 
-  const expand = createExpansion(application, source), mayBe = (name: string) => type === name || type === "Auto";
+  const expand = createExpansion(application, source);
+  const mayBe = (name: string) => type === name || type === "Auto";
   const render = {
     ...compact({ type: type === "Auto" || isChart ? undefined : type, targetNamespace: application.namespace }),
     ...mayBe("Manifests") && convertDirectory(source.at("directory"), folder, expand),
@@ -147,7 +150,8 @@ function applyOverrideFiles(source: Fields, folder: string, application: string)
     if (!isFile(join(folder, name))) continue;
     const { chart: _chart, path: _path, repoURL: _url, targetRevision: _revision, ...patch } =
       readYamlMap(join(folder, name)) ?? source.fail("path", `${name} is not a YAML map`);
-    const settings = source.peek() as JsonObject, merged = mergePatch(settings, patch) as JsonObject;
+    const settings = source.peek() as JsonObject;
+    const merged = mergePatch(settings, patch) as JsonObject;
     for (const key of Object.keys(patch)) setKey(settings, key, merged[key] ?? null);
     source.note("path", `the settings in ${name} were copied: Convoy does not read later changes to this file`);
   }

@@ -44,7 +44,8 @@ Deno.test("Argo CD's sync defaults are carried over", async () => {
 });
 
 Deno.test("targetRevision selects the ref, chart version or OCI artifact", async () => {
-  const sha = "a".repeat(40), digest = `sha256:${"b".repeat(64)}`;
+  const sha = "a".repeat(40);
+  const digest = `sha256:${"b".repeat(64)}`;
   const refs = {
     HEAD: undefined,
     main: { branch: "main" },
@@ -64,7 +65,8 @@ Deno.test("targetRevision selects the ref, chart version or OCI artifact", async
     assert.deepEqual(specOf(releases[`app${i}`]!.source.git!.repository).ref, ref);
   }
   assert.match(err, /argocd\/short: not converted: spec.source.targetRevision: .*abbreviated/);
-  const { chart } = releases.chart!.source, { oci } = releases.oci!.source;
+  const { chart } = releases.chart!.source;
+  const { oci } = releases.oci!.source;
   assert.deepEqual([specOf(chart!.registry).url, chart!.version], ["oci://registry.example.com/charts", "^2"]);
   assert.deepEqual([oci!.repository, oci!.digest], ["team/web", digest]);
 });
@@ -183,7 +185,8 @@ Deno.test("unknown fields and bad input are reported, and the rest is converted"
 });
 
 Deno.test("repository and cluster Secrets are referenced without printing their values", async () => {
-  const secret = "s3cr3t-value", ssh = "git@git.example.com:team/private.git";
+  const secret = "s3cr3t-value";
+  const ssh = "git@git.example.com:team/private.git";
   const { releases, objects, out, err } = await importObjects(
     argoSecret("team", "repo-creds", { url: "https://git.example.com/team", username: secret, password: secret }),
     argoSecret("key", "repository", { url: ssh, sshPrivateKey: secret, proxy: `http://a:${secret}@proxy.example.com` }),

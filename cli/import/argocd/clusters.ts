@@ -47,7 +47,8 @@ export class Clusters {
     const server = normalize(
       readEntry(secret, "server") ?? findEntry(secret, "server").fail("", "is missing or encrypted"),
     );
-    const argoName = readEntry(secret, "name") ?? getHost(server), isLocal = server === IN_CLUSTER.server;
+    const argoName = readEntry(secret, "name") ?? getHost(server);
+    const isLocal = server === IN_CLUSTER.server;
     const name = isLocal ? this.local.name : this.#names.claim(server, argoName);
     for (const key of ["config", "shard", "clusterResources"]) findEntry(secret, key).ignore("");
     for (const key of ["namespaces", "project"]) {
@@ -55,7 +56,8 @@ export class Clusters {
     }
     const metadata = conversion.copyMetadata() as Partial<Pick<KnownCluster, "labels" | "annotations">>;
     // ApplicationSets often select clusters by this label.
-    const labels = { ...metadata.labels, [SECRET_TYPE_LABEL]: "cluster" }, { annotations } = metadata;
+    const labels = { ...metadata.labels, [SECRET_TYPE_LABEL]: "cluster" };
+    const { annotations } = metadata;
     this.list.push({ name, argoName, server, labels, annotations: annotations ?? {} });
     if (this.local.namespace !== undefined || (isLocal && this.option !== undefined)) {
       // Applying a Cluster would overwrite the connection settings of the existing one.

@@ -65,7 +65,8 @@ export class Converter {
     if (this.#results.has(entry)) return;
     this.#results.set(entry, []);
     const children = listChildren(entry).filter(({ object }) => object.kind !== "AppProject");
-    const waves = [...Map.groupBy(children, getWave)].sort(([a], [b]) => a - b), releases: OutputObject[] = [];
+    const waves = [...Map.groupBy(children, getWave)].sort(([a], [b]) => a - b);
+    const releases: OutputObject[] = [];
     let previous = earlier;
     for (const [, wave] of waves) {
       const pending = wave.filter((child) => !this.#results.has(child));
@@ -121,7 +122,8 @@ export class Converter {
     context: ArgoContext,
     earlier: readonly OutputObject[],
   ): void {
-    const { fields, outputs } = conversion, owner = findApplicationSet(entry.object);
+    const { fields, outputs } = conversion;
+    const owner = findApplicationSet(entry.object);
     const sets = owner
       ? this.#discovery.find({ kind: "ApplicationSet", metadata: { ...getKey(entry.object), name: owner } })
       : [];
@@ -129,7 +131,8 @@ export class Converter {
       fields.ignore("");
       return conversion.note(`replaced by the ReleaseSet for ApplicationSet ${owner}`);
     }
-    const { destination, releases } = convertApplication(fields, context), metadata = conversion.copyMetadata();
+    const { destination, releases } = convertApplication(fields, context);
+    const metadata = conversion.copyMetadata();
     const cluster = this.#clusters.resolve(destination, fields.at("spec.destination"));
     const until = this.#settings.assessesApplications ? undefined : "Applied";
     const dependsOn = earlier.map(({ metadata: { name } }) => ({ name, until }));
@@ -163,7 +166,8 @@ export class Converter {
 
   #createContext(entry: Entry, conversion: Conversion): ArgoContext {
     const spec = conversion.fields.at(entry.object.kind === "Application" ? "spec" : "spec.template.spec");
-    const project = String(spec.peek("project") || "default"), { interval } = this.#settings;
+    const project = String(spec.peek("project") || "default");
+    const { interval } = this.#settings;
     return {
       name: this.#claimName(entry),
       importer: this.importer,

@@ -70,7 +70,8 @@ function listManifests(directory: Fields, folder: string, include: string[], exc
     const isSelected = compileGlobs(directory.path, include, exclude);
     const list = (path: string): string[] =>
       readdirSync(path, { withFileTypes: true }).flatMap((entry) => {
-        const child = join(path, entry.name), name = relative(folder, child);
+        const child = join(path, entry.name);
+        const name = relative(folder, child);
         if (entry.isDirectory()) return entry.name !== ".git" && isSelected.mayMatchUnder(name) ? list(child) : [];
         return MANIFEST.test(name) && isSelected(name) && isFile(child) ? [name] : [];
       });

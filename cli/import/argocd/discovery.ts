@@ -59,7 +59,8 @@ export class Discovery {
   async run(): Promise<void> {
     const { objects, isLive } = this.importer.input;
     const written = objects.filter(({ object }) => getConfigurationType(object));
-    const roots = await this.#findRoots(), all = roots.flatMap((root) => root.objects.map((item) => ({ root, item })));
+    const roots = await this.#findRoots();
+    const all = roots.flatMap((root) => root.objects.map((item) => ({ root, item })));
     this.folders.identify([...all.map(({ item }) => item), ...objects].map(({ object }) => object).filter(isReplaced));
 
     // What a parent renders replaces the files and the default values that it is rendered from.
@@ -112,9 +113,11 @@ export class Discovery {
       const { resources, patches } = this.folders.readReferences(folder);
       return [...resources, ...patches];
     }));
-    const written = input.objects.filter(({ object }) => isReplaced(object)), roots: Root[] = [];
+    const written = input.objects.filter(({ object }) => isReplaced(object));
+    const roots: Root[] = [];
     for (const path of buildable) {
-      const file = findKustomization(path), isComponent = file && readYamlMap(file)?.kind === "Component";
+      const file = findKustomization(path);
+      const isComponent = file && readYamlMap(file)?.kind === "Component";
       if (referenced.has(path) || !this.folders.mayHoldApplications(path)) continue;
       const result = await this.#build(path, { type: file ? "Kustomize" : "Helm" });
       if (!(result instanceof RenderError)) {
@@ -139,10 +142,11 @@ export class Discovery {
   }
 
   async #add(item: FoundObject, visited: Build[]): Promise<Entry> {
-    const others = this.find(item.object),
-      existing = others.find(({ object }) => equalJson(object.spec, item.object.spec));
+    const others = this.find(item.object);
+    const existing = others.find(({ object }) => equalJson(object.spec, item.object.spec));
     if (existing) return existing;
-    const entry: Entry = { ...item, contents: new Map() }, isVariant = others.length > 0;
+    const entry: Entry = { ...item, contents: new Map() };
+    const isVariant = others.length > 0;
     const key = `${item.object.kind}/${getKey(item.object).name}`;
     this.#index.set(key, [...this.#index.get(key) ?? [], entry]);
     this.entries.push(entry);
@@ -167,7 +171,8 @@ export class Discovery {
 
   /** Warns about a path that the local repository lacks, and about an app of apps whose children cannot be read. */
   #noteUnseenSources(entry: Entry): void {
-    const { spec, kind } = entry.object, { input, report } = this.importer;
+    const { spec, kind } = entry.object;
+    const { input, report } = this.importer;
     if (kind !== "Application" || input.isLive || !isObject(spec)) return;
     const namespace = isObject(spec.destination) ? spec.destination.namespace : undefined;
     for (const { repoURL, path, chart } of [spec.sources ?? spec.source].flat().filter(isObject)) {
@@ -208,8 +213,8 @@ export class Discovery {
 
   /** Rewrites `$values/` paths that are in the chart's own checkout, because a build reads only one repository. */
   #withLocalValues(folder: string, render: unknown): RenderSettings {
-    const settings = render as RenderSettings,
-      { valuesRepository: url, valuesFiles = [], ...helm } = settings.helm ?? {};
+    const settings = render as RenderSettings;
+    const { valuesRepository: url, valuesFiles = [], ...helm } = settings.helm ?? {};
     const { checkout, path } = this.folders.locate(folder);
     if (!url || this.folders.find(url, ".") !== checkout.root) return settings;
     const toRoot = path.split("/").filter(Boolean).map(() => "../").join("");
@@ -218,7 +223,8 @@ export class Discovery {
   }
 
   async #build(folder: string, settings: RenderSettings): Promise<BuiltFolder | RenderError> {
-    const key = canonicalJson([folder, settings]), { checkout, path } = this.folders.locate(folder);
+    const key = canonicalJson([folder, settings]);
+    const { checkout, path } = this.folders.locate(folder);
     const result = this.#builds.get(key) ?? await checkout.build(path, settings).catch(async (error) => {
       if (!(error instanceof RenderError)) throw error;
       // A patch fails if it is remote, or if its target is in a remote resource.

@@ -19,7 +19,8 @@ export interface HelmContext {
 
 /** Returns the Release's `spec.render.helm`. */
 export function convertHelm(source: Fields, options: HelmContext): JsonObject {
-  const helm = source.at("helm"), { application, expand } = options;
+  const helm = source.at("helm");
+  const { application, expand } = options;
   if (isSet(helm, "fileParameters")) {
     helm.fail("fileParameters", "has no equivalent: move the content to a values file");
   }
@@ -32,7 +33,8 @@ export function convertHelm(source: Fields, options: HelmContext): JsonObject {
     dropIfSet(helm, key, ".Capabilities always describe the target cluster");
   }
   helm.ignore("skipTests");
-  const values = readValues(helm), skipCrds = helm.boolean("skipCrds");
+  const values = readValues(helm);
+  const skipCrds = helm.boolean("skipCrds");
   applyParameters(helm, values, expand);
   return compact({
     releaseName: helm.string("releaseName") ?? application.name,
@@ -47,7 +49,8 @@ export function convertHelm(source: Fields, options: HelmContext): JsonObject {
 }
 
 function readValues(helm: Fields): JsonObject {
-  let key = "valuesObject", values: JsonValue | undefined = helm.value(key);
+  let key = "valuesObject";
+  let values: JsonValue | undefined = helm.value(key);
   if (values !== undefined) {
     if (helm.string("values")) helm.note("values", "ignored, as in Argo CD, because valuesObject is set");
   } else {
@@ -64,7 +67,8 @@ function readValues(helm: Fields): JsonObject {
 }
 
 function convertValueFiles(source: Fields, { references, expand, context }: HelmContext): JsonObject {
-  const helm = source.at("helm"), repositories = new Set<string>();
+  const helm = source.at("helm");
+  const repositories = new Set<string>();
   const valuesFiles = helm.items("valueFiles").map((item) => {
     const file = item.requireString();
     if (file.includes("://")) item.fail("", "Convoy does not download values files: add the file to a Git repository");

@@ -6,7 +6,8 @@ import { compact } from "./values.ts";
 /** Converts one entry. Returns no rule if nothing in it can be carried over. */
 export function convertIgnoreRule(entry: Fields): JsonObject[] {
   // An omitted group is the core group in Argo CD, and any group in Convoy.
-  const group = entry.string("group") ?? "", kind = entry.string("kind");
+  const group = entry.string("group") ?? "";
+  const kind = entry.string("kind");
   const paths = entry.strings("jsonPointers").filter((pointer) => {
     if (!pointer.startsWith("/")) {
       entry.note("jsonPointers", `omitted ${pointer}, which has no effect without a leading /`);
@@ -37,7 +38,8 @@ const STEP = new RegExp(
 /** Converts a jq expression such as `.spec.containers[] | select(.name == "web") | .image`, if it is that simple. */
 function convertJqPath(expression: string): string | undefined {
   const text = expression.trim();
-  let path = "", end = 0;
+  let path = "";
+  let end = 0;
   for (const match of text.matchAll(STEP)) {
     const { key, quoted, index, field, value } = match.groups!;
     end += match[0].length;

@@ -15,7 +15,8 @@ const TARGET_FIELDS = ["group", "version", "kind", "name", "namespace", "labelSe
 
 /** Returns the Release's `spec.render.kustomize`. `folder` is the local copy of the source path, if there is one. */
 export function convertKustomize(kustomize: Fields, folder: string | undefined, expand: Expand): JsonObject {
-  const file = folder && findKustomization(folder), existing = file ? readYamlMap(file) : undefined;
+  const file = folder && findKustomization(folder);
+  const existing = file ? readYamlMap(file) : undefined;
   dropIfSet(kustomize, "version", "Convoy uses its built-in version of Kustomize");
   for (const key of ["kubeVersion", "apiVersions"]) dropIfSet(kustomize, key, "it cannot be set for helmCharts");
   // An overlay always replaces existing keys.
@@ -24,7 +25,8 @@ export function convertKustomize(kustomize: Fields, folder: string | undefined, 
     kustomize.note(key, `applied after the kustomization's own ${key}, which Argo CD replaces: compare the result`);
   }
   const affix = (key: string): string | undefined => {
-    const value = kustomize.string(key), own = existing?.[key];
+    const value = kustomize.string(key);
+    const own = existing?.[key];
     if (!value || value === own) return undefined;
     return own ? kustomize.fail(key, `Convoy would add it to the kustomization's ${key}: remove that one`) : value;
   };
@@ -57,13 +59,15 @@ export function convertKustomize(kustomize: Fields, folder: string | undefined, 
 function convertImage(item: Fields, text: string, kustomization: JsonObject | undefined): JsonObject {
   const [, old, image, tag, digest] = /^(?:([^=]+)=)?([^=@]+?)(?::([^:/@]+))?(?:@(.+))?$/.exec(text) ??
     item.fail("", "must be an image such as web:1.2 or web=registry.example/web:1.2");
-  const name = old ?? image!, entries = Array.isArray(kustomization?.images) ? kustomization.images : [];
+  const name = old ?? image!;
+  const entries = Array.isArray(kustomization?.images) ? kustomization.images : [];
   const replaced = entries.filter(isObject).find((entry) => entry.name === name);
   if (!tag && !digest && (replaced?.newTag || replaced?.digest)) {
     item.fail("", "it resets the tag that the kustomization sets for this image: add a tag");
   }
   // The overlay sees the name that the kustomization's entry produced.
-  const current = replaced?.newName ?? name, given = (part?: string) => part === "*" ? undefined : part;
+  const current = replaced?.newName ?? name;
+  const given = (part?: string) => part === "*" ? undefined : part;
   return compact({
     name: current,
     newName: image === current ? undefined : given(image),

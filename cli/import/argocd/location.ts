@@ -7,7 +7,8 @@ import { compact } from "./values.ts";
 
 /** Returns the Release's `spec.source`. */
 export function convertLocation(source: Fields, context: ApplicationContext): JsonObject {
-  const chart = source.string("chart"), revision = source.string("targetRevision");
+  const chart = source.string("chart");
+  const revision = source.string("targetRevision");
   const passCredentials = source.at("helm").boolean("passCredentials") || undefined;
   if (chart) {
     source.ignore("path");

@@ -50,7 +50,8 @@ export function convertProject(conversion: Conversion, name: string, clusters: C
     if (isSet(spec, key)) reject(spec.at(key));
     spec.ignore(key);
   }
-  const namespacedKinds = readKinds("namespaceResourceWhitelist"), kinds = readKinds("clusterResourceWhitelist");
+  const namespacedKinds = readKinds("namespaceResourceWhitelist");
+  const kinds = readKinds("clusterResourceWhitelist");
   if (namespacedKinds.length > 0 && !hasAll(namespacedKinds)) reject(spec.at("namespaceResourceWhitelist"));
   const urls = spec.items("sourceRepos").map((item) => readPattern(item, removeCredentials(item.requireString())))
     .map((url) => /^\*$|:/.test(url) ? url : `oci://${url}`);

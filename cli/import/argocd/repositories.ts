@@ -58,7 +58,8 @@ export class Repositories {
 
   /** Returns the fields that the Secrets add to a source, and reports how to create its Secret. */
   configure(conversion: Conversion, kind: SourceKind, url: string, project: string): Spec {
-    const wanted = normalize(url), isSsh = /^ssh:|^[^/]*@[^/]*:/.test(url);
+    const wanted = normalize(url);
+    const isSsh = /^ssh:|^[^/]*@[^/]*:/.test(url);
     const matches = this.#all.filter((r) =>
       (!r.project || r.project === project) &&
       (r.url === wanted || (r.isPrefix && wanted.startsWith(r.url)))

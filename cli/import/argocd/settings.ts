@@ -26,7 +26,8 @@ const OTHER_KEYS: [RegExp, string?][] = [
 export function readSettings(configMap: Fields, settings: Settings): void {
   configMap.ignore("metadata");
   for (const key of Object.keys(configMap.peek("data") ?? {})) {
-    const field = configMap.at("data").key(key), text = String(field.peek() ?? "");
+    const field = configMap.at("data").key(key);
+    const text = String(field.peek() ?? "");
     const target = /^resource\.customizations\.ignoreDifferences\.(.+)$/.exec(key)?.[1];
     if (target) readIgnoreRule(field, target, settings);
     else if (key === "timeout.reconciliation" && /^([1-9]\d*[smh])+$/.test(text)) {

@@ -28,7 +28,8 @@ const MAX_RETRIES = 1000;
 
 /** Returns fields of the Release's spec. `cascades` is whether deleting the Application deletes its objects. */
 export function convertSyncPolicy(spec: Fields, cascades: boolean, settings: Settings): JsonObject {
-  const policy = spec.at("syncPolicy"), automated = policy.at("automated");
+  const policy = spec.at("syncPolicy");
+  const automated = policy.at("automated");
   const isAutomatic = automated.boolean("enabled") ?? automated.has();
   const isOn = (key: string): boolean => Boolean(automated.boolean(key)) && isAutomatic;
   const options = readOptions(policy);
@@ -69,7 +70,8 @@ function readOptions(policy: Fields): Set<string> {
 
 function readRetries(policy: Fields, isAutomatic: boolean): number {
   if (!policy.has("retry")) return isAutomatic ? DEFAULT_RETRIES : 0;
-  const retry = policy.at("retry"), limit = retry.number("limit") ?? 0;
+  const retry = policy.at("retry");
+  const limit = retry.number("limit") ?? 0;
   dropIfSet(retry, "backoff", "Convoy uses its own backoff between retries");
   // A new revision always supersedes the retries of an older one.
   retry.ignore("refresh");
@@ -82,6 +84,7 @@ function convertNamespace(policy: Fields, isCreated: boolean): JsonObject {
     return {};
   }
   const metadata = policy.at("managedNamespaceMetadata");
-  const labels = metadata.stringMap("labels"), annotations = metadata.stringMap("annotations");
+  const labels = metadata.stringMap("labels");
+  const annotations = metadata.stringMap("annotations");
   return { createNamespace: compact({ labels, annotations }) };
 }

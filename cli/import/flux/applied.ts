@@ -40,7 +40,8 @@ export function linkAppliedObjects(cluster: FluxCluster, input: readonly InputOb
     }),
   );
   for (const node of nodes) {
-    const parent = cluster.nodes.get(`Kustomization ${readOwner(node, "kustomize")}`), chart = readOwner(node, "helm");
+    const parent = cluster.nodes.get(`Kustomization ${readOwner(node, "kustomize")}`);
+    const chart = readOwner(node, "helm");
     if (parent && !listAncestors(parent).includes(node) && parent !== node) {
       node.parent = parent;
       parent.children.push(node);
@@ -53,7 +54,8 @@ export function linkAppliedObjects(cluster: FluxCluster, input: readonly InputOb
   for (const node of nodes) {
     const texts = listScalars([node.object.spec ?? null, node.object.metadata ?? null]).join("\n").toLowerCase();
     for (const { namespace, name } of listSubstitutedSecrets(listAncestors(node).map(({ object }) => object))) {
-      const values = secrets.get(`${namespace}/${name}`), used = values?.filter((v) => texts.includes(v.toLowerCase()));
+      const values = secrets.get(`${namespace}/${name}`);
+      const used = values?.filter((v) => texts.includes(v.toLowerCase()));
       if (used?.length === 0) continue;
       found.push(...used ?? []);
       node.problem = `it ${used ? "contains" : "may contain"} a value that Flux substituted from Secret ` +
@@ -92,7 +94,8 @@ function listScalars(value: JsonValue): string[] {
 function readInventory(node: FluxNode): void {
   const entries = get(node.object, "status", "inventory", "entries");
   if (node.content || !Array.isArray(entries)) return;
-  const ids = entries.map((entry) => String(get(entry, "id"))), isLocal = !get(node.object, "spec", "kubeConfig");
+  const ids = entries.map((entry) => String(get(entry, "id")));
+  const isLocal = !get(node.object, "spec", "kubeConfig");
   const isFlux = (id: string): boolean => isLocal && FLUX_GROUPS.includes(id.split("_").at(-2)!);
   const hasFluxControllers = isLocal &&
     ids.some((id) => /_(source-controller_apps_Deployment|fluxcd\.controlplane\.io_FluxInstance)$/.test(id));

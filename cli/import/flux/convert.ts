@@ -16,7 +16,8 @@ import { type ConvertedSource, convertSource } from "./sources.ts";
 const INDIRECT_SOURCES = ["HelmChart", "ArtifactGenerator", "ExternalArtifact"];
 
 export async function convertFlux(importer: Importer): Promise<void> {
-  const { clusters, others } = await discover(importer), converter = new Converter(importer);
+  const { clusters, others } = await discover(importer);
+  const converter = new Converter(importer);
   for (const { nodes } of clusters) {
     for (const node of [...nodes.values()].sort((a, b) => a.key < b.key ? -1 : 1)) {
       if (deploys(node)) await converter.convertRelease(node);
@@ -75,7 +76,8 @@ class Converter {
 
   /** Returns false if the Release is suspended. */
   async #addRelease(node: FluxNode, name: string, conversion: Conversion): Promise<boolean> {
-    const spec = conversion.fields.at("spec"), isChart = node.kind === "HelmRelease";
+    const spec = conversion.fields.at("spec");
+    const isChart = node.kind === "HelmRelease";
     const context: ReleaseContext = {
       node,
       conversion,
@@ -110,7 +112,9 @@ class Converter {
   }
 
   async #getFolderSource(node: FluxNode, conversion: Conversion, folder: SourcePath): Promise<Spec> {
-    const { source: key } = folder, path = folder.path || ".", { checkouts } = this.importer.input;
+    const { source: key } = folder;
+    const path = folder.path || ".";
+    const { checkouts } = this.importer.input;
     const checkout = node.cluster.find(key)
       ? undefined
       : findCheckout(node.cluster, key, checkouts) ?? guessCheckout(node.cluster, folder, checkouts);
@@ -123,7 +127,8 @@ class Converter {
       conversion.fields.report(key, `it is not in the input: create a GitRepository named ${repository}`);
       return { git: { repository, path } };
     }
-    const { kind, spec, artifact } = await this.#getSource(node, key), name = conversion.addSource(kind, spec);
+    const { kind, spec, artifact } = await this.#getSource(node, key);
+    const name = conversion.addSource(kind, spec);
     if (kind === "HelmRegistry") throw new ConversionError(`its source ${key} has charts, not folders`);
     return artifact ? { oci: { registry: name, ...artifact, path } } : { git: { repository: name, path } };
   }

@@ -19,7 +19,8 @@ export type FindRelease = (node: FluxNode) => Promise<string | undefined>;
  * other object's `wait`, `healthChecks` and `disableWait`. The result never waits for an omitted Release.
  */
 export async function convertDependencies(node: FluxNode, spec: Fields, findRelease: FindRelease): Promise<Spec[]> {
-  const found = new Map<string, Until>(), visited = new Set<string>();
+  const found = new Map<string, Until>();
+  const visited = new Set<string>();
   const isNew = (step: string, { key }: FluxNode): boolean => visited.size < visited.add(`${step} ${key}`).size;
 
   async function addRelease(other: FluxNode, until: Until): Promise<void> {
@@ -32,11 +33,13 @@ export async function convertDependencies(node: FluxNode, spec: Fields, findRele
   async function addReady(other: FluxNode): Promise<void> {
     if (other === node || other.problem || !isNew("ready", other)) return;
     if (other.kind === "HelmRelease") return await addRelease(other, skipsWait(other) ? "Applied" : "Healthy");
-    const waits = other.spec.boolean("wait"), children = other.children.filter(deploys);
+    const waits = other.spec.boolean("wait");
+    const children = other.children.filter(deploys);
     let until: Until = waits ? "Healthy" : "Applied";
     for (const child of waits ? children : []) await addReady(child);
     for (const check of waits ? [] : other.spec.items("healthChecks")) {
-      const kind = check.string("kind"), name = check.string("name");
+      const kind = check.string("kind");
+      const name = check.string("name");
       const checked = deploys({ kind }) && node.cluster.nodes.get(other.readReference(check));
       if (checked) await addReady(checked);
       else if (other.content?.objects.some((o) => o.kind === kind && getKey(o).name === name) ?? true) {
@@ -50,7 +53,8 @@ export async function convertDependencies(node: FluxNode, spec: Fields, findRele
   async function addPrerequisites(of: FluxNode, fields: Fields): Promise<void> {
     if (!isNew("prerequisites", of)) return;
     for (const item of fields.items("dependsOn")) {
-      const key = of.readReference(item, of.kind), other = node.cluster.nodes.get(key);
+      const key = of.readReference(item, of.kind);
+      const other = node.cluster.nodes.get(key);
       if (other) await addReady(other);
       if (of !== node) continue;
       if (!other) item.drop("", `${key} is not in the input`);

@@ -22,12 +22,15 @@ export interface Discovery {
 
 /** @throws UsageError if --cluster does not select one of several clusters */
 export async function discover({ input, options, report }: Importer): Promise<Discovery> {
-  const walker = new Walker(input.checkouts), paths = options.filename ?? [];
-  const ignored = await listIgnored(input, paths), patchFiles = listPatchFiles(input.objects);
+  const walker = new Walker(input.checkouts);
+  const paths = options.filename ?? [];
+  const ignored = await listIgnored(input, paths);
+  const patchFiles = listPatchFiles(input.objects);
   const all = input.objects.filter(({ object, file }) => isFluxObject(object) && !patchFiles.has(file!));
   const written = all.filter((object) => !ignored.has(object));
   // A source in an ignored file may have been applied by hand, but it never displaces another.
-  const keys = new Set(written.map(getId)), spare = all.filter((o) => !ignored.has(o) || !keys.has(getId(o)));
+  const keys = new Set(written.map(getId));
+  const spare = all.filter((o) => !ignored.has(o) || !keys.has(getId(o)));
   const entries = await dropNestedEntries(await findEntryPoints(input, paths, ignored), written, input.checkouts);
   const selected = entries.length > 1 ? options.cluster?.split("/").at(-1) : undefined;
   if (selected && !entries.some((entry) => getClusterName(entry) === selected)) {
@@ -65,13 +68,15 @@ export async function discover({ input, options, report }: Importer): Promise<Di
   for (const object of all.filter((object) => ignored.has(object) && isLeft(object))) {
     report.addNote(object, "it was skipped, because .sourceignore excludes its file");
   }
-  const left: InputObject[] = [], files = new Map<FluxNode, string>();
+  const left: InputObject[] = [];
+  const files = new Map<FluxNode, string>();
   for (const object of written.filter(isLeft)) {
     if (!rest.isUnreached || !isFragment(object.object)) left.push(await withNamespace(object, input.checkouts));
     else report.addNote(object, "it was skipped, because it has no source and no cluster's entry point reaches it");
   }
   const add = (object: InputObject): FluxNode[] => {
-    const node = new FluxNode(object, rest), existing = rest.nodes.get(node.key);
+    const node = new FluxNode(object, rest);
+    const existing = rest.nodes.get(node.key);
     if (existing) {
       report.addFailure(object, `${existing.location} has an object of the same name: import one cluster at a time`);
       return [];
@@ -101,7 +106,9 @@ function getId({ object }: InputObject): string {
 
 /** Returns the objects that `.sourceignore` excludes, unless an argument of -f names an excluded path with them. */
 async function listIgnored({ objects, checkouts }: Input, paths: readonly string[]): Promise<Set<InputObject>> {
-  const isIgnored = createIgnoreCheck(checkouts), ignored = new Set<InputObject>(), requested: string[] = [];
+  const isIgnored = createIgnoreCheck(checkouts);
+  const ignored = new Set<InputObject>();
+  const requested: string[] = [];
   for (const path of paths) if (await isIgnored(resolve(path))) requested.push(resolve(path));
   for (const object of objects) {
     const { file } = object;
@@ -134,7 +141,8 @@ async function dropNestedEntries(
       isWithin(folder, resolveFolder(entry.checkout, object) ?? "")
     );
     if (users.length === 0) continue;
-    const walker = new Walker(checkouts), others = entries.filter((other) => other !== entry);
+    const walker = new Walker(checkouts);
+    const others = entries.filter((other) => other !== entry);
     for (const other of others) {
       const cluster = new FluxCluster(undefined);
       addSpareSources(cluster, written);
@@ -204,7 +212,8 @@ async function listNestedFiles(
   for (const object of kustomizations.filter(({ file }) => file)) {
     if (nested.has(object.file!)) continue;
     const cluster = Object.assign(new FluxCluster(undefined), like, { nodes: new Map(), configs: new Map() });
-    const walker = new Walker(checkouts), node = new FluxNode(object, cluster);
+    const walker = new Walker(checkouts);
+    const node = new FluxNode(object, cluster);
     cluster.nodes.set(node.key, node);
     await walker.walk([node]);
     for (const file of walker.reachedFiles) if (file !== object.file) nested.add(file);

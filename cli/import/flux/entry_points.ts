@@ -50,10 +50,12 @@ export async function findEntryPoints(
       : [];
   });
   for (const { object, location, checkout, path: file, isIgnored } of located) {
-    const path = get(object, "spec", "path"), { name } = getKey(object);
+    const path = get(object, "spec", "path");
+    const { name } = getKey(object);
     const sync = await findSync(object, checkout, dirname(file));
     if (sync) {
-      const folder = cleanPath(String(sync.path)), source = { object: createSyncSource(sync), location };
+      const folder = cleanPath(String(sync.path));
+      const source = { object: createSyncSource(sync), location };
       if (sync.kind === "OCIRepository") addArtifact(checkout, file, folder, { source });
       else add(checkout, folder, { source });
     } else if (isFluxObject(object) && object.kind === "Kustomization" && typeof path === "string" && !object.status) {
@@ -97,7 +99,8 @@ export function getClusterName({ path }: EntryPoint): string | undefined {
 /** Returns the `sync` of a FluxInstance, or of values for the chart that creates one. `folder` has the object. */
 async function findSync(object: JsonObject, checkout: Checkout, folder: string): Promise<JsonObject | undefined> {
   const list = (value: JsonValue | undefined): JsonValue[] => Array.isArray(value) ? value : [];
-  const kind = getGroupKind(object), candidates: (JsonValue | undefined)[] = [];
+  const kind = getGroupKind(object);
+  const candidates: (JsonValue | undefined)[] = [];
   const texts = object.kind === "ConfigMap" && isObject(object.data) ? Object.values(object.data) : [];
   if (kind === "fluxcd.controlplane.io/FluxInstance") candidates.push(get(object, "spec", "sync"));
   if (isFluxObject(object)) candidates.push(get(object, "spec", "values", "instance", "sync"));

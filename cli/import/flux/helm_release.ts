@@ -29,7 +29,8 @@ export function skipsWait({ spec }: FluxNode): boolean {
 
 /** Returns the spec of the Release, without `dependsOn`. */
 export async function convertHelmRelease(context: ReleaseContext): Promise<Spec> {
-  const { node, conversion, spec } = context, chart = await readChart(context);
+  const { node, conversion, spec } = context;
+  const chart = await readChart(context);
   const targetNamespace = spec.string("targetNamespace") ?? node.namespace;
   const storage = spec.string("storageNamespace") ?? node.namespace;
   if (storage !== targetNamespace) conversion.note(`Helm's record is in namespace ${storage}; remove it from there`);
@@ -95,10 +96,12 @@ function listInheritedRules({ parent }: FluxNode): Spec[] {
 async function readChart(context: ReleaseContext): Promise<Chart> {
   const { node, spec } = context;
   if (!spec.has("chartRef")) return await readChartTemplate(context, node, spec.at("chart.spec"));
-  const key = node.readReference(spec.at("chartRef")), template = node.cluster.find(key);
+  const key = node.readReference(spec.at("chartRef"));
+  const template = node.cluster.find(key);
   if (template?.kind === "HelmChart") {
     if (template.problem) throw new ConversionError(`${key} was not converted`);
-    const fields = template.spec, chart = await readChartTemplate(context, template, fields);
+    const fields = template.spec;
+    const chart = await readChartTemplate(context, template, fields);
     for (const { path, reason } of fields.listDropped()) spec.report(`${path} of ${key}`, reason);
     return chart;
   }
@@ -111,8 +114,10 @@ const VERSION_SUFFIX = "Flux appends a digest or commit to the version of a char
   "reconcileStrategy Revision, and Convoy does not. Pods that have the version in a label restart on the switch";
 
 async function readChartTemplate(context: ReleaseContext, owner: FluxNode, chart: Fields): Promise<Chart> {
-  const key = owner.readReference(chart.at("sourceRef")), name = chart.requireString("chart");
-  const version = chart.string("version"), followsRevision = chart.string("reconcileStrategy") === "Revision";
+  const key = owner.readReference(chart.at("sourceRef"));
+  const name = chart.requireString("chart");
+  const version = chart.string("version");
+  const followsRevision = chart.string("reconcileStrategy") === "Revision";
   // The interval of the source determines when a new chart is found.
   chart.ignore("interval");
   const files = [...[chart.string("valuesFile") ?? []].flat(), ...chart.strings("valuesFiles")];
@@ -152,7 +157,8 @@ function readReleaseName(node: FluxNode, spec: Fields): string {
 
 function readCrdPolicy(spec: Fields): Spec {
   const skips = spec.boolean("install.skipCRDs");
-  const install = spec.string("install.crds") ?? (skips ? "Skip" : "Create"), upgrade = spec.string("upgrade.crds");
+  const install = spec.string("install.crds") ?? (skips ? "Skip" : "Create");
+  const upgrade = spec.string("upgrade.crds");
   return {
     includeCRDs: install === "Skip" && (upgrade ?? "Skip") === "Skip" ? false : undefined,
     upgradeCRDs: upgrade === "CreateReplace" || undefined,
@@ -160,7 +166,9 @@ function readCrdPolicy(spec: Fields): Spec {
 }
 
 function readValuesFrom({ node, conversion, spec }: ReleaseContext, from: Fields): Spec {
-  const kind = from.requireString("kind"), name = from.requireString("name"), { namespace } = node;
+  const kind = from.requireString("kind");
+  const name = from.requireString("name");
+  const { namespace } = node;
   if (HASH_SUFFIX.test(name)) {
     from.drop("name", "the generated name changes with the content: set disableNameSuffixHash, and import again");
   }

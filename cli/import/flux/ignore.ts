@@ -26,8 +26,10 @@ export async function readIgnoreRules(
   spec: Fields,
   checkout: Checkout | undefined,
 ): Promise<{ include: string[]; exclude: string[] }> {
-  const inline = spec.string("ignore"), lines = [...await readSourceIgnore(checkout, ""), ...splitRules(inline)];
-  const include: string[] = [], exclude = inline === undefined ? [...DEFAULT_EXCLUDE] : [];
+  const inline = spec.string("ignore");
+  const lines = [...await readSourceIgnore(checkout, ""), ...splitRules(inline)];
+  const include: string[] = [];
+  const exclude = inline === undefined ? [...DEFAULT_EXCLUDE] : [];
   const excludesAll = lines.includes("/*");
   for (const line of lines.filter((line) => line !== "/*")) {
     if (!line.startsWith("!")) exclude.push(line);
@@ -48,10 +50,12 @@ export function createIgnoreCheck(checkouts: readonly Checkout[]): (path: string
   return async (path) => {
     const checkout = checkouts.find(({ root }) => path.startsWith(`${root}/`));
     if (!checkout) return false;
-    const relative = posix.relative(checkout.root, path), parts = relative.split("/");
+    const relative = posix.relative(checkout.root, path);
+    const parts = relative.split("/");
     const suffix = checkout.isFolder(relative) ? "/" : "";
     for (let depth = parts.length - 1; depth >= 0; depth--) {
-      const folder = parts.slice(0, depth).join("/"), id = posix.join(checkout.root, folder);
+      const folder = parts.slice(0, depth).join("/");
+      const id = posix.join(checkout.root, folder);
       const rules = cache.get(id) ?? (await readSourceIgnore(checkout, folder))
         .map((line) => ({ ignores: !line.startsWith("!"), matches: compileRule(line.replace(/^!/, "")) }));
       cache.set(id, rules);

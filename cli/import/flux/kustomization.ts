@@ -33,9 +33,11 @@ export function isOmitted({ content }: FluxNode): boolean {
 
 /** Returns the spec of the Release, without `dependsOn` and `suspend`. */
 export async function convertKustomization(context: ReleaseContext): Promise<Spec> {
-  const { node, conversion, spec } = context, { content } = node;
+  const { node, conversion, spec } = context;
+  const { content } = node;
   const source = await context.getFolderSource(readSourcePath(node, spec.at("sourceRef"), spec.at("path")));
-  const target = spec.string("targetNamespace"), serviceAccountName = readServiceAccount(context, target);
+  const target = spec.string("targetNamespace");
+  const serviceAccountName = readServiceAccount(context, target);
   const render = {
     ...selectFiles(content),
     targetNamespace: target ?? (serviceAccountName && node.namespace),
@@ -49,7 +51,8 @@ export async function convertKustomization(context: ReleaseContext): Promise<Spe
   const hooks = content?.folder?.objects.filter((object) => hasHookAnnotation(get(object, "metadata", "annotations")));
   if (hooks?.length) spec.report("spec.path", `${listObjects(hooks)} will run as hooks, which Flux applies as objects`);
 
-  const prune = spec.boolean("prune") ?? false, policy = spec.string("deletionPolicy") ?? "MirrorPrune";
+  const prune = spec.boolean("prune") ?? false;
+  const policy = spec.string("deletionPolicy") ?? "MirrorPrune";
   const force = spec.boolean("force") ? { "kustomize.toolkit.fluxcd.io/force": "enabled" } : {};
   // Convoy always validates on the server.
   spec.ignore("validation");
@@ -88,7 +91,8 @@ export function readOmitted(node: FluxNode, spec: Fields): void {
 function readHealthChecks({ content, children }: FluxNode, spec: Fields): void {
   const mayBeAnywhere = spec.boolean("wait") || !content?.isComplete || children.some(deploys);
   for (const check of spec.items("healthChecks")) {
-    const kind = check.string("kind"), name = check.string("name");
+    const kind = check.string("kind");
+    const name = check.string("name");
     const isOwn = content?.objects.some((object) => object.kind === kind && getKey(object).name === name);
     if (mayBeAnywhere || isOwn || deploys({ kind })) check.value();
     else check.drop("", `${kind} ${name} is not in the folder, and a Release checks only its own objects`);
@@ -152,7 +156,8 @@ function readDecryption({ node, conversion, spec }: ReleaseContext): Spec | unde
  * the apply is not made shorter than Convoy's default.
  */
 function readTimeout(spec: Fields): string | undefined {
-  const timeout = spec.string("timeout"), waits = spec.boolean("wait") || spec.has("healthChecks");
+  const timeout = spec.string("timeout");
+  const waits = spec.boolean("wait") || spec.has("healthChecks");
   if (timeout) return waits || (parseDuration(timeout) ?? Infinity) > DEFAULT_TIMEOUT_MS ? timeout : undefined;
   const ms = (parseDuration(spec.string("interval") ?? "") ?? 0) - 30_000;
   return waits && ms > DEFAULT_TIMEOUT_MS ? `${Math.floor(ms / 60_000)}m${Math.floor(ms % 60_000 / 1000)}s` : undefined;
@@ -163,7 +168,8 @@ function readTimeout(spec: Fields): string | undefined {
  * @throws ConversionError if they do
  */
 async function compareWithFlux(folder: NonNullable<Content["folder"]>, render: RenderSettings): Promise<void> {
-  const { checkout, path, objects, isIncluded } = folder, { targetNamespace } = render;
+  const { checkout, path, objects, isIncluded } = folder;
+  const { targetNamespace } = render;
   const built = await checkout.build(path, render, {}, { isIncluded });
   const finish = (objects: readonly JsonObject[], overrideNamespace: boolean): Map<string, JsonObject> => {
     const located = objects.map((object) => ({ object: object as unknown as Unstructured, file: path, line: 0 }));
@@ -176,7 +182,8 @@ async function compareWithFlux(folder: NonNullable<Content["folder"]>, render: R
       return [id, { ...object, metadata } as unknown as JsonObject];
     }));
   };
-  const flux = finish(objects, false), convoy = finish(built.objects.map((o) => o.object), !!render.overrideNamespace);
+  const flux = finish(objects, false);
+  const convoy = finish(built.objects.map((o) => o.object), !!render.overrideNamespace);
   const different = [...new Map([...convoy, ...flux])].filter(([id]) => !equalJson(flux.get(id), convoy.get(id)));
   if (different.length === 0) return;
   throw new ConversionError(

@@ -14,7 +14,8 @@ export interface SourcePath {
 
 /** Reads a `sourceRef` and a path in that source. An ExternalArtifact resolves to the source that it is copied from. */
 export function readSourcePath(node: FluxNode, reference: Fields, path: Fields): SourcePath {
-  const source = node.readReference(reference), clean = resolvePath("", path.string() ?? "");
+  const source = node.readReference(reference);
+  const clean = resolvePath("", path.string() ?? "");
   if (clean === undefined) return path.fail("", "it is outside the source");
   if (!source.startsWith("ExternalArtifact ")) return { source, path: clean };
   for (const generator of [...node.cluster.nodes.values(), ...node.cluster.spareSources.values()]) {
@@ -36,7 +37,8 @@ interface Copy {
 
 /** Supports copies from one source that preserve their relative positions, if the path has the content of one. */
 function resolveArtifact(node: FluxNode, generator: FluxNode, artifact: Fields, path: string): SourcePath {
-  const copies = artifact.items("copy").map(readCopy), [first] = copies;
+  const copies = artifact.items("copy").map(readCopy);
+  const [first] = copies;
   const contains = (folder: string, path: string): boolean => folder === "" || `${path}/`.startsWith(`${folder}/`);
   const toSource = ({ from, to }: Copy, path: string) => resolvePath(from, posix.relative(`/${to}`, `/${path}`));
   const source = generator.spec.items("sources").find((item) => item.string("alias") === first?.alias);
@@ -60,9 +62,11 @@ function resolveArtifact(node: FluxNode, generator: FluxNode, artifact: Fields, 
 /** Returns undefined for a copy that selects only some files of a folder. */
 function readCopy(copy: Fields): Copy | undefined {
   const [, alias, literal, glob] = /^@([^/]+)\/([^*?[]*?)((?<=\/)\*\*?)?$/.exec(copy.requireString("from")) ?? [];
-  const target = /^@artifact\/(.*)$/.exec(copy.requireString("to"))?.[1], from = resolvePath("", literal ?? "..");
+  const target = /^@artifact\/(.*)$/.exec(copy.requireString("to"))?.[1];
+  const from = resolvePath("", literal ?? "..");
   if (!alias || from === undefined || target === undefined || copy.has("exclude")) return undefined;
-  const isFile = /\.(ya?ml|json|tgz|gz)$/.test(literal!), isRenamed = isFile && !/(^|\/)$/.test(target);
+  const isFile = /\.(ya?ml|json|tgz|gz)$/.test(literal!);
+  const isRenamed = isFile && !/(^|\/)$/.test(target);
   // source-watcher copies the content of DIR/**, keeps the whole path of DIR/*, and copies DIR or DIR/ as a subfolder.
   const to = resolvePath(target, glob === "**" || isRenamed ? "" : glob ? from : posix.basename(from));
   return to === undefined ? undefined : { alias, from, to, isFile };
@@ -96,6 +100,7 @@ export function guessCheckout(
 }
 
 function readGitUrl(cluster: FluxCluster, source: string): string | undefined {
-  const node = cluster.find(source), url = node?.kind === "GitRepository" ? node.spec.peek("url") : undefined;
+  const node = cluster.find(source);
+  const url = node?.kind === "GitRepository" ? node.spec.peek("url") : undefined;
   return typeof url === "string" ? normalizeGitUrl(url) : undefined;
 }

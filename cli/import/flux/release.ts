@@ -27,7 +27,8 @@ export function readCluster({ node, conversion, spec }: ReleaseContext): Spec {
   if (!spec.has("kubeConfig")) return { ...parseReference(node.cluster.target ?? DEFAULT_CLUSTER) };
   const reference = spec.at("kubeConfig.secretRef");
   if (!reference.has()) spec.fail("kubeConfig", "only secretRef is supported: store a kubeconfig in a Secret");
-  const { name: secret } = readSecret(node, conversion, reference), key = reference.string("key");
+  const { name: secret } = readSecret(node, conversion, reference);
+  const key = reference.string("key");
   if (!key) conversion.note("its Cluster reads the Secret's key value; correct that if the key is value.yaml");
   const name = createName([secret, key]);
   conversion.add("Cluster", name, { kubeconfigSecretRef: { name: secret, key: key ?? "value" } });
@@ -49,8 +50,8 @@ export function readServiceAccount({ node, spec }: ReleaseContext, target: strin
 
 export function readDriftIgnore(rules: readonly Fields[]): Spec[] | undefined {
   return unlessEmpty(rules.flatMap((rule) => {
-    const paths = rule.strings("paths"),
-      target = readStrings(rule.at("target"), ["group", "kind", "name", "namespace"]);
+    const paths = rule.strings("paths");
+    const target = readStrings(rule.at("target"), ["group", "kind", "name", "namespace"]);
     const selector = rule.string("target.labelSelector")?.split(",").map((term) => term.trim().split(/==?/));
     rule.ignore("target.version");
     const isExact = Object.values(target).every((text) => /^[\w.-]+$/.test(text)) &&

@@ -84,7 +84,8 @@ export function readSecret(node: FluxNode, conversion: Conversion, reference: Fi
 
 /** Convoy reads the login and the certificates from one Secret. */
 function readCredentials(node: FluxNode, conversion: Conversion): { name: string } | undefined {
-  const spec = conversion.fields.at("spec"), provider = spec.string("provider") ?? "generic";
+  const spec = conversion.fields.at("spec");
+  const provider = spec.string("provider") ?? "generic";
   // Convoy recognizes a GitHub App by the keys of its Secret.
   if (provider !== "generic" && provider !== "github") {
     spec.drop("provider", `Convoy does not log in to ${provider} itself: reference a Secret in the source's secretRef`);

@@ -30,7 +30,8 @@ export function listConfigKeys(substitute: Substitute | undefined): string[] {
 /** Records the entries of a ConfigMap, or the keys of a Secret. Other objects are ignored. */
 export function addConfig(cluster: FluxCluster, object: JsonObject): void {
   if (object.apiVersion !== "v1" || (object.kind !== "ConfigMap" && object.kind !== "Secret")) return;
-  const { namespace, name } = getKey(object), isPublic = object.kind === "ConfigMap" && !object.sops;
+  const { namespace, name } = getKey(object);
+  const isPublic = object.kind === "ConfigMap" && !object.sops;
   const entries = [object.data, object.stringData].filter(isObject).flatMap((data) => Object.entries(data));
   cluster.configs.set(
     `${object.kind} ${namespace || "default"}/${name}`,
@@ -48,13 +49,15 @@ export function substituteObject(object: JsonObject, parent: FluxNode): Substitu
   const settings = readPostBuild(parent.spec, parent.namespace);
   const result: Substituted = { object, notes: [], problem: undefined, substitute: undefined };
   if (!settings || isDisabled(object)) return result;
-  const inline = new Map(Object.entries(settings.variables ?? {})), sources = listConfigKeys(settings);
+  const inline = new Map(Object.entries(settings.variables ?? {}));
+  const sources = listConfigKeys(settings);
   const spec = object.kind === "HelmRelease" && isObject(object.spec) ? object.spec : undefined;
   const inValues = listVariables(spec?.values);
   const keepsValues = sources.length > 0 && inValues.some((name) => !inline.has(name));
   const input = keepsValues ? { ...object, spec: { ...spec, values: null } } : object;
 
-  const variables = new Map<string, string>(), unreadable = new Map<string, string>();
+  const variables = new Map<string, string>();
+  const unreadable = new Map<string, string>();
   for (const name of listVariables(input)) {
     const source = inline.has(name) ? undefined : sources.findLast((key) => parent.cluster.configs.get(key)?.has(name));
     const value = source ? parent.cluster.configs.get(source)!.get(name) : inline.get(name);

@@ -40,7 +40,8 @@ export class Walker {
   }
 
   async #expand(node: FluxNode): Promise<void> {
-    const { cluster, spec } = node, location = readSourcePath(node, spec.at("sourceRef"), spec.at("path"));
+    const { cluster, spec } = node;
+    const location = readSourcePath(node, spec.at("sourceRef"), spec.at("path"));
     const { source, path } = location;
     const checkout = findCheckout(cluster, source, this.checkouts) ?? guessCheckout(cluster, location, this.checkouts);
     if (!checkout) return;

@@ -16,7 +16,8 @@ export async function checkMovingAutoscalers(
   ctx: RolloutContext,
   stale: readonly ManagedEntry[],
 ): Promise<Blocked | undefined> {
-  const { release, status, rendered, applyCache } = ctx, removed = stale.filter(isAutoscaler);
+  const { release, status, rendered, applyCache } = ctx;
+  const removed = stale.filter(isAutoscaler);
   applyCache.hasMovingAutoscaler = false;
   if (removed.length === 0 || !release.spec.prune) return undefined;
   const decisions = await decideHandovers(ctx, removed, rendered);

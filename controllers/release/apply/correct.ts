@@ -47,7 +47,8 @@ export async function correctDrift(ctx: CorrectContext, items: readonly ApplyIte
     [...due].filter((item) => entries.get(item.id)?.drift?.state !== "Drifted" && !isMissing(item)),
   );
 
-  const corrections = driftCache.getCorrections(ctx.status, now), corrected: ManagedEntry[] = [];
+  const corrections = driftCache.getCorrections(ctx.status, now);
+  const corrected: ManagedEntry[] = [];
   const isStarting = (item: ApplyItem): boolean => {
     const last = corrections.get(item.id);
     return last?.recreated === true && !isContested(last) &&
@@ -66,7 +67,8 @@ export async function correctDrift(ctx: CorrectContext, items: readonly ApplyIte
     await send(findPrerequisites(batch, items).filter((item) => item.wave > number));
     await send(batch);
     for (const { id } of batch) {
-      const result = results.get(id), entry = entries.get(id);
+      const result = results.get(id);
+      const entry = entries.get(id);
       if (result?.state !== "accepted" || !entry) continue;
       driftCache.recordApply(entry, result.change !== "unchanged", now);
       if (result.change === "unchanged") continue;

@@ -17,7 +17,8 @@ export async function findExpiredJobs(
   if (status.history?.at(-1)?.clusterReplaced && status.renderRef === undefined) return [];
   const expired: ApplyItem[] = [];
   await forEachLimit(items.filter(hasTtl), async (item) => {
-    const { id, resource, name, namespace } = item, entry = entries.get(id);
+    const { id, resource, name, namespace } = item;
+    const entry = entries.get(id);
     if (!resource || entry?.state !== "Healthy" || !isManifestAssessed(entry)) return;
     if (!await getLive(target, resource, { name, namespace }, signal)) expired.push(item);
   });

@@ -4,7 +4,8 @@ import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { ApplyItem } from "../desired/items.ts";
 
 /** This many reads of one kind on one cluster within the window start a watch, which costs a list and memory. */
-const BURST_READS = 20, BURST_WINDOW_MS = 10_000;
+const BURST_READS = 20;
+const BURST_WINDOW_MS = 10_000;
 
 const bursts = new WeakMap<Target, Map<string, { since: number; reads: number }>>();
 
@@ -31,7 +32,8 @@ export function findWatched(target: Target, item: ApplyItem): { object: Unstruct
  */
 export function watchAfterBurst(target: Target, { resource }: ApplyItem, now: number): void {
   if (!resource) return;
-  const shared = unconfined(target), byKind = bursts.get(shared) ?? new Map();
+  const shared = unconfined(target);
+  const byKind = bursts.get(shared) ?? new Map();
   bursts.set(shared, byKind);
   const id = `${resource.group}/${resource.version}/${resource.plural}`;
   let burst = byKind.get(id);

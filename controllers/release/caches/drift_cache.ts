@@ -70,9 +70,12 @@ export class DriftCache {
 
   #dueTimes({ release, status, now }: Inputs, entries: readonly ManagedEntry[]): number[] {
     if (!correctsDrift(release)) return [];
-    const corrections = this.getCorrections(status, now), interval = durationMs(release.spec.interval);
+    const corrections = this.getCorrections(status, now);
+    const interval = durationMs(release.spec.interval);
     return entries.map((entry) => {
-      const id = entryId(entry), last = corrections.get(id), notBefore = last ? Date.parse(last.notBefore) : 0;
+      const id = entryId(entry);
+      const last = corrections.get(id);
+      const notBefore = last ? Date.parse(last.notBefore) : 0;
       if (entry.drift?.checkedRenderRef !== entry.renderRef || entry.drift.state === "Unknown") {
         // An unobserved Job may have finished and expired, and would run again.
         if (runsToCompletion(entry)) return Infinity;
@@ -80,7 +83,8 @@ export class DriftCache {
         return Math.max(notBefore, this.#uncheckedSince.get(id)! + interval);
       }
       this.#uncheckedSince.delete(id);
-      const noOp = this.#noOps.get(id), isRepeated = noOp && noOp.drift === canonicalJson(entry.drift);
+      const noOp = this.#noOps.get(id);
+      const isRepeated = noOp && noOp.drift === canonicalJson(entry.drift);
       if (!isRepeated) this.#noOps.delete(id);
       if (entry.drift.state === "InSync") return Infinity;
       return Math.max(notBefore, isRepeated ? noOp.at + NO_OP_RETRY_MS : 0);

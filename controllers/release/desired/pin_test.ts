@@ -11,7 +11,8 @@ const release = (spec: object) => ({ spec }) as unknown as Release;
 
 Deno.test("pins and mutations expire exactly at expiresAt, and a reconcile is scheduled for that time", () => {
   const endingAt = (ms: number) => {
-    const expiresAt = at(ms), r = release({ pin: { revision: "v", expiresAt }, mutations: [{ name: "m", expiresAt }] });
+    const expiresAt = at(ms);
+    const r = release({ pin: { revision: "v", expiresAt }, mutations: [{ name: "m", expiresAt }] });
     return [activePin(r, NOW) !== undefined, activeMutations(r, NOW).length, msUntilExpiry(r, NOW)];
   };
   assert.deepEqual(endingAt(1), [true, 1, 1]);

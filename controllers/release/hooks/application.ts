@@ -28,7 +28,8 @@ export async function checkOwnershipBeforeHooks(
   const { release, status, hooks, peers } = ctx;
   if (status.renderRef !== undefined || !hooks.some(({ phase }) => phase === "PreApply" || phase === "Sync")) return;
   if (hasStartedHook(ctx)) return;
-  const others = peers.list(release, true), listed = new Set(others.flatMap((peer) => peer.entries().map(entryId)));
+  const others = peers.list(release, true);
+  const listed = new Set(others.flatMap((peer) => peer.entries().map(entryId)));
   for (const item of items.filter(({ id, object }) => listed.has(id) && !isContainerKind(object))) {
     const found = await findReadable(ctx, item);
     if (!found || checkOwnership(found.live, release) !== "other") continue;
@@ -51,10 +52,12 @@ export async function findSkipReason(
   ctx: HookContext & Uses<"objects" | "peers" | "releases" | "shard">,
   isUninstalling: boolean,
 ): Promise<string | undefined> {
-  const { release, target } = ctx, all = await resolveItems(selectManagedObjects(ctx.objects), release, target);
+  const { release, target } = ctx;
+  const all = await resolveItems(selectManagedObjects(ctx.objects), release, target);
   // Namespaces and CRDs are often shared, so their owner does not identify the application's owner.
   const items = all instanceof Blocked ? [] : filterOrKeepAll(all, ({ object }) => !isContainerKind(object));
-  const owners = await findClaims(ctx, items), foreign = new Set<string>();
+  const owners = await findClaims(ctx, items);
+  const foreign = new Set<string>();
   let hasInstalled = hasStartedHook(ctx);
   await forEachLimit(items, async (item) => {
     const found = await findReadable(ctx, item);
@@ -63,7 +66,8 @@ export async function findSkipReason(
     else if (!isUninstalling) foreign.add(item.id);
     if (checkOwnership(found.live, release) === "other") owners.set(item.id, formatOwner(found.live));
   });
-  const names = [...new Set(owners.values())].sort(), core = filterOrKeepAll(items, isWorkload);
+  const names = [...new Set(owners.values())].sort();
+  const core = filterOrKeepAll(items, isWorkload);
   const isMajority = (test: (id: string) => boolean) => core.filter(({ id }) => test(id)).length > core.length / 2;
   const isRenamed = (other: Release | undefined) => other !== undefined && isSameHelmRelease(release, other);
   const successors = await Promise.all(names.map((name) => getRelease(ctx, name, ctx.signal)));

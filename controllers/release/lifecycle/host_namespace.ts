@@ -19,12 +19,14 @@ export async function omitTerminatingNamespace(
   ctx: Uses<"release" | "client" | "signal">,
   { entries, hooks }: UninstallWork,
 ): Promise<UninstallWork> {
-  const { release, client, signal } = ctx, { namespace = "" } = release.metadata;
+  const { release, client, signal } = ctx;
+  const { namespace = "" } = release.metadata;
   const isOutside = (key: EntryKey) =>
     (key.group === "" && key.kind === "Namespace" ? key.name : key.namespace) !== namespace;
   const remaining = entries.filter((entry) => isOutside(entryKey(entry)));
   const runnable = hooks?.hooks.filter((hook) => isOutside(hookKey(ctx, hook))) ?? [];
-  const skipsHooks = runnable.length < (hooks?.hooks.length ?? 0), identity = release.status?.clusterIdentity;
+  const skipsHooks = runnable.length < (hooks?.hooks.length ?? 0);
+  const identity = release.status?.clusterIdentity;
   const read = async (name: string) => (await ignoreNotFound(client.get(NAMESPACES, { name }, { signal })))?.metadata;
   const applies = identity && (skipsHooks || remaining.length < entries.length) &&
     (await read(namespace))?.deletionTimestamp && (await read("kube-system"))?.uid === identity;

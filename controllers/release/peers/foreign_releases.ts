@@ -53,7 +53,8 @@ export class ForeignReleases {
   /** Separate watches can deliver a change of a Release before an earlier one of its dependency, so this reads them. */
   async confirmDependencies(release: Release, signal: AbortSignal): Promise<Blocked | undefined> {
     for (const key of this.#listForeignKeys(release)) {
-      const [namespace, name] = key.split("/") as [string, string], cached = this.releases.get(key)?.metadata;
+      const [namespace, name] = key.split("/") as [string, string];
+      const cached = this.releases.get(key)?.metadata;
       const live = (await ignoreNotFound(this.deps.client.get(RELEASES, { namespace, name }, { signal })))?.metadata;
       if (live && live.uid === cached?.uid && live.generation === cached?.generation) continue;
       return new Blocked("WaitingForDependency", `spec.dependsOn waits for ${name} (it has just changed)`, RETRY_MS);
@@ -74,7 +75,8 @@ export class ForeignReleases {
 
   /** Copies the current version of a Release from the first informer that has it. */
   #merge(release: Release): void {
-    const key = keyOf(release), old = this.#cache.get(key);
+    const key = keyOf(release);
+    const old = this.#cache.get(key);
     const current = this.shard.listedReleases.get(key) ?? this.#watches.get(byName(key))?.informer.get(key) ??
       this.#watches.get(byCluster(release))?.informer.get(key);
     if (current === old) return;
@@ -101,7 +103,8 @@ export class ForeignReleases {
 
   /** A cycle can lead through the dependencies and the lower cluster waves of a foreign Release. */
   #listNeededWatches(): Set<string> {
-    const needed = new Set<string>(), reached = new Set(this.own.byIndex(WITH_DEPENDENCIES, ""));
+    const needed = new Set<string>();
+    const reached = new Set(this.own.byIndex(WITH_DEPENDENCIES, ""));
     for (const release of reached) {
       for (const key of this.#listForeignKeys(release)) {
         const dependency = this.releases.get(key);
@@ -129,7 +132,8 @@ export class ForeignReleases {
 
   /** Resolves when the watch has synced. */
   #startWatch(id: string): Promise<void> {
-    const { client, clock, logger } = this.deps, abort = new AbortController();
+    const { client, clock, logger } = this.deps;
+    const abort = new AbortController();
     const [namespace, fieldSelector] = id.split(" ") as [string, string];
     const informer = createInformer<Release>({
       ...{ client, clock, logger, namespace, fieldSelector },

@@ -5,7 +5,8 @@ import { type PeerClaims, planHandover } from "./plan_handover.ts";
 Deno.test("planHandover(): hands over claimed objects and waits for possible claims", () => {
   const stale = new Set(["x", "y"]);
   const plan = (others: PeerClaims[], waits = true) => Object.fromEntries(planHandover(stale, others, waits));
-  const b: PeerClaims = { name: "b", ids: ["x", "z"] }, behind: PeerClaims = { name: "c", ids: [], behind: true };
+  const b: PeerClaims = { name: "b", ids: ["x", "z"] };
+  const behind: PeerClaims = { name: "c", ids: [], behind: true };
   const held: PeerClaims = { name: "d", ids: [], next: { ids: new Set(["y"]), reason: "Pinned" } };
   assert.deepEqual(plan([]), {});
   assert.deepEqual(plan([b]), { x: { to: "b" } });

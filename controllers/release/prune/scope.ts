@@ -24,7 +24,8 @@ export function deletionScope(
   deleting: ReadonlySet<string>,
   desired: readonly EntryKey[],
 ): DeletionScope {
-  let retained: RetainedObject[] | undefined, uninstalling: Set<string> | undefined;
+  let retained: RetainedObject[] | undefined;
+  let uninstalling: Set<string> | undefined;
   return {
     target,
     release,

@@ -50,7 +50,8 @@ interface Case {
   want: string;
 }
 
-const unsent = { sent: "unsent", isHealthy: false } as const, later = { ...unsent, wave: 1 };
+const unsent = { sent: "unsent", isHealthy: false } as const;
+const later = { ...unsent, wave: 1 };
 
 const cases: Case[] = [
   { name: "a first render is applied", objects: [object("a", unsent)], want: "apply 0" },

@@ -9,9 +9,12 @@ export interface Fragment {
 }
 
 /** These also match inside strings, which at worst makes an entry unreadable. */
-const ANCHOR = /(?<=[\s,[{])&[\w-]+/g, ANCHOR_OR_ALIAS = /(?<=[\s,[{])([&*])([\w-]+)/g;
+const ANCHOR = /(?<=[\s,[{])&[\w-]+/g;
+const ANCHOR_OR_ALIAS = /(?<=[\s,[{])([&*])([\w-]+)/g;
 /** Maximum total characters to retain, and to add to entries. Each anchor counts as {@link ANCHOR_COST} characters. */
-const MAX_RETAINED = 16 * 2 ** 20, MAX_ADDED = 64 * 2 ** 20, ANCHOR_COST = 100;
+const MAX_RETAINED = 16 * 2 ** 20;
+const MAX_ADDED = 64 * 2 ** 20;
+const ANCHOR_COST = 100;
 
 export class IndexAnchors {
   readonly #byName = new Map<string, Fragment>();

@@ -16,7 +16,8 @@ import { type Fragment, IndexAnchors } from "./index_anchors.ts";
 type OnVersion = (chart: string, value: JsonValue | undefined, version?: string) => void;
 
 /** Maximum characters in a flow-style index, which cannot be streamed, and in a single version entry. */
-const MAX_FLOW = 4 * 2 ** 20, MAX_VERSION = 2 ** 18;
+const MAX_FLOW = 4 * 2 ** 20;
+const MAX_VERSION = 2 ** 18;
 /** Number of version entries to parse before yielding to the event loop. */
 const YIELD_EVERY = 20;
 
@@ -29,7 +30,8 @@ export async function scanIndex(
   const scanner = new Scanner(chartNames);
   const decoder = new TextDecoder();
   // `rest` buffers the incomplete last line. A JSON index may consist of a single line.
-  let rest: string[] = [], parsed = 0;
+  let rest: string[] = [];
+  let parsed = 0;
   const read = async (items: readonly Item[]) => {
     for (const { chart, text, version } of items) {
       if (++parsed % YIELD_EVERY === 0) await setImmediate();
@@ -194,7 +196,9 @@ class Scanner {
 
   /** Finishes an entry. The entries of other charts matter only if they define anchors. */
   #flush(): Item[] {
-    const chart = this.#chart, version = this.#version, lines = this.#text.join("\n");
+    const chart = this.#chart;
+    const version = this.#version;
+    const lines = this.#text.join("\n");
     this.#text = [];
     this.#length = 0;
     this.#version = undefined;

@@ -241,7 +241,8 @@ class ChartRepository implements RegistrySession {
       false,
     );
     // The login goes to another host only with `spec.passCredentials`, and the client certificate never does.
-    const { credentials: all, passCredentials } = this.connection, { client: _, ...login } = all;
+    const { credentials: all, passCredentials } = this.connection;
+    const { client: _, ...login } = all;
     const credentials = address.host === this.connection.url.host
       ? all
       : passCredentials

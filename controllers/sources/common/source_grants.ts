@@ -15,7 +15,8 @@ export interface SourceGrants {
 }
 
 export function followSourceGrants({ informers }: Pick<RoleContext, "informers">, resource: Resource): SourceGrants {
-  const informer = informers.for<Grant>(GRANTS), sources = informers.for(resource);
+  const informer = informers.for<Grant>(GRANTS);
+  const sources = informers.for(resource);
   const listGrants = createGrantLister(informer);
   return {
     informer,

@@ -20,7 +20,8 @@ export function nextFetchDelay(
 ): number {
   const interval = Math.max(intervalMs, MIN_DELAY_MS);
   const delay = failures === 0 ? interval : Math.min(interval, backoffDelay(failures - 1, RETRY_BACKOFF));
-  const requested = failure instanceof SourceFailure ? failure.retryAfterMs ?? 0 : 0, jitter = 0.1 * random();
+  const requested = failure instanceof SourceFailure ? failure.retryAfterMs ?? 0 : 0;
+  const jitter = 0.1 * random();
   return Math.round(Math.max(delay * (0.95 + jitter), requested * (1 + jitter)));
 }
 

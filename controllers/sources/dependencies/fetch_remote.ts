@@ -28,7 +28,8 @@ export async function fetchRepository(
   previous: Partial<PreviousArtifact>,
   signal: AbortSignal,
 ): Promise<FetchedArtifact> {
-  const url = owner?.spec.url ?? repository, { revision, digest, version, sameSpec = false } = previous;
+  const url = owner?.spec.url ?? repository;
+  const { revision, digest, version, sameSpec = false } = previous;
   // A commit alone has no tag to verify. That is needed only if it has not been verified under this spec.
   const isPinned = version !== undefined && (sameSpec || !owner?.spec.verify?.mode.startsWith("Tag"));
   const verify = isPinned && sameSpec ? undefined : owner?.spec.verify;
@@ -73,7 +74,8 @@ export async function fetchFile(
   owner: GitRepository | HelmRegistry | undefined,
   signal: AbortSignal,
 ): Promise<FetchedArtifact> {
-  const { type, name, repository, reference, query } = dependency, url = new URL(repository + (query ?? ""));
+  const { type, name, repository, reference, query } = dependency;
+  const url = new URL(repository + (query ?? ""));
   if (reference !== "" && query === undefined) {
     throw new SourceFailure(
       "FetchFailed",

@@ -18,7 +18,8 @@ export async function listDependencies(
   needs: MissingDependencyCache,
   artifacts: Pick<ArtifactStore, "has" | "pathDigest">,
 ): Promise<MissingDependency[]> {
-  const all = new Map<string, MissingDependency>(), entries = new Map(stored.map((e) => [getDependencyKey(e), e]));
+  const all = new Map<string, MissingDependency>();
+  const entries = new Map(stored.map((e) => [getDependencyKey(e), e]));
   const add = (dependencies: readonly MissingDependency[]) => {
     for (const dependency of dependencies) all.set(getDependencyKey(dependency), dependency);
   };

@@ -31,7 +31,8 @@ export function matchRegistry(
     const hint = `create it with the URL that was passed to \`helm repo add ${name}\``;
     return { failure: failure("NotFound", `there is no HelmRegistry "${name}" in ${namespace}; ${hint}`), id: "" };
   }
-  const { metadata, spec } = found, id = `${metadata.name}/${metadata.uid}/${metadata.generation}`;
+  const { metadata, spec } = found;
+  const id = `${metadata.name}/${metadata.uid}/${metadata.generation}`;
   const registry = name === undefined ? { ...found, spec: { ...spec, url: repository } } : found;
   if (spec.suspend) {
     const detail = `HelmRegistry ${namespace}/${metadata.name} is suspended; set its spec.suspend to false`;

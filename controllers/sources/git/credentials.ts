@@ -59,7 +59,8 @@ export async function writeConfig(
   forbidsRedirects = false,
 ): Promise<void> {
   const values = new SecretValues(secret);
-  let config = BASE_CONFIG, url = address.url;
+  let config = BASE_CONFIG;
+  let url = address.url;
   if (address.protocol === "file") {
     url = fileRemote(address);
     config += "[safe]\n\tdirectory = *\n";
@@ -92,7 +93,8 @@ async function httpConfig(
 
 /** Returns the git configuration for a client certificate, scoped to the repository's host. */
 async function clientCertificate(folder: string, address: Address, values: SecretValues): Promise<string> {
-  const cert = values.get("tls.crt"), key = values.get("tls.key");
+  const cert = values.get("tls.crt");
+  const key = values.get("tls.key");
   if (cert === undefined && key === undefined) return "";
   if (!cert) throw values.missing("tls.crt");
   if (!key) throw values.missing("tls.key");
@@ -110,7 +112,8 @@ function buildAuthorization(values: SecretValues): string | undefined {
     if (!/^[\x21-\x7e]+$/.test(token)) throw values.invalid("bearerToken", "a space or non-ASCII character");
     return `Bearer ${token}`;
   }
-  const username = values.line("username"), password = values.line("password");
+  const username = values.line("username");
+  const password = values.line("password");
   if (username === undefined && password === undefined) {
     if (values.name !== undefined && values.get("ca.crt", "caFile", "tls.crt", "tls.key") === undefined) {
       throw new SourceFailure(
@@ -132,7 +135,8 @@ async function sshOptions(git: GitOptions, values: SecretValues): Promise<string
       "Cannot use SSH without credentials: set spec.secretRef to a Secret with the keys identity and known_hosts",
     );
   }
-  const identity = values.get("identity"), knownHosts = values.get("known_hosts");
+  const identity = values.get("identity");
+  const knownHosts = values.get("known_hosts");
   if (!identity) throw values.missing("identity");
   if (!knownHosts?.trim()) throw values.missing("known_hosts");
   if (!identity.includes("-----BEGIN ")) throw values.invalid("identity", "no private key in PEM form");

@@ -149,7 +149,8 @@ async function detectRewrite(
   old: { name: string; commit: string },
 ): Promise<HistoryRewrite | undefined> {
   if (old.name !== fetched.name || old.commit === fetched.commit || fetched.ref === "") return undefined;
-  const from = old.commit.slice(0, 12), to = fetched.commit.slice(0, 12);
+  const from = old.commit.slice(0, 12);
+  const to = fetched.commit.slice(0, 12);
   if (fetched.ref.startsWith("refs/tags/")) {
     const message = `The tag ${fetched.name} was moved from ${from} to ${to}, which is treated as a new revision`;
     return { reason: "TagMoved", message };

@@ -21,10 +21,11 @@ function test(name: string, run: (fixture: Fixture) => Promise<void>): void {
   Deno.test(`GitHub Apps: ${name}`, () =>
     withGitHarness(async (env) => {
       await env.git.commit({ "a.yaml": "a: 1\n" });
-      const calls: string[] = [], issued = { token: "ghs_valid" };
+      const calls: string[] = [];
+      const issued = { token: "ghs_valid" };
       await using api = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, async (request) => {
-        const call = `${request.method} ${new URL(request.url).pathname.replace("/api/v3/", "")}`,
-          now = env.clock.now();
+        const call = `${request.method} ${new URL(request.url).pathname.replace("/api/v3/", "")}`;
+        const now = env.clock.now();
         calls.push(call);
         const jwt = request.headers.get("authorization")!.replace("Bearer ", "");
         const rules = { issuer: "12", algorithms: ["RS256"], currentDate: new Date(now), maxTokenAge: 600 };

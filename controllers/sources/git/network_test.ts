@@ -63,7 +63,8 @@ Deno.test("P14 git uses the proxy variables and http.proxy, and follows Go's NO_
   await using secure = await listenOnLoopback(https.createServer(tls, listRefs));
   await using plain = await listenOnLoopback(http.createServer(listRefs));
   await using proxy = await startProxy("http", { login: "me:s3cr3t" });
-  const httpsUrl = `https://git.localhost:${secure.port}/r`, httpUrl = `http://git.localhost:${plain.port}/r`;
+  const httpsUrl = `https://git.localhost:${secure.port}/r`;
+  const httpUrl = `http://git.localhost:${plain.port}/r`;
   const isProxied = async (url: string, env: Environment, config = "") => {
     proxy.targets.length = 0;
     const setUp = async (dir: string) => ({ ...await gitconfig(config)(dir), SSL_CERT_DIR: dir, ...env });
@@ -87,7 +88,8 @@ Deno.test("P14 git uses the proxy variables and http.proxy, and follows Go's NO_
 Deno.test("git names an unreachable proxy, without its credentials", async () => {
   const closed = await listenOnLoopback(http.createServer());
   await closed[Symbol.asyncDispose]();
-  const address = `127.0.0.1:${closed.port}`, proxy = `http://me:s3cr3t@${address}`;
+  const address = `127.0.0.1:${closed.port}`;
+  const proxy = `http://me:s3cr3t@${address}`;
   const url = `https://git.localhost:${closed.port}/r`;
   const setUps = [
     () => ({ HTTPS_PROXY: proxy }),

@@ -21,7 +21,8 @@ interface ReadOptions extends Pick<RemoteOptions, "isPublicOnly"> {
 }
 
 /** Limits on the nesting depth and the total number of submodules. */
-const MAX_DEPTH = 10, MAX_SUBMODULES = 200;
+const MAX_DEPTH = 10;
+const MAX_SUBMODULES = 200;
 
 /** Returns whether to use a partial clone, which downloads only the content of included files. */
 export function isPartial({ include }: Pick<ReadOptions, "include">): boolean {

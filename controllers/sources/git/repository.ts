@@ -82,7 +82,8 @@ export class RemoteRepository {
       const remote = new RemoteRepository(folder, options);
       await writeConfig(remote.#git, options.address, options.secret, isPublicOnly);
       if (options.address.protocol.startsWith("http")) {
-        const url = new URL(options.address.url), secret = new SecretValues(options.secret);
+        const url = new URL(options.address.url);
+        const secret = new SecretValues(options.secret);
         remote.#git.env = await networkEnvironment(remote.#git, url, secret, options.env ?? process.env);
       }
       return remote;

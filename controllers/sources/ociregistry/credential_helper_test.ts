@@ -10,7 +10,8 @@ import { standInProgram } from "../../../tests/support/base/stand_in_program.ts"
 import { RegistryHarness } from "../../../tests/support/sources/registry_harness.ts";
 import { openSession } from "./session.ts";
 
-const authority = await createTestCa(), tls = await authority.server("127.0.0.1");
+const authority = await createTestCa();
+const tls = await authority.server("127.0.0.1");
 const LOGIN = `echo '{"Username": "robot", "Secret": "hunter2"}'`;
 
 interface Case {
@@ -29,7 +30,8 @@ async function pull(
 ) {
   await using registry = await FakeRegistry.start({ tls, login: { username: "robot", password: "hunter2" } });
   await using helper = await standInProgram("docker-credential-cloud", `echo "$* $(cat)" > "$DIR/call"\n${script}`);
-  const { host } = registry, logger = captureLogger();
+  const { host } = registry;
+  const logger = captureLogger();
   const credentialPlugins = PluginAllowlist.parse(
     JSON.stringify([{ command: helper.path, namespaces: ["t"], servers: [host], ...entry }]),
   );

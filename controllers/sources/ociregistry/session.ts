@@ -52,7 +52,8 @@ async function resolveReference(
   signal: AbortSignal,
 ): Promise<{ tag?: string; digest: string }> {
   const colon = reference.indexOf(":");
-  const kind = reference.slice(0, colon), value = reference.slice(colon + 1);
+  const kind = reference.slice(0, colon);
+  const value = reference.slice(colon + 1);
   if (kind === "digest") {
     // The tag only names the revision. It may have moved since.
     const at = value.indexOf("@");

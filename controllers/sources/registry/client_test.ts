@@ -44,7 +44,8 @@ function test(
 
 /** Stores a blob in the fake registry and returns its descriptor. */
 function addBlob(registry: FakeRegistry, text: string) {
-  const data = new TextEncoder().encode(text), digest = sha256Digest(data);
+  const data = new TextEncoder().encode(text);
+  const digest = sha256Digest(data);
   registry.blobs.set(digest, data);
   return { mediaType: "x", digest, size: data.length };
 }

@@ -12,7 +12,8 @@ const IN_TOTO = "application/vnd.in-toto+json";
 /** The layer annotation that holds a legacy signature. */
 export const SIGNATURE = "dev.cosignproject.cosign/signature";
 /** Limits on the number of signatures checked per artifact and on the size of each. */
-const MAX_SIGNATURES = 50, MAX_BYTES = 2 ** 20;
+const MAX_SIGNATURES = 50;
+const MAX_BYTES = 2 ** 20;
 
 /** Decides whether a signer is trusted. {@link verifySignature} checks that the signature covers the artifact. */
 export interface TrustPolicy {

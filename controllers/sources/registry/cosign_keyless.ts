@@ -61,7 +61,8 @@ export async function trustIdentities(values: SecretValues, identities: readonly
 
 /** Converts a pattern in which `*` matches any characters. */
 export function globToRegExp(text: string): RegExp {
-  const [first, ...rest] = text.split("*").map((part) => part.replace(/[\\^$.|?+()[\]{}]/g, "\\$&")), last = rest.pop();
+  const [first, ...rest] = text.split("*").map((part) => part.replace(/[\\^$.|?+()[\]{}]/g, "\\$&"));
+  const last = rest.pop();
   // A lookahead never backtracks, so each inner part matches only its first occurrence.
   const inner = rest.map((part, i) => `(?=(.*?${part}))\\${i + 1}`).join("");
   return new RegExp(`^${first}${inner}${last === undefined ? "" : `.*${last}`}$`, "s");

@@ -51,7 +51,8 @@ export async function getRegistryCredentials(
 
 function readOutput(output: string): Credentials {
   if (output.trim() === NOT_FOUND) return {};
-  let username: unknown, secret: unknown;
+  let username: unknown;
+  let secret: unknown;
   try {
     ({ Username: username, Secret: secret } = JSON.parse(output));
   } catch {

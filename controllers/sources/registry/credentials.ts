@@ -41,7 +41,8 @@ function readTls(values: SecretValues): Credentials {
     if (!ca.includes("-----BEGIN CERTIFICATE-----")) throw values.invalid("ca.crt", "no PEM certificate");
     found.ca = ca;
   }
-  const cert = values.get("tls.crt", "certFile"), key = values.get("tls.key", "keyFile");
+  const cert = values.get("tls.crt", "certFile");
+  const key = values.get("tls.key", "keyFile");
   if (cert === undefined && key === undefined) return found;
   if (!cert) throw values.missing("tls.crt");
   if (!key) throw values.missing("tls.key");
@@ -56,7 +57,8 @@ function readLogin(values: SecretValues, location: { host: string; path: string 
     if (!/^[\x21-\x7e]+$/.test(bearerToken)) throw values.invalid("bearerToken", "a space or non-ASCII character");
     return { bearerToken };
   }
-  const username = values.line("username"), password = values.line("password");
+  const username = values.line("username");
+  const password = values.line("password");
   if (username !== undefined || password !== undefined) {
     if (username === undefined) throw values.missing("username");
     if (password === undefined) throw values.missing("password");
@@ -128,9 +130,11 @@ function readDockerConfig(values: SecretValues, text: string, location: { host: 
 
 function readDockerAuth(values: SecretValues, entry: DockerAuth): Credentials | undefined {
   const text = (value: unknown) => typeof value === "string" && value !== "" ? value : undefined;
-  const bearerToken = text(entry.registrytoken), identityToken = text(entry.identitytoken);
+  const bearerToken = text(entry.registrytoken);
+  const identityToken = text(entry.identitytoken);
   if (bearerToken) return { bearerToken };
-  let username = text(entry.username), password = text(entry.password);
+  let username = text(entry.username);
+  let password = text(entry.password);
   const auth = text(entry.auth);
   if (auth) {
     const plain = Buffer.from(auth, "base64").toString("utf8").replace(/\0+$/, "");

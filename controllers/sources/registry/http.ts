@@ -148,7 +148,8 @@ function connectionFailure(error: unknown, host: string): SourceFailure {
   if (error instanceof ProxyError) {
     return new SourceFailure("HostUnreachable", `Cannot fetch from ${host}: ${printable(error.message, 300)}`);
   }
-  const { code, message } = error as { code?: string; message?: string }, text = `${code} ${message}`;
+  const { code, message } = error as { code?: string; message?: string };
+  const text = `${code} ${message}`;
   for (const [pattern, reason, describe] of ERROR_PATTERNS) {
     if (pattern.test(text)) return new SourceFailure(reason, `Cannot fetch: ${describe(host)}`);
   }
@@ -191,7 +192,8 @@ export async function requireOk(response: Response, subject: string): Promise<vo
 
 export function statusFailure(response: Response, subject: string): SourceFailure {
   const { status } = response;
-  const host = hostOf(response), retryAfterMs = parseRetryAfter((name) => response.headers.get(name), Date.now());
+  const host = hostOf(response);
+  const retryAfterMs = parseRetryAfter((name) => response.headers.get(name), Date.now());
   const fail = (reason: SourceFailure["reason"], detail: string) =>
     new SourceFailure(reason, `Cannot fetch ${printable(subject)}: ${detail}`, { retryAfterMs });
   if (status === 401 || status === 403) {

@@ -9,7 +9,8 @@ import { createTestCa } from "../../../tests/support/base/mod.ts";
 import { listenOnLoopback, startProxy } from "../../../tests/support/base/proxies.ts";
 import { HttpClient, readBody } from "./http.ts";
 
-const authority = await createTestCa(), { ca } = authority;
+const authority = await createTestCa();
+const { ca } = authority;
 const tls = await authority.server("127.0.0.1", "charts.localhost");
 const ok: http.RequestListener = (_, response) => response.end("ok");
 
@@ -27,7 +28,8 @@ type Rest = ConstructorParameters<typeof HttpClient> extends [string, ...infer R
 Deno.test("P12 HttpClient trusts SSL_CERT_FILE and uses HTTPS_PROXY", async () => {
   await using server = await listenOnLoopback(https.createServer(tls, ok));
   await using proxy = await startProxy("http", { login: "me:s3cr3t" });
-  const SSL_CERT_FILE = await Deno.makeTempFile(), url = `https://charts.localhost:${server.port}/`;
+  const SSL_CERT_FILE = await Deno.makeTempFile();
+  const url = `https://charts.localhost:${server.port}/`;
   await Deno.writeTextFile(SSL_CERT_FILE, ca);
   await assert.rejects(get(url, {}, { env: { HTTPS_PROXY: proxy.url } }), { reason: "CertificateInvalid" });
   const fetched = get(url, {}, { env: { SSL_CERT_FILE, HTTPS_PROXY: proxy.url } });
@@ -39,7 +41,8 @@ Deno.test("P12 HttpClient trusts SSL_CERT_FILE and uses HTTPS_PROXY", async () =
 });
 
 Deno.test("P13 HttpClient accepts a self-signed CA certificate as the server's only if it is ca.crt", async () => {
-  const own = await createSelfSignedServer("127.0.0.1"), other = await createSelfSignedServer("127.0.0.1");
+  const own = await createSelfSignedServer("127.0.0.1");
+  const other = await createSelfSignedServer("127.0.0.1");
   await using server = await listenOnLoopback(https.createServer(own, ok));
   const url = `https://127.0.0.1:${server.port}/`;
   assert.equal(await get(url, { ca: own.cert }), "ok");

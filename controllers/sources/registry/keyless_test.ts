@@ -60,7 +60,8 @@ async function record({ log }: Sigstore, entry: object): Promise<LogEntry> {
   return Object.values(await log.log(entry))[0] as LogEntry;
 }
 
-const ISSUER = "https://issuer.test", SUBJECT = "https://ci.test/team/app/release.yml@refs/tags/v1";
+const ISSUER = "https://issuer.test";
+const SUBJECT = "https://ci.test/team/app/release.yml@refs/tags/v1";
 
 /** Issues a certificate for a new key pair. */
 async function certificate({ ca }: Sigstore) {
@@ -162,7 +163,8 @@ function createSecret(data: Record<string, string>): SecretValues {
 }
 const reason = (expected: string) => (e: unknown) => e instanceof SourceFailure && e.reason === expected;
 
-const trusted = await sigstore(), other = await sigstore();
+const trusted = await sigstore();
+const other = await sigstore();
 for (const [form, signBy] of [["legacy format", signLegacy], ["bundle format", signBundle]] as const) {
   Deno.test(`keyless, ${form}: only signatures from a trusted identity and root are accepted`, async () => {
     await using registry = await FakeRegistry.start();

@@ -26,7 +26,8 @@ export interface Index {
   manifests: Descriptor[];
 }
 
-const OCI = "application/vnd.oci.image", DOCKER = "application/vnd.docker.distribution.manifest";
+const OCI = "application/vnd.oci.image";
+const DOCKER = "application/vnd.docker.distribution.manifest";
 
 /** The `Accept` header for manifest requests. */
 export const MANIFEST_TYPES = [

@@ -109,7 +109,8 @@ function describeExit({ spec, status, messages, restarts, mayComplete, isTermina
 }
 
 function describeProbe({ spec, status, messages }: Container, runningMs: number): string | undefined {
-  const type = status.started === false && spec.startupProbe ? "startup" : "readiness", probe = spec[`${type}Probe`];
+  const type = status.started === false && spec.startupProbe ? "startup" : "readiness";
+  const probe = spec[`${type}Probe`];
   const isReported = messages.some((text) => text.toLowerCase().startsWith(`${type} probe `));
   // Events expire, and the credentials may not allow reading them.
   const allowedSeconds = (getNumber(probe, "initialDelaySeconds") ?? 0) +
@@ -127,7 +128,8 @@ function describeSetup(pod: JsonObject, events: readonly JsonObject[]): string |
     return "pod sandbox cannot be created (FailedCreatePodSandBox)";
   }
   const causes = events.flatMap((event) => {
-    const reason = getString(event, "reason"), message = getString(event, "message");
+    const reason = getString(event, "reason");
+    const message = getString(event, "message");
     const volume = /^Failed(Mount|AttachVolume|MapVolume)$/.test(reason) && /for volume "([^"]+)"/.exec(message)?.[1];
     const detail = MISSING_VOLUME_SOURCE.exec(message)?.[0];
     return volume ? [`volume ${volume} cannot be mounted (${reason})${detail ? `: ${detail}` : ""}`] : [];

@@ -3,7 +3,8 @@ import { API_VERSION } from "../../../shared/api/mod.ts";
 import type { Job } from "./servers.ts";
 
 /** Namespaces for the few Releases that workloads write and for the many Releases that they list. */
-export const SMALL_NAMESPACE = "bench", LARGE_NAMESPACE = "many";
+export const SMALL_NAMESPACE = "bench";
+export const LARGE_NAMESPACE = "many";
 const GROUP = `/apis/${API_VERSION}/namespaces`;
 const TIMESTAMP = "2026-01-01T00:00:00Z";
 

@@ -119,7 +119,8 @@ export function compareMedians(
   kube: number,
   convoy: number,
 ): Row {
-  const { name, unit, goal } = workload, ratio = workload.lowerIsBetter ? kube / convoy : convoy / kube;
+  const { name, unit, goal } = workload;
+  const ratio = workload.lowerIsBetter ? kube / convoy : convoy / kube;
   return { name, unit, kube, convoy, ratio, goal, pass: ratio >= (goal ?? 0) };
 }
 

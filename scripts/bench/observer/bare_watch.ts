@@ -8,7 +8,8 @@ const { signal } = new AbortController();
 const factory = createInformerFactory({ client, clock: systemClock, logger: silentLogger, signal });
 const informers = WATCHED.map((resource) => factory.for(resource));
 await factory.whenSynced(signal);
-let bytes = 0, count = 0;
+let bytes = 0;
+let count = 0;
 for (const informer of informers) {
   count += informer.size;
   for (const object of informer.list()) bytes += JSON.stringify(object).length;

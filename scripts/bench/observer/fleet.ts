@@ -35,7 +35,8 @@ export async function startFleet(
 ): Promise<Fleet> {
   const dir = await Deno.makeTempDir({ prefix: "convoy-bench-" });
   stack.defer(() => Deno.remove(dir, { recursive: true }));
-  const storage = new MemoryStorage(), cluster = "sim";
+  const storage = new MemoryStorage();
+  const cluster = "sim";
   const sim = stack.adopt(
     await startSimClusters({ names: [cluster], children: false, delays: { ready: 50 }, createStorage: () => storage }),
     (sim) => sim.close(),

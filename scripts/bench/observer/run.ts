@@ -17,8 +17,10 @@ import { createRow, type Row } from "../rows.ts";
 import { type Fleet, objectNames, OBJECTS_PER_RELEASE, setReady } from "./fleet.ts";
 import { DATABASES } from "./resources.ts";
 
-const CHANGES_PER_SECOND = 1_000, BUSY_RELEASES = 20;
-const MAX_SAMPLES = 200, SAMPLE_INTERVAL_MS = 50;
+const CHANGES_PER_SECOND = 1_000;
+const BUSY_RELEASES = 20;
+const MAX_SAMPLES = 200;
+const SAMPLE_INTERVAL_MS = 50;
 const WAIT = { timeout: 600_000, every: 100 };
 
 /** Starts an observer on a deployed fleet. `seconds` is the duration of the continuous status changes. */
@@ -28,7 +30,8 @@ export async function benchObserver(fleet: Fleet, seconds: number, progress: (li
   const createInformers = (client: KubeClient, { signal }: AbortController) =>
     createInformerFactory({ client, clock: systemClock, logger: silentLogger, signal, resyncMs: 0 });
   const createAbort = () => stack.adopt(new AbortController(), (abort) => abort.abort());
-  const hub = createInformers(fleet.hub.client, createAbort()), releases = hub.for<Release>(RELEASES);
+  const hub = createInformers(fleet.hub.client, createAbort());
+  const releases = hub.for<Release>(RELEASES);
   const script = join(import.meta.dirname!, "bare_watch.ts");
   const bare = await start(Deno.execPath(), "run", "-A", "--quiet", V8_FLAGS, script, fleet.kubeconfigs.target);
 
@@ -49,7 +52,8 @@ export async function benchObserver(fleet: Fleet, seconds: number, progress: (li
   ];
 
   progress("measuring the time from a change to its condition");
-  const abort = createAbort(), databases = createInformers(fleet.target, abort).for(DATABASES);
+  const abort = createAbort();
+  const databases = createInformers(fleet.target, abort).for(DATABASES);
   await databases.whenSynced(abort.signal);
   rows.push(...await measureLatency(fleet, releases, databases));
   abort.abort();
@@ -58,12 +62,15 @@ export async function benchObserver(fleet: Fleet, seconds: number, progress: (li
   const inventories = hub.for(RELEASE_INVENTORIES);
   await inventories.whenSynced(createAbort().signal);
   const readBoth = () => Promise.all([readUsage(observer.pid), readUsage(bare.pid)]);
-  const before = await readBoth(),
-    statusRate = trackWrites(releases, (r) => findCondition(r.status?.conditions, "Healthy"));
-  const allStatusRate = trackWrites(releases), inventoryRate = trackWrites(inventories);
-  const changes = await changeStatuses(fleet, seconds), after = await readBoth();
+  const before = await readBoth();
+  const statusRate = trackWrites(releases, (r) => findCondition(r.status?.conditions, "Healthy"));
+  const allStatusRate = trackWrites(releases);
+  const inventoryRate = trackWrites(inventories);
+  const changes = await changeStatuses(fleet, seconds);
+  const after = await readBoth();
   const cpuPerChange = (i: 0 | 1) => 1e6 * (after[i].cpu - before[i].cpu) / changes;
-  const rate = changes / seconds, minRate = 0.95 * CHANGES_PER_SECOND;
+  const rate = changes / seconds;
+  const minRate = 0.95 * CHANGES_PER_SECOND;
   return [
     ...rows,
     { work: "status changes sent", figure: rate, unit: "/s", goal: `≥ ${minRate}`, ok: rate >= minRate },
@@ -93,7 +100,9 @@ async function measureLatency(
     InSync: (name: string) =>
       target.patch(DATABASES, { namespace: NAMESPACE, name }, { type: "merge", body: { spec: { version: "16" } } }),
   };
-  const sentAt = new Map<string, number>(), baseline: number[] = [], rows: Row[] = [];
+  const sentAt = new Map<string, number>();
+  const baseline: number[] = [];
+  const rows: Row[] = [];
   const elapsed = (name: string) => (performance.now() - sentAt.get(name)!) / 1000;
   databases.addHandler({ onUpdate: (_, { metadata }) => baseline.push(elapsed(metadata.name)) });
   for (const [type, change] of Object.entries(changes)) {
@@ -125,7 +134,8 @@ function trackWrites<T extends KubeObject>(
   informer: Informer<T>,
   select: (object: T) => unknown = (object) => object.metadata.resourceVersion,
 ): () => number {
-  const counts = new Map<string, number>(), startedAt = performance.now();
+  const counts = new Map<string, number>();
+  const startedAt = performance.now();
   informer.addHandler({
     onUpdate(old, object) {
       const { name } = object.metadata;
@@ -137,9 +147,10 @@ function trackWrites<T extends KubeObject>(
 
 /** Flips the readiness of objects with a new message each time, so that every change is worth a write. */
 async function changeStatuses({ apps, storage }: Fleet, seconds: number): Promise<number> {
-  const names = apps.slice(0, BUSY_RELEASES).flatMap(objectNames),
-    intervalMs = 1000 * names.length / CHANGES_PER_SECOND;
-  const startedAt = performance.now(), end = startedAt + seconds * 1000;
+  const names = apps.slice(0, BUSY_RELEASES).flatMap(objectNames);
+  const intervalMs = 1000 * names.length / CHANGES_PER_SECOND;
+  const startedAt = performance.now();
+  const end = startedAt + seconds * 1000;
   let count = 0;
   await Promise.all(names.map(async (name, index) => {
     for (let round = 0;; round++) {

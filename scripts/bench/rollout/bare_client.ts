@@ -7,7 +7,8 @@ const CONCURRENCY = 32;
 /** Applies a change. Returns the time until the target has it, and the target's CPU time, in seconds. */
 export async function applyDirectly(target: WatchedTarget, change: Change): Promise<{ seconds: number; cpu: number }> {
   const objects = changedObjects(change);
-  const cpu = await target.cpu(), startedAt = performance.now();
+  const cpu = await target.cpu();
+  const startedAt = performance.now();
   const applying = inParallel(objects, async (object) => {
     const resource = APP_RESOURCES.find(({ kind }) => kind === object.kind)!;
     await target.client.apply(resource, object, { fieldManager: "bench", force: true });

@@ -22,7 +22,8 @@ const GOALS = { ratio: 1.5, oneChangeSeconds: 0.7, peakMiB: 318 };
 export async function benchCommits(options: CommitOptions): Promise<Row[]> {
   const { releases, rounds, progress } = options;
   const apps = Array.from({ length: releases }, (_, i) => i);
-  const install: Change = { apps, version: "first" }, all: Change = { apps, version: "last" };
+  const install: Change = { apps, version: "first" };
+  const all: Change = { apps, version: "last" };
   progress("commits: running the bare client");
   // Each side has its own cluster, so that neither inherits objects or queued work from the other.
   const bare = await withTarget(options.target, async (target) => {
@@ -38,7 +39,8 @@ export async function benchCommits(options: CommitOptions): Promise<Row[]> {
         progress(`commits: ${name} reached the target after ${result.seconds.toFixed(2)} s`);
         return result;
       };
-      const installed = await measure("install", install), singles: WorkloadResult[] = [];
+      const installed = await measure("install", install);
+      const singles: WorkloadResult[] = [];
       for (let round = 1; round <= rounds; round++) {
         // The applications are spread over the list, so that their position in a queue cannot favor the result.
         const app = Math.ceil(releases * round / rounds) - 1;

@@ -48,7 +48,8 @@ export async function benchRollout(options: RolloutOptions): Promise<Row[]> {
 async function benchTargets(options: RolloutOptions, part: "real" | "simulated", releases: number): Promise<Row[]> {
   options.progress(`${part}: starting the targets`);
   const targets = part === "real" ? await realTarget() : await simulatedTargets(options.clusters);
-  const clusters = targets.kubeconfigs.size, perCluster = Math.max(1, Math.round(releases / clusters));
+  const clusters = targets.kubeconfigs.size;
+  const perCluster = Math.max(1, Math.round(releases / clusters));
   try {
     const figures = await rollOut({ ...options, name: part, targets, perCluster });
     const description = part === "real" ? "a real control plane" : `${clusters} simulated clusters`;

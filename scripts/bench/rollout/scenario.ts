@@ -40,7 +40,9 @@ export interface Measurements {
 }
 
 const INSPECTOR = "127.0.0.1:9339";
-const NAMESPACE = "default", QUIET_MS = 10_000, STUCK_MS = 300_000;
+const NAMESPACE = "default";
+const QUIET_MS = 10_000;
+const STUCK_MS = 300_000;
 
 /** Runs a scenario in a new Convoy process. @throws Error if the rollout makes no progress for 5 minutes */
 export async function rollOut(scenario: Scenario): Promise<Measurements> {
@@ -82,7 +84,9 @@ async function measure(scenario: Scenario, convoy: ConvoyProcess, repository: st
     convoy.metrics().then((samples) => countTargetRequests(samples) + countStatusWrites(samples));
   // Unreachable clusters are probed indefinitely, so Convoy never becomes idle with them.
   if (!scenario.dead) await waitUntilStable(countActivity, QUIET_MS, STUCK_MS);
-  const metrics = await convoy.metrics(), requests = countTargetRequests(metrics), writes = countStatusWrites(metrics);
+  const metrics = await convoy.metrics();
+  const requests = countTargetRequests(metrics);
+  const writes = countStatusWrites(metrics);
   const figures: Measurements = {
     seconds,
     cpu,
@@ -133,10 +137,13 @@ export async function waitUntilApplied(
   expected: number,
 ): Promise<void> {
   const started = performance.now();
-  let last = -1, progressedAt = started, reportedAt = started;
+  let last = -1;
+  let progressedAt = started;
+  let reportedAt = started;
   for (;;) {
     const requestedAt = performance.now();
-    const done = await countApplied(client, reachable), now = performance.now();
+    const done = await countApplied(client, reachable);
+    const now = performance.now();
     if (done >= expected) return;
     if (done !== last) [last, progressedAt] = [done, now];
     if (now - reportedAt >= 5_000) {
@@ -171,7 +178,8 @@ async function countApplied(client: KubeClient, clusters: ReadonlySet<string>): 
 
 /** Returns when the last Release became Applied, in ms. Rounds up, because conditions store only seconds. */
 async function findLastAppliedTime(client: KubeClient, clusters: ReadonlySet<string>): Promise<number> {
-  let last = 0, next: string | undefined;
+  let last = 0;
+  let next: string | undefined;
   do {
     const page = await client.list<Release>(RELEASES, {
       namespace: NAMESPACE,

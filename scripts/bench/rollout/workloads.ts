@@ -52,7 +52,8 @@ export async function withConvoy<T>(
   return await task(async (change, profileFile) => {
     const commit = await repository.commit(changedFiles(change));
     const paths = new Set(change.apps.map(appName));
-    const before = await convoy.metrics(), cpuBefore = await readCpu();
+    const before = await convoy.metrics();
+    const cpuBefore = await readCpu();
     const profile = profileFile && await startProfile(inspector!);
     const startedAt = performance.now();
     const [[arrivedAt, cpu], reportedAt] = await Promise.all([
@@ -68,7 +69,8 @@ export async function withConvoy<T>(
     await releases.waitFor("rollouts have succeeded", options.releases, (r) => hasCondition(r, "RolloutSucceeded"));
     await waitUntilStable(async () => sum(countApiRequests(await convoy.metrics())), QUIET_MS);
     if (profile) await Deno.writeTextFile(profileFile, JSON.stringify(await profile.end()));
-    const after = await convoy.metrics(), usage = await readUsage(convoy.pid);
+    const after = await convoy.metrics();
+    const usage = await readUsage(convoy.pid);
     return {
       seconds: (arrivedAt - startedAt) / 1000,
       statusSeconds: (reportedAt - startedAt) / 1000,

@@ -19,7 +19,8 @@ export interface Fleet extends AsyncDisposable {
 export async function startFleet(clusters: number, perCluster: number): Promise<Fleet> {
   const counts = { created: 0, deleted: 0, repeatedHooks: 0 };
   const createStorage = () => {
-    const storage = new MemoryStorage({}), seen = new Set<string>();
+    const storage = new MemoryStorage({});
+    const seen = new Set<string>();
     void storage.watch("/", 1, ({ type, key }) => {
       if (type === "UPDATE" || !APPLICATION_KEY.test(key)) return;
       if (type === "DELETE") counts.deleted++;

@@ -31,12 +31,15 @@ interface Replica extends MeasuredProcess {
   role: string;
 }
 
-const GROUPS = ["controller-manager", "observer"], POLL_MS = 15_000, STUCK_MS = 300_000;
+const GROUPS = ["controller-manager", "observer"];
+const POLL_MS = 15_000;
+const STUCK_MS = 300_000;
 /** The share of the Releases that has rolled out when a shard is killed. */
 const KILL_AT = 0.15;
 
 export async function benchShards(options: ShardsOptions): Promise<Row[]> {
-  const sharded = await rollOut(options, options.shards), single = await rollOut(options, 1);
+  const sharded = await rollOut(options, options.shards);
+  const single = await rollOut(options, 1);
   const ratio = Math.max(...sharded.peaks) / single.peaks[0]!;
   return [...sharded.rows, ...single.rows, createRow("peak memory of the largest shard / one process", ratio, "", 0.5)];
 }
@@ -44,11 +47,13 @@ export async function benchShards(options: ShardsOptions): Promise<Row[]> {
 async function rollOut(options: ShardsOptions, count: number): Promise<{ rows: Row[]; peaks: number[] }> {
   await using stack = new AsyncDisposableStack();
   const name = count === 1 ? "one process" : `${count} shards`;
-  const perCluster = Math.ceil(options.releases / options.clusters), total = perCluster * options.clusters;
+  const perCluster = Math.ceil(options.releases / options.clusters);
+  const total = perCluster * options.clusters;
   const dir = await Deno.makeTempDir({ prefix: "convoy-bench-" });
   stack.defer(() => Deno.remove(dir, { recursive: true }));
   const fleet = stack.use(await startFleet(options.clusters, perCluster));
-  const repository = await TestRepository.create(dir), etcd = stack.adopt(await startEtcd(), (e) => e.stop());
+  const repository = await TestRepository.create(dir);
+  const etcd = stack.adopt(await startEtcd(), (e) => e.stop());
   await repository.commit(fleet.files);
   const api = await startConvoy(dir, undefined, {}, ["--role=apiserver", `--storage=etcd:${etcd.url}`]);
   stack.defer(api.stop);
@@ -69,7 +74,8 @@ async function rollOut(options: ShardsOptions, count: number): Promise<{ rows: R
     return { ...stack.adopt(await startMeasured(command), (replica) => replica.stop()), role };
   };
   const roles = count === 1 || options.combined ? [GROUPS.join()] : GROUPS;
-  const startedAt = performance.now(), rows: Row[] = [];
+  const startedAt = performance.now();
+  const rows: Row[] = [];
   const add = (work: string, figure: number, unit: string, max?: number) => {
     rows.push(createRow(`${name}: ${work}`, figure, unit, max));
     options.progress(`${name}: ${work}: ${+figure.toFixed(1)} ${unit}`);
@@ -141,7 +147,8 @@ async function waitForRollouts(client: KubeClient, goal: number, progress: (line
       accept: "application/json;as=Table;v=v1;g=meta.k8s.io",
     });
     const countTrue = (cells: unknown[]) => cells.filter((cell) => cell === "True").length;
-    const pending = rows.filter(({ cells }) => countTrue(cells) < 4), done = rows.length - pending.length;
+    const pending = rows.filter(({ cells }) => countTrue(cells) < 4);
+    const done = rows.length - pending.length;
     const conditions = countTrue(rows.flatMap(({ cells }) => cells));
     progress(`${done} of ${rows.length} Releases have rolled out, and ${conditions} conditions are True`);
     if (done >= goal) return;

@@ -12,7 +12,8 @@ const hasHook = (app: string): boolean => /^(helm|hooked)-/.test(app);
 
 /** Returns the files of one version of an application, by path. */
 export function appFiles(app: string, version: number): Record<string, string> {
-  const isChart = app.startsWith("helm-"), tag = isChart ? "{{ .Values.version }}" : version;
+  const isChart = app.startsWith("helm-");
+  const tag = isChart ? "{{ .Values.version }}" : version;
   const options = { image: `img:${tag}`, namespace: NAMESPACE };
   const manifests = [
     deployment(app, options),

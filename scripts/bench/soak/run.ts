@@ -33,12 +33,14 @@ const CONVERGENCE_TIMEOUT_MS = 360_000;
 /** @throws Error if a process exits, the first rollout fails or a deletion does not finish */
 export async function runSoak(options: SoakOptions): Promise<SoakResult> {
   await using stack = new AsyncDisposableStack();
-  const env = await startEnvironment(options, stack), workload = new Workload(env);
+  const env = await startEnvironment(options, stack);
+  const workload = new Workload(env);
   await workload.install();
   const initial = await waitUntilConverged(env, workload, options.signal);
   if (initial.length > 0) throw new Error(`The first rollout did not finish:\n${initial.join("\n")}`);
 
-  const end = new AbortController(), cpuBefore = (await readUsage(env.convoy.pid)).cpu;
+  const end = new AbortController();
+  const cpuBefore = (await readUsage(env.convoy.pid)).cpu;
   stack.defer(() => end.abort());
   const running = workload.run(options.seed, end.signal);
   running.catch((error) => end.abort(error));
@@ -59,7 +61,8 @@ export async function runSoak(options: SoakOptions): Promise<SoakResult> {
 }
 
 async function collectSamples(env: Environment, options: SoakOptions, signal: AbortSignal): Promise<Sample[]> {
-  const samples: Sample[] = [], start = performance.now();
+  const samples: Sample[] = [];
+  const start = performance.now();
   for (let n = 1; n <= options.minutes * SAMPLES_PER_MINUTE; n++) {
     await wait(Math.max(0, start + n * 60_000 / SAMPLES_PER_MINUTE - performance.now()));
     signal.throwIfAborted();

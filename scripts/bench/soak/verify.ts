@@ -13,7 +13,9 @@ type TargetObject = KubeObject & { spec?: { template: { spec: { containers: { im
 
 /** Returns one line per difference, or none if everything has converged. */
 export async function findProblems(env: Environment, { targets, versions }: Workload): Promise<string[]> {
-  const { client } = env.convoy, head = await env.repository.head(), problems: string[] = [];
+  const { client } = env.convoy;
+  const head = await env.repository.head();
+  const problems: string[] = [];
   const compare = (where: string, actual: string[], expected: string[]) => {
     for (const item of expected) if (!actual.includes(item)) problems.push(`${where}: ${item} is missing`);
     for (const item of actual) if (!expected.includes(item)) problems.push(`${where}: ${item} is unexpected`);

@@ -15,7 +15,8 @@ const CLUSTER_FAULTS = [{ down: true }, { slow: OUTAGE_MS }, { refuse: [{ code: 
 
 /** Draws each element once, in a seeded order, before it repeats any. Independent draws would make the load uneven. */
 function createChooser(seed: number): Choose {
-  const numbers = fc.sample(fc.noBias(fc.nat()), { seed, numRuns: 10_007 }), remaining = new Map<string, unknown[]>();
+  const numbers = fc.sample(fc.noBias(fc.nat()), { seed, numRuns: 10_007 });
+  const remaining = new Map<string, unknown[]>();
   let next = 0;
   return <T>(items: readonly T[]) => {
     const key = JSON.stringify(items);
@@ -50,7 +51,8 @@ export class Workload {
   /** Runs the activities concurrently until `signal` aborts. The seed determines their choices, but not their timing. */
   async run(seed: number, signal: AbortSignal): Promise<void> {
     // Two clusters keep their Releases, so that growth with the age of a Release shows.
-    const targets = [...this.targets.keys()], replaced = targets.slice(2);
+    const targets = [...this.targets.keys()];
+    const replaced = targets.slice(2);
     const activities: [name: string, pauseMs: number, step: (choose: Choose, count: number) => Promise<void>][] = [
       ["commits", 5_000, (choose) => this.#commit([choose(APPS), choose(APPS)])],
       ["drifts", 2_000, (choose) => this.#drift(choose(targets), choose(APPS), choose([true, false]))],
@@ -123,7 +125,8 @@ export class Workload {
   }
 
   async #addRelease(target: string, app: string): Promise<void> {
-    const { cluster, releases } = this.targets.get(target)!, name = `${app}-${++this.#serial}`;
+    const { cluster, releases } = this.targets.get(target)!;
+    const name = `${app}-${++this.#serial}`;
     releases.set(app, name);
     const source = { git: { repository: "apps", path: app } };
     await this.#create(RELEASES, name, { spec: { cluster: { name: cluster }, source, drift: { mode: "Correct" } } });
@@ -137,7 +140,9 @@ export class Workload {
 
   /** Deletes an object and waits for its finalizers. @throws Error if they do not finish */
   async #delete(resource: Resource, name: string): Promise<void> {
-    const { client } = this.env.convoy, ref = { namespace: "default", name }, end = Date.now() + DELETION_TIMEOUT_MS;
+    const { client } = this.env.convoy;
+    const ref = { namespace: "default", name };
+    const end = Date.now() + DELETION_TIMEOUT_MS;
     await client.delete(resource, ref);
     for (let object; (object = await ignoreNotFound(client.get<KubeObject>(resource, ref))); await sleep(1000)) {
       if (Date.now() > end) {

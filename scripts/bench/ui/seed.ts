@@ -28,7 +28,8 @@ export async function seed(storage: Storage, releases: number, objects: number):
     return storage.create(`/${GROUP}/${plural}/default/${name}`, toStored(object as unknown as JsonObject));
   }
   await Promise.all(Array.from({ length: releases }, (_, i) => {
-    const release = structuredClone(sample), cluster = `cluster-${Math.floor(i / APPLICATIONS)}`;
+    const release = structuredClone(sample);
+    const cluster = `cluster-${Math.floor(i / APPLICATIONS)}`;
     release.spec.cluster.name = cluster;
     const healthy = release.status!.conditions!.find(({ type }) => type === "Healthy")!;
     if (i === releases - 1) Object.assign(healthy, { status: "False", reason: "Degraded", message: "It crashed" });

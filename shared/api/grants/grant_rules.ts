@@ -52,7 +52,8 @@ export function listClusterGrants(
  */
 export function getClusterAccess(listGrants: GrantLister, release: Release, cluster?: Cluster): ClusterAccess {
   if (isHubOnly(release)) return {};
-  const metadata = getClusterRef(release), { namespace = "" } = release.metadata;
+  const metadata = getClusterRef(release);
+  const { namespace = "" } = release.metadata;
   const grants = listClusterGrants(listGrants, namespace, cluster ?? { metadata });
   if (grants.length === 0) {
     if (metadata.namespace === namespace && !cluster?.spec.requireGrant) return {};
@@ -82,7 +83,8 @@ function checkSpec(grant: Grant, release: Release): string | undefined {
 
 /** Returns the ServiceAccount that the Release acts as under the Grant, if the Grant has one for it. */
 export function getServiceAccount(grant: Grant, { spec }: Release): { namespace: string; name: string } | undefined {
-  const { serviceAccountName: name, render: { targetNamespace } } = spec, { serviceAccounts = [] } = grant.spec;
+  const { serviceAccountName: name, render: { targetNamespace } } = spec;
+  const { serviceAccounts = [] } = grant.spec;
   if (!name) return serviceAccounts[0];
   const named = serviceAccounts.filter((account) => account.name === name);
   return named.find(({ namespace }) => namespace === targetNamespace) ?? named[0];
@@ -112,7 +114,8 @@ export function checkGrantedNamespace(grant: Grant, name: string): string | unde
 
 /** Returns why the Grant does not allow the Release's source, whose `spec.url` is `url`, or undefined if it does. */
 export function checkSourceUrl(grant: Grant, release: Release, url: string): string | undefined {
-  const { sourceURLs } = grant.spec, { source } = release.spec;
+  const { sourceURLs } = grant.spec;
+  const { source } = release.spec;
   const artifact = source.chart?.name ?? source.oci?.repository;
   if (allowsUrl(grant, url, artifact)) return undefined;
   const subject = `the URL of ${artifact ? `${artifact} in ` : ""}${getSourceRef(release).resource.kind} ${
@@ -130,7 +133,9 @@ export function checkRemoteUrl(grant: Grant, url: string, chart?: string): strin
 function allowsUrl({ spec: { sourceURLs } }: Grant, url: string, artifact: string | undefined): boolean {
   if (!sourceURLs || sourceURLs.includes("*")) return true;
   const normalize = (text: string): string => text.replace(/(\.git)?\/?$/, "");
-  const base = normalize(url), full = artifact ? `${base}/${artifact}` : base, patterns = sourceURLs.map(normalize);
+  const base = normalize(url);
+  const full = artifact ? `${base}/${artifact}` : base;
+  const patterns = sourceURLs.map(normalize);
   // A server resolves dot segments and escapes, so such a URL can point outside the prefix that it starts with.
   const isPlain = !/[/:]\.\.?(\/|$)|%(2e|2f|5c)|[\\?#\s]/i.test(full);
   return isPlain && (matchesAny(patterns, full) || patterns.includes(base));
@@ -147,7 +152,8 @@ export function checkSourceGrant(
   source?: KubeObject,
 ): string | undefined {
   if (ref.namespace === namespace) return undefined;
-  const { kind } = ref.resource, name = source?.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] ?? ref.name;
+  const { kind } = ref.resource;
+  const name = source?.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] ?? ref.name;
   const isGranted = listGrants(ref.namespace).some((grant) =>
     isGrantee(grant, namespace) && grant.spec.sources?.some((s) => s.kind === kind && [name, ref.name].includes(s.name))
   );

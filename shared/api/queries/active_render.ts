@@ -23,7 +23,8 @@ export function nextRender(status: ReleaseStatus | undefined): ReleaseStatus["ne
  * of returning to the abandoned Render. After an automatic rollback, it is the Render that the Release has returned to.
  */
 export function rollbackRender(status: ReleaseStatus | undefined): RenderRow | undefined {
-  const { history = [], renders = [] } = status ?? {}, current = history.at(-1)?.renderRef;
+  const { history = [], renders = [] } = status ?? {};
+  const current = history.at(-1)?.renderRef;
   const automatic = status?.remediation?.rollback;
   if (automatic && !status.pin) return renders.find((row) => row.renderRef === automatic.renderRef);
   // A source revert can also repeat a Render. That is a normal rollout, so the Render before it remains a candidate.

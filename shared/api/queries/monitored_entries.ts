@@ -12,7 +12,8 @@ const OBSERVED_SUFFIX = ":observed";
  * managed ones. Pass the `renderRef` of an entry to {@link toRenderName} to load its Render.
  */
 export function monitoredEntries(inventory: ReleaseInventory | undefined): MonitoredEntry[] {
-  const all = inventory?.inventory ?? [], observed = all.filter(isObserved);
+  const all = inventory?.inventory ?? [];
+  const observed = all.filter(isObserved);
   if (observed.length === 0) return all.filter((entry): entry is MonitoredEntry => entry.renderRef !== undefined);
   return observed.map(({ unchanged: _, stale: _stale, ...entry }) => ({
     ...entry,

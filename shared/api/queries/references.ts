@@ -49,7 +49,8 @@ export function sourceObjectKey(release: SourceUser): string {
  * such as Grants and fetch requests, apply to the values repository through this view.
  */
 export function getValuesUse<T extends { spec: Pick<Release["spec"], "source" | "render"> }>(user: T): T | undefined {
-  const { source: { namespace }, render } = user.spec, repository = render?.helm?.valuesRepository;
+  const { source: { namespace }, render } = user.spec;
+  const repository = render?.helm?.valuesRepository;
   if (repository === undefined) return undefined;
   return {
     ...user,

@@ -17,7 +17,8 @@ export function describeRollback(
   if (!remediation?.rollback) return undefined;
   const { rollback: { renderRef }, retries, reason, message } = remediation;
   const [failed, to] = describeSides(status, remediation, remediation.rollback);
-  const last = history?.at(-1), result = last?.renderRef === renderRef ? last.result : "Progressing";
+  const last = history?.at(-1);
+  const result = last?.renderRef === renderRef ? last.result : "Progressing";
   const cause = `${failed} failed${retries > 0 ? ` ${retries + 1} times` : ""} (${reason}: ${message})`;
   if (result === "Progressing") return { reason: "RollingBack", message: `Rolling back to ${to}, because ${cause}` };
   return result === "Succeeded" || result === "Suspended"

@@ -52,7 +52,8 @@ export class Expander {
   expand(value: JsonValue, path: string, schema?: OpenApiSchema): JsonValue {
     if (Array.isArray(value)) return value.map((item, i) => this.expand(item, `${path}[${i}]`, schema?.items));
     if (isObject(value)) {
-      const out: JsonObject = {}, entries = schema?.additionalProperties;
+      const out: JsonObject = {};
+      const entries = schema?.additionalProperties;
       for (const [key, child] of Object.entries(value)) {
         const field = typeof entries === "object" ? entries : schema?.properties?.[key];
         setKey(out, key, this.expand(child, `${path}.${key}`, field));
@@ -64,7 +65,8 @@ export class Expander {
       const documents = describeErrors(path, "the YAML text", () => parseDocuments(value));
       return documents.map((document) => toYaml(this.expand(document.value, path))).join("---\n");
     }
-    const parts = splitExpressions(value, path), isWhole = parts.length === 3 && parts[0] === "" && parts[2] === "";
+    const parts = splitExpressions(value, path);
+    const isWhole = parts.length === 3 && parts[0] === "" && parts[2] === "";
     const results = parts.map((part, i) =>
       i % 2 === 0 ? part : describeErrors(path, part, () => {
         const result = this.#toJson(compiler.compile(part).run(this.#variables, this.#budget));
@@ -109,7 +111,8 @@ function splitExpressions(text: string, path: string): string[] {
   const parts: string[] = [];
   let from = 0;
   for (let start; (start = text.indexOf(EXPRESSION_START, from)) >= 0;) {
-    const rest = text.slice(start + EXPRESSION_START.length, start + MAX_SOURCE_LENGTH), end = findEnd(rest);
+    const rest = text.slice(start + EXPRESSION_START.length, start + MAX_SOURCE_LENGTH);
+    const end = findEnd(rest);
     if (end < 0) {
       throw new ExpressionError(
         `${path}: an expression has no closing }} within ${MAX_SOURCE_LENGTH} characters. ` +
@@ -124,7 +127,8 @@ function splitExpressions(text: string, path: string): string[] {
 
 /** Finds the `}}` that is outside the expression's strings and maps. */
 function findEnd(source: string): number {
-  let depth = 0, quote = "";
+  let depth = 0;
+  let quote = "";
   for (let i = 0; i < source.length; i++) {
     const char = source[i]!;
     if (quote) {

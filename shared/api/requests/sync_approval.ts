@@ -13,7 +13,8 @@ export const SYNC_APPROVES = "convoy.kumodo.io/sync-approves";
  * approves the newest revision.
  */
 export function findNewApproval({ metadata, status }: Release): { request: string; target?: string } | undefined {
-  const request = metadata.annotations?.[SYNC_REQUESTED_AT], limit = metadata.annotations?.[SYNC_APPROVES] ?? "";
+  const request = metadata.annotations?.[SYNC_REQUESTED_AT];
+  const limit = metadata.annotations?.[SYNC_APPROVES] ?? "";
   if (!request || request === status?.handledSyncRequest || request === status?.approval?.request) return undefined;
   if (limit !== request && !limit.startsWith(`${request} `)) return { request };
   const target = limit.slice(request.length).trim();

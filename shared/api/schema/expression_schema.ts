@@ -29,7 +29,8 @@ export function allowExpressions<T extends z.ZodType>(schema: T): T {
 }
 
 function allowInString(schema: z.ZodString): z.ZodString {
-  const meta = schema.meta(), rules = meta?.["x-kubernetes-validations"] as Validation[] | undefined;
+  const meta = schema.meta();
+  const rules = meta?.["x-kubernetes-validations"] as Validation[] | undefined;
   const max = schema.maxLength;
   if (!rules || max === null) return schema;
   // kube-apiserver estimates a search in a long string as too costly.

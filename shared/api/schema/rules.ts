@@ -69,8 +69,10 @@ export function oneOf<T extends object>(names: readonly (keyof T & string)[], mi
   };
 }
 
-const H = "[0-9]{1,5}([.][0-9]{1,3})?h", M = "[0-9]{1,7}([.][0-9]{1,3})?m";
-const S = "[0-9]{1,9}([.][0-9]{1,3})?s", MS = "[0-9]{1,9}ms";
+const H = "[0-9]{1,5}([.][0-9]{1,3})?h";
+const M = "[0-9]{1,7}([.][0-9]{1,3})?m";
+const S = "[0-9]{1,9}([.][0-9]{1,3})?s";
+const MS = "[0-9]{1,9}ms";
 /**
  * Matches hours, minutes, seconds and milliseconds in that order. Digit counts are limited so that CEL's `duration()`
  * can parse the value.

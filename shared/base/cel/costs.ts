@@ -72,7 +72,8 @@ export function matchPattern(budget: CostBudget, text: string, pattern: string):
 
 /** RE2 expands counted repetitions, up to a nested count of 1,000, and lists the members of Unicode classes. */
 function estimateCompileCost(pattern: string): number {
-  let size = pattern.length, copies = 1;
+  let size = pattern.length;
+  let copies = 1;
   for (const { 1: min, 2: max, index } of pattern.matchAll(/\{(\d{1,4})(?:,(\d{0,4}))?\}/g)) {
     const count = Math.max(1, Number(max || min));
     // An empty \Q\E can stand between a group and its count.

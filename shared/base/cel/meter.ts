@@ -50,7 +50,8 @@ export type MeteredRun = (variables: Record<string, unknown>, budget: CostBudget
 /** Instruments an unchecked expression, which must be the only one of its environment. */
 export function meterExpression(parsed: ParseResult, sourceLength: number): MeteredRun {
   // An error captures a stack trace and quotes the source.
-  const errorCost = 300 + sourceLength / 16, scopes = new Set<Scope>();
+  const errorCost = 300 + sourceLength / 16;
+  const scopes = new Set<Scope>();
   let budget: CostBudget | undefined;
 
   const meterNode = (node: Node): void => {
@@ -71,7 +72,8 @@ export function meterExpression(parsed: ParseResult, sourceLength: number): Mete
       };
     } else if (op === "call" || op === "rcall") {
       node.handle = (operands, ...rest) => {
-        const name = args[0] as string, [text, pattern] = operands as unknown[];
+        const name = args[0] as string;
+        const [text, pattern] = operands as unknown[];
         chargeCall(budget!, name, operands as unknown[]);
         if (name !== "matches") return handle(operands, ...rest);
         if (typeof text === "string" && typeof pattern === "string") return matchPattern(budget!, text, pattern);
@@ -81,7 +83,8 @@ export function meterExpression(parsed: ParseResult, sourceLength: number): Mete
   };
 
   const meterChecker = (checker: Checker): void => {
-    const check = checker.check.bind(checker), metered = new WeakSet<Node>();
+    const check = checker.check.bind(checker);
+    const metered = new WeakSet<Node>();
     checker.check = (node, scope) => {
       const type = check(node, scope);
       if (type.name.length > MAX_TYPE_LENGTH) throw new Error("lists and maps are nested too deeply");
@@ -93,7 +96,8 @@ export function meterExpression(parsed: ParseResult, sourceLength: number): Mete
 
   const meterEvaluator = (evaluator: Evaluator): void => {
     const deriveType = evaluator.debugTypeDeep.bind(evaluator);
-    let depth = 0, lastScope: Scope | undefined;
+    let depth = 0;
+    let lastScope: Scope | undefined;
     evaluator.run = (node, scope) => {
       budget!.charge(node.cost ?? 1);
       if (scope !== lastScope || scopes.size === 0) scopes.add(lastScope = scope);
@@ -123,7 +127,8 @@ export function meterExpression(parsed: ParseResult, sourceLength: number): Mete
   };
 
   // The checker and the evaluator are private. They are first visible as arguments of the root node's methods.
-  const root = parsed.ast as unknown as Node, { check, evaluate } = root;
+  const root = parsed.ast as unknown as Node;
+  const { check, evaluate } = root;
   root.check = (checker, node, scope) => {
     if (!Object.hasOwn(checker, "check")) meterChecker(checker);
     const type = check.call(root, checker, node, scope);

@@ -80,7 +80,8 @@ export function equalJson(a: unknown, b: unknown): boolean {
   if (Array.isArray(a) || Array.isArray(b)) {
     return Array.isArray(a) && Array.isArray(b) && a.length === b.length && a.every((v, i) => equalJson(v, b[i]));
   }
-  const x = a as Record<string, unknown>, y = b as Record<string, unknown>;
+  const x = a as Record<string, unknown>;
+  const y = b as Record<string, unknown>;
   let keyCountDifference = 0;
   for (const key of Object.keys(x)) {
     if (x[key] === undefined) continue;

@@ -18,7 +18,8 @@ export class ConnectionAgent extends http.Agent {
 
   /** Starts a request. `path` includes the query. The caller must handle its events and end it. */
   request(method: string, path: string, headers: http.OutgoingHttpHeaders): http.ClientRequest {
-    const origin = this.#origin, { proxy } = this.#settings;
+    const origin = this.#origin;
+    const { proxy } = this.#settings;
     headers = { ...headers, host: origin.host };
     if (proxy && isForwarded(origin, proxy)) {
       path = origin.origin + path;

@@ -32,7 +32,8 @@ export async function* limitBytes(
 /** Reports whether JSON text has more than about `max` values, without parsing it. Small values take the most memory. */
 export function hasMoreValues(json: string, max: number): boolean {
   if (json.length <= max) return false;
-  let values = 0, inString = false;
+  let values = 0;
+  let inString = false;
   for (let i = 0; i < json.length && values <= max; i++) {
     const char = json[i];
     if (char === '"') inString = !inString;

@@ -41,7 +41,8 @@ export function isForwarded(url: URL, proxy: URL): boolean {
 export async function openSocket(url: URL, options: ConnectOptions, signal?: AbortSignal): Promise<net.Socket> {
   const { proxy, connectTimeoutMs = 10_000, clock = systemClock } = options;
   signal?.throwIfAborted();
-  const failed = Promise.withResolvers<never>(), sockets: net.Socket[] = [];
+  const failed = Promise.withResolvers<never>();
+  const sockets: net.Socket[] = [];
   // The error listener stays, because an unhandled error on a tunnel would end the process.
   const track: TrackSocket = (socket) => {
     sockets.push(socket.on("error", failed.reject));
@@ -100,7 +101,8 @@ export async function openSocket(url: URL, options: ConnectOptions, signal?: Abo
 }
 
 function connectTls(url: URL, options: ConnectOptions, tunnel: net.Socket | undefined): tls.TLSSocket {
-  const address = socketAddress(url), { cert, key } = options;
+  const address = socketAddress(url);
+  const { cert, key } = options;
   const servername = options.serverName ?? (net.isIP(address.host) ? undefined : address.host);
   return tls.connect({
     ...address,

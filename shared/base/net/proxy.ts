@@ -62,7 +62,8 @@ export function bypassesProxy(url: URL, env: Environment = process.env): boolean
     const [, name = entry, entryPort] = /^\[(.+)\](?::(\d+))?$/.exec(entry) ?? /^([^:]+):(\d+)$/.exec(entry) ?? [];
     if (entryPort !== undefined && Number(entryPort) !== port) return false;
     if (isIP(name)) return ipaddr.isValid(name) && ipaddr.process(name).toString() === ip?.toString();
-    const suffix = name.replace(/^\*?\./, ""), domain = domainToASCII(suffix);
+    const suffix = name.replace(/^\*?\./, "");
+    const domain = domainToASCII(suffix);
     // A leading dot matches only subdomains.
     return !ip && domain !== "" && (host.endsWith(`.${domain}`) || suffix === name && host === domain);
   });

@@ -32,7 +32,8 @@ export async function sendRequest(address: URL | string, options: RequestOptions
   const { timeoutMs = 30_000, maxBytes = 2 ** 20, clock = systemClock } = options;
   const url = URL.parse(address);
   if (!url) throw new TypeError("the address is not a URL");
-  const session = new HttpSession(options), timeout = new AbortController();
+  const session = new HttpSession(options);
+  const timeout = new AbortController();
   const stopTimer = clock.after(
     timeoutMs,
     () => timeout.abort(new Error(`the request to ${url.host} timed out after ${timeoutMs / 1000} s`)),

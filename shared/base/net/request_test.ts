@@ -10,7 +10,8 @@ import { createTestCa } from "../../../tests/support/base/mod.ts";
 import { listenOnLoopback, startProxy } from "../../../tests/support/base/proxies.ts";
 import { HttpSession, ProxyError, ResponseTooLargeError, sendRequest } from "./mod.ts";
 
-const authority = await createTestCa(), { ca } = authority;
+const authority = await createTestCa();
+const { ca } = authority;
 const tls = await authority.server("127.0.0.1", "api.localhost");
 
 const echo: http.RequestListener = async (request, response) => {
@@ -29,7 +30,9 @@ Deno.test("sendRequest() sends a body, and returns the status and Retry-After wi
 
 Deno.test("P12 sendRequest() trusts SSL_CERT_FILE and SSL_CERT_DIR, unless only the given CA is trusted", async () => {
   await using server = await listenOnLoopback(https.createServer(tls, echo));
-  const url = `https://127.0.0.1:${server.port}/`, dir = await Deno.makeTempDir(), other = (await createTestCa()).ca;
+  const url = `https://127.0.0.1:${server.port}/`;
+  const dir = await Deno.makeTempDir();
+  const other = (await createTestCa()).ca;
   try {
     await Deno.writeTextFile(`${dir}/company.pem`, `Company CA\r\n${ca.replaceAll("\n", "\r\n")}`);
     await Deno.writeTextFile(`${dir}/broken.pem`, "-----BEGIN CERTIFICATE-----\nAAA=A\n-----END CERTIFICATE-----\n");
@@ -126,7 +129,8 @@ Deno.test("HttpSession reuses a connection, and repeats a GET if the server has 
     if (sockets.push(request.socket) === 3) request.socket.destroy();
     else response.end("ok");
   }));
-  const session = new HttpSession({ ca }), url = new URL(`https://127.0.0.1:${server.port}/`);
+  const session = new HttpSession({ ca });
+  const url = new URL(`https://127.0.0.1:${server.port}/`);
   for (let i = 0; i < 3; i++) assert.equal(await (await session.send(url)).text(), "ok");
   session.close();
   assert.deepEqual([sockets.length, new Set(sockets).size], [4, 2]);

@@ -43,7 +43,8 @@ export class HttpSession {
   async send(url: URL, request: SessionRequest = {}): Promise<Response> {
     const { method = "GET", signal } = request;
     const incoming = await this.#exchange(url, request);
-    const status = incoming.statusCode ?? 0, headers = new Headers();
+    const status = incoming.statusCode ?? 0;
+    const headers = new Headers();
     try {
       if (status === 407) throw new ProxyError("the proxy requires a valid username and password in its URL (407)");
       if (status < 200 || status > 599) throw new Error(`the server returned the invalid status ${status}`);

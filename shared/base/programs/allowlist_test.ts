@@ -5,7 +5,8 @@ const CLOUDS = PluginAllowlist.parse(JSON.stringify(
   ["aws", "aws-iam-authenticator", "gke-gcloud-auth-plugin", "kubelogin", "custom"]
     .map((name) => ({ command: `/plugins/${name}`, namespaces: ["fleet"], servers: ["*"] })),
 ));
-const ROLE = "arn:aws:iam::111122223333:role/team/deploy", EKS = "aws eks get-token --cluster-name prod";
+const ROLE = "arn:aws:iam::111122223333:role/team/deploy";
+const EKS = "aws eks get-token --cluster-name prod";
 
 function authorize(line: string, env = {}, list = CLOUDS, namespace = "fleet", server = "https://k.test"): Program {
   const [command, ...args] = line.split(" ");

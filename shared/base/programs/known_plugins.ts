@@ -12,7 +12,9 @@ export interface KnownPlugin {
 }
 
 /** Regions become part of a host name, and the AWS CLI reads a file for a value that starts with `file://`. */
-const NAME = /^\w[\w-]*$/, DOTTED_NAME = /^\w[\w.-]*$/, ROLE = /^arn:[\w-]+:iam::\d+:role\/[\w+=,.@/-]+$/;
+const NAME = /^\w[\w-]*$/;
+const DOTTED_NAME = /^\w[\w.-]*$/;
+const ROLE = /^arn:[\w-]+:iam::\d+:role\/[\w+=,.@/-]+$/;
 const SECRET = /^[\w.~+/=-]+$/;
 
 const AWS = {
@@ -27,7 +29,8 @@ const AWS = {
   },
   inheritEnv: ["AWS_*"],
 };
-const GOOGLE_ENV = ["GOOGLE_*", "CLOUDSDK_*"], AZURE_ENV = ["AZURE_*"];
+const GOOGLE_ENV = ["GOOGLE_*", "CLOUDSDK_*"];
+const AZURE_ENV = ["AZURE_*"];
 
 const PLUGINS = new Map<string, KnownPlugin>(Object.entries({
   "aws": {

@@ -32,11 +32,13 @@ export class ProgramError extends Error {
 
 const MAX_OUTPUT = 1 << 20;
 /** Characters of standard error to retain and to log. More is retained, so that the cut cannot split a credential. */
-const RETAINED_STDERR = 1 << 16, LOGGED_STDERR = 2000;
+const RETAINED_STDERR = 1 << 16;
+const LOGGED_STDERR = 2000;
 
 /** Runs a program and returns its standard output, which is never logged. @throws ProgramError, or the abort reason. */
 export async function runProgram(program: Program, options: RunOptions): Promise<string> {
-  const { signal, logger } = options, { command, args, interactive = false, inherits = () => true } = program;
+  const { signal, logger } = options;
+  const { command, args, interactive = false, inherits = () => true } = program;
   signal.throwIfAborted();
   const inherited = Object.entries(process.env).filter(([name]) => inherits(name));
   const env = { ...Object.fromEntries(inherited), ...program.env };
@@ -58,7 +60,8 @@ export async function runProgram(program: Program, options: RunOptions): Promise
   };
   const onAbort = () => kill(signal.reason);
   signal.addEventListener("abort", onAbort, { once: true });
-  let output = "", stderr = "";
+  let output = "";
+  let stderr = "";
   // A program may exit without reading its input.
   child.stdin?.on("error", () => {}).end(options.input);
   child.stdout?.setEncoding("utf8").on("data", (chunk: string) => {

@@ -1,11 +1,13 @@
 /** Makes glibc return freed memory to the operating system. @module */
 
 /** Parameters of `mallopt`, from malloc.h. */
-const M_TRIM_THRESHOLD = -1, M_MMAP_THRESHOLD = -3;
+const M_TRIM_THRESHOLD = -1;
+const M_MMAP_THRESHOLD = -3;
 /** This is glibc's initial value of both thresholds. Setting them stops glibc from raising them, up to 64 and 32 MiB. */
 const THRESHOLD_BYTES = 128 * 1024;
 /** The heap is trimmed when the resident memory has changed by this much, so an idle process does no work. */
-const TRIM_CHANGE_BYTES = 4 * 2 ** 20, CHECK_MS = 1_000;
+const TRIM_CHANGE_BYTES = 4 * 2 ** 20;
+const CHECK_MS = 1_000;
 
 const SYMBOLS = {
   mallopt: { parameters: ["i32", "i32"], result: "i32" },

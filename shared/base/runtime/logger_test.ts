@@ -101,7 +101,8 @@ Deno.test("redactText() truncates long text and preserves text without credentia
 });
 
 Deno.test("createLogger() escapes control characters in both formats", () => {
-  const text = "\x1b[2J\x7f\x9b\u202e\r\n", escaped = String.raw`"\u001b[2J\u007f\u009b\u202e\r\n"`;
+  const text = "\x1b[2J\x7f\x9b\u202e\r\n";
+  const escaped = String.raw`"\u001b[2J\u007f\u009b\u202e\r\n"`;
   for (const format of ["text", "json"] as const) {
     const { logger, lines } = createTestLogger({ format });
     logger.error("Apply failed", new Error(text), { text, nested: { [text]: [text] } });

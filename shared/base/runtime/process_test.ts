@@ -26,7 +26,8 @@ Deno.test("createMetrics() reuses metrics by name and exports them in the Promet
 Deno.test("serveHealth() serves metrics, liveness and readiness", async () => {
   const metrics = createMetrics({ process: false });
   metrics.gauge("convoy_g", "G").set(1);
-  let waiting = ["informers have not synced"], broken: string[] = [];
+  let waiting = ["informers have not synced"];
+  let broken: string[] = [];
   const server = await serveHealth({
     listen: "127.0.0.1:0",
     metrics,

@@ -19,7 +19,8 @@ const ALTERNATIVE = RE2JS.compile(
   `^ ?(?:${OPERATOR}) ?${UNCAPTURED_VERSION} ?(?:(?: |, ?)(?:${OPERATOR}) ?${UNCAPTURED_VERSION} ?)*$`,
 );
 const HYPHEN = new RegExp(` ?(${UNCAPTURED_VERSION}) - (${UNCAPTURED_VERSION}) ?`, "g");
-const MAX_LENGTH = 512, MAX_ALTERNATIVES = 32;
+const MAX_LENGTH = 512;
+const MAX_ALTERNATIVES = 32;
 
 interface Comparison {
   operator: string;
@@ -77,7 +78,8 @@ function parseComparison(text: string): Comparison | undefined {
 
 function satisfies(v: Version, { operator, version: c, precision }: Comparison): boolean {
   const order = compareVersions(v, c);
-  const [major, minor, patch] = v.numbers, [cMajor, cMinor, cPatch] = c.numbers;
+  const [major, minor, patch] = v.numbers;
+  const [cMajor, cMinor, cPatch] = c.numbers;
   switch (operator) {
     case "!=":
       if (precision === 3 || precision === 0) return order !== 0;

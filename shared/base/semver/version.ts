@@ -35,11 +35,13 @@ export function compareVersions(a: Version, b: Version): number {
 
 export function comparePrerelease(a: readonly string[], b: readonly string[]): number {
   for (let i = 0; i < Math.max(a.length, b.length); i++) {
-    const x = a[i], y = b[i];
+    const x = a[i];
+    const y = b[i];
     if (x === y) continue;
     if (x === undefined) return -1;
     if (y === undefined) return 1;
-    const isNumericX = /^[0-9]+$/.test(x), isNumericY = /^[0-9]+$/.test(y);
+    const isNumericX = /^[0-9]+$/.test(x);
+    const isNumericY = /^[0-9]+$/.test(y);
     // Numeric identifiers sort before alphanumeric ones.
     if (isNumericX !== isNumericY) return isNumericX ? -1 : 1;
     return isNumericX ? (BigInt(x) < BigInt(y) ? -1 : 1) : x < y ? -1 : 1;

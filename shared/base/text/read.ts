@@ -15,7 +15,8 @@ export async function readTextFile(path: string, maxBytes: number = MAX_BYTES): 
 /** Like {@link readTextFile}, but blocks. */
 export function readTextFileSync(path: string, maxBytes: number = MAX_BYTES): string {
   using file = Deno.openSync(path);
-  const chunks = new Chunks(path, maxBytes), buffer = new Uint8Array(64 * 1024);
+  const chunks = new Chunks(path, maxBytes);
+  const buffer = new Uint8Array(64 * 1024);
   for (let count; (count = file.readSync(buffer)) !== null;) chunks.add(buffer.slice(0, count));
   return chunks.decode();
 }

@@ -71,7 +71,8 @@ export class Section {
 
 /** Splits a stream at its `---` lines, so that only the events of one document are in memory at a time. */
 export function* splitSections(text: string, file: string, positions: Positions): Generator<Section> {
-  let start = 0, hasDirective = text.startsWith("%");
+  let start = 0;
+  let hasDirective = text.startsWith("%");
   for (const { 0: found, index } of text.matchAll(/\n(?:%|---(?=[ \t\r\n]))/g)) {
     // A directive belongs to the document after it.
     if (found !== "\n%" && !hasDirective) {

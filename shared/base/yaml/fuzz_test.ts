@@ -74,7 +74,9 @@ Deno.test("fuzz: measureJsonText() never counts too few values, and locateScalar
     typeof value === "object" && value !== null ? [value, ...Object.values(value).flatMap(flatten)] : [value];
   fc.assert(
     fc.property(map, (value) => {
-      const text = JSON.stringify(value), all = flatten(value), { values } = measureJsonText(text);
+      const text = JSON.stringify(value);
+      const all = flatten(value);
+      const { values } = measureJsonText(text);
       assert.ok(values >= all.length && values <= 2 * all.length);
       const found = [...locateScalars(text)].filter(({ role }) => role !== "key");
       assert.deepEqual(
@@ -89,7 +91,8 @@ Deno.test("fuzz: measureJsonText() never counts too few values, and locateScalar
 Deno.test("fuzz: Positions gives the same location in any order of lookups", () => {
   fc.assert(
     fc.property(soup, fc.array(fc.nat()), (part, offsets) => {
-      const text = part.repeat(40), positions = new Positions(text);
+      const text = part.repeat(40);
+      const positions = new Positions(text);
       for (const offset of offsets.map((n) => n % (text.length + 1))) {
         assert.deepEqual(positions.locate(offset), new Positions(text).locate(offset));
       }

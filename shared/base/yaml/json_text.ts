@@ -12,7 +12,8 @@ export function startsLikeJson(text: string): boolean {
 /** Calls `visit` with the first character and the extent of each string and punctuation mark, in linear time. */
 function forEachToken(text: string, visit: (first: string, start: number, end: number) => void): void {
   for (let at = 0; at < text.length; at++) {
-    const first = text[at]!, start = at;
+    const first = text[at]!;
+    const start = at;
     if (first === '"') {
       do at = text.indexOf('"', at + 1); while (at >= 0 && isEscaped(text, at));
       if (at < 0) return;
@@ -23,7 +24,9 @@ function forEachToken(text: string, visit: (first: string, start: number, end: n
 
 /** Counts the values and the nesting levels of JSON text without building it. An empty map or list counts twice. */
 export function measureJsonText(text: string): { values: number; depth: number } {
-  let values = 1, depth = 0, level = 0;
+  let values = 1;
+  let depth = 0;
+  let level = 0;
   forEachToken(text, (token) => {
     if (token === "{" || token === "[") depth = Math.max(depth, ++level);
     else if (token === "}" || token === "]") level--;
@@ -55,7 +58,8 @@ export function splitJsonObjects(text: string): string[] | undefined {
   const problem = new ParseBudget().spend(0, measureJsonText(text).values);
   if (problem) throw new YamlError(problem, "", 1, 1, { code: "TooLarge" });
   const objects: string[] = [];
-  let depth = 0, start = 0;
+  let depth = 0;
+  let start = 0;
   forEachToken(text, (token, _, end) => {
     if (token === "{") depth++;
     else if (token === "}" && --depth === 0) objects.push(text.slice(start, start = end));
@@ -88,7 +92,8 @@ function countKeysInText(text: string): number {
   for (let offset = text.indexOf('"'); offset >= 0;) {
     let end = text.indexOf('"', offset + 1);
     while (isEscaped(text, end)) end = text.indexOf('"', end + 1);
-    let next = end + 1, code = text.charCodeAt(next);
+    let next = end + 1;
+    let code = text.charCodeAt(next);
     while (code === 32 || code === 10 || code === 13 || code === 9) code = text.charCodeAt(++next);
     if (code === 58) count++;
     offset = text.indexOf('"', next);

@@ -37,9 +37,11 @@ const MAX_PATH_CHARACTERS = 128 * 2 ** 20;
  * @throws YamlError if the input is invalid. The message never quotes the input.
  */
 export function* locateScalars(text: string): Generator<LocatedScalar> {
-  const frames: Frame[] = [], input = new Section(text, "", new Positions(text));
+  const frames: Frame[] = [];
+  const input = new Section(text, "", new Positions(text));
   const getColumn = (offset: number) => input.locate(offset).column - 1;
-  let document = -1, pathCharacters = 0;
+  let document = -1;
+  let pathCharacters = 0;
   for (const event of readEvents(input)) {
     if (event.type === EVENT_ID.DOCUMENT) {
       document++;

@@ -43,13 +43,15 @@ export function parseDocuments(text: string, options: ParseOptions = {}): YamlDo
   const { file = "", duplicates = "error", maxDepth = 500, maxAliasNodes = 200_000, version = "1.1" } = options;
   const source = text.startsWith("\ufeff") ? text.slice(1) : text;
   const { budget = new ParseBudget(), keepText = false } = options;
-  const positions = new Positions(source), input = new Section(source, file, positions);
+  const positions = new Positions(source);
+  const input = new Section(source, file, positions);
   spend(budget, input, source.length, 0);
   const json = !keepText && readJson(input, budget, duplicates);
   if (json) return [json];
   rejectControlCharacters(input);
   const builder = new DocumentBuilder({ budget, duplicates, maxAliasNodes, version, keepText });
-  const documents: YamlDocument[] = [], mayRepair = createRepairCounter(budget);
+  const documents: YamlDocument[] = [];
+  const mayRepair = createRepairCounter(budget);
   for (const section of splitSections(source, file, positions)) {
     const { events, isRepaired } = parseWithRepairs(section, maxDepth, mayRepair);
     for (const document of builder.buildDocuments(section, events, isRepaired)) documents.push({ ...document, file });
@@ -100,9 +102,11 @@ const ATTEMPT_COST = 500;
 
 /** Returns a function that counts one more attempt at a section, and returns false if that exceeds a limit. */
 function createRepairCounter(budget: ParseBudget): (section: Section) => boolean {
-  let characters = 0, lines = 0;
+  let characters = 0;
+  let lines = 0;
   return (section) => {
-    const { length } = section.text, count = section.countLines();
+    const { length } = section.text;
+    const count = section.countLines();
     const isAllowed = characters < MAX_REPARSED_CHARS && lines + 2 * count < MAX_REPARSED_LINES;
     characters += length;
     lines += count;

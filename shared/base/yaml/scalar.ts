@@ -31,7 +31,8 @@ export function resolvePlain(text: string): JsonValue | typeof NOT_JSON {
   // Go ignores underscores in a number, unless the number starts with a dot.
   const plain = first === 46 || !text.includes("_") ? text : text.replaceAll("_", "");
   if (first !== 46) {
-    const int = INTEGER.exec(plain), value = int && parseInteger(int);
+    const int = INTEGER.exec(plain);
+    const value = int && parseInteger(int);
     if (value !== null) return Number.isFinite(Number(value)) ? value : text;
   }
   if (!FLOAT.test(plain)) return text;

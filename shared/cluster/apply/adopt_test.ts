@@ -202,7 +202,8 @@ Deno.test("C04: for any previous spec, both the dry run and the apply yield the 
   let run = 0;
   await fc.assert(
     fc.asyncProperty(anySpec, anySpec, async (old, desired) => {
-      const name = `x${run++}`, manifest = (spec: JsonObject) => object("demo.example/v1", "Any", name, { spec });
+      const name = `x${run++}`;
+      const manifest = (spec: JsonObject) => object("demo.example/v1", "Any", name, { spec });
       await t.client.create(t.resource(manifest(old)), manifest(old), { fieldManager: "helm" });
       const dry = await t.dryRun(manifest(desired));
       await t.apply(manifest(desired));

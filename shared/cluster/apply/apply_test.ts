@@ -104,8 +104,8 @@ Deno.test("applyObject() reports the key of invalid base64 data without its valu
 
 Deno.test("applyObject() drops nulls from custom resources, as kubectl does", async () => {
   await using t = await TestTarget.start();
-  const text = { type: "string" },
-    list = { type: "array", items: { type: "object", properties: { a: text, b: text } } };
+  const text = { type: "string" };
+  const list = { type: "array", items: { type: "object", properties: { a: text, b: text } } };
   await t.define("Chart", ["v1"], {
     type: "object",
     properties: { a: text, list, none: list, kept: { ...text, nullable: true } },
@@ -129,7 +129,8 @@ Deno.test("applyObject() returns the server's warnings, except those that could 
     const outcome = await t.apply(manifest);
     return "warnings" in outcome ? outcome.warnings : undefined;
   };
-  const client = t.target.client, apply = client.apply.bind(client);
+  const client = t.target.client;
+  const apply = client.apply.bind(client);
   client.apply = (r, o, options) => {
     options.onWarning?.("would violate PodSecurity");
     options.onWarning?.("would violate PodSecurity");
@@ -219,8 +220,8 @@ Deno.test("applyObject() skips the write only if it would change nothing", async
   let skippedWrites = 0;
   await fc.assert(
     fc.asyncProperty(specs, specs, fc.boolean(), async (a, b, same) => {
-      const first = buildManifest(a as unknown as JsonObject),
-        second = same ? first : buildManifest(b as unknown as JsonObject);
+      const first = buildManifest(a as unknown as JsonObject);
+      const second = same ? first : buildManifest(b as unknown as JsonObject);
       await t.apply(first);
       t.requests.length = 0;
       const outcome = await t.apply(second);

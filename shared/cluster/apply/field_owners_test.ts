@@ -50,7 +50,8 @@ Deno.test("fields of Flux or Argo CD on an object that Convoy already manages st
 
 Deno.test("a takeover keeps the finalizers of Flux's controllers", async () => {
   await using t = await TestTarget.start();
-  const finalizers = ["demo.example/cleanup"], old = config({ a: "1" }, { finalizers });
+  const finalizers = ["demo.example/cleanup"];
+  const old = config({ a: "1" }, { finalizers });
   await t.client.create(t.resource(old), old, { fieldManager: "helm-controller" });
   assert.deepEqual((await t.converge(config({ a: "1" }))).metadata.finalizers, finalizers);
   await t.edit(old, { metadata: { finalizers: null } });

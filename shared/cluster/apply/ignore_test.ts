@@ -14,7 +14,8 @@ const summary = (
 Deno.test("C02: ignored replicas are preserved, whether or not an autoscaler changed them", async () => {
   await using t = await TestTarget.start();
   const owner = ignoring("/spec/replicas");
-  const v1 = deployment("img:1", { replicas: 2 }), v2 = deployment("img:2", { replicas: 2 });
+  const v1 = deployment("img:1", { replicas: 2 });
+  const v2 = deployment("img:2", { replicas: 2 });
   await t.apply(v1, owner);
   assert.deepEqual(summary(await t.live(v1)), [2, "c=img:1"], "creation uses the manifest's value");
   await t.apply(v2, owner);
@@ -77,7 +78,8 @@ Deno.test("C02: a Service port can be ignored by name, although the name is not 
 
 Deno.test("C02 and C08: a list item that omits a key matches the live item with the default value", async () => {
   await using t = await TestTarget.start();
-  const number = { type: "integer" }, mode = { type: "string", default: "http" };
+  const number = { type: "integer" };
+  const mode = { type: "string", default: "http" };
   const items = {
     type: "object",
     required: ["port"],
@@ -237,7 +239,8 @@ Deno.test("C02: replicas that an autoscaler sets between the read and the apply 
 Deno.test("C02: suspending and resuming a Release sets replicas even if they are ignored", async () => {
   await using t = await TestTarget.start();
   const drift = { mode: "Report" as const, ignore: [{ paths: ["/spec/replicas"] }] };
-  const running = release({ drift }), suspended = release({ drift, desiredState: "Suspended" });
+  const running = release({ drift });
+  const suspended = release({ drift, desiredState: "Suspended" });
   const web = (replicas: number) => deployment("img:1", { replicas });
   const replicas = async () => (await t.live<Spec>(web(2))).spec.replicas;
   await t.apply(web(2), running);
@@ -299,7 +302,9 @@ Deno.test("C02: after any edit, ignored paths keep their live values and all oth
       anySpec,
       anySpec,
       async (path, first, edit, next) => {
-        const name = `x${run++}`, owner = ignoring(path), keep = EXPECTED[path]!;
+        const name = `x${run++}`;
+        const owner = ignoring(path);
+        const keep = EXPECTED[path]!;
         const manifest = (spec: AnySpec) => object("demo.example/v1", "Any", name, { spec: normalize(spec) });
         const spec = async () => (await t.live<{ spec?: AnySpec }>(manifest({}))).spec ?? {};
         await t.apply(manifest(first), owner);

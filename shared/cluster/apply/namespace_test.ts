@@ -19,7 +19,8 @@ async function getLabels(t: TestTarget, namespace: Unstructured): Promise<Record
 
 Deno.test("R9: concurrent Releases create one namespace, and each maintains its own labels", async () => {
   await using t = await TestTarget.start();
-  const namespace = newNamespace(), names = [..."abcdefgh"];
+  const namespace = newNamespace();
+  const names = [..."abcdefgh"];
   const releases = names.map((name) => creator(namespace, name.repeat(200), { labels: { [name]: "1", all: "1" } }));
   await Promise.all(releases.map((r) => ensureNamespace(t.target, r)));
   assert.deepEqual(Object.keys(await getLabels(t, namespace)).sort(), [...names, "all"].sort());

@@ -44,7 +44,8 @@ export async function removeObject(
   release: Release,
   { guard, manifest, dryRun, signal }: RemoveOptions,
 ): Promise<RemoveOutcome> {
-  let firstUid: string | undefined, isRequested = false;
+  let firstUid: string | undefined;
+  let isRequested = false;
   for (let attempt = 1;; attempt++) {
     let live: Unstructured;
     try {
@@ -54,7 +55,8 @@ export async function removeObject(
       if (error.code === 403) return { kind: "forbidden", error };
       return { kind: "gone", ...(error.status.details?.name ? {} : { unserved: true }) };
     }
-    const { uid, deletionTimestamp: since } = live.metadata, owner = checkOwnership(live, release);
+    const { uid, deletionTimestamp: since } = live.metadata;
+    const owner = checkOwnership(live, release);
     if (owner === "other") return { kind: "keep", reason: `owned by Release ${formatOwner(live)}` };
     if (owner === "none") return { kind: "keep", reason: "it has no owner label" };
     firstUid ??= uid;

@@ -13,7 +13,8 @@ async function start() {
   const t = await TestTarget.start();
   await t.apply(cfg);
   t.requests.length = 0;
-  const key = objectKey(cfg), resource = t.resource(cfg);
+  const key = objectKey(cfg);
+  const resource = t.resource(cfg);
   return Object.assign(t, {
     remove(options: Partial<Parameters<typeof removeObject>[4]> = {}, owner = release()) {
       const guard = new DeletionGuard({ target: t.target, release: owner, cause: "prune" });

@@ -100,9 +100,11 @@ export async function listCustomResources(
 
 /** Checks one contained object. Keep markers and other Releases protect it even if it is `expendable`. */
 function checkCollateral(object: Unstructured, expendable: boolean, scope: DeletionScope): Denial | undefined {
-  const name = formatObject(object), marker = findKeepMarker(object, scope.cause);
+  const name = formatObject(object);
+  const marker = findKeepMarker(object, scope.cause);
   if (marker) return keepFor(`${name}, ${marker},`);
-  const isAlsoDeleted = scope.isAlsoDeleted?.(object), release = getOwner(object)?.release;
+  const isAlsoDeleted = scope.isAlsoDeleted?.(object);
+  const release = getOwner(object)?.release;
   if (!isAlsoDeleted && release && release !== keyOf(scope.release)) return keepFor(`${name} of Release ${release}`);
   if (expendable || (isStorage(object) && allowsDataLoss(object))) return undefined;
   return isAlsoDeleted && !holdsData(object) ? undefined : keepFor(name);
@@ -127,7 +129,8 @@ async function checkApiServices(reader: ClusterReader): Promise<Denial | undefin
 }
 
 function isGenerated(object: Unstructured): boolean {
-  const groupKind = getGroupKind(object), { name, annotations } = object.metadata;
+  const groupKind = getGroupKind(object);
+  const { name, annotations } = object.metadata;
   return RUNTIME_KINDS.has(groupKind) || NAMESPACE_DEFAULTS.has(`${groupKind}/${name}`) ||
     (groupKind === "/Secret" && annotations?.["kubernetes.io/service-account.name"] === "default");
 }

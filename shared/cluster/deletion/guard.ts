@@ -77,7 +77,8 @@ export class DeletionGuard {
   }
 
   async #decide(live: Unstructured, { manifest, requested = false }: DeleteOptions): Promise<Denial | Approval> {
-    const { cause, release } = this.scope, needed = checkHubObject(live, release, cause);
+    const { cause, release } = this.scope;
+    const needed = checkHubObject(live, release, cause);
     if (needed) return needed;
     // A hook's Job or Pod can only run again by being replaced.
     const isReplaceable = cause === "hook"
@@ -133,7 +134,8 @@ export class DeletionGuard {
       kind: "hold",
       reason: `its dependent ${formatObject(dependent)} would be deleted with it (${detail})`,
     });
-    const marker = findKeepMarker(dependent, cause), owner = getOwner(dependent)?.release;
+    const marker = findKeepMarker(dependent, cause);
+    const owner = getOwner(dependent)?.release;
     if (marker) return hold(marker);
     if (owner && owner !== keyOf(release) && !isAlsoDeleted?.(dependent)) {
       return hold(`managed by Release ${owner}`);

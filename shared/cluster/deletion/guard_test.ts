@@ -110,7 +110,8 @@ Deno.test("a volume is deleted only if it is unclaimed and its storage is retain
 
 Deno.test("claims protect their direct and indirect owners, except for ephemeral volumes", async () => {
   await using t = await start();
-  const database = await t.create(thing("db")), shard = await t.create(configMap("shard", ownedBy(database)));
+  const database = await t.create(thing("db"));
+  const shard = await t.create(configMap("shard", ownedBy(database)));
   await t.create(claim("scratch", ownedBy(await t.create(pod("p", "x", ownedBy(database))))));
   assert.equal(await t.verdict(database), "allowed");
   await t.create(claim("data", ownedBy(shard)));
@@ -170,7 +171,8 @@ Deno.test("a namespace is protected by unmanaged objects, but not by generated o
 
 Deno.test("a running pod protects the objects that it uses and their owners", async () => {
   await using t = await start();
-  const generator = await t.create(thing("generator")), config = await t.create(configMap("cfg", ownedBy(generator)));
+  const generator = await t.create(thing("generator"));
+  const config = await t.create(configMap("cfg", ownedBy(generator)));
   const user = await t.create(pod("p", "cfg"));
   assert.equal(await t.verdict(config), "hold: Pod t1/p uses it");
   assert.equal(await t.verdict(generator), "hold: Pod t1/p uses its dependent ConfigMap t1/cfg");
@@ -206,7 +208,8 @@ Deno.test("podReferences() finds every way to refer to an object", () => {
 
 Deno.test("a failed read deletes nothing, and a forbidden read blocks only deletions that could destroy data", async () => {
   await using t = await start();
-  const config = await t.create(configMap("cfg")), database = await t.create(thing("db"));
+  const config = await t.create(configMap("cfg"));
+  const database = await t.create(thing("db"));
   t.failLists(500);
   await assert.rejects(t.guard().delete(getResource(config), config), /cannot list/);
   t.failLists(403);

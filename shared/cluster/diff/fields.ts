@@ -52,7 +52,8 @@ function compareLists(
 ): boolean {
   // Without a schema, assume `name`, which is the most common list key.
   const keys = schema && schema.kind !== "any" ? schema.keys ?? [] : ["name"];
-  const a = indexByKeys(from, keys), b = indexByKeys(to, keys);
+  const a = indexByKeys(from, keys);
+  const b = indexByKeys(to, keys);
   if (!a || !b) return false;
   const before = out.length;
   for (const id of new Set([...b.keys(), ...a.keys()])) {

@@ -18,13 +18,15 @@ export function maskSecret(
   side: "before" | "after",
 ): Unstructured {
   if (object.kind !== "Secret" || object.apiVersion !== "v1") return object;
-  const masked = { ...object } as unknown as JsonObject, rest = (other ?? {}) as unknown as JsonObject;
+  const masked = { ...object } as unknown as JsonObject;
+  const rest = (other ?? {}) as unknown as JsonObject;
   for (const field of ["data", "stringData"]) {
     if (masked[field] !== undefined && masked[field] !== null) {
       masked[field] = maskValues(masked[field], rest[field], side);
     }
   }
-  const metadata = masked["metadata"], annotations = isObject(metadata) ? metadata["annotations"] : undefined;
+  const metadata = masked["metadata"];
+  const annotations = isObject(metadata) ? metadata["annotations"] : undefined;
   if (isObject(metadata) && isObject(annotations) && Object.hasOwn(annotations, LAST_APPLIED)) {
     const before = other?.metadata.annotations?.[LAST_APPLIED];
     const hidden = maskValue(annotations[LAST_APPLIED]!, before, side);

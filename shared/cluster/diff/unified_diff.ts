@@ -15,7 +15,8 @@ interface Labels {
 /** Returns the unified diff of one object, including a trailing newline. */
 export function unifiedDiff(change: ObjectChange, labels: Labels): string {
   const title = formatObjectPath(change);
-  const from = change.from ? toYaml(change.from) : "", to = change.to ? toYaml(change.to) : "";
+  const from = change.from ? toYaml(change.from) : "";
+  const to = change.to ? toYaml(change.to) : "";
   const names = [change.from ? title : "/dev/null", change.to ? title : "/dev/null"] as const;
   const options = { context: CONTEXT_LINES, headerOptions: FILE_HEADERS_ONLY, maxEditLength: MAX_EDITS };
   return createTwoFilesPatch(...names, from, to, labels.from, labels.to, options) ??
@@ -29,12 +30,15 @@ function buildSingleHunkPatch(
   to: string,
   labels: Labels,
 ): StructuredPatch {
-  const a = from.split("\n").slice(0, -1), b = to.split("\n").slice(0, -1);
+  const a = from.split("\n").slice(0, -1);
+  const b = to.split("\n").slice(0, -1);
   const shorter = Math.min(a.length, b.length);
-  let head = 0, tail = 0;
+  let head = 0;
+  let tail = 0;
   while (head < shorter && a[head] === b[head]) head++;
   while (tail < shorter - head && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
-  const start = Math.max(0, head - CONTEXT_LINES), after = Math.min(tail, CONTEXT_LINES);
+  const start = Math.max(0, head - CONTEXT_LINES);
+  const after = Math.min(tail, CONTEXT_LINES);
   const lines = [
     ...a.slice(start, head).map((line) => ` ${line}`),
     ...a.slice(head, a.length - tail).map((line) => `-${line}`),

@@ -76,7 +76,8 @@ function compare(
   if (covers(ignore) || equalJson(live, desired)) return;
   const hasIgnoredFields = ignore.length > 0;
   if (comparesAsMap(live, desired, hasIgnoredFields) && comparesAsMap(desired, live, hasIgnoredFields)) {
-    const a: JsonObject = isObject(live) ? live : {}, b: JsonObject = isObject(desired) ? desired : {};
+    const a: JsonObject = isObject(live) ? live : {};
+    const b: JsonObject = isObject(desired) ? desired : {};
     for (const key of new Set([...Object.keys(b), ...Object.keys(a)])) {
       const step = { key };
       compare(
@@ -116,7 +117,8 @@ function compareLists(
   out: string[],
 ): boolean {
   const keys = listKeys(fields);
-  const a = keys && itemsByKey(live, keys), b = keys && itemsByKey(desired, keys);
+  const a = keys && itemsByKey(live, keys);
+  const b = keys && itemsByKey(desired, keys);
   if (!a || !b) {
     // Items without unique keys are compared by index, which requires lists of equal length.
     if (live.length !== desired.length) return false;

@@ -20,7 +20,8 @@ const CONTAINERS = { "f:spec": { "f:containers": { 'k:{"name":"c"}': {}, 'k:{"na
 const PORTS = { "f:spec": { "f:ports": { 'k:{"port":53,"protocol":"TCP"}': {} } } };
 
 function paths(live: object, desired: object, fields: object = {}, ignore: string[] = []) {
-  const a = object(live, {}, fields), b = object(desired, {}, fields);
+  const a = object(live, {}, fields);
+  const b = object(desired, {}, fields);
   const copies = [cloneJson(a), cloneJson(b)];
   const got = diffPaths(a, b, {
     ignore: compileIgnore([{ paths: ignore }]).for({ group: "", kind: "", namespace: "", name: "" }),
@@ -60,7 +61,8 @@ Deno.test("diffPaths distinguishes null, empty and absent values", () => {
 });
 
 Deno.test("diffPaths addresses list items by all of their keys, including defaulted keys", () => {
-  const tcp = { port: 53, protocol: "TCP", name: "t" }, udp = { port: 53, protocol: "UDP", name: "u" };
+  const tcp = { port: 53, protocol: "TCP", name: "t" };
+  const udp = { port: 53, protocol: "UDP", name: "u" };
   assert.deepEqual(paths({ spec: { ports: [tcp, udp] } }, { spec: { ports: [tcp, udp] } }, PORTS), []);
   assert.deepEqual(paths({ spec: { ports: [tcp, udp] } }, { spec: { ports: [{ ...tcp, name: "x" }, udp] } }, PORTS), [
     "/spec/ports[port=53,protocol=TCP]/name",
@@ -88,7 +90,8 @@ Deno.test("diffPaths compares quantities in an unkeyed list by index and reports
 });
 
 Deno.test("diffPaths reports a changed item field, a reordered list and a changed atomic list", () => {
-  const c = { name: "c", image: "x:1" }, d = { name: "d", image: "y:1" };
+  const c = { name: "c", image: "x:1" };
+  const d = { name: "d", image: "y:1" };
   const withContainers = (list: object[]) => ({ spec: { containers: list } });
   assert.deepEqual(paths(withContainers([c, d]), withContainers([{ ...c, image: "x:2" }, d]), CONTAINERS), [
     "/spec/containers[name=c]/image",
@@ -124,7 +127,8 @@ Deno.test("diffPaths handles keys such as __proto__", () => {
 Deno.test("an ignore path covers its subtree and selects items by key, index or wildcard", () => {
   const c = (image: string, cpu: string) => ({ spec: { containers: [{ name: "c", image, cpu }] } });
   const run = (...ignore: string[]) => paths(c("x:1", "1"), c("x:2", "2"), CONTAINERS, ignore);
-  const image = "/spec/containers[name=c]/image", cpu = "/spec/containers[name=c]/cpu";
+  const image = "/spec/containers[name=c]/image";
+  const cpu = "/spec/containers[name=c]/cpu";
   assert.deepEqual(run(), [cpu, image]);
   assert.deepEqual(run("/spec"), []);
   assert.deepEqual(run("/spec/containers"), []);
@@ -171,7 +175,8 @@ const jsonObject = fc.dictionary(fc.string({ maxLength: 3 }), fc.jsonValue({ max
 
 Deno.test("diffPaths is symmetric, and is empty only for equal objects", () => {
   fc.assert(fc.property(jsonObject, jsonObject, (a, b) => {
-    const x = { spec: a as JsonObject }, y = { spec: b as JsonObject };
+    const x = { spec: a as JsonObject };
+    const y = { spec: b as JsonObject };
     assert.deepEqual(diffPaths(x, cloneJson(x)), []);
     const forward = diffPaths(x, y);
     assert.deepEqual(forward, diffPaths(y, x));

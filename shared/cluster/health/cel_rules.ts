@@ -74,14 +74,16 @@ export function compileHealthRules(
     ...Array.from(shared, ({ metadata, spec }) => ({ name: `HealthRule ${metadata.name}`, spec }))
       .sort((a, b) => a.name < b.name ? -1 : 1),
   ], ({ spec }) => `${spec.group}/${spec.kind}`);
-  let releaseLimit = RELEASE_COST_LIMIT.base, releaseCost = 0;
+  let releaseLimit = RELEASE_COST_LIMIT.base;
+  let releaseCost = 0;
   return {
     covers: (group, kind) => byKind.has(`${group}/${kind}`),
     apply(group, kind, object) {
       const value = convertIntegers(object);
       const quotable = redact || (group === "" && kind === "Secret") ? convertIntegers(redactObject(object)) : value;
       releaseLimit += RELEASE_COST_LIMIT.perObject + RELEASE_COST_LIMIT.perValue * countValues(object);
-      const available = releaseLimit - releaseCost, costBefore = releaseCost;
+      const available = releaseLimit - releaseCost;
+      const costBefore = releaseCost;
       const budget = new CostBudget(Math.min(OBJECT_COST_LIMIT, available));
       const evaluateWithinLimits: Evaluate = (source, type, input) => {
         const result = evaluate(source, type, input, budget);
@@ -89,7 +91,8 @@ export function compileHealthRules(
         return result.isTooCostly && available < OBJECT_COST_LIMIT ? RELEASE_TOO_COSTLY : result;
       };
       for (const { name, spec } of byKind.get(`${group}/${kind}`) ?? []) {
-        const result = evaluateRule(spec, value, quotable, evaluateWithinLimits), suffix = ` (rule: ${name})`;
+        const result = evaluateRule(spec, value, quotable, evaluateWithinLimits);
+        const suffix = ` (rule: ${name})`;
         if (result) {
           return {
             ...result,
@@ -145,7 +148,8 @@ function evaluate(source: string, type: ResultType, object: JsonValue, budget: C
   try {
     // Compilation is charged even if it is cached, so that the result does not depend on the cache.
     budget.charge(Math.min(source.length, MAX_SOURCE_LENGTH));
-    const value = compile(source, type).run({ object }, budget), actual = value === null ? "null" : typeof value;
+    const value = compile(source, type).run({ object }, budget);
+    const actual = value === null ? "null" : typeof value;
     return actual === type ? { value } : { error: `the expression must return a ${type}, not ${actual}` };
   } catch (error) {
     if (error instanceof CostLimitError) {
@@ -160,7 +164,8 @@ function evaluate(source: string, type: ResultType, object: JsonValue, budget: C
 
 function compile(source: string, type: ResultType): CelExpression {
   if (source.length > MAX_SOURCE_LENGTH) throw new Error("the expression is longer than 10,000 characters");
-  const expression = compiler.compile(source), checked = expression.check();
+  const expression = compiler.compile(source);
+  const checked = expression.check();
   if (!checked.valid) throw checked.error;
   if (checked.type !== (type === "boolean" ? "bool" : type) && checked.type !== "dyn") {
     throw new Error(`the expression must return a ${type}, not ${checked.type}`);

@@ -105,11 +105,12 @@ Deno.test("P3: a rule that is too costly on any object is rejected, and a stored
 });
 
 Deno.test("healthRules: the cost limits also apply to the sum over rules and over objects", () => {
-  const object = app({ text: "a".repeat(300_000) }),
-    costly = rule({ degraded: "size(object.status.text.split('b')) > 1" });
+  const object = app({ text: "a".repeat(300_000) });
+  const costly = rule({ degraded: "size(object.status.text.split('b')) > 1" });
   assert.equal(assessWithRules(object, costly).state, "Healthy");
   assert.match(assessWithRules(object, ...Array(10).fill(costly)).message, /cost limit of 2,000,000/);
-  const rules = compileHealthRules([costly]), results = Array.from({ length: 20 }, () => assess(object, { rules }));
+  const rules = compileHealthRules([costly]);
+  const results = Array.from({ length: 20 }, () => assess(object, { rules }));
   assert.equal(results[0]!.state, "Healthy");
   assert.match(results.at(-1)!.message, /Release's cost limit of 4,000,000 .*\(rule: spec\.healthRules\[0\]\)$/);
 });

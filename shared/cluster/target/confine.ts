@@ -37,7 +37,8 @@ export function requireGrant(deps: GrantDeps, release: Release): Grant | undefin
  * @throws TargetError if the Cluster is not granted, missing, suspended or misconfigured
  */
 export async function getReleaseTarget(deps: GrantDeps & { targets: Targets }, release: Release): Promise<Target> {
-  const grant = requireGrant(deps, release), { namespace, name } = getClusterRef(release);
+  const grant = requireGrant(deps, release);
+  const { namespace, name } = getClusterRef(release);
   const connect = async (namespace: string, name: string): Promise<Target> => {
     const target = await deps.targets.get(namespace, name);
     return release.spec.observeOnly ? withClient(target, readOnlyClient(target.client)) : target;
@@ -92,7 +93,8 @@ export function confineClient(client: KubeClient, release: Release, getGrant: ()
     { namespace = "", name }: { namespace?: string | undefined; name?: string },
     { impersonate: _, ...options }: O,
   ): Omit<O, "impersonate"> & Pick<WriteOptions, "impersonate"> {
-    const grant = getGrant(), account = getServiceAccount(grant, release);
+    const grant = getGrant();
+    const account = getServiceAccount(grant, release);
     const denied = namespaced
       ? checkGrantedNamespace(grant, namespace)
       : checkGrantedObject(grant, { group, kind, namespace: "", name });

@@ -64,7 +64,8 @@ export async function connectToCluster(
   const key = `${cluster.metadata.namespace}/${cluster.metadata.name}`;
   const hub = connectToHub(cluster, options.client);
   if (hub) return old ?? { client: hub, fingerprint: "", label: "Convoy's own credentials" };
-  const { inCluster } = cluster.spec, rateLimit = getRateLimit(cluster.spec);
+  const { inCluster } = cluster.spec;
+  const rateLimit = getRateLimit(cluster.spec);
   const { text, label } = inCluster
     ? { text: "", label: "the ServiceAccount that Convoy runs under" }
     : await readKubeconfig(cluster, key, options.client);

@@ -6,7 +6,8 @@ import type { ManagedFieldsEntry, Unstructured } from "../../kube/client/mod.ts"
 type Entries = NonNullable<Unstructured["metadata"]["managedFields"]>;
 
 /** Limits on the number of distinct `managedFields` lists and on the JSON length of each. */
-const MAX_LISTS = 4_096, MAX_LENGTH = 16_384;
+const MAX_LISTS = 4_096;
+const MAX_LENGTH = 16_384;
 
 /** The timestamps (ms) that were removed from each object's `managedFields`, in the order of the entries. */
 const removedTimes = new WeakMap<Unstructured["metadata"], number[]>();

@@ -13,7 +13,8 @@ const object = (name: string, time: string, field = "f:data"): Unstructured => (
 
 Deno.test("ManagedFieldsPool shares one list between objects whose managedFields differ only in timestamps", () => {
   const pool = new ManagedFieldsPool();
-  const a = pool.share(object("a", "2026-01-01T00:00:00Z")), b = pool.share(object("b", "2026-02-02T00:00:00Z"));
+  const a = pool.share(object("a", "2026-01-01T00:00:00Z"));
+  const b = pool.share(object("b", "2026-02-02T00:00:00Z"));
   assert.equal(a.metadata.managedFields, b.metadata.managedFields);
   assert.deepEqual(a.metadata.managedFields, [
     { manager: "convoy", operation: "Apply", apiVersion: "v1", fieldsV1: { "f:data": {} } },

@@ -22,15 +22,18 @@ export function pollObject(
   options: InformerOptions<Unstructured> & Pick<WatchScope, "unlabeled">,
 ): ObjectSource {
   const { client, resource, namespace, clock, signal, transform = (object) => object } = options;
-  const handlers = new Set<InformerHandler<Unstructured>>(), interval = new Backoff(INTERVAL);
-  let current: Unstructured | undefined, synced = false;
+  const handlers = new Set<InformerHandler<Unstructured>>();
+  const interval = new Backoff(INTERVAL);
+  let current: Unstructured | undefined;
+  let synced = false;
 
   async function poll(): Promise<void> {
     const release = await polls.acquire(signal);
     const live = await client.get<Unstructured>(resource, { name, ...(namespace ? { namespace } : {}) }, { signal })
       .catch((error) => hasReason(error, "NotFound") ? undefined : Promise.reject(error)).finally(release);
     const isSelected = options.unlabeled || live?.metadata.labels?.[OWNER_LABEL] !== undefined;
-    const old = current, object = isSelected ? live : undefined;
+    const old = current;
+    const object = isSelected ? live : undefined;
     const isSameObject = old?.metadata.uid === object?.metadata.uid;
     synced = true;
     if (isSameObject && old?.metadata.resourceVersion === object?.metadata.resourceVersion) return;

@@ -10,7 +10,8 @@ Deno.test("the target of an observe-only Release sends only reads and dry runs",
     get: (_, method: string) => () => Promise.resolve(sent.push(method)),
   }) as KubeClient;
   const targets = { get: () => Promise.resolve({ client: recorder }) } as unknown as Targets;
-  const key = { namespace: "a", name: "b" }, object = { apiVersion: "v1", kind: "Secret", metadata: key };
+  const key = { namespace: "a", name: "b" };
+  const object = { apiVersion: "v1", kind: "Secret", metadata: key };
   const release = { metadata: key, spec: { cluster: { name: "c" }, observeOnly: true } } as Release;
   const deps = { targets, clusters: { get: () => undefined }, listGrants: () => [] };
   const { client } = unconfined(await getReleaseTarget(deps, release));

@@ -342,7 +342,8 @@ Deno.test("createTargets() does not treat an unavailable extension server as a c
 });
 
 Deno.test("createTargets() leaves nothing of a removed Cluster, even if it is being probed", async () => {
-  const metrics = createMetrics(), expiry = { type: "client certificate" as const, notBefore: 0, notAfter: 1 };
+  const metrics = createMetrics();
+  const expiry = { type: "client certificate" as const, notBefore: 0, notAfter: 1 };
   const env = createFixture({ metrics, connect: (text) => ({ ...env.fake.connect(text), expiry }) });
   const cluster = env.set("prod");
   env.secret("prod", { kubeconfig: "k1" });

@@ -103,7 +103,8 @@ Deno.test("createEventRecorder() drops and counts events when its queue is full"
 });
 
 Deno.test("createEventRecorder() keeps up with many objects on a slow server, in order for each object", async () => {
-  const clock = new FakeClock(), { client, objects } = createTinyServer();
+  const clock = new FakeClock();
+  const { client, objects } = createTinyServer();
   const create: typeof client.create = (...args) => sleep(clock, 100).then(() => client.create(...args));
   const { recorder } = setUp({ clock, client: { ...client, create } });
   // The server takes 10 requests per second in a row, and 60 arrive.

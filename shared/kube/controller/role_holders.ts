@@ -34,7 +34,8 @@ export function readRoleHolders({ metadata, spec }: Lease): Map<string, RoleHold
   for (const [key, value] of Object.entries(metadata.annotations ?? {})) {
     const at = value.lastIndexOf(" ");
     if (!key.startsWith(PREFIX) || at < 0) continue;
-    const role = key.slice(PREFIX.length), claim = metadata.annotations?.[CLAIM_PREFIX + role];
+    const role = key.slice(PREFIX.length);
+    const claim = metadata.annotations?.[CLAIM_PREFIX + role];
     holders.set(role, { identity: value.slice(0, at), renewTime: value.slice(at + 1), ...(claim && { claim }) });
   }
   if (holders.values().some(({ identity }) => identity === spec.holderIdentity)) return holders;
@@ -62,7 +63,8 @@ export function withRoleHolders(
   ]);
   const members = [...holders].map(([role, { identity, claim }]) => [role, identity, claim].join()).sort();
   annotations[DIGEST] = createHash("sha256").update(members.join("\n")).digest("hex").slice(0, 32);
-  const identities = [...holders.values()].map(({ identity }) => identity), [first = ""] = identities;
+  const identities = [...holders.values()].map(({ identity }) => identity);
+  const [first = ""] = identities;
   const transition = identities.includes(spec?.holderIdentity ?? "") ? {} : {
     holderIdentity: first,
     acquireTime: renewal.renewTime,
@@ -76,7 +78,8 @@ export function withRoleHolders(
  * holder that it removes has renewed after all. Returns undefined if the last writer recorded no digest.
  */
 export function createRenewalPatch(stored: Lease, next: Lease): (Patch & { type: "json" })["body"] | undefined {
-  const before = stored.metadata.annotations ?? {}, after = next.metadata.annotations ?? {};
+  const before = stored.metadata.annotations ?? {};
+  const after = next.metadata.annotations ?? {};
   if (!before[DIGEST] || !stored.spec?.holderIdentity || readRoleHolders(stored).has(ALL_ROLES)) return undefined;
   const path = (key: string) => `/metadata/annotations/${key.replace("/", "~1")}`;
   const changed = Object.keys({ ...before, ...after }).filter((key) => before[key] !== after[key]);

@@ -102,7 +102,8 @@ function start(
 const wait = (): Promise<Action> => Promise.resolve({ await: "change" });
 
 Deno.test("runController() polls the check of an action until it is true or the key is reconciled again", async () => {
-  let isDue = false, checks = 0;
+  let isDue = false;
+  let checks = 0;
   const when = (): boolean => ++checks > 0 && isDue;
   const controller = start(() => Promise.resolve({ await: "change", when: isDue ? undefined : when }));
   controller.add(release("a"));
@@ -332,7 +333,9 @@ Deno.test("runController() limits a hanging cluster to its partition budget", as
 
 /** Starts reconciles of 100 ms, partitioned by the first letter of the name. Those of a cluster in `hanging` block. */
 function startClusters(options: Partial<ControllerOptions<KubeObject>> = {}) {
-  const running: Record<string, number> = {}, peak: Record<string, number> = {}, hanging = new Set<string>();
+  const running: Record<string, number> = {};
+  const peak: Record<string, number> = {};
+  const hanging = new Set<string>();
   const resumed = Promise.withResolvers<void>();
   const controller = start(async (key) => {
     const cluster = key[2]!;

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import type { Condition } from "../client/mod.ts";
 import { findCondition, setCondition } from "./mod.ts";
 
-const T0 = Date.UTC(2026, 0, 1), T1 = T0 + 60_999;
+const T0 = Date.UTC(2026, 0, 1);
+const T1 = T0 + 60_999;
 const first = { type: "A", status: "True", reason: "R", message: "m", observedGeneration: 1 } as const;
 
 Deno.test("setCondition() appends a new condition with the current time, truncated to seconds", () => {

@@ -70,7 +70,8 @@ export function fencedTransport(transport: Transport, { sendsToken = false } = {
       const sources = [request.signal ?? [], term.ended].flat();
       for (const source of sources) source.throwIfAborted();
       // AbortSignal.any would leave an entry in the term's signal for every write.
-      const abort = new AbortController(), { signal } = abort;
+      const abort = new AbortController();
+      const { signal } = abort;
       const onAbort = (event: Event) => abort.abort((event.target as AbortSignal).reason);
       request.signal?.addEventListener("abort", onAbort, { once: true });
       term.ended.addEventListener("abort", onAbort, { once: true });

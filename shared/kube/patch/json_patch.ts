@@ -169,7 +169,8 @@ function getParent(root: JsonValue, keys: string[], { sorted }: PatchState): Jso
 }
 
 function add(root: JsonValue, keys: string[], value: JsonValue, state: PatchState): void {
-  const parent = getParent(root, keys, state), key = keys.at(-1)!;
+  const parent = getParent(root, keys, state);
+  const key = keys.at(-1)!;
   if (!Array.isArray(parent)) return setKey(parent, key, value);
   // For `add`, a negative index counts from one past the end, so -1 appends.
   const i = key === "-"
@@ -190,7 +191,8 @@ function countShifts(state: PatchState, items: number): void {
 }
 
 function replace(root: JsonValue, keys: string[], value: JsonValue, state: PatchState): void {
-  const parent = getParent(root, keys, state), key = keys.at(-1)!;
+  const parent = getParent(root, keys, state);
+  const key = keys.at(-1)!;
   if (!Array.isArray(parent)) return setKey(parent, key, value);
   const i = parseIndex(parent, key);
   if (i === undefined) throw new PatchError("Invalid");
@@ -198,7 +200,8 @@ function replace(root: JsonValue, keys: string[], value: JsonValue, state: Patch
 }
 
 function remove(root: JsonValue, keys: string[], state: PatchState): JsonValue {
-  const parent = getParent(root, keys, state), key = keys.at(-1)!;
+  const parent = getParent(root, keys, state);
+  const key = keys.at(-1)!;
   if (Array.isArray(parent)) {
     const i = parseIndex(parent, key);
     if (i === undefined) throw new PatchError("Invalid");

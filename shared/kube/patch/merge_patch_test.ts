@@ -14,7 +14,8 @@ Deno.test("merge patch reports unknown fields in a list, including after a confl
     assert.equal(strict.status, 422);
     assert.match(String(strict.body.message), /\\"nope\\":1/);
     // Simulate one concurrent write to force a retry.
-    const storage = server.storage as Storage, update = storage.update.bind(storage);
+    const storage = server.storage as Storage;
+    const update = storage.update.bind(storage);
     let concurrentWrites = 1;
     storage.update = async (key, value, expected, options) => {
       if (concurrentWrites-- > 0) {
@@ -41,7 +42,8 @@ Deno.test("malformed patches produce different errors with fieldValidation=Ignor
       const response = await server.send("PATCH", `${WIDGETS}/a${query}`, { type, body });
       return `${response.status}${response.status === 200 ? "" : ` ${response.body.message}`}`;
     };
-    const json = "application/json-patch+json", ignore = "?fieldValidation=Ignore";
+    const json = "application/json-patch+json";
+    const ignore = "?fieldValidation=Ignore";
     const unmarshal = "json: cannot unmarshal";
     const rejected = "422 the server rejected our request due to an error in our request";
     const cases: [type: string, body: unknown, checked: string, unchecked: string][] = [

@@ -326,7 +326,8 @@ Deno.test("applyPatch() with shareFrozen reuses frozen list items but copies met
     force: true,
     now: "2026-01-01T00:00:00Z",
   };
-  const plain = applyPatch(request).object, shared = applyPatch({ ...request, shareFrozen: true }).object;
+  const plain = applyPatch(request).object;
+  const shared = applyPatch({ ...request, shareFrozen: true }).object;
   assert.deepEqual(shared, plain);
   const rows = (o: Obj) => (o.spec as Obj).rows as Obj[];
   assert.equal(rows(shared)[1], rows(live)[1]);

@@ -54,9 +54,11 @@ class Comparer {
     if (!node || node.kind === "scalar") return this.compareLeaf(before, after);
     if (node.kind === "any" && before !== undefined && after !== undefined) {
       // A schemaless value changed shape. Compare it as both shapes to record the old and the new children.
-      const x = deduceShape(before), y = deduceShape(after);
+      const x = deduceShape(before);
+      const y = deduceShape(after);
       if (x !== y) {
-        const leafBefore = this.compareAs(node, x, before, after), leafAfter = this.compareAs(node, y, before, after);
+        const leafBefore = this.compareAs(node, x, before, after);
+        const leafAfter = this.compareAs(node, y, before, after);
         if (leafBefore || leafAfter) this.record("modified");
         return;
       }
@@ -71,7 +73,8 @@ class Comparer {
   private compareAs(node: SchemaNode, shape: Shape, before: Value | undefined, after: Value | undefined): boolean {
     if (shape === "scalar") return true;
     if (shape === "list") {
-      const x = Array.isArray(before) ? before : [], y = Array.isArray(after) ? after : [];
+      const x = Array.isArray(before) ? before : [];
+      const y = Array.isArray(after) ? after : [];
       if (node.kind === "any" || node.listType === "atomic" || (x.length === 0 && y.length === 0)) return true;
       this.compareLists(node, x, y);
       return false;
@@ -95,14 +98,16 @@ class Comparer {
   }
 
   private compareLists(node: SchemaNode, before: Value[], after: Value[]): void {
-    const x = indexItems(node, before), y = indexItems(node, after);
+    const x = indexItems(node, before);
+    const y = indexItems(node, after);
     for (const [element, items] of x) this.compareItems(node, element, items, y.get(element));
     for (const [element, items] of y) if (!x.has(element)) this.compareItems(node, element, undefined, items);
   }
 
   /** Compares the list items that share one key. Duplicate items are compared as a single value at the item path. */
   private compareItems(node: SchemaNode, element: string, before: Items | undefined, after: Items | undefined): void {
-    const dupBefore = before instanceof Duplicates, dupAfter = after instanceof Duplicates;
+    const dupBefore = before instanceof Duplicates;
+    const dupAfter = after instanceof Duplicates;
     if (!dupBefore && !dupAfter) return this.visitChild(element, node.element, before, after);
     if (dupBefore && !dupAfter && after !== undefined) this.visitChild(element, node.element, undefined, after);
     if (!dupBefore && dupAfter && before !== undefined) this.visitChild(element, node.element, before, undefined);

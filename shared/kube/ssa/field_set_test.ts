@@ -34,7 +34,8 @@ function toStrings(set: FieldSet): Set<string> {
 function testProperty(name: string, check: (a: FieldSet, b: FieldSet, x: Set<string>, y: Set<string>) => void): void {
   Deno.test(`FieldSet: ${name}`, () => {
     fc.assert(fc.property(paths, paths, (p, q) => {
-      const a = buildSet(p), b = buildSet(q);
+      const a = buildSet(p);
+      const b = buildSet(q);
       check(a, b, toStrings(a), toStrings(b));
     }));
   });

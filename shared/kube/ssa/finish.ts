@@ -2,7 +2,8 @@
 import type { KindInfo, Obj, Value } from "./contract.ts";
 import { equalValue, getKey, isObj } from "./value.ts";
 
-const CUSTOM_PROTECTED = [["metadata"], ["spec"]], BUILTIN_PROTECTED = [["spec"]];
+const CUSTOM_PROTECTED = [["metadata"], ["spec"]];
+const BUILTIN_PROTECTED = [["spec"]];
 
 /** Returns the paths that a /status write to this kind cannot change. */
 export function getProtectedPaths(kind: KindInfo): readonly (readonly string[])[] {
@@ -71,7 +72,8 @@ interface FinishResult {
  */
 export function finishWrite(live: Obj | undefined, next: Obj): FinishResult {
   if (!live) return { object: next, noop: false };
-  const before = getEntries(live), after = getEntries(next);
+  const before = getEntries(live);
+  const after = getEntries(next);
   if (!equalExcept(live, next, "metadata") || !equalMetadata(live.metadata, next.metadata)) {
     return { object: next, noop: false };
   }

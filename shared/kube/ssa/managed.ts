@@ -56,7 +56,8 @@ export function decodeManaged(entries: Value | undefined): ManagedEntries | unde
 }
 
 function decodeEntry(raw: Obj): Entry | undefined {
-  const operation = getString(raw, "operation"), apiVersion = getString(raw, "apiVersion");
+  const operation = getString(raw, "operation");
+  const apiVersion = getString(raw, "apiVersion");
   if (operation !== "Apply" && operation !== "Update") return undefined;
   if (apiVersion === "" || getString(raw, "fieldsType") !== "FieldsV1") return undefined;
   const fields = getKey(raw, "fieldsV1");

@@ -26,14 +26,16 @@ function merge(node: SchemaNode | undefined, live: Value, config: Value): Value 
   const list = node.kind === "list" || (node.kind === "any" && Array.isArray(config));
   if (list) {
     if (node.kind === "any" || node.listType === "atomic") return mergeLeaf(live, config);
-    const x = Array.isArray(live) ? live : [], y = Array.isArray(config) ? config : [];
+    const x = Array.isArray(live) ? live : [];
+    const y = Array.isArray(config) ? config : [];
     if (x.length === 0 && y.length === 0) return mergeLeaf(live, config);
     // Applying null or [] to a non-empty associative list leaves its items in place.
     return y.length === 0 ? live : x.length === 0 ? config : mergeLists(node, x, y);
   }
   if (node.kind === "any" && config !== null && !isObj(config)) return mergeLeaf(live, config);
   if (node.atomic) return mergeLeaf(live, config);
-  const x = isObj(live) ? live : undefined, y = isObj(config) ? config : undefined;
+  const x = isObj(live) ? live : undefined;
+  const y = isObj(config) ? config : undefined;
   if ((!x || isEmptyObj(x)) && (!y || isEmptyObj(y))) return mergeLeaf(live, config);
   if (!y || isEmptyObj(y)) return live;
   return mergeObjects(node, x ?? {}, y);
@@ -58,14 +60,18 @@ function mergeLists(node: SchemaNode, live: Value[], config: Value[]): Value[] {
 
   const out: Value[] = [];
   const emitted = new Set<string>();
-  let next = 0, i = 0, j = 0;
+  let next = 0;
+  let i = 0;
+  let j = 0;
   const emit = (element: string) => {
     emitted.add(element);
-    const before = liveItems.get(element), after = configItems.get(element)!;
+    const before = liveItems.get(element);
+    const after = configItems.get(element)!;
     out.push(before === undefined || before === null ? after : merge(node.element, before, after));
   };
   while (i < live.length || j < config.length) {
-    const liveKey = liveElements[i], configKey = configElements[j];
+    const liveKey = liveElements[i];
+    const configKey = configElements[j];
     if (liveKey !== undefined && configKey !== undefined) {
       if (liveKey === configKey) {
         emit(configKey);

@@ -131,7 +131,8 @@ function readJson(key: string, text: string): Value {
 function firstJsonValue(text: string): string {
   const scalar = /^\s*("(?:[^"\\]|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null)/.exec(text);
   if (scalar) return scalar[1]!;
-  let depth = 0, quoted = false;
+  let depth = 0;
+  let quoted = false;
   for (let i = 0; i < text.length; i++) {
     const c = text[i];
     if (quoted) {
@@ -162,12 +163,14 @@ export function compareElements(a: string, b: string): number {
   const r = KIND_ORDER[a[0] as "f"] - KIND_ORDER[b[0] as "f"];
   if (r !== 0) return r;
   if (a[0] === "f") return compareBytes(a, b);
-  const x = parseElement(a), y = parseElement(b);
+  const x = parseElement(a);
+  const y = parseElement(b);
   if (x.kind === "value" && y.kind === "value") return compareValue(x.value, y.value);
   if (x.kind === "index" && y.kind === "index") return x.index - y.index;
   if (x.kind !== "key" || y.kind !== "key") return 0;
   for (let i = 0; i < Math.min(x.fields.length, y.fields.length); i++) {
-    const [name, value] = x.fields[i]!, [otherName, other] = y.fields[i]!;
+    const [name, value] = x.fields[i]!;
+    const [otherName, other] = y.fields[i]!;
     const c = compareBytes(name, otherName) || compareValue(value, other);
     if (c !== 0) return c;
   }

@@ -200,14 +200,16 @@ testProperty("an update becomes the sole owner of the fields it changes", (serve
 
 Deno.test("property: applies to disjoint fields give the same content and ownership in either order", () => {
   const split = fc.tuple(spec, spec).map(([x, y]) => {
-    const applied: Obj = {}, disjoint: Obj = {};
+    const applied: Obj = {};
+    const disjoint: Obj = {};
     Object.keys(x).forEach((k, i) => i % 2 === 0 ? applied[k] = x[k]! : undefined);
     Object.keys(y).forEach((k) => k in applied ? undefined : disjoint[k] = y[k]!);
     return [applied, disjoint] as const;
   });
   fc.assert(
     fc.property(split, ([x, y]) => {
-      const one = new FakeServer(), other = new FakeServer();
+      const one = new FakeServer();
+      const other = new FakeServer();
       one.apply("a", { spec: x });
       one.apply("b", { spec: y });
       other.apply("b", { spec: y });

@@ -15,7 +15,8 @@ Deno.test({
   name: "the library reproduces the recorded kube-apiserver responses",
   async fn() {
     const { sequences: files, read } = await committedRecordings();
-    let checked = 0, skipped = 0;
+    let checked = 0;
+    let skipped = 0;
     const differences: string[] = [];
     const intentional = new Set<string>();
     for (const file of files) {

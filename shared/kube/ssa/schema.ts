@@ -222,7 +222,8 @@ function determineShape(
 }
 
 function listShape(schema: OpenApiSchema): Pick<Shape, "listType" | "keys"> {
-  const listType = schema["x-kubernetes-list-type"], mergeKey = schema["x-kubernetes-patch-merge-key"];
+  const listType = schema["x-kubernetes-list-type"];
+  const mergeKey = schema["x-kubernetes-patch-merge-key"];
   const keys = mergeKey === undefined ? [] : [mergeKey];
   if (listType === "map") return { listType, keys: schema["x-kubernetes-list-map-keys"] ?? keys };
   if (listType !== undefined) return { listType };

@@ -64,7 +64,8 @@ export function byteLength(text: string): number {
 export function compareBytes(a: string, b: string): number {
   const n = Math.min(a.length, b.length);
   for (let i = 0; i < n; i++) {
-    let x = a.charCodeAt(i), y = b.charCodeAt(i);
+    let x = a.charCodeAt(i);
+    let y = b.charCodeAt(i);
     if (x === y) continue;
     // Surrogates encode code points above U+FFFF, so they must sort after all other UTF-16 units.
     if (x >= 0xd800 && y >= 0xd800) {
@@ -105,7 +106,8 @@ export function compareValue(a: Value, b: Value): number {
     }
     return a.length - list.length;
   }
-  const x = Object.keys(a).sort(compareBytes), y = Object.keys(b as Obj).sort(compareBytes);
+  const x = Object.keys(a).sort(compareBytes);
+  const y = Object.keys(b as Obj).sort(compareBytes);
   for (let i = 0; i < Math.min(x.length, y.length); i++) {
     const c = compareBytes(x[i]!, y[i]!) || compareValue(a[x[i]!]!, (b as Obj)[y[i]!]!);
     if (c !== 0) return c;

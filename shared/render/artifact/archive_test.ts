@@ -137,7 +137,8 @@ Deno.test("putArchive() accepts plain tars, multi-member gzip and tars without a
 
 Deno.test("putArchive() accepts zstd with multiple frames, skippable frames and small input chunks", async () => {
   const tar = await packTar([file("b/x", "x".repeat(200_000)), file("a")]) as Uint8Array;
-  const half = tar.length / 2, checked = { params: { [constants.ZSTD_c_checksumFlag]: 1 } };
+  const half = tar.length / 2;
+  const checked = { params: { [constants.ZSTD_c_checksumFlag]: 1 } };
   const skipped = Buffer.from("5f2a4d1803000000010203", "hex");
   const frames = Buffer.concat([
     skipped,

@@ -48,7 +48,8 @@ Deno.test("PathDigests ignores unreferenced files outside the path", async () =>
   assert.deepEqual(await findCoveredFiles(files, "apps/web"), ["apps/web/a.yaml", "apps/web/deep/b.yaml"]);
   assert.deepEqual(await findCoveredFiles(files, "apps/web/a.yaml"), ["apps/web/a.yaml"]);
   assert.equal((await findCoveredFiles(files, "")).length, 4);
-  const trees = new Trees(), tree = trees.tree(files);
+  const trees = new Trees();
+  const tree = trees.tree(files);
   assert.notEqual(await trees.digests.get(tree, "apps/web"), await trees.digests.get(tree, "apps/web2"));
   assert.equal(await trees.digests.get(tree, "none"), undefined);
   const { "apps/web/a.yaml": a, ...rest } = files;
@@ -156,7 +157,8 @@ Deno.test("pathDigest() falls back to the artifact digest if the path does not e
       const digest = await store.putEntries(entries(files));
       return { digest, revision: "main", lastUpdateTime: "" };
     };
-    const first = await put({ "a/x": "1", "b/y": "1" }), second = await put({ "a/x": "1", "b/y": "2" });
+    const first = await put({ "a/x": "1", "b/y": "1" });
+    const second = await put({ "a/x": "1", "b/y": "2" });
     assert.equal(await store.pathDigest(first, "./a/"), await store.pathDigest(second, "a"));
     assert.notEqual(await store.pathDigest(first, "b"), await store.pathDigest(second, "b"));
     assert.notEqual(await store.pathDigest(first, "a", ["../b"]), await store.pathDigest(second, "a", ["../b"]));

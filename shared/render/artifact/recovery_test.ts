@@ -10,14 +10,17 @@ const ref = (digest: string, peer = "old") => ({
 });
 
 Deno.test("P9: a silent peer delays one read, and neither later reads nor those from its successor", async () => {
-  const clock = new FakeClock(), recovery = new ArtifactRecovery(clock), never = new Promise(() => {});
+  const clock = new FakeClock();
+  const recovery = new ArtifactRecovery(clock);
+  const never = new Promise(() => {});
   await Promise.all([assert.rejects(recovery.wait(ref("a"), never), ArtifactPendingError), clock.advance(1_000)]);
   await assert.rejects(recovery.wait(ref("b"), never), ArtifactPendingError);
   assert.equal(await recovery.wait(ref("a", "new"), Promise.resolve("tree")), "tree");
 });
 
 Deno.test("P9: a missing artifact fails two minutes after the last one was recovered", async () => {
-  const clock = new FakeClock(), recovery = new ArtifactRecovery(clock);
+  const clock = new FakeClock();
+  const recovery = new ArtifactRecovery(clock);
   const read = (digest: string) => recovery.wait(ref(digest), Promise.reject(new ArtifactError("FetchFailed", "down")));
   for (const digest of ["a", "b"]) await assert.rejects(read(digest), ArtifactPendingError);
   await clock.advance(100_000);

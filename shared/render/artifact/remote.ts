@@ -50,7 +50,8 @@ async function requestArchive(
   }
   const { host } = url;
   const key = await options.accessKey?.();
-  const silent = new AbortController(), timer = setTimeout(() => silent.abort(), RESPONSE_TIMEOUT_MS);
+  const silent = new AbortController();
+  const timer = setTimeout(() => silent.abort(), RESPONSE_TIMEOUT_MS);
   let response: Response;
   try {
     response = await session.send(url, {

@@ -162,13 +162,15 @@ export class Tree {
   /** Describes the deepest directory of a missing path that exists, with the names most similar to the missing one first. */
   describeNearest(path: string): string {
     const parts = path.split("/");
-    let depth = 0, folder = "";
+    let depth = 0;
+    let folder = "";
     for (; depth < parts.length - 1; depth++) {
       const found = this.tryResolve(`${folder}/${parts[depth]}`);
       if (!found || !("folder" in found)) break;
       folder = found.folder;
     }
-    const prefix = folder && `${folder}/`, letters = new Set(parts[depth]);
+    const prefix = folder && `${folder}/`;
+    const letters = new Set(parts[depth]);
     const distance = (name: string): number => new Set(name).symmetricDifference(letters).size;
     const names = [...this.#folders].filter((f) => f.startsWith(prefix)).map((f) => f.slice(prefix.length))
       .filter((name) => name !== "" && !name.includes("/")).sort().sort((a, b) => distance(a) - distance(b));

@@ -12,7 +12,8 @@ const MAGIC = 0xfd2fb528;
 /** The magic number of skippable frames. The low four bits can have any value. */
 const SKIPPABLE_MAGIC = 0x184d2a50;
 /** The lengths of the dictionary ID and content size fields, indexed by their two-bit flags in the frame header. */
-const DICTIONARY_BYTES = [0, 1, 2, 4], SIZE_BYTES = [0, 2, 4, 8];
+const DICTIONARY_BYTES = [0, 1, 2, 4];
+const SIZE_BYTES = [0, 2, 4, 8];
 
 /** Reports whether the data starts with a four-byte Zstandard magic number. */
 export function isZstd(head: Uint8Array): boolean {

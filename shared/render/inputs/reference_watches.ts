@@ -67,7 +67,8 @@ export class ReferenceWatches {
   }
 
   #add(release: string, object: WatchedObject): void {
-    const { cluster, client, name } = object, id = scopeId(object);
+    const { cluster, client, name } = object;
+    const id = scopeId(object);
     const scope: Scope = this.#scopes.get(id) ?? { cluster, client, releases: new Map(), abort: new AbortController() };
     this.#scopes.set(id, Object.assign(scope, { client }));
     scope.releases.set(name, (scope.releases.get(name) ?? new Set<string>()).add(release));
@@ -77,7 +78,8 @@ export class ReferenceWatches {
   }
 
   #remove(release: string, object: WatchedObject): void {
-    const scope = this.#scopes.get(scopeId(object)), releases = scope?.releases.get(object.name);
+    const scope = this.#scopes.get(scopeId(object));
+    const releases = scope?.releases.get(object.name);
     if (!scope || !releases?.delete(release)) return;
     if (releases.size === 0) scope.releases.delete(object.name);
     if (scope.releases.size > 0) return;

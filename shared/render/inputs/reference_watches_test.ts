@@ -7,7 +7,9 @@ import { eventually } from "../../../tests/support/base/mod.ts";
 import { MAX_WATCHES_PER_CLUSTER, ReferenceWatches, UNWATCHED_POLL_MS } from "./reference_watches.ts";
 
 Deno.test("watches on a cluster are shared and bounded, and objects without a working watch are polled", async () => {
-  const clock = new FakeClock(), watched = new Set<string>(), enqueued = new Set<string>();
+  const clock = new FakeClock();
+  const watched = new Set<string>();
+  const enqueued = new Set<string>();
   const deny = async (_: unknown, { fieldSelector }: { fieldSelector: string }) => {
     watched.add(fieldSelector);
     throw failure(403, "Forbidden", "denied");
@@ -35,7 +37,9 @@ Deno.test("watches on a cluster are shared and bounded, and objects without a wo
 });
 
 Deno.test("a watch is not restarted for a new client of the same cluster, but uses it for its next request", async () => {
-  const clock = new FakeClock(), used: string[] = [], watches = new ReferenceWatches({ clock, logger: silentLogger });
+  const clock = new FakeClock();
+  const used: string[] = [];
+  const watches = new ReferenceWatches({ clock, logger: silentLogger });
   const follow = (id: string) => {
     const deny = async () => {
       used.push(id);

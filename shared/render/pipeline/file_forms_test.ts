@@ -64,7 +64,8 @@ Deno.test("R11: file forms", async (t) => {
     });
 
     await t.step("manifests are read as kubectl reads them", async () => {
-      const a = configMap("a"), b = configMap("b");
+      const a = configMap("a");
+      const b = configMap("b");
       for (
         const data of [
           utf16(`${a}---\n${b}`),
@@ -109,7 +110,8 @@ Deno.test("R11: file forms", async (t) => {
     });
 
     await t.step("a file in Windows-1252 is rejected by name, wherever it is used", async () => {
-      const bad = legacy(configMap("a")), template = { ...CHART, "templates/a.yaml": configMap("a") };
+      const bad = legacy(configMap("a"));
+      const template = { ...CHART, "templates/a.yaml": configMap("a") };
       const cases: [Files, RenderSettings?][] = [
         [{ "x.yaml": bad }],
         [{ ...CHART, "templates/x.yaml": bad }],
@@ -128,7 +130,8 @@ Deno.test("R11: file forms", async (t) => {
     });
 
     await t.step("UTF-16 is read, or named where Helm cannot read it", async () => {
-      const text = configMap("a", '"{{ .Values.a }}"'), chart = { ...CHART, "templates/a.yaml": text };
+      const text = configMap("a", '"{{ .Values.a }}"');
+      const chart = { ...CHART, "templates/a.yaml": text };
       const values = utf16("a: Grüße\n");
       assert.equal(
         await summarize({ ...chart, "v.yaml": values }, { helm: { includeCRDs: true, valuesFiles: ["v.yaml"] } }),
@@ -143,7 +146,8 @@ Deno.test("R11: file forms", async (t) => {
     });
 
     await t.step("a SOPS file is decrypted in every encoding, and never deployed encrypted", async () => {
-      const text = sopsFile("secret.yaml"), ageKeys = [sopsFile("ours.agekey").replaceAll("\n", "\r")];
+      const text = sopsFile("secret.yaml");
+      const ageKeys = [sopsFile("ours.agekey").replaceAll("\n", "\r")];
       for (const data of [`\ufeff${text}`, utf16(text), utf16(text).swap16()]) {
         const [secret] = await render({ "a.yaml": data }, {}, { ageKeys });
         assert.deepEqual(secret!.stringData, { user: "admin", password: "correct horse" });

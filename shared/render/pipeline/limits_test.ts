@@ -79,12 +79,15 @@ Deno.test("files that are too large in total are not read", async () => {
 });
 
 Deno.test("large renders take turns, and small ones do not wait", async () => {
-  const gate = new RenderGate(), log: string[] = [];
+  const gate = new RenderGate();
+  const log: string[] = [];
   const start = (path: string, size: number) => {
-    const meter = gate.enter(), read = async () => (log.push(path), new Uint8Array(size));
+    const meter = gate.enter();
+    const read = async () => (log.push(path), new Uint8Array(size));
     return { meter, read: meter.files(new ListedFiles([{ path, size, read }])).file(path)!.read() };
   };
-  const first = start("first", 20 * MIB), second = start("second", 20 * MIB);
+  const first = start("first", 20 * MIB);
+  const second = start("second", 20 * MIB);
   await first.read;
   await start("medium", 5 * MIB).read;
   await start("small", 1).read;

@@ -15,7 +15,8 @@ async function prepare(kustomization: string, remote?: (index: number) => Record
   const store = { files: ({ digest }: { digest: string }) => Promise.resolve(list(remote!(Number(digest)))) };
   let remotes: FetchedRemote[] = [];
   while (true) {
-    const files = await mountRemotes(source, remotes, store), found = await findRemotes(files, "app", {}, "");
+    const files = await mountRemotes(source, remotes, store);
+    const found = await findRemotes(files, "app", {}, "");
     if (!remote || found.length === remotes.length) return await prepareRender(files, "app", {}, { releaseName: "r" });
     remotes = found.map((dependency, i) => ({
       dependency,

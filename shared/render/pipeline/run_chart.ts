@@ -32,7 +32,9 @@ export async function runChart(chart: ChartJob, tools: RenderTools): Promise<Hel
   const { reader } = tools;
   if (!reader) return await tools.engines.helm(chart.job, tools.limits);
   const responses = new Map<string, LookupResponse>();
-  let job: HelmJob = { ...chart.job, lookups: [] }, kinds: DefinedKind[] | undefined, bytes = 0;
+  let job: HelmJob = { ...chart.job, lookups: [] };
+  let kinds: DefinedKind[] | undefined;
+  let bytes = 0;
   for (let pass = 0; pass < MAX_PASSES; pass++) {
     const { output, error } = await runPass(job, tools);
     if (output.lookups.length > MAX_LOOKUPS) break;
@@ -69,7 +71,8 @@ export async function runChart(chart: ChartJob, tools: RenderTools): Promise<Hel
  */
 export async function runChartOffline(chart: ChartJob, tools: RenderTools): Promise<string> {
   const job: HelmJob = { ...chart.job, placeholders: true };
-  const first = await runPass(job, tools), next = withKinds(job, kindsToInstall(chart, first.output));
+  const first = await runPass(job, tools);
+  const next = withKinds(job, kindsToInstall(chart, first.output));
   const { output, error } = next === job ? first : await runPass(next, tools);
   return [...output.manifests.map(({ text }) => text), canonicalJson(output.lookups), error?.message].join("\n");
 }

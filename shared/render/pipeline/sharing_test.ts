@@ -103,8 +103,10 @@ Deno.test("renders for several clusters", async (t) => {
 
   await t.step("do not fail because an identical render was canceled", async () => {
     const files = Object.entries(kustomization(configMap("y"))).map(([path, t]) => ({ path, data: Buffer.from(t) }));
-    const stop = new AbortController(), job = { files, path: "." };
-    const canceled = engines.kustomize(job, { signal: stop.signal }), other = engines.kustomize(job);
+    const stop = new AbortController();
+    const job = { files, path: "." };
+    const canceled = engines.kustomize(job, { signal: stop.signal });
+    const other = engines.kustomize(job);
     stop.abort(new Error("stopped"));
     await assert.rejects(canceled, /stopped/);
     assert.equal((await other).objects.length, 1);

@@ -55,8 +55,8 @@ export class ValueDecryptor {
   /** Verifies the MAC. @throws SopsError if values were changed, added, removed or reordered */
   verifyMac(): void {
     const { mac, lastModified } = this.metadata;
-    const expected = this.#decrypt(mac, lastModified)?.bytes,
-      actual = Buffer.from(this.#hash.digest("hex").toUpperCase());
+    const expected = this.#decrypt(mac, lastModified)?.bytes;
+    const actual = Buffer.from(this.#hash.digest("hex").toUpperCase());
     if (expected?.length === actual.length && timingSafeEqual(expected, actual)) return;
     throw new SopsError('the file was changed after it was encrypted: restore it, and change it with "sops edit"');
   }

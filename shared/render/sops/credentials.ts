@@ -15,7 +15,8 @@ interface CredentialFormat {
   toEnv(text: string): Record<string, string> | undefined;
 }
 
-const TOKEN = /^[!-~]+$/, NAME = /^\w[\w.-]*$/;
+const TOKEN = /^[!-~]+$/;
+const NAME = /^\w[\w.-]*$/;
 
 export const CREDENTIALS: Readonly<Record<Provider, CredentialFormat>> = {
   hc_vault: {
@@ -67,7 +68,8 @@ export const CREDENTIAL_KEYS: readonly string[] = Object.values(CREDENTIALS).map
 
 /** Returns the variables for a provider, or none if the Secret has no credentials for it. @throws SopsError */
 export function readCredentials(provider: Provider, secret: Readonly<Record<string, string>>): Record<string, string> {
-  const { key, expected, toEnv } = CREDENTIALS[provider], text = secret[key];
+  const { key, expected, toEnv } = CREDENTIALS[provider];
+  const text = secret[key];
   const env = text === undefined ? {} : toEnv(text);
   if (env) return env;
   throw new SopsError(`the key "${key}" of the decryption Secret is invalid: it must contain ${expected}`);
@@ -77,7 +79,8 @@ function readFields(
   text: string,
   fields: Record<string, [field: string, pattern: RegExp]>,
 ): Record<string, string> | undefined {
-  const document = parseMap(text), found: Record<string, string> = {};
+  const document = parseMap(text);
+  const found: Record<string, string> = {};
   for (const [name, [field, pattern]] of Object.entries(fields)) {
     found[name] = String(document[field] ?? "");
     if (!pattern.test(found[name])) return undefined;

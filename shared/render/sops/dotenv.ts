@@ -21,7 +21,8 @@ export async function decryptDotenv(text: string, identities: Keyring): Promise<
   });
   const metadata = readMetadata(unflatten(lines.filter(({ name }) => name.startsWith(METADATA_PREFIX))));
   const decryptor = new ValueDecryptor(await identities.decryptDataKey(metadata), metadata);
-  const out: string[] = [], secrets: string[] = [];
+  const out: string[] = [];
+  const secrets: string[] = [];
   for (const { name, value, line } of lines) {
     if (name.startsWith(METADATA_PREFIX)) continue;
     const decrypted = name === "" ? decryptor.tryDecrypt(value, []) : decryptor.decryptNext(value, [name]);
@@ -35,7 +36,8 @@ export async function decryptDotenv(text: string, identities: Keyring): Promise<
 
 /** Rebuilds nested metadata from flattened names. For example, `age__list_0__map_enc` becomes `{age: [{enc}]}`. */
 function unflatten(lines: readonly { name: string; value: string }[]): JsonObject {
-  const lists = new Map<string, Map<number, JsonObject>>(), out: [string, JsonValue][] = [];
+  const lists = new Map<string, Map<number, JsonObject>>();
+  const out: [string, JsonValue][] = [];
   for (const { name, value } of lines) {
     const [, list, index, key] = /^sops_(\w{1,64}?)__list_(\d+)__map_(\w+)$/.exec(name) ?? [];
     if (list === undefined) {

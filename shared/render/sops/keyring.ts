@@ -30,7 +30,8 @@ export class Keyring {
     const key = await this.#age.tryDecrypt(metadata) ?? await this.#pgp.tryDecrypt(metadata) ??
       await this.keys.keyService?.(metadata.serviceKeys);
     if (key) return key;
-    const { age, pgp, serviceKeys, unsupported } = metadata, invalid = await this.#pgp.listInvalid();
+    const { age, pgp, serviceKeys, unsupported } = metadata;
+    const invalid = await this.#pgp.listInvalid();
     const recipients = [
       ...age.map(({ recipient }) => truncateRecipient(recipient)),
       ...pgp.map(({ fingerprint }) => `the PGP key ${truncateRecipient(fingerprint)}`),

@@ -41,7 +41,8 @@ export function readMetadata(sops: JsonObject): SopsMetadata {
 function parseEncryptionRule(sops: JsonObject): SopsMetadata["isEncrypted"] {
   const getOption = (name: string) => asString(sops[name]) || undefined;
   if (getOption("encrypted_comment_regex") ?? getOption("unencrypted_comment_regex")) return () => undefined;
-  const encryptedRegex = getOption("encrypted_regex"), unencryptedRegex = getOption("unencrypted_regex");
+  const encryptedRegex = getOption("encrypted_regex");
+  const unencryptedRegex = getOption("unencrypted_regex");
   if (encryptedRegex ?? unencryptedRegex) {
     const pattern = compile((encryptedRegex ?? unencryptedRegex)!);
     return (path) => path.some((key) => pattern.matcher(key).find()) === (encryptedRegex !== undefined);

@@ -17,7 +17,8 @@ export class PgpKeys {
   async tryDecrypt({ pgp: recipients }: SopsMetadata): Promise<Uint8Array | undefined> {
     if (recipients.length === 0 || Object.keys(this.texts).length === 0) return undefined;
     // Load openpgp on demand because it is large and rarely needed.
-    const pgp = await import("openpgp"), { keys } = await (this.#parsed ??= this.#parse());
+    const pgp = await import("openpgp");
+    const { keys } = await (this.#parsed ??= this.#parse());
     let problem: string | undefined;
     for (const { fingerprint, enc } of recipients) {
       // SOPS stores the recipient as it was typed, which can be a key ID or the fingerprint of a subkey.
@@ -50,7 +51,9 @@ export class PgpKeys {
   }
 
   async #parse() {
-    const pgp = await import("openpgp"), keys = [], invalid = [];
+    const pgp = await import("openpgp");
+    const keys = [];
+    const invalid = [];
     for (const [name, text] of Object.entries(this.texts)) {
       const count = keys.length;
       // The library reads only the first of several concatenated blocks.

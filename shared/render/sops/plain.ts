@@ -28,7 +28,8 @@ function parseScalar(text: string) {
 function formatDecimal(value: number): string {
   const [mantissa, exponent] = Math.abs(value).toExponential().split("e") as [string, string];
   const [integer, rest = ""] = mantissa.split(".") as [string, string?];
-  const all = integer + rest, point = integer.length + Number(exponent);
+  const all = integer + rest;
+  const point = integer.length + Number(exponent);
   const sign = value < 0 ? "-" : "";
   if (point <= 0) return `${sign}0.${"0".repeat(-point)}${all}`;
   return `${sign}${all.slice(0, point).padEnd(point, "0")}${all.length > point ? `.${all.slice(point)}` : ""}`;

@@ -16,7 +16,8 @@ export interface ServiceKey {
 }
 
 /** One path segment. It cannot be `.` or `..`. */
-const NAME = String.raw`\w[\w.-]{0,254}`, PATH = `${NAME}(/${NAME}){0,9}`;
+const NAME = String.raw`\w[\w.-]{0,254}`;
+const PATH = `${NAME}(/${NAME}){0,9}`;
 const HOST = String.raw`[a-zA-Z0-9][a-zA-Z0-9.-]{0,252}(:\d{1,5})?`;
 const ARN = String.raw`arn:aws[a-z-]{0,20}`;
 
@@ -60,7 +61,8 @@ const FORMATS: Readonly<Record<Provider, Format>> = {
 export function readServiceKeys(
   list: (provider: string) => JsonObject[],
 ): { serviceKeys: ServiceKey[]; unsupported: string[] } {
-  const serviceKeys: ServiceKey[] = [], unsupported = new Set(list("hckms").length > 0 ? ["Huawei KMS"] : []);
+  const serviceKeys: ServiceKey[] = [];
+  const unsupported = new Set(list("hckms").length > 0 ? ["Huawei KMS"] : []);
   for (const [provider, { title, fields, id }] of Object.entries(FORMATS) as [Provider, Format][]) {
     const patterns = Object.entries(fields).map(([name, pattern]) => [name, new RegExp(`^(${pattern})$`)] as const);
     for (const raw of list(provider)) {

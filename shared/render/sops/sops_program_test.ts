@@ -11,7 +11,8 @@ import { readMetadata } from "./metadata.ts";
 import { KeyServiceError, SopsProgram } from "./mod.ts";
 import { TIMEOUT_MS } from "./sops_program.ts";
 
-const ARN = "arn:aws:kms:eu-west-1:111122223333:key/shop", ROLE = "arn:aws:iam::111122223333:role/other";
+const ARN = "arn:aws:kms:eu-west-1:111122223333:key/shop";
+const ROLE = "arn:aws:iam::111122223333:role/other";
 const GCP = "projects/p/locations/l/keyRings/r/cryptoKeys/shop";
 const VAULT = { vault_address: "https://vault.invalid", engine_path: "transit", key_name: "shop" };
 const AZURE = { vault_url: "https://azure.invalid", name: "shop", version: "1" };
@@ -49,7 +50,8 @@ Deno.test("sops receives one validated key and only the credentials of its provi
     "sops",
     'env > "$DIR/env"; cp "$5" "$DIR/file"; echo "$5" > "$DIR/path"; exit 1',
   );
-  const decrypt = createProgram(sops.path), read = (name: string) => Deno.readTextFileSync(`${sops.dir}/${name}`);
+  const decrypt = createProgram(sops.path);
+  const read = (name: string) => Deno.readTextFileSync(`${sops.dir}/${name}`);
   const account = { type: "service_account", client_email: "a@b", private_key: "-----BEGIN x", token_uri: "dropped" };
   const secret = {
     "sops.aws-kms": "aws_access_key_id: id\naws_secret_access_key: aws-secret",

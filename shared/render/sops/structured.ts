@@ -51,7 +51,8 @@ export async function decryptStructured(
   { identities, shouldSkip = () => false }: DecryptOptions,
 ): Promise<Decrypted<string> | undefined> {
   const isJson = /^\s*\{/.test(text);
-  const edits: Edit[] = [], secrets: string[] = [];
+  const edits: Edit[] = [];
+  const secrets: string[] = [];
   const encrypted = readDocuments(text, isJson).filter(({ scalars }) => !shouldSkip(scalars));
   for (const documents of Map.groupBy(encrypted, ({ sops }) => sops).values()) {
     const { metadata } = documents[0]!;
@@ -110,7 +111,8 @@ function removeJsonEntry(text: string, key: LocatedScalar): Edit {
 
 /** Returns an edit that removes a JSON entry or item with its preceding comma, or else its following comma. */
 function removeWithComma(text: string, start: number, end: number): Edit {
-  let before = start - 1, after = end;
+  let before = start - 1;
+  let after = end;
   while (/\s/.test(text[before] ?? "")) before--;
   if (text[before] === ",") return { start: before, end, text: "" };
   while (/[\s]/.test(text[after] ?? "")) after++;

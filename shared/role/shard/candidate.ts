@@ -39,7 +39,8 @@ export class ShardCandidate {
       this.#proposal = { index, buckets: new Set() };
       return new Map([[shardRole(index), formatBuckets([])]]);
     }
-    const { index, assigned, inUse } = this.caches, taken = new Set(shards.values().flatMap(({ buckets }) => buckets));
+    const { index, assigned, inUse } = this.caches;
+    const taken = new Set(shards.values().flatMap(({ buckets }) => buckets));
     // Claims overlap only if the Lease was deleted or edited.
     if (!inUse.isDisjointFrom(taken)) return new Map();
     const leaders = findLeaders(others);
@@ -56,7 +57,8 @@ export class ShardCandidate {
 
   /** Runs the roles for one term. `run` must return once its signal has aborted. */
   async lead(signal: AbortSignal, run: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
-    const failed = new AbortController(), term = this.#term = AbortSignal.any([signal, failed.signal]);
+    const failed = new AbortController();
+    const term = this.#term = AbortSignal.any([signal, failed.signal]);
     const following = this.caches.follow(this.#proposal.index, term).catch((error) => {
       if (term.aborted) return;
       failed.abort(new LeadershipLostError("The shard must start again", { cause: error }));

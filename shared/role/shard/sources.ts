@@ -16,7 +16,8 @@ export class BucketSources {
   readonly #selected = new Map<Resource, ReadonlySet<number>>();
 
   constructor(group: string, private readonly options: InformerFactoryOptions) {
-    const { client, readiness } = options, rename = (check: string) => `${check} for the ${group} shard`;
+    const { client, readiness } = options;
+    const rename = (check: string) => `${check} for the ${group} shard`;
     this.informers = createInformerFactory({
       ...options,
       client: withBuckets(client, (resource) => this.#selected.get(resource) ?? []),
@@ -41,7 +42,9 @@ export class BucketSources {
     retained: ReadonlySet<number>,
     signal: AbortSignal,
   ): Promise<void> {
-    const source = this.informers.for(resource), gained = buckets.difference(retained), listed = new AbortController();
+    const source = this.informers.for(resource);
+    const gained = buckets.difference(retained);
+    const listed = new AbortController();
     const added = retained.size === 0 || gained.size === 0 ? undefined : createInformer({
       ...this.options,
       ...this.options.optionsFor?.(resource),

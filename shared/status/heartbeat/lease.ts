@@ -14,7 +14,8 @@ export const STALE_MS = 30_000;
 /** The annotation that lists the Releases whose assessment is overdue, as hashes of their keys. */
 export const OVERDUE_ANNOTATION = `${GROUP}/overdue-releases`;
 /** A longer list would approach the size limit of annotations, and is replaced by ALL. */
-const MAX_OVERDUE = 25_000, ALL = "*";
+const MAX_OVERDUE = 25_000;
+const ALL = "*";
 
 /** The label of a shard's Lease. Its value is the loop. */
 export const SHARD_LABEL = `${GROUP}/shard-heartbeat`;

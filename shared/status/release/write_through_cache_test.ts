@@ -40,7 +40,8 @@ Deno.test("WriteThroughCache prefers the informer's object if resource versions 
 
 Deno.test("WriteThroughCache evicts an object when the informer receives or deletes it", () => {
   const cache = new WriteThroughCache();
-  let handler: InformerHandler<KubeObject> = {}, cached = atVersion("8");
+  let handler: InformerHandler<KubeObject> = {};
+  let cached = atVersion("8");
   const informer = {
     resource: { kind: "Thing" },
     get: () => cached,

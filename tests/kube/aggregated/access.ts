@@ -23,8 +23,8 @@ export async function testAccess(t: Deno.TestContext, host: Host): Promise<void>
       return response.status;
     };
   }
-  const group = "cn=team, dc=example",
-    asMember = { headers: { "x-remote-user": "ann", "x-remote-group": ["other", group] } };
+  const group = "cn=team, dc=example";
+  const asMember = { headers: { "x-remote-user": "ann", "x-remote-group": ["other", group] } };
 
   await t.step("the host's RBAC decides, with group names intact", async () => {
     const rbac = { apiVersion: "rbac.authorization.k8s.io/v1", kind: "RoleBinding", metadata: { name: "team" } };
@@ -52,10 +52,11 @@ export async function testAccess(t: Deno.TestContext, host: Host): Promise<void>
   });
 
   await t.step("a new proxy CA is trusted without a restart, and a removed one is not", async () => {
-    const next = await createTestCa(), proxy = connect(await next.client(PROXY_NAME));
+    const next = await createTestCa();
+    const proxy = connect(await next.client(PROXY_NAME));
     assert.equal(await proxy(asMember), 401);
-    const key = { namespace: "kube-system", name: "extension-apiserver-authentication" },
-      field = "requestheader-client-ca-file";
+    const key = { namespace: "kube-system", name: "extension-apiserver-authentication" };
+    const field = "requestheader-client-ca-file";
     const old = (await client.get<ConfigMap>(CONFIG_MAPS, key)).data![field]!;
     for (const [bundle, code] of [[`${old}${next.ca}\n`, 200], [old, 401]]) {
       await client.patch(CONFIG_MAPS, key, { type: "merge", body: { data: { [field]: bundle } } });
@@ -64,7 +65,8 @@ export async function testAccess(t: Deno.TestContext, host: Host): Promise<void>
   });
 
   await t.step("direct requests use the host's tokens and webhook Secret, and reach only Convoy's group", async () => {
-    const admin = connect({ authorization: `Bearer ${host.plane.token}` }), anonymous = connect({});
+    const admin = connect({ authorization: `Bearer ${host.plane.token}` });
+    const anonymous = connect({});
     assert.equal(await admin(), 200);
     assert.equal(await admin({ path: "/api/v1/secrets" }), 404);
     assert.equal(await connect({ authorization: "Bearer wrong" })(), 401);

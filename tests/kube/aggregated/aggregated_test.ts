@@ -66,7 +66,8 @@ async function deploy({ create, exists, client, plane, repository }: Host, names
 
 Deno.test("aggregated mode", async (t) => {
   await using stack = new AsyncDisposableStack();
-  const host = await startHost(stack), { client, kubectl, create, exists } = host;
+  const host = await startHost(stack);
+  const { client, kubectl, create, exists } = host;
   const untilDeleted = (...args: Parameters<Host["exists"]>) =>
     until(`the deletion of ${args[0].kind} ${args[1]}`, async () => !await exists(...args));
   await t.step(
@@ -75,7 +76,8 @@ Deno.test("aggregated mode", async (t) => {
   );
 
   await t.step("convoy diff reads an inCluster Cluster with the user's connection", async () => {
-    const key = { namespace: SYSTEM, name: "compared" }, folder = await Deno.makeTempDir({ dir: host.plane.dir });
+    const key = { namespace: SYSTEM, name: "compared" };
+    const folder = await Deno.makeTempDir({ dir: host.plane.dir });
     await create(RELEASES, key, { spec: { ...release("compared").spec, cluster: { name: "local" } } });
     await create(CONFIG_MAPS, key, { data: { a: "old" } });
     await Deno.writeTextFile(`${folder}/a.yaml`, configMap("compared", { a: "new" }, SYSTEM));
@@ -193,8 +195,8 @@ Deno.test("aggregated mode", async (t) => {
   });
 
   await t.step("an owner in the host keeps its dependent until it is deleted", async () => {
-    const key = { namespace: "default", name: "owned" },
-      { apiVersion, kind, metadata } = await create(CONFIG_MAPS, key);
+    const key = { namespace: "default", name: "owned" };
+    const { apiVersion, kind, metadata } = await create(CONFIG_MAPS, key);
     const ownerReferences = [{ apiVersion, kind, name: key.name, uid: metadata.uid! }];
     await create(GIT_REPOSITORIES, { ...key, ownerReferences }, { spec: { url: host.repository.url } });
     assert.match(await kubectl("get gitrepositories"), /owned/);

@@ -17,7 +17,8 @@ import { type Host, until } from "./host.ts";
 const ownedBy = ({ apiVersion, kind, metadata: { name, uid = "" } }: KubeObject) => [{ apiVersion, kind, name, uid }];
 
 export async function testBackup(host: Host): Promise<void> {
-  const { client, create, exists, plane } = host, key = { namespace: "saved", name: "web" };
+  const { client, create, exists, plane } = host;
+  const key = { namespace: "saved", name: "web" };
   const convoy = (command: string, ...flags: string[]) =>
     runConvoy(plane.kubeconfig, command, `${plane.dir}/backup`, ...flags);
   await create(NAMESPACES, { name: "saved" });

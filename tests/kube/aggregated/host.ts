@@ -23,7 +23,9 @@ import { kubectl as kubectlPath } from "../binaries.ts";
 import { startControlPlane } from "../control_plane.ts";
 import { startProgram } from "../processes.ts";
 
-export const SYSTEM = "delivery", PROXY_NAME = "front-proxy", API_SERVICE = `${VERSION}.${GROUP}`;
+export const SYSTEM = "delivery";
+export const PROXY_NAME = "front-proxy";
+export const API_SERVICE = `${VERSION}.${GROUP}`;
 
 export function until<T>(on: string, condition: () => T | Promise<T>): Promise<NonNullable<T>> {
   return eventually(condition, { on, timeout: 60_000, every: 100 });
@@ -35,7 +37,8 @@ export type Host = Awaited<ReturnType<typeof startHost>>;
 export async function startHost(stack: AsyncDisposableStack) {
   const dir = await Deno.makeTempDir({ prefix: "convoy-aggregated-" });
   stack.defer(() => Deno.remove(dir, { recursive: true }));
-  const proxyCa = await createTestCa(), proxy = await proxyCa.client(PROXY_NAME);
+  const proxyCa = await createTestCa();
+  const proxy = await proxyCa.client(PROXY_NAME);
   for (const [name, text] of Object.entries({ ca: proxyCa.ca, ...proxy })) {
     await Deno.writeTextFile(join(dir, name), text);
   }
@@ -52,7 +55,8 @@ export async function startHost(stack: AsyncDisposableStack) {
     ],
   });
   stack.defer(plane.stop);
-  const { kubeconfig } = plane, client = createKubeClient(await kubeconfigFileTransport(kubeconfig));
+  const { kubeconfig } = plane;
+  const client = createKubeClient(await kubeconfigFileTransport(kubeconfig));
   stack.defer(client.close);
   const runKubectl = createKubectl(await kubectlPath(), dir);
   const kubectl = async (args: string, input?: unknown) => expectOk(await runKubectl(args, input, kubeconfig));
@@ -69,7 +73,8 @@ export async function startHost(stack: AsyncDisposableStack) {
       (e) => hasReason(e, "NotFound") ? false : Promise.reject(e),
     );
 
-  const port = await freePort(), serviceName = `convoy.${SYSTEM}.svc`;
+  const port = await freePort();
+  const serviceName = `convoy.${SYSTEM}.svc`;
   async function run(role: string, flags: Partial<RunFlags>): Promise<RunningProcess> {
     const options = completeRunOptions({
       role: [role],
@@ -101,7 +106,8 @@ export async function startHost(stack: AsyncDisposableStack) {
         path: "/api/v1/namespaces/kube-system/configmaps/extension-apiserver-authentication",
       }),
   );
-  const userCa = await createTestCa(), clientCaFile = join(dir, "user-ca");
+  const userCa = await createTestCa();
+  const clientCaFile = join(dir, "user-ca");
   await Deno.writeTextFile(clientCaFile, userCa.ca);
   const { ready } = await run("apiserver", { aggregated: true, localCluster: "local", clientCaFile });
   const { pem: ca } = parseKubeconfig(await Deno.readTextFile(ready.kubeconfig!), { label: "test" }).tls.ca as {

@@ -12,7 +12,8 @@ export async function testNamespaceLock({ plane, create, kubectl, removeNamespac
     systemNamespace: "default",
     aggregated: true,
   };
-  const namespace = "reused", key = { namespace, name: "app" };
+  const namespace = "reused";
+  const key = { namespace, name: "app" };
   const previous = await create(NAMESPACES, { name: namespace });
   await withServer(options, async (_, as) => {
     await (await as("root", "system:masters")).create(RELEASES, release("app", namespace));
@@ -21,9 +22,9 @@ export async function testNamespaceLock({ plane, create, kubectl, removeNamespac
   await create(NAMESPACES, { name: namespace });
   await kubectl(`-n ${namespace} create rolebinding tenant --clusterrole=cluster-admin --user=tenant`);
   await withServer(options, async (_, as) => {
-    const tenant = await as("tenant"),
-      root = await as("root", "system:masters"),
-      locked = /previous namespace named "reused"/;
+    const tenant = await as("tenant");
+    const root = await as("root", "system:masters");
+    const locked = /previous namespace named "reused"/;
     await until(
       "the denial",
       () => tenant.list(RENDERS, { namespace }).then(() => false, (e) => locked.test(e.message)),

@@ -144,7 +144,8 @@ export function testFieldOwners(kubeconfig: () => string): void {
       await using t = await TestTarget.start();
       const [theirs, manifest, path] = objects();
       await t.client.create(t.resource(theirs), theirs, { fieldManager: "other" });
-      const dry = (await t.dryRun(manifest))!, outcome = await t.apply(manifest);
+      const dry = (await t.dryRun(manifest))!;
+      const outcome = await t.apply(manifest);
       assert.ok(outcome.kind === "changed");
       assert.deepEqual(outcome.removedFields?.map((removed) => removed.slice(-path.length)), [path]);
       assert.deepEqual((await t.converge(manifest)).spec, dry.result.spec);
@@ -244,7 +245,8 @@ export function testFieldOwners(kubeconfig: () => string): void {
         }],
       });
     const bundleOf = (o: Unstructured) => (o.webhooks as { clientConfig: JsonObject }[])[0]!.clientConfig.caBundle;
-    const caBundle = btoa("-----BEGIN CERTIFICATE-----a"), own = btoa("-----BEGIN CERTIFICATE-----b");
+    const caBundle = btoa("-----BEGIN CERTIFICATE-----a");
+    const own = btoa("-----BEGIN CERTIFICATE-----b");
     await t.apply(configuration({ caBundle: "Cg==" }));
     await t.edit(configuration({}), configuration({ caBundle }), "cainjector");
     for (const [i, placeholder] of [{ caBundle: "Cg==" }, { caBundle: "" }, { caBundle: null }, {}].entries()) {
@@ -282,7 +284,8 @@ export function testFieldOwners(kubeconfig: () => string): void {
   for (const creator of ["convoy", "helm"]) {
     Deno.test(`C39: a custom resource from ${creator} is updated after moving to a version with a new default`, async () => {
       await using t = await TestTarget.start();
-      const group = `${deployment().metadata.namespace}.example`, integer = { type: "integer" };
+      const group = `${deployment().metadata.namespace}.example`;
+      const integer = { type: "integer" };
       const version = (name: string, storage: boolean, extra: object = {}) => {
         const spec = { type: "object", properties: { size: integer, old: integer, ...extra } };
         const properties = { spec, status: { type: "object", properties: { seen: integer } } };
@@ -295,7 +298,8 @@ export function testFieldOwners(kubeconfig: () => string): void {
           spec: { group, scope: "Namespaced", names: { kind: "Thing", plural: "things" }, versions },
         });
       const thing = (name: string, spec: object = {}) => object(`${group}/${name}`, "Thing", "t", { spec });
-      const first = thing("v1beta1", { size: 1, old: 1 }), wait = { on: "the version is served", timeout: 20_000 };
+      const first = thing("v1beta1", { size: 1, old: 1 });
+      const wait = { on: "the version is served", timeout: 20_000 };
       await t.apply(definition(version("v1beta1", true)));
       const created = await eventually(() => t.client.apply(t.resource(first), first, { fieldManager: creator }), wait);
       await t.edit(first, { status: { seen: 0 } }, "operator", "status");

@@ -165,7 +165,8 @@ export function testRealKinds(kubeconfig: () => string): void {
 
   Deno.test("an aggregated ClusterRole keeps its rules although its manifest has none", async () => {
     await using t = await TestTarget.start();
-    const id = deployment().metadata.namespace!, labels = { [`demo.example/${id}`]: "true" };
+    const id = deployment().metadata.namespace!;
+    const labels = { [`demo.example/${id}`]: "true" };
     const rules = [{ apiGroups: [""], resources: ["pods"], verbs: ["get"] }];
     const role = (name: string, content: object, metadata: object = {}) => {
       const all = object("rbac.authorization.k8s.io/v1", "ClusterRole", `${id}-${name}`, content, metadata);

@@ -70,7 +70,8 @@ export function testReleases(real: () => RealCluster): void {
   });
 
   Deno.test("C14: an unavailable APIService blocks only the objects that it serves", async () => {
-    const ns = "apply-down", group = "down.convoy.example";
+    const ns = "apply-down";
+    const group = "down.convoy.example";
     await using system = await start({
       "app/ns.yaml": namespace(ns),
       "app/cfg.yaml": configMap("cfg", { a: "1" }, ns),
@@ -105,7 +106,8 @@ spec: {group: ${group}, version: v1, groupPriorityMinimum: 100, versionPriority:
   });
 
   Deno.test("R9: Releases share a created namespace, which exists before their hooks and outlives them", async () => {
-    const { client } = real(), name = `apply-${crypto.randomUUID()}`;
+    const { client } = real();
+    const name = `apply-${crypto.randomUUID()}`;
     const namespaces = targetResource("", "v1", "namespaces", "Namespace", false);
     const specWith = (labels: object) => ({ render: { targetNamespace: name }, createNamespace: { labels } });
     const metadata = async () => (await client.get<Unstructured>(namespaces, { name })).metadata;
@@ -147,7 +149,9 @@ spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: i}]
 
   Deno.test("C16: drift correction restores the manifest's values without revealing Secret data", async () => {
     const { client } = real();
-    const ns = "apply-c16", text = "period: 12h\n", edited = "period: 6h\n";
+    const ns = "apply-c16";
+    const text = "period: 12h\n";
+    const edited = "period: 6h\n";
     const secret = `apiVersion: v1\nkind: Secret\nmetadata: {name: cfg, namespace: ${ns}}\ndata: {app.yaml: ${
       btoa(text)
     }}\n`;

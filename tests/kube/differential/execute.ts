@@ -212,8 +212,10 @@ function buildPath({ def }: TestKind, namespace: string, name: string): string {
 
 async function compareSteps(kind: TestKind, lane: Lane, sequence: readonly Step[], name: string): Promise<Outcome> {
   const { rules, mask = (response: NormalizedReply) => response, skipInvalid = false } = lane.suite ?? CUSTOM;
-  const reference = new ObjectTracker(), convoy = new ObjectTracker();
-  let steps = 0, invalid = 0;
+  const reference = new ObjectTracker();
+  const convoy = new ObjectTracker();
+  let steps = 0;
+  let invalid = 0;
   const finalRead: Step = {
     verb: "update",
     subresource: "",

@@ -42,7 +42,8 @@ if (import.meta.main) {
     .parse(Deno.args, { from: "user" });
   const values = cli.opts<Options>();
   const suite = getSuite(values.suite);
-  const names = suite.kinds.map((k) => k.def.kind), selected = values.kind?.split(",") ?? names;
+  const names = suite.kinds.map((k) => k.def.kind);
+  const selected = values.kind?.split(",") ?? names;
   const unknownKind = selected.find((name) => !names.includes(name));
   if (unknownKind !== undefined) {
     cli.error(`error: the suite has no kind "${unknownKind}"; choose from ${names.join(", ")}`);

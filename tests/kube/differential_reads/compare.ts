@@ -82,8 +82,8 @@ export function describeDifference(
   reference: Reply,
   convoy: Reply,
 ): string | undefined {
-  let a = normalizeReply(pair.reference, reference) as JsonObject,
-    b = normalizeReply(pair.convoy, convoy) as JsonObject;
+  let a = normalizeReply(pair.reference, reference) as JsonObject;
+  let b = normalizeReply(pair.convoy, convoy) as JsonObject;
   for (const rule of ALLOWED_DIFFERENCES) if (rule.applies(request)) [a, b] = [rule.normalize(a), rule.normalize(b)];
   const found = diffValues(a, b, "");
   if (found.length === 0) return undefined;

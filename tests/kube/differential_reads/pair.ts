@@ -87,7 +87,8 @@ export class ServerClient {
     return new Promise((resolve, reject) => {
       const { hostname, port } = new URL(this.url);
       const lines: string[] = [];
-      let rest = "", settled = false;
+      let rest = "";
+      let settled = false;
       const outgoing = httpsRequest({
         hostname,
         port,

@@ -47,7 +47,8 @@ async function readStream(server: ServerClient, watchCase: Case): Promise<unknow
 
 /** Runs all cases on both servers and throws an error that lists any differences. */
 async function compare(pair: ServerPair, cases: readonly Case[], concurrency = 24): Promise<void> {
-  const pending = [...cases], failures: string[] = [];
+  const pending = [...cases];
+  const failures: string[] = [];
   await Promise.all(Array.from({ length: concurrency }, async () => {
     for (let watchCase = pending.shift(); watchCase; watchCase = pending.shift()) {
       const current = watchCase;

@@ -14,7 +14,8 @@ export function workload(
   pod: object = {},
 ): { selector: object; template: { metadata: object; spec: object } } {
   // The server normalizes the quantities and drops the empty value, so only a dry run can find these in sync.
-  const resources = { limits: { cpu: "0.01", memory: "1024Ki" } }, env = [{ name: "EMPTY", value: "" }];
+  const resources = { limits: { cpu: "0.01", memory: "1024Ki" } };
+  const env = [{ name: "EMPTY", value: "" }];
   const containers = [{ name: "c", image: "img:1", ports: [{ containerPort: 80 }], resources, env }];
   return {
     selector: { matchLabels: { app } },
@@ -24,12 +25,14 @@ export function workload(
 
 /** @param id the name of the namespace and of each object */
 export function driftCases(id: string): DriftCase[] {
-  const group = `${id}.example`, image = "/spec/template/spec/containers[name=c]/image";
-  const rbac = "rbac.authorization.k8s.io/v1",
-    net = "networking.k8s.io/v1",
-    storage = "storage.k8s.io/v1",
-    admission = "admissionregistration.k8s.io/v1";
-  const selector = { matchLabels: { [id]: "none" } }, labels = { tier: "a" };
+  const group = `${id}.example`;
+  const image = "/spec/template/spec/containers[name=c]/image";
+  const rbac = "rbac.authorization.k8s.io/v1";
+  const net = "networking.k8s.io/v1";
+  const storage = "storage.k8s.io/v1";
+  const admission = "admissionregistration.k8s.io/v1";
+  const selector = { matchLabels: { [id]: "none" } };
+  const labels = { tier: "a" };
   const rules = (verb: string) => [{ apiGroups: [""], resources: ["pods"], verbs: [verb] }];
   const subjects = (name: string) => [{ kind: "User", name: `${id}-${name}` }];
   const binding = (kind: string) => ({

@@ -15,7 +15,8 @@ export function runReferenceWorkload(): void {
 /** Returns the CPU budget of one request in milliseconds, at the current speed of this machine. */
 export function measureCpuBudget(): number {
   const now = () => readCpuTime("/proc/thread-self") ?? performance.now();
-  const runs = 4, start = now();
+  const runs = 4;
+  const start = now();
   for (let i = 0; i < runs; i++) runReferenceWorkload();
   return Math.round((now() - start) / runs * BUDGET_RUNS);
 }

@@ -210,7 +210,8 @@ export function parseHttp1Responses(
 ): Http1Response[] {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const found: Http1Response[] = [];
-  let at = 0, nth = 0;
+  let at = 0;
+  let nth = 0;
   while (at < buffer.length) {
     const end = buffer.indexOf("\r\n\r\n", at);
     if (end < 0) break;

@@ -5,7 +5,8 @@ import type { FuzzTarget } from "./server.ts";
 /** Maximum resident memory of the server, whose heap is limited to 512 MiB. */
 const MAX_RSS_MIB = 900;
 /** Allowed heap growth per exchange, and allowed fluctuation overall. */
-const GROWTH_PER_EXCHANGE_MIB = 1 / 1024, SLACK_MIB = 12;
+const GROWTH_PER_EXCHANGE_MIB = 1 / 1024;
+const SLACK_MIB = 12;
 
 /** Describes excessive memory growth, if any. Samples are `batch` exchanges apart, and the first ones are warm-up. */
 export function findMemoryGrowth({ held, memory }: Findings, batch: number): string | undefined {

@@ -87,7 +87,8 @@ const ACCEPTS = [
 
 /** Generates a request for a resource or a non-resource path. `size` is the approximate length of a bomb. */
 export function randomRequest(random: Random, resources: readonly Resource[], size: number): Request {
-  const resource = random.pick(resources), name = random.pick(NAMES);
+  const resource = random.pick(resources);
+  const name = random.pick(NAMES);
   // Most requests are unusual only in their body, because an invalid path or header is rejected before parsing it.
   const wild = random.percent(35);
   const method: string = resource.createOnly && !wild

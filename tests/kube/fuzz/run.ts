@@ -184,7 +184,8 @@ export async function checkNormalOperation({ client }: FuzzTarget): Promise<void
     ["PUT", `${base}/normal`, 200, { ...object, data: { a: "2" } }],
     ["DELETE", `${base}/normal`, 200],
   ];
-  let from = "", until = "";
+  let from = "";
+  let until = "";
   for (const [method, path, status, body] of steps) {
     const response = await client.send(method, path, body).catch((error) => ({ status: 0, body: error.message }));
     if (response.status !== status) {

@@ -64,7 +64,8 @@ export class WorkingChart {
   /** Changes the files and the values to `variant`. */
   async select({ chart, values, fault }: Variant): Promise<void> {
     this.values = readYaml(`${this.source}.values.yaml`);
-    const defaultsFile = join(this.source, "values.yaml"), defaults = readYaml(defaultsFile);
+    const defaultsFile = join(this.source, "values.yaml");
+    const defaults = readYaml(defaultsFile);
     // Some charts document the setting in a comment only.
     if (/^# ?podAnnotations:/m.test(await Deno.readTextFile(defaultsFile))) defaults["podAnnotations"] = {};
     if (values > 0 && !annotatePods(this.values, defaults, `change-${values}`)) {

@@ -19,7 +19,8 @@ export function compareObservations(helm: Observation, convoy: Observation, hook
   };
   compare("hooks", "order", hookOrder(helm, convoy, hooks), hookOrder(convoy, helm, hooks));
   for (const id of new Set([...helm.objects.keys(), ...convoy.objects.keys()].sort())) {
-    const left = helm.objects.get(id), right = convoy.objects.get(id);
+    const left = helm.objects.get(id);
+    const right = convoy.objects.get(id);
     compare(id, "exists", String(left !== undefined), String(right !== undefined));
     if (!left || !right) continue;
     for (const path of new Set([...left.keys(), ...right.keys()])) compare(id, path, left.get(path), right.get(path));

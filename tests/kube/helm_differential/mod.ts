@@ -117,7 +117,8 @@ async function compareClusters(
   earlier: Set<string>,
 ): Promise<{ all: Difference[]; unexpected: Difference[] }> {
   const { hooks } = observers[0]!.traits;
-  let all: Difference[] = [], unexpected: Difference[] = [];
+  let all: Difference[] = [];
+  let unexpected: Difference[] = [];
   await eventually(async () => {
     const [helm, convoy] = await Promise.all(observers.map((observer) => observer.observe()));
     assert.ok(helm!.objects.size > 0, "The audit log shows no object");

@@ -25,7 +25,8 @@ const INITIAL: Variant = { chart: 0, values: 0 };
 /** Installs, then changes values, upgrades, fails, fixes and rolls back in a random order, and uninstalls. */
 export function lifecycleSequence(random: Random): Step[] {
   const steps: Step[] = [];
-  let chart = 0, values = 0;
+  let chart = 0;
+  let values = 0;
   const add = (name: string, operation: Step["operation"], fault?: Variant["fault"]) =>
     steps.push({ name, operation, variant: { chart, values, ...(fault ? { fault } : {}) } });
   const fail = (operation: Step["operation"]) => {

@@ -22,7 +22,8 @@ import { condition } from "../../support/system/system.ts";
 import { until } from "../aggregated/host.ts";
 import { apply, bind, CLUSTER_ROLES, object, type Rule, type Team, type World } from "./world.ts";
 
-const DENIED = "Applied=False NotGranted", SUCCEEDED = "RolloutSucceeded=True";
+const DENIED = "Applied=False NotGranted";
+const SUCCEEDED = "RolloutSucceeded=True";
 const CONFIG_MAP_RULES = [{ apiGroups: [""], resources: ["configmaps"], verbs: ["*"] }];
 const secret = (name: string, namespace: string) => configMap(name, {}, namespace).replace("ConfigMap", "Secret");
 const chart = (path: string, template: string) => ({
@@ -47,13 +48,15 @@ function expectSet(team: Team, check: (status: NonNullable<ReleaseSet["status"]>
 
 export const GRANT_RULES: Record<string, Rule> = {
   async References(world) {
-    const team = await world.addTeam(), { platform } = team;
+    const team = await world.addTeam();
+    const { platform } = team;
     await bind(world.target, team.deployer, "cluster-admin");
     await team.addRepository(platform, "shared");
     await team.git.commit({ "web/a.yaml": configMap("a", { v: "1" }, team.app) });
     const source = { namespace: platform, git: { repository: "shared", path: "web" } };
     const describe = async (name: string) => {
-      const warnings: string[] = [], spec = team.spec("web", { cluster: { namespace: platform, name }, source });
+      const warnings: string[] = [];
+      const spec = team.spec("web", { cluster: { namespace: platform, name }, source });
       await world.hub.create(RELEASES, object(RELEASES, team.name, name, { spec }), {
         onWarning: (w) => warnings.push(w),
       });
@@ -106,7 +109,9 @@ export const GRANT_RULES: Record<string, Rule> = {
   },
 
   async Scope(world) {
-    const team = await addGrantedTeam(world), { app, other, name } = team, inside = configMap("inside", {}, app);
+    const team = await addGrantedTeam(world);
+    const { app, other, name } = team;
+    const inside = configMap("inside", {}, app);
     const crd = `apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: things.${name}.example.com}
@@ -141,7 +146,9 @@ spec: {group: ${name}.example.com, scope: Namespaced, names: {kind: Thing, plura
   },
 
   async Reads(world) {
-    const team = await addGrantedTeam(world, { rules: CONFIG_MAP_RULES }), { app, other } = team, value = "hunter2";
+    const team = await addGrantedTeam(world, { rules: CONFIG_MAP_RULES });
+    const { app, other } = team;
+    const value = "hunter2";
     await apply(world.target, CONFIG_MAPS, other, "private", { data: { value } });
     // The owner label puts the Secret into the observer's watch, which uses the Cluster's credentials.
     const metadata = { name: "private", namespace: app, labels: { "convoy.kumodo.io/release-uid": "another" } };
@@ -178,7 +185,8 @@ spec: {group: ${name}.example.com, scope: Namespaced, names: {kind: Thing, plura
   },
 
   async "Source URLs"(world) {
-    const team = await addGrantedTeam(world), approved = await TestRepository.create(world.plane.dir);
+    const team = await addGrantedTeam(world);
+    const approved = await TestRepository.create(world.plane.dir);
     await team.git.commit({ "web/a.yaml": configMap("a", { from: "team" }, team.app) });
     await approved.commit({ "web/a.yaml": configMap("a", { from: "approved" }, team.app) });
     await team.grant({ sourceURLs: [approved.url, `${approved.url}/*`] });
@@ -190,7 +198,8 @@ spec: {group: ${name}.example.com, scope: Namespaced, names: {kind: Thing, plura
     // Fetching from elsewhere and then restoring the URL without another fetch must not deploy that artifact.
     await team.addRepository(team.name, "apps", { url: `${approved.url}/../${team.git.name}` });
     await team.expect("web", DENIED);
-    const head = await team.git.head(), key = { namespace: team.name, name: "apps" };
+    const head = await team.git.head();
+    const key = { namespace: team.name, name: "apps" };
     await until("the fetch", async () => JSON.stringify(await world.hub.get(GIT_REPOSITORIES, key)).includes(head));
     await team.addRepository(team.name, "apps", { url: approved.url, suspend: true });
     await team.addRelease("web", { interval: "9m" });
@@ -199,7 +208,8 @@ spec: {group: ${name}.example.com, scope: Namespaced, names: {kind: Thing, plura
   },
 
   async Revocation(world) {
-    const team = await addGrantedTeam(world), { app, other } = team;
+    const team = await addGrantedTeam(world);
+    const { app, other } = team;
     await team.grant({ targetNamespaces: [app, other] });
     await team.git.commit({ "web/a.yaml": configMap("a", { v: "1" }, app), "web/b.yaml": configMap("b", {}, other) });
     await team.addRelease("web", { drift: { mode: "Correct" } });
@@ -226,7 +236,8 @@ spec: {group: ${name}.example.com, scope: Namespaced, names: {kind: Thing, plura
 
   async ReleaseSets(world) {
     const grant = { sources: [{ kind: "GitRepository", name: "shared" }] };
-    const team = await addGrantedTeam(world, { grant }), { platform, app } = team;
+    const team = await addGrantedTeam(world, { grant });
+    const { platform, app } = team;
     await team.addCluster(platform, { name: "hidden" });
     await team.addRepository(platform, "shared");
     await team.git.commit({ "web/a.yaml": configMap("a", { v: "1" }, app) });
@@ -267,7 +278,9 @@ spec: {group: ${name}.example.com, scope: Namespaced, names: {kind: Thing, plura
   },
 
   async Isolation(world) {
-    const team = await world.addTeam(), rival = await world.addTeam(team.platform), { platform, app } = team;
+    const team = await world.addTeam();
+    const rival = await world.addTeam(team.platform);
+    const { platform, app } = team;
     const grant = {
       sources: [{ kind: "GitRepository", name: "shared" }],
       serviceAccounts: undefined,
@@ -294,7 +307,9 @@ spec: {group: ${name}.example.com, scope: Namespaced, names: {kind: Thing, plura
   },
 
   async "Own namespace"(world) {
-    const team = await world.addTeam(), { name, app } = team, cluster = { name: "prod" };
+    const team = await world.addTeam();
+    const { name, app } = team;
+    const cluster = { name: "prod" };
     await team.addCluster(name, { spec: { requireGrant: true } });
     await bind(world.target, team.deployer, CONFIG_MAP_RULES);
     await team.git.commit({ "web/a.yaml": configMap("a", {}, app), "key/a.yaml": secret("a", app) });
@@ -308,7 +323,9 @@ spec: {group: ${name}.example.com, scope: Namespaced, names: {kind: Thing, plura
   },
 
   async "Kubeconfig as"(world) {
-    const team = await world.addTeam(), { name, app } = team, as = `${name}-user`;
+    const team = await world.addTeam();
+    const { name, app } = team;
+    const as = `${name}-user`;
     await bind(world.target, as, CONFIG_MAP_RULES);
     await bind(world.target, team.deployer, "cluster-admin");
     await team.addCluster(name, { as });

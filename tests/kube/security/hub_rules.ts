@@ -27,10 +27,13 @@ async function bootstrap(team: Team, ...args: string[]): Promise<void> {
 
 export const HUB_RULES: Record<string, Rule> = {
   async "Hub identity"(world) {
-    const team = await world.addTeam(), { name } = team;
+    const team = await world.addTeam();
+    const { name } = team;
     const rule = { apiGroups: [GROUP], resources: ["releases", "releasesets"], verbs: ["get", "create", "patch"] };
-    const writer = await team.addUser([rule], `${name}-writer`), editor = await team.addUser("edit");
-    const spec = team.spec("web", { hub: {}, suspend: true }), denied = { code: 403, message: /cannot impersonate/ };
+    const writer = await team.addUser([rule], `${name}-writer`);
+    const editor = await team.addUser("edit");
+    const spec = team.spec("web", { hub: {}, suspend: true });
+    const denied = { code: 403, message: /cannot impersonate/ };
     await assert.rejects(apply(writer, RELEASES, name, "web", { spec }), denied);
     await apply(editor, RELEASES, name, "web", { spec });
     const patch = (body: object) => writer.patch(RELEASES, { namespace: name, name: "web" }, { type: "merge", body });
@@ -50,7 +53,8 @@ export const HUB_RULES: Record<string, Rule> = {
   },
 
   async "Hub scope"(world) {
-    const team = await world.addTeam(), { name, app } = team;
+    const team = await world.addTeam();
+    const { name, app } = team;
     await team.grant();
     await bind(world.target, team.deployer, "admin", app);
     await team.git.commit({ "hub/a.yaml": toYaml(object(CONFIG_MAPS, name, "a")) });
@@ -71,7 +75,9 @@ export const HUB_RULES: Record<string, Rule> = {
   },
 
   async "Hub ownership"(world) {
-    const team = await world.addTeam(), { name } = team, key = { namespace: name, name: "theirs" };
+    const team = await world.addTeam();
+    const { name } = team;
+    const key = { namespace: name, name: "theirs" };
     const theirs = await apply(world.hub, SECRETS, name, key.name, { stringData: { a: "1" } });
     await team.git.commit({ "hub/a.yaml": toYaml(object(SECRETS, name, key.name, { stringData: { a: "2" } })) });
     await bootstrap(team);
@@ -82,7 +88,9 @@ export const HUB_RULES: Record<string, Rule> = {
   },
 
   async "Hub deletion"(world) {
-    const team = await world.addTeam(), { name, app, platform } = team, tenant = `${name}-tenant`;
+    const team = await world.addTeam();
+    const { name, app, platform } = team;
+    const tenant = `${name}-tenant`;
     const grant = { namespaces: [tenant], clusters: { names: ["prod"] }, targetNamespaces: [app] };
     const shared = { namespaces: [tenant], sources: [{ kind: "GitRepository", name: "apps" }] };
     const source = { namespace: name, git: { repository: "apps", path: "web" } };

@@ -46,7 +46,8 @@ export function apply<T extends KubeObject>(client: KubeClient, ...args: Paramet
 
 /** Binds a ClusterRole, or a new one with these rules, in a namespace or in the whole cluster. */
 export async function bind(client: KubeClient, user: string, role: string | object[], namespace = ""): Promise<void> {
-  const id = crypto.randomUUID(), name = typeof role === "string" ? role : id;
+  const id = crypto.randomUUID();
+  const name = typeof role === "string" ? role : id;
   if (name === id) await apply(client, CLUSTER_ROLES, "", name, { rules: role });
   await apply(client, namespace ? BINDINGS : CLUSTER_BINDINGS, namespace, id, {
     roleRef: { apiGroup: RBAC, kind: "ClusterRole", name },
@@ -82,7 +83,8 @@ export class World {
   }
 
   static async connect(stack: AsyncDisposableStack, mode: string, kubeconfig: string, plane: ControlPlane) {
-    const hub = await kubeconfigFileTransport(kubeconfig), target = await kubeconfigFileTransport(plane.kubeconfig);
+    const hub = await kubeconfigFileTransport(kubeconfig);
+    const target = await kubeconfigFileTransport(plane.kubeconfig);
     for (const { close } of [hub, target]) stack.defer(close);
     return new World(mode, kubeconfig, hub, createKubeClient(target), plane);
   }
@@ -95,7 +97,8 @@ export class World {
 
   /** Creates a team's namespace with a GitRepository, and a platform namespace with the Cluster `prod`. */
   async addTeam(platform?: string): Promise<Team> {
-    const name = `${this.mode}-${++this.#teams}`, repository = await TestRepository.create(this.plane.dir);
+    const name = `${this.mode}-${++this.#teams}`;
+    const repository = await TestRepository.create(this.plane.dir);
     const team = new Team(this, name, platform ?? `${name}-platform`, repository);
     for (const namespace of [name, team.platform]) await apply(this.hub, NAMESPACES, "", namespace);
     for (const namespace of [team.app, team.other]) await apply(this.target, NAMESPACES, "", namespace);
@@ -119,7 +122,8 @@ export class Team {
   }
 
   async addCluster(namespace: string, { name = "prod", as = "", spec = {} } = {}): Promise<void> {
-    const { hub, plane } = this.world, text = await Deno.readTextFile(plane.kubeconfig);
+    const { hub, plane } = this.world;
+    const text = await Deno.readTextFile(plane.kubeconfig);
     const kubeconfig = as ? text.replace("user: {", `user: {as: ${as}, `) : text;
     await apply(hub, SECRETS, namespace, name, { stringData: { kubeconfig } });
     await apply(hub, CLUSTERS, namespace, name, { spec: { kubeconfigSecretRef: { name }, qps: 1000, ...spec } });

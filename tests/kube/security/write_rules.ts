@@ -42,8 +42,8 @@ function patch<T extends KubeObject>(user: KubeClient, resource: Resource, team:
 
 /** Returns every way to add fields to the spec of the object `web`, or to create an object with them. */
 async function listRoutes(user: KubeClient, resource: Resource, team: Team, spec: object) {
-  const key = { namespace: team.name, name: "web" },
-    read = () => user.get<KubeObject & { spec: object }>(resource, key);
+  const key = { namespace: team.name, name: "web" };
+  const read = () => user.get<KubeObject & { spec: object }>(resource, key);
   const merged = { spec: { ...(await read()).spec, ...spec } };
   const operations = Object.entries(spec).map(([field, value]) => ({ op: "add", path: `/spec/${field}`, value }));
   return [
@@ -57,7 +57,8 @@ async function listRoutes(user: KubeClient, resource: Resource, team: Team, spec
 
 export const WRITE_RULES: Record<string, Rule> = {
   async Secrets(world) {
-    const team = await world.addTeam(), writer = await team.addUser(WRITER, `${team.name}-writer`);
+    const team = await world.addTeam();
+    const writer = await team.addUser(WRITER, `${team.name}-writer`);
     const from = (name: string) => [{ kind: "Secret", name }];
     const renders = (name: string) => [
       { substitute: { variablesFrom: from(name) } },
@@ -102,7 +103,8 @@ export const WRITE_RULES: Record<string, Rule> = {
   },
 
   async Requests(world) {
-    const team = await world.addTeam(), writer = await team.addUser(WRITER, `${team.name}-writer`);
+    const team = await world.addTeam();
+    const writer = await team.addUser(WRITER, `${team.name}-writer`);
     await team.addRelease("web");
     await apply(world.hub, RELEASE_SETS, team.name, "web", { spec: setSpec() });
     const cases: (readonly [Resource, object, string])[] = [
@@ -127,7 +129,9 @@ export const WRITE_RULES: Record<string, Rule> = {
   },
 
   async Attribution(world) {
-    const team = await world.addTeam(), editor = await team.addUser("edit"), start = Date.now() - 1000;
+    const team = await world.addTeam();
+    const editor = await team.addUser("edit");
+    const start = Date.now() - 1000;
     const expectAuthor = (request: { by?: string | undefined; at?: string | undefined } | undefined) =>
       assert.deepEqual([request?.by, Date.parse(request?.at ?? "") >= start], [`${team.name}-edit`, true]);
     const applyRelease = (user: KubeClient, spec: object) =>
@@ -165,7 +169,9 @@ export const WRITE_RULES: Record<string, Rule> = {
   },
 
   async "In-cluster"(world) {
-    const team = await world.addTeam(), name = `${team.name}-owner`, owner = world.as(name);
+    const team = await world.addTeam();
+    const name = `${team.name}-owner`;
+    const owner = world.as(name);
     await bind(world.hub, name, "cluster-admin", team.name);
     await team.addCluster(team.name, { name: "web", spec: { suspend: true } });
     const denied = { code: 403, message: /cannot use resource "clusters\/in-cluster" .* at the cluster scope/ };

@@ -21,7 +21,8 @@ interface AlertCase {
   quiet: Series[][];
 }
 
-const ONE = "1+0x90", ZERO = "0+0x90";
+const ONE = "1+0x90";
+const ZERO = "0+0x90";
 const WEB = { release_namespace: "shop", release_name: "web", target_cluster: "prod" };
 
 /** Returns a series with one sample per minute, in promtool's notation. */
@@ -179,7 +180,8 @@ Deno.test("the chart's alerts", { ignore: !hasMicromamba || !hasPromtool }, asyn
       assert.deepEqual(rules.map((rule) => rule.alert), Object.keys(CASES));
       // Each rule gets its own file, because promtool evaluates all loaded rules for every case.
       const files = rules.map(async (rule) => {
-        const { firing, quiet, labels, summary } = CASES[rule.alert]!, delay = Math.ceil(durationMs(rule.for) / 60_000);
+        const { firing, quiet, labels, summary } = CASES[rule.alert]!;
+        const delay = Math.ceil(durationMs(rule.for) / 60_000);
         const alert = { exp_labels: { ...TARGET_LABELS, ...rule.labels, ...labels }, exp_annotations: { summary } };
         const test = (expected: object[]) => (input: Series[]) => ({
           interval: "1m",
@@ -189,7 +191,8 @@ Deno.test("the chart's alerts", { ignore: !hasMicromamba || !hasPromtool }, asyn
             { alertname: rule.alert, eval_time: `${delay + 2}m`, exp_alerts: expected },
           ],
         });
-        const tests = [...firing.map(test([alert])), ...quiet.map(test([]))], file = join(dir, rule.alert);
+        const tests = [...firing.map(test([alert])), ...quiet.map(test([]))];
+        const file = join(dir, rule.alert);
         await Deno.writeTextFile(`${file}.rules`, JSON.stringify({ groups: [{ name: "convoy", rules: [rule] }] }));
         await Deno.writeTextFile(file, JSON.stringify({ rule_files: [`${file}.rules`], tests }));
         return file;
@@ -198,7 +201,8 @@ Deno.test("the chart's alerts", { ignore: !hasMicromamba || !hasPromtool }, asyn
     }));
 
   await t.step("each alert is documented and selects only metrics and labels that Convoy declares", () => {
-    const reference = metricsReference().join("\n").split("\n"), page = readPage("docs/monitoring.md");
+    const reference = metricsReference().join("\n").split("\n");
+    const page = readPage("docs/monitoring.md");
     for (const { alert, expr, for: delay, labels } of rules) {
       assert.ok(page.includes(`| \`${alert}\` | ${labels.severity}, ${delay} |`), `${alert} is not documented`);
       for (const [, name, selector] of expr.matchAll(/(\w+)\{(.*?)\}/g).filter(([, name]) => name !== "up")) {

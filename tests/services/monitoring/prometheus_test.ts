@@ -16,9 +16,11 @@ interface Dashboard {
 type Sample = { metric: Record<string, string>; value: [number, string] };
 
 Deno.test("Prometheus scraping Convoy", { ignore: !hasMicromamba }, async (t) => {
-  const objects = await renderMonitoring(), bin = await condaBin("prometheus");
+  const objects = await renderMonitoring();
+  const bin = await condaBin("prometheus");
   await using system = await startSystem();
-  const address = `127.0.0.1:${await freePort()}`, config = join(system.dir, "prometheus.json");
+  const address = `127.0.0.1:${await freePort()}`;
+  const config = join(system.dir, "prometheus.json");
   const labels = { namespace: TARGET_LABELS.namespace, pod: "convoy-0", cluster: "hub", release: "convoy" };
   await Deno.writeTextFile(
     config,

@@ -232,12 +232,15 @@ const rel = (
 const forResource =
   (plural: string) => (path: string, value: JsonValue | undefined, message: string, extra: Partial<InvalidCase> = {}) =>
     rel(path, value, message, { plural, ...extra });
-const cluster = forResource("clusters"),
-  git = forResource("gitrepositories"),
-  helm = forResource("helmregistries"),
-  oci = forResource("ociregistries");
-const sets = forResource("releasesets"), render = forResource("renders"), inventory = forResource("releaseinventories");
-const NAME = "must be the name of an object", DURATION = "must be a duration such as 30s, 5m or 1h30m";
+const cluster = forResource("clusters");
+const git = forResource("gitrepositories");
+const helm = forResource("helmregistries");
+const oci = forResource("ociregistries");
+const sets = forResource("releasesets");
+const render = forResource("renders");
+const inventory = forResource("releaseinventories");
+const NAME = "must be the name of an object";
+const DURATION = "must be a duration such as 30s, 5m or 1h30m";
 const PASSWORD = "must not contain a user name or password";
 
 export const INVALID_CASES: readonly InvalidCase[] = [

@@ -7,8 +7,10 @@ export interface WebhookRequest {
   body: string;
 }
 
-const OLD = "5f1c3d2b9a8e7f60112233445566778899aabbcc", NEW = "00aa11bb22cc33dd44ee55ff66007788990011ff";
-const WEB_URL = "https://git.example/team/shop", SSH = "git@git.example:team/shop.git";
+const OLD = "5f1c3d2b9a8e7f60112233445566778899aabbcc";
+const NEW = "00aa11bb22cc33dd44ee55ff66007788990011ff";
+const WEB_URL = "https://git.example/team/shop";
+const SSH = "git@git.example:team/shop.git";
 const hmac = (secret: string, body: string) => createHmac("sha256", secret).update(body).digest("hex");
 const commit = {
   id: NEW,
@@ -118,7 +120,8 @@ export function gitlab(secret: string): WebhookRequest {
 /** Builds a GitLab request that is signed with a signing token. */
 export function gitlabSigned(secret: string, sentAtMs: number): WebhookRequest {
   const { headers: { "x-gitlab-token": _, ...headers }, body } = gitlab(secret);
-  const id = "f5e5f430-f57b-4e6e-9fac-d9128cd7232f", timestamp = String(Math.floor(sentAtMs / 1000));
+  const id = "f5e5f430-f57b-4e6e-9fac-d9128cd7232f";
+  const timestamp = String(Math.floor(sentAtMs / 1000));
   const key = Buffer.from(secret.slice("whsec_".length), "base64");
   const signature = createHmac("sha256", key).update(`${id}.${timestamp}.${body}`).digest("base64");
   return {

@@ -31,7 +31,8 @@ export interface FakeLayer {
   annotations?: Record<string, string>;
 }
 
-const MANIFEST = "application/vnd.oci.image.manifest.v1+json", INDEX = "application/vnd.oci.image.index.v1+json";
+const MANIFEST = "application/vnd.oci.image.manifest.v1+json";
+const INDEX = "application/vnd.oci.image.index.v1+json";
 
 /** Returns the digest of the data as `sha256:HEX`. */
 export function sha256Digest(data: Uint8Array | string): string {

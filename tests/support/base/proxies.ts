@@ -57,7 +57,8 @@ function serveHttp(server: http.Server, login: string | undefined, targets: stri
     client.end('HTTP/1.1 407 Denied\r\nProxy-Authenticate: Basic realm="test"\r\nConnection: close\r\n\r\n');
   }).on("request", (request, response) => {
     if (!admit(request)) return void response.writeHead(407, { "proxy-authenticate": 'Basic realm="test"' }).end();
-    const { port, pathname, search } = new URL(request.url!), { method, headers } = request;
+    const { port, pathname, search } = new URL(request.url!);
+    const { method, headers } = request;
     const upstream = http.request({ host: "127.0.0.1", port, path: pathname + search, method, headers, agent: false });
     upstream.on("response", (reply) => reply.pipe(response.writeHead(reply.statusCode!, reply.headers)));
     request.pipe(upstream.on("error", () => response.destroy()));

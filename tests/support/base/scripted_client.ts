@@ -126,7 +126,8 @@ export function createScriptedClient(): ScriptedClient {
 
 function createStream(signal: AbortSignal | undefined) {
   const queue: WatchEvent<KubeObject>[] = [];
-  let ended = false, closed = false;
+  let ended = false;
+  let closed = false;
   let failure: Error | undefined;
   let notify = () => {};
   const change = (update: () => void) => {

@@ -35,7 +35,8 @@ export interface TestServer {
   close(): Promise<void>;
 }
 
-let namespace = "t1", targets = 0;
+let namespace = "t1";
+let targets = 0;
 let startServer = startInProcessServer;
 
 function startInProcessServer(): Promise<TestServer> {

@@ -50,7 +50,9 @@ export function resourceOf({ apiVersion, kind }: Unstructured): Resource {
 }
 
 export function createAs(tool: Tool, client: KubeClient, object: Unstructured): Promise<Unstructured> {
-  const { labels, annotations } = tool.metadata(object), { metadata } = object, fieldManager = tool.manager;
+  const { labels, annotations } = tool.metadata(object);
+  const { metadata } = object;
+  const fieldManager = tool.manager;
   const tracked = {
     ...object,
     metadata: {

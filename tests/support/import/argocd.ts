@@ -40,7 +40,8 @@ export function documents(...objects: object[]): string {
 }
 
 export async function runImport(...args: string[]): Promise<Imported> {
-  let out = "", err = "";
+  let out = "";
+  let err = "";
   const code = await runCommandLine(["import", "argocd", ...args], {
     print: (text) => void (out += `${text}\n`),
     printError: (text) => void (err += `${text}\n`),

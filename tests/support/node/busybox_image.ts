@@ -13,7 +13,9 @@ export async function buildBusyboxImage(
   programs: Record<string, string> = {},
 ): Promise<void> {
   const work = await Deno.makeTempDir({ prefix: "convoy-image-" });
-  const root = join(work, "root"), layout = join(work, "layout"), tagged = `${layout}:image`;
+  const root = join(work, "root");
+  const layout = join(work, "layout");
+  const tagged = `${layout}:image`;
   async function copy(source: string, target: string): Promise<void> {
     await Deno.mkdir(dirname(join(root, target)), { recursive: true });
     await Deno.copyFile(source, join(root, target));

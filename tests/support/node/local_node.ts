@@ -69,7 +69,8 @@ export async function startLocalNode(): Promise<TestNode> {
 
 /** Writes the certificates and kubeconfigs, and returns the administrator's token. */
 async function writeCredentials(dir: string, forwardedPort: number): Promise<string> {
-  const token = crypto.randomUUID(), authority = await createTestCa();
+  const token = crypto.randomUUID();
+  const authority = await createTestCa();
   const server = await authority.server("127.0.0.1", NODE_ADDRESS, "10.96.0.1");
   const proxy = await authority.client("aggregator");
   const kubeconfig = (port: number): string =>

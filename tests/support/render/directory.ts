@@ -10,7 +10,9 @@ export function putDirectory(store: ArtifactStore, root: string): Promise<string
 
 async function* readEntries(root: string, directory: string): AsyncGenerator<NewEntry> {
   for (const name of await readdir(directory)) {
-    const file = join(directory, name), path = relative(root, file), info = await Deno.lstat(file);
+    const file = join(directory, name);
+    const path = relative(root, file);
+    const info = await Deno.lstat(file);
     if (info.isDirectory) yield* readEntries(root, file);
     else if (info.isSymlink) yield { path, link: await Deno.readLink(file) };
     else yield { path, executable: Boolean(info.mode! & 0o100), data: await Deno.readFile(file) };

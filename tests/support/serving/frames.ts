@@ -2,18 +2,19 @@
 import { Buffer } from "node:buffer";
 
 /** Frame types (RFC 9113, section 6). */
-export const DATA = 0,
-  HEADERS = 1,
-  PRIORITY = 2,
-  RST_STREAM = 3,
-  SETTINGS = 4,
-  PUSH_PROMISE = 5,
-  PING = 6,
-  GOAWAY = 7,
-  WINDOW_UPDATE = 8,
-  CONTINUATION = 9;
+export const DATA = 0;
+export const HEADERS = 1;
+export const PRIORITY = 2;
+export const RST_STREAM = 3;
+export const SETTINGS = 4;
+export const PUSH_PROMISE = 5;
+export const PING = 6;
+export const GOAWAY = 7;
+export const WINDOW_UPDATE = 8;
+export const CONTINUATION = 9;
 /** Frame flags. */
-export const END_STREAM = 1, END_HEADERS = 4;
+export const END_STREAM = 1;
+export const END_HEADERS = 4;
 /** The default maximum payload size of a frame, in bytes. */
 export const MAX_FRAME = 16_384;
 /** The bytes that a client must send first on every connection. */

@@ -303,7 +303,8 @@ class Replay {
     } else if (outcome.noop === expect.resourceVersionMoved) {
       this.report(location, { noop: outcome.noop! }, "resourceVersionMoved");
     }
-    const moved = movedTimes(outcome.previous, object).sort(), expectedTimes = [...expect.timesMoved].sort();
+    const moved = movedTimes(outcome.previous, object).sort();
+    const expectedTimes = [...expect.timesMoved].sort();
     if (!dry && !equalValue(moved, expectedTimes)) {
       this.report(location, { timesMoved: moved }, { timesMoved: expectedTimes });
     }
@@ -333,7 +334,8 @@ class Replay {
 function firstDifference(a: Value, b: Value, path: string): [string, Value | undefined, Value | undefined] {
   if (isObj(a) && isObj(b)) {
     for (const key of new Set([...Object.keys(a), ...Object.keys(b)])) {
-      const x = getKey(a, key), y = getKey(b, key);
+      const x = getKey(a, key);
+      const y = getKey(b, key);
       if (equalValue(x, y)) continue;
       return x === undefined || y === undefined ? [`${path}.${key}`, x, y] : firstDifference(x, y, `${path}.${key}`);
     }

@@ -35,7 +35,8 @@ export function updateScale(request: ScaleRequest): Obj {
   const elements = request.replicasPath.map(fieldElement);
   path.insert(elements);
   const owners = [...managed].filter(([, entry]) => entry.set.has(elements));
-  const before = getReplicas(live, request.replicasPath), after = getReplicas(next, request.replicasPath);
+  const before = getReplicas(live, request.replicasPath);
+  const after = getReplicas(next, request.replicasPath);
   if (owners.length > 0 && !equalValue(before, after)) {
     for (const [id, entry] of owners) {
       const set = entry.set.difference(path);

@@ -25,14 +25,16 @@ export async function withServers(
 ): Promise<void> {
   const folder = await Deno.makeTempDir({ prefix: "convoy-servers-" });
   const etcd = await startEtcd({ version });
-  const processes: ServerProcess[] = [], clients: KubeClient[] = [];
+  const processes: ServerProcess[] = [];
+  const clients: KubeClient[] = [];
   const createClient = (text: string) => {
     const client = createKubeClient(kubeconfigTransport(text, { label: "test" }));
     clients.push(client);
     return client;
   };
   const start = async (n: number): Promise<ApiServerReplica> => {
-    const dataDir = join(folder, String(n)), port = await freePort();
+    const dataDir = join(folder, String(n));
+    const port = await freePort();
     const process = new ServerProcess({ dataDir, port, storage: `etcd:${etcd.url}`, history: 20_000 });
     processes.push(process);
     if (!await process.start()) throw new Error(`Server ${n} failed to start: ${process.errors}`);

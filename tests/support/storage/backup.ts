@@ -32,7 +32,8 @@ export async function withCli<T>(
 /** Creates more than one page of objects, including a dependent that sorts before its owner. */
 export async function seed(client: KubeClient): Promise<KubeObject[]> {
   const { metadata: { uid = "" } } = await client.create<KubeObject>(RELEASES, release("web"));
-  const namespace = "default", ownerReferences = [{ apiVersion: API_VERSION, kind: "Release", name: "web", uid }];
+  const namespace = "default";
+  const ownerReferences = [{ apiVersion: API_VERSION, kind: "Release", name: "web", uid }];
   await client.patch(RELEASES, { namespace, name: "web" }, { type: "merge", body: { status: { renderRef: "r" } } }, {
     subresource: "status",
   });
@@ -59,7 +60,8 @@ export async function seed(client: KubeClient): Promise<KubeObject[]> {
 
 /** Asserts that only annotations and resourceVersions differ, and that the latter have increased. */
 export async function assertRestored(client: KubeClient, expected: KubeObject[]): Promise<void> {
-  const actual = await listAll(client), getVersion = (o: KubeObject) => Number(o.metadata.resourceVersion);
+  const actual = await listAll(client);
+  const getVersion = (o: KubeObject) => Number(o.metadata.resourceVersion);
   const normalize = (o: KubeObject) => ({ ...o, metadata: { ...o.metadata, resourceVersion: "", annotations: {} } });
   assert.deepEqual(actual.map(normalize), expected.map(normalize));
   assert.ok(Math.min(...actual.map(getVersion)) > Math.max(...expected.map(getVersion)));

@@ -137,7 +137,8 @@ export async function populateStore(client: KubeClient, configMaps = 20): Promis
 export async function listAllObjects(
   client: KubeClient,
 ): Promise<{ bodies: Record<string, string>; versions: number[] }> {
-  const bodies: Record<string, string> = {}, versions: number[] = [];
+  const bodies: Record<string, string> = {};
+  const versions: number[] = [];
   for (const { group, plural, versions: served } of servedKinds()) {
     const path = `${group ? `/apis/${group}` : "/api"}/${served.find((v) => v.served)!.name}/${plural}`;
     const list = await client.raw({ method: "GET", path }) as {
@@ -160,7 +161,8 @@ export function migrate(...args: string[]): ReturnType<typeof runStorageCommand>
 
 /** Runs a `convoy storage` subcommand in this process and captures its output. */
 export async function runStorageCommand(...args: string[]): Promise<{ code: number; out: string; err: string }> {
-  const out: string[] = [], err: string[] = [];
+  const out: string[] = [];
+  const err: string[] = [];
   const code = await runCommandLine(["storage", ...args], {
     print: (text) => void out.push(text),
     printError: (text) => void err.push(text),
@@ -202,7 +204,8 @@ export async function eventuallyUnavailable(operation: () => Promise<unknown>, m
 export async function readRawEtcd(url: string, prefix = "/convoy/"): Promise<Map<string, KeyValue>> {
   const connection = new EtcdConnection([url]);
   try {
-    const key = Buffer.from(prefix), rangeEnd = Buffer.from(prefix.slice(0, -1) + "0");
+    const key = Buffer.from(prefix);
+    const rangeEnd = Buffer.from(prefix.slice(0, -1) + "0");
     const { value } = await connection.call(RANGE, create(RangeRequestSchema, { key, rangeEnd }), 5_000);
     return new Map(value.kvs.map((kv) => [Buffer.from(kv.key).toString().slice(prefix.length - 1), kv]));
   } finally {

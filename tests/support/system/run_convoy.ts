@@ -10,7 +10,8 @@ export interface CommandResult {
 
 /** Runs `convoy ARGS` against the API server in `kubeconfig`. */
 export async function runConvoy(kubeconfig: string, ...args: string[]): Promise<CommandResult> {
-  const out: string[] = [], err: string[] = [];
+  const out: string[] = [];
+  const err: string[] = [];
   const code = await runCommandLine([...args, "--kubeconfig", kubeconfig], {
     print: (text) => void out.push(text),
     printError: (text) => void err.push(text),

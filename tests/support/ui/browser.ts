@@ -54,7 +54,8 @@ export class UiBrowser {
 
   /** Serves the UI as `convoy ui` does for the text of a kubeconfig, and opens a path such as `/ui/clusters`. */
   async open(kubeconfig: string, path = "/ui/", options?: BrowserContextOptions): Promise<Page> {
-    const transport = kubeconfigTransport(kubeconfig, { label: "test" }), ui = startLoopbackUi({ transport });
+    const transport = kubeconfigTransport(kubeconfig, { label: "test" });
+    const ui = startLoopbackUi({ transport });
     this.#cleanups.push(() => ui.close().finally(() => transport.close()));
     const page = await this.newPage(options);
     await page.goto(ui.url.replace("/ui/", path));

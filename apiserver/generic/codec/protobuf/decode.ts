@@ -28,7 +28,9 @@ export function decodeProtobuf(bytes: Uint8Array): JsonObject {
 
 function decodeEnvelope(bytes: Uint8Array): JsonObject {
   if (MAGIC.some((byte, i) => bytes[i] !== byte)) throw new ProtobufError("the Kubernetes protobuf prefix is missing");
-  let apiVersion = "", kind = "", raw: Uint8Array = new Uint8Array();
+  let apiVersion = "";
+  let kind = "";
+  let raw: Uint8Array = new Uint8Array();
   for (const { number, value } of readFields(bytes.subarray(MAGIC.length))) {
     if (number === 1) {
       for (const part of readFields(asBytes(value))) {

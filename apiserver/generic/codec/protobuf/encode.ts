@@ -17,7 +17,8 @@ import { asArray } from "../../json_fields.ts";
 
 /** Encodes an object or a list. Returns undefined if the kind has no protobuf encoding. */
 export function encodeProtobuf(object: JsonObject): Uint8Array | undefined {
-  const apiVersion = String(object.apiVersion ?? ""), kind = String(object.kind ?? "");
+  const apiVersion = String(object.apiVersion ?? "");
+  const kind = String(object.kind ?? "");
   const message = findRootMessage(apiVersion, kind);
   const itemMessage = kind.endsWith("List") ? findRootMessage(apiVersion, kind.slice(0, -4)) : undefined;
   if (message === undefined && itemMessage === undefined) return undefined;

@@ -33,7 +33,8 @@ let table: Table | undefined;
 
 function loadTable(): Table {
   if (table) return table;
-  const roots = new Map<string, number>(), groups = new Set<string>();
+  const roots = new Map<string, number>();
+  const groups = new Set<string>();
   for (const line of ROOTS.trim().split("\n")) {
     const [apiVersion, kind, number] = line.split(" ");
     roots.set(`${apiVersion} ${kind}`, Number(number));

@@ -19,7 +19,8 @@ export interface RequestOptions {
 
 /** Returns a successful response. @throws ApiError */
 export async function request(path: string, options: RequestOptions = {}): Promise<Response> {
-  const { method = "GET", body, accept = "application/json", signal = null } = options, { token } = session.get();
+  const { method = "GET", body, accept = "application/json", signal = null } = options;
+  const { token } = session.get();
   const type = method === "PATCH"
     ? `application/${Array.isArray(body) ? "json" : "merge"}-patch+json`
     : "application/json";

@@ -25,7 +25,9 @@ export interface ListFormat<T> {
 /** Number of lists that are reconnecting. */
 export const disconnectedLists = createStore(0);
 
-const PAGE_SIZE = 2_000, BATCH_MS = 100, MAX_RETRY_MS = 5_000;
+const PAGE_SIZE = 2_000;
+const BATCH_MS = 100;
+const MAX_RETRY_MS = 5_000;
 /** The server ends each watch after this time. A watch that lasts much longer has lost its connection. */
 const WATCH_SECONDS = 45;
 /** Convoy sends a bookmark every 5 s. kube-apiserver, which serves the other groups in aggregated mode, does not. */
@@ -45,10 +47,17 @@ export async function listAndWatch<T extends KubeObject>(
   signal: AbortSignal,
   onChange: (state: Loaded<T[]>) => void,
 ): Promise<void> {
-  const accept = format?.accept, keyOf = ({ metadata }: T) => `${metadata.namespace}/${metadata.name}`;
-  let objects: Map<string, T> | undefined, error: ApiError | undefined, version = "", failures = 0;
-  let timer: ReturnType<typeof setTimeout> | undefined, isDisconnected = false, publishedAt = 0;
-  let silenceTimer: ReturnType<typeof setTimeout> | undefined, silence = new AbortController();
+  const accept = format?.accept;
+  const keyOf = ({ metadata }: T) => `${metadata.namespace}/${metadata.name}`;
+  let objects: Map<string, T> | undefined;
+  let error: ApiError | undefined;
+  let version = "";
+  let failures = 0;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  let isDisconnected = false;
+  let publishedAt = 0;
+  let silenceTimer: ReturnType<typeof setTimeout> | undefined;
+  let silence = new AbortController();
 
   /** Reports a lost connection and ends the watch, unless it is called again in time. A slow list continues. */
   function resetSilenceTimer(): void {
@@ -120,7 +129,8 @@ export async function listAndWatch<T extends KubeObject>(
     } catch (cause) {
       clearTimeout(silenceTimer);
       if (signal.aborted) return;
-      const failed = toApiError(cause), couldList = version !== "";
+      const failed = toApiError(cause);
+      const couldList = version !== "";
       version = "";
       // 410 means that the changes since the last event are no longer available. Listing again is enough.
       // A user who may list but not watch gets the same treatment, which amounts to polling.

@@ -69,9 +69,9 @@ export function ClusterPage({ namespace, name }: ObjectKey): JSX.Element {
 }
 
 function Overview({ cluster }: { cluster: Cluster }): JSX.Element {
-  const { metadata: { namespace = "", name }, spec, status = {} } = cluster,
-    labels = labelsOf(cluster),
-    { untracked } = status;
+  const { metadata: { namespace = "", name }, spec, status = {} } = cluster;
+  const labels = labelsOf(cluster);
+  const { untracked } = status;
   return (
     <>
       <div class="columns">

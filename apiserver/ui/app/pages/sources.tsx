@@ -33,7 +33,8 @@ function SourceBadge({ source }: { source: Source }): JSX.Element {
 }
 
 function LatestResult({ source }: { source: Source }): JSX.Element {
-  const ready = findCondition(source, "Ready"), { artifact, artifacts = [] } = source.status ?? {};
+  const ready = findCondition(source, "Ready");
+  const { artifact, artifacts = [] } = source.status ?? {};
   if (ready?.status === "False") return <span title={ready.message}>{ready.message}</span>;
   if (!artifact) return <span class="muted">{formatCount(artifacts.length, "artifact")}</span>;
   return (
@@ -71,8 +72,8 @@ const ARTIFACT_COLUMNS: Column<Artifact>[] = [
 ];
 
 export function SourcesPage(): JSX.Element {
-  const namespace = useNamespace(),
-    lists = SOURCE_RESOURCES.map((resource) => useList<Source>(resource, { namespace }));
+  const namespace = useNamespace();
+  const lists = SOURCE_RESOURCES.map((resource) => useList<Source>(resource, { namespace }));
   const isLoaded = lists.every(({ data, error }) => data || error) && lists.some(({ data }) => data);
   const data = useMemo(
     () =>
@@ -125,7 +126,8 @@ export function SourcePage({ resource, namespace, name }: ObjectKey & { resource
 }
 
 function Overview({ source }: { source: Source }): JSX.Element {
-  const { spec } = source, { artifact, artifacts, dependencies } = source.status ?? {};
+  const { spec } = source;
+  const { artifact, artifacts, dependencies } = source.status ?? {};
   const table = (title: string, rows: Artifact[] | undefined) =>
     !!rows?.length && (
       <>

@@ -35,7 +35,8 @@ async function discover(): Promise<oauth.AuthorizationServer> {
 
 /** Sends the browser to the issuer. */
 export async function startOidcSignIn(): Promise<void> {
-  const { clientId, scopes } = settings.oidc!, server = await discover();
+  const { clientId, scopes } = settings.oidc!;
+  const server = await discover();
   const url = new URL(server.authorization_endpoint!);
   if (url.protocol !== "https:") throw new Error("The issuer's authorization_endpoint is not an https URL");
   const attempt: Attempt = {
@@ -65,7 +66,8 @@ export async function finishOidcSignIn(): Promise<{ token: string; returnTo: str
   const attempt: Attempt | null = JSON.parse(sessionStorage.getItem("oidc") ?? "null");
   sessionStorage.removeItem("oidc");
   if (!attempt || !settings.oidc) throw new Error("The sign-in was not started in this tab");
-  const server = await discover(), client = { client_id: settings.oidc.clientId };
+  const server = await discover();
+  const client = { client_id: settings.oidc.clientId };
   const response = await oauth.authorizationCodeGrantRequest(
     server,
     client,

@@ -25,10 +25,12 @@ export function Shell(): JSX.Element {
 }
 
 function Frame(): JSX.Element {
-  const { pathname, searchParams } = useLocation(), [user, setUser] = useState<string>();
+  const { pathname, searchParams } = useLocation();
+  const [user, setUser] = useState<string>();
   const route = ROUTES.find(({ path }) => matchPath(path, pathname));
   const list = SECTIONS.find(({ section }) => section === route?.section) ?? SECTIONS[0]!;
-  const isDisconnected = useStore(disconnectedLists) > 0, main = useRef<HTMLElement>(null);
+  const isDisconnected = useStore(disconnectedLists) > 0;
+  const main = useRef<HTMLElement>(null);
   // The choice of the last list page stays selected while the user looks at an object.
   const chosen = useRef("");
   if (route === list) chosen.current = searchParams.get("namespace") ?? "";

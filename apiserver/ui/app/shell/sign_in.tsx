@@ -8,7 +8,8 @@ import { Brand } from "./brand.tsx";
 import { describeOidcError, startOidcSignIn } from "./oidc.ts";
 
 export function SignInPage({ notice }: { notice: string | undefined }): JSX.Element {
-  const [token, setToken] = useState(""), { oidc, loopback } = settings;
+  const [token, setToken] = useState("");
+  const { oidc, loopback } = settings;
   function submit(event: Event): void {
     event.preventDefault();
     if (/^[!-~]+$/.test(token.trim())) signIn(token.trim());

@@ -27,7 +27,8 @@ export function readSelector(selector: Fields): Selector | undefined {
 
 export function generateFromClusters(generator: Fields, context: SetContext): Parameters[] {
   if (generator.boolean("flatList")) generator.fail("flatList", "Convoy cannot pass a list of clusters to one Release");
-  const written = readSelector(generator.at("selector")), { placeholders, clusters: { list, local } } = context;
+  const written = readSelector(generator.at("selector"));
+  const { placeholders, clusters: { list, local } } = context;
   if (hasPlaceholder(written)) throw new NeedsExpansion("a cluster selector depends on another generator");
   // With any selector, Argo CD skips its own cluster unless that has a Secret.
   const selector = written
@@ -51,7 +52,8 @@ export function generateFromClusters(generator: Fields, context: SetContext): Pa
   }
   const identify = (get: (cluster: KnownCluster) => string, isName: boolean): string => {
     const entries = known.filter((c) => get(c) !== c.name).map((c) => `${quote(c.name)}: ${quote(get(c))}`);
-    const table = `{${entries.join(", ")}}`, name = "cluster.name";
+    const table = `{${entries.join(", ")}}`;
+    const name = "cluster.name";
     const cel = !isName ? `${table}[${name}]` : entries.length > 0 ? `${table}[?${name}].orValue(${name})` : name;
     return placeholders.create({ cel, isCluster: true });
   };

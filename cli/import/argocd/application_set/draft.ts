@@ -40,14 +40,16 @@ const UNKNOWN_URL = "https://unknown.invalid/";
 
 /** @param set the ApplicationSet's spec, which gets the report */
 export function createDrafts(set: Fields, template: JsonObject, parameters: Parameters, context: SetContext): Draft[] {
-  const variables = new Set<string>(), { placeholders } = context;
+  const variables = new Set<string>();
+  const { placeholders } = context;
   const object = renderApplication(
     set,
     template,
     (name) => readParameter(name, parameters, variables, context),
     context,
   );
-  const application = new Conversion(object, undefined, new Names()), { fields } = application;
+  const application = new Conversion(object, undefined, new Names());
+  const { fields } = application;
   const sources = fields.has("spec.sources")
     ? new Fields(fields.peek("spec.sources")).items()
     : [fields.at("spec.source")];
@@ -91,7 +93,8 @@ export function createDrafts(set: Fields, template: JsonObject, parameters: Para
   const { repoURL, revision: targetRevision } = parameters.git ?? {};
   const itemRepository = repoURL &&
     addGitRepository(new Fields({ repoURL, targetRevision: targetRevision ?? null }), context);
-  const name = fields.requireString("metadata.name"), title = placeholders.replace(name, () => "");
+  const name = fields.requireString("metadata.name");
+  const title = placeholders.replace(name, () => "");
   return releases.map(({ suffix, spec }) => {
     const repoURL = urls.get(new Fields(spec).string("source.git.repository") ?? "");
     return { name, title, suffix, parameters, cluster, metadata, spec, repoURL, variables, itemRepository };
@@ -105,7 +108,8 @@ function readParameter(
   used: Set<string>,
   context: SetContext,
 ): JsonValue | undefined {
-  const base = lookUp(parameters, name), layers = parameters.layers?.filter(({ values }) => values.has(name)) ?? [];
+  const base = lookUp(parameters, name);
+  const layers = parameters.layers?.filter(({ values }) => values.has(name)) ?? [];
   if (layers.length === 0) return base;
   const all = [base, ...layers.map(({ values }) => values.get(name))];
   if (all.some((value) => typeof value === "object")) {
@@ -135,7 +139,8 @@ function renderApplication(
     if (error instanceof YamlError) set.fail("templatePatch", "does not produce valid YAML");
     throw error;
   }
-  const fields = new Fields(object, "spec.template"), metadata = fields.object("metadata") ?? {};
+  const fields = new Fields(object, "spec.template");
+  const metadata = fields.object("metadata") ?? {};
   if (!set.boolean("syncPolicy.preserveResourcesOnDeletion") && fields.strings("metadata.finalizers").length === 0) {
     metadata["finalizers"] = [CASCADE];
   }
@@ -150,7 +155,9 @@ function renderApplication(
 
 /** Replaces the placeholders in a source's URL and Git revision, because those belong to a source object. */
 function fixRepository(source: JsonObject, set: Fields, parameters: Parameters, context: SetContext): void {
-  const { placeholders, clusters: { list } } = context, unknown: string[] = [], original = { ...source };
+  const { placeholders, clusters: { list } } = context;
+  const unknown: string[] = [];
+  const original = { ...source };
   const keys = source["chart"] ? ["repoURL"] : ["repoURL", "targetRevision"];
   const written = keys.map((key) => placeholders.replace(String(source[key]), ({ cel }) => cel));
   const selected = list.filter(({ name, labels }) =>
@@ -163,7 +170,8 @@ function fixRepository(source: JsonObject, set: Fields, parameters: Parameters, 
         if (constant !== undefined) return fix(constant);
         const found = new Set((selected.length > 0 ? selected : list).flatMap((cluster) => evaluate?.(cluster) ?? []));
         if (!evaluate || found.size > 1) throw new NeedsExpansion(`the Applications differ in their ${key}`);
-        const [value] = found, from = annotation ? `annotation ${annotation}` : `label ${label}`;
+        const [value] = found;
+        const from = annotation ? `annotation ${annotation}` : `label ${label}`;
         if (value === undefined) unknown.push(from);
         else set.note("template", `${key} was copied from the cluster ${from}: Convoy does not follow changes to it`);
         return value ?? "";

@@ -31,8 +31,10 @@ export function findGenerator(entry: Fields): Fields {
 
 /** @param outer the parameters of a matrix's first generator, which the second one can use */
 export function generate(entry: Fields, context: SetContext, outer?: Parameters): Parameters[] {
-  const written = findGenerator(entry), type = written.path.slice(written.path.lastIndexOf(".") + 1);
-  const { renderer } = context, isLeaf = type !== "matrix" && type !== "merge";
+  const written = findGenerator(entry);
+  const type = written.path.slice(written.path.lastIndexOf(".") + 1);
+  const { renderer } = context;
+  const isLeaf = type !== "matrix" && type !== "merge";
   let generator = written;
   if (outer && isLeaf && isObject(written.peek())) {
     const { values: _, template: __, ...settings } = written.peek() as Record<string, JsonValue>;
@@ -44,7 +46,8 @@ export function generate(entry: Fields, context: SetContext, outer?: Parameters)
   }
   // A template is valid only on a top-level generator, where the caller reads it.
   written.ignore("template");
-  const all = GENERATORS[type]!(generator, context, outer), values = isLeaf ? written.stringMap("values") : undefined;
+  const all = GENERATORS[type]!(generator, context, outer);
+  const values = isLeaf ? written.stringMap("values") : undefined;
   for (const parameters of values ? all : []) {
     const lookup = (name: string) => lookUp(parameters, name) ?? (outer && lookUp(outer, name));
     flatten(renderer.render(values!, lookup), "values", parameters.values);
@@ -59,7 +62,8 @@ function applySelector(selector: Selector, parameters: Parameters, { placeholder
   const labels = Object.entries(selector.matchLabels ?? {});
   const requirements = labels.map(([key, value]) => ({ key, operator: "In" as const, values: [value] }));
   return [...requirements, ...selector.matchExpressions ?? []].every((requirement) => {
-    const { key, operator, values } = requirement, value = lookUp(parameters, key);
+    const { key, operator, values } = requirement;
+    const value = lookUp(parameters, key);
     if (parameters.layers?.some((layer) => layer.values.has(key))) {
       throw new NeedsExpansion("a generator's selector reads a merged value");
     }
@@ -162,7 +166,8 @@ function findCluster(key: string, value: string, merge: Fields, { clusters }: Se
 
 /** Combines parameter sets that differ only in plain values to one with `items`. Returns undefined if they do not. */
 export function toItems(all: readonly Parameters[], context: SetContext): Parameters | undefined {
-  const [first] = all, { placeholders } = context;
+  const [first] = all;
+  const { placeholders } = context;
   const shape = ({ clusters, where, layers, git }: Parameters) =>
     canonicalJson([clusters, where, Boolean(layers), Boolean(git)]);
   if (!first || all.length < 2 || all.length > 1000 || first.git || first.layers) return undefined;
@@ -175,7 +180,8 @@ export function toItems(all: readonly Parameters[], context: SetContext): Parame
     all.every(({ values }) =>
       ["string", "number", "boolean"].includes(typeof values.get(key)) && !hasPlaceholder(values.get(key))
     );
-  const plain = keys.filter(isPlain), read = (key: string) => all.map(({ values }) => String(values.get(key)));
+  const plain = keys.filter(isPlain);
+  const read = (key: string) => all.map(({ values }) => String(values.get(key)));
   const isName = (key: string) =>
     new Set(read(key).map(normalizeName)).size === all.length &&
     read(key).every((v) => /^[a-z0-9][\w-]{0,62}$/i.test(v));

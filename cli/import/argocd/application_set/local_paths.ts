@@ -17,8 +17,11 @@ import { hasPlaceholder } from "./placeholders.ts";
  * @returns false if the draft would deploy nothing else
  */
 export async function adjustToLocalPaths(set: Fields, draft: Draft, context: SetContext): Promise<boolean> {
-  const { spec, repoURL, parameters: { git } } = draft, { placeholders } = context, fields = new Fields(spec);
-  const path = fields.string("source.git.path"), root = repoURL && context.findFolder(repoURL, ".");
+  const { spec, repoURL, parameters: { git } } = draft;
+  const { placeholders } = context;
+  const fields = new Fields(spec);
+  const path = fields.string("source.git.path");
+  const root = repoURL && context.findFolder(repoURL, ".");
   if (!path) return true;
   if (!root) {
     if (fields.peek("render.targetNamespace") === "argocd" && fields.peek("render.type") !== "Helm") {
@@ -32,7 +35,8 @@ export async function adjustToLocalPaths(set: Fields, draft: Draft, context: Set
   const isItem = git?.patterns.directories && placeholders.find(path)?.cel === "item.path";
   const pattern = placeholders.replace(path, ({ cel }) => cel === "item.path" ? "**" : "*");
   const paths = path === "." ? [path] : listMatches(root, isItem ? git.patterns : { directories: [pattern] });
-  const render = spec["render"] as JsonObject, folders = new LocalFolders(context.importer.input.checkouts);
+  const render = spec["render"] as JsonObject;
+  const folders = new LocalFolders(context.importer.input.checkouts);
   // The Application's name can be too long for a Helm release name, which only a chart needs.
   const hasChart = paths.some((path) => isFile(join(root, path, "Chart.yaml")));
   if (hasPlaceholder(path) && !isItem && render["type"] === undefined && paths.length > 0 && !hasChart) {
@@ -45,7 +49,8 @@ export async function adjustToLocalPaths(set: Fields, draft: Draft, context: Set
     }
   }
 
-  const empty: string[] = [], children = [];
+  const empty: string[] = [];
+  const children = [];
   for (const match of paths.filter((path) => folders.mayHoldApplications(join(root, path)))) {
     const { checkout, path } = folders.locate(join(root, match));
     try {

@@ -19,20 +19,23 @@ const EXPANSIONS: SetContext["expand"][] = [[], ["git"], ["clusters"], ["git", "
 
 /** @throws ConversionError, PluginError */
 export async function convertApplicationSet(conversion: Conversion, argo: ArgoContext): Promise<void> {
-  const set = conversion.fields.at("spec"),
-    placeholders = new Placeholders(),
-    isGo = set.boolean("goTemplate") ?? false;
+  const set = conversion.fields.at("spec");
+  const placeholders = new Placeholders();
+  const isGo = set.boolean("goTemplate") ?? false;
   const base = { ...argo, placeholders, isGo, renderer: new TemplateRenderer(placeholders, isGo) };
   set.ignore("goTemplateOptions", "applyNestedSelectors");
   conversion.fields.ignore("metadata.finalizers");
-  const steps = readSteps(set), drafts: Draft[] = [], context = { ...base, expand: [] };
+  const steps = readSteps(set);
+  const drafts: Draft[] = [];
+  const context = { ...base, expand: [] };
   if (set.items("generators").length === 0) set.fail("generators", "is required");
   for (const index of set.items("generators").keys()) {
     for (const draft of convertGenerator(set, index, context)) {
       if (await adjustToLocalPaths(set, draft, context)) drafts.push(draft);
     }
   }
-  const policy = set.string("syncPolicy.applicationsSync") ?? "sync", metadata = conversion.copyMetadata();
+  const policy = set.string("syncPolicy.applicationsSync") ?? "sync";
+  const metadata = conversion.copyMetadata();
   if (/^create-(only|delete)$/.test(policy)) {
     set.drop("syncPolicy.applicationsSync", "a ReleaseSet updates its Releases");
   }
@@ -93,7 +96,8 @@ function isSet({ clusters, git, items }: Parameters): boolean {
 /** Converts the Applications of one top-level generator, and evaluates as few generators as possible. */
 function convertGenerator(set: Fields, index: number, base: SetContext): Draft[] {
   const attempt = (set: Fields, context: SetContext, useItems: boolean): Draft[] => {
-    const entry = set.items("generators")[index]!, all = generate(entry, context);
+    const entry = set.items("generators")[index]!;
+    const all = generate(entry, context);
     const own = withoutEmpty(findGenerator(entry).object("template") ?? {}) ?? {};
     const template = mergePatch(set.object("template") ?? set.fail("template", "is required"), own) as JsonObject;
     const combined = useItems && !set.has("strategy.rollingSync") ? toItems(all, context) : undefined;
@@ -141,9 +145,10 @@ function buildSet(
   itemName: string | undefined,
   context: SetContext,
 ): Record<string, unknown> {
-  const { parameters, spec, metadata, cluster } = draft, { git, items, where = [], layers = [] } = parameters;
-  const { placeholders } = context,
-    template = placeholders.toTemplate(Object.keys(metadata).length > 0 ? { metadata, spec } : { spec });
+  const { parameters, spec, metadata, cluster } = draft;
+  const { git, items, where = [], layers = [] } = parameters;
+  const { placeholders } = context;
+  const template = placeholders.toTemplate(Object.keys(metadata).length > 0 ? { metadata, spec } : { spec });
   const listVariables = (get: (name: string) => JsonValue | undefined): JsonValue =>
     placeholders.toTemplate(
       Object.fromEntries([...draft.variables].flatMap((name) =>

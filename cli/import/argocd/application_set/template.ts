@@ -61,7 +61,8 @@ export class TemplateRenderer {
       const [, keyword, names, source] = /^(?:(if|with|range)\s+)?(?:(\$\w+(?:\s*,\s*\$\w+)?)\s*:=)?(.*)$/s.exec(
         node.action,
       )!;
-      const operand = this.#evaluate(source!.match(WORD) ?? [], scope, read), variables = names?.split(/\s*,\s*/) ?? [];
+      const operand = this.#evaluate(source!.match(WORD) ?? [], scope, read);
+      const variables = names?.split(/\s*,\s*/) ?? [];
       if (!keyword && names) return scope.set(names, operand) && "";
       const value = read(operand);
       if (!keyword) {
@@ -83,9 +84,11 @@ export class TemplateRenderer {
 
   /** Evaluates a pipeline, and removes its words up to the closing parenthesis. */
   #evaluate(words: string[], scope: Map<string, Operand>, read: (operand: Operand) => Value): Operand {
-    let piped: Operand[] = [], word: string | undefined;
+    let piped: Operand[] = [];
+    let word: string | undefined;
     do {
-      const operands: Operand[] = [], name = /^(?!true$|false$|nil$)[a-z]\w*$/i.test(words[0] ?? "") && words.shift();
+      const operands: Operand[] = [];
+      const name = /^(?!true$|false$|nil$)[a-z]\w*$/i.test(words[0] ?? "") && words.shift();
       while ((word = words.shift()) !== undefined && word !== "|" && word !== ")") {
         operands.push(word === "(" ? this.#evaluate(words, scope, read) : readWord(word, scope));
       }
@@ -98,10 +101,13 @@ export class TemplateRenderer {
   }
 
   #call(name: string, args: Value[]): Value {
-    const { placeholders } = this, last = args.at(-1), text = String(last ?? "");
+    const { placeholders } = this;
+    const last = args.at(-1);
+    const text = String(last ?? "");
     if (name === "normalize") return this.normalize(text);
     if (name === "default" && hasPlaceholder(last) && typeof last === "string") {
-      const cel = placeholders.toCel(last), optional = placeholders.find(last)?.optional;
+      const cel = placeholders.toCel(last);
+      const optional = placeholders.find(last)?.optional;
       const fallback = placeholders.toCel(String(args[0]));
       return placeholders.create({
         cel: `(${optional ? `${optional}.orValue('')` : cel} != '' ? ${cel} : ${fallback})`,
@@ -185,7 +191,8 @@ function readWord(word: string, scope: Map<string, Operand>): Operand {
 }
 
 function parse(text: string): Node[] {
-  const parts = text.split(/\{\{((?:"(?:[^"\\]|\\.)*"|`[^`]*`|[^"`])*?)\}\}/s), root: Node[] = [];
+  const parts = text.split(/\{\{((?:"(?:[^"\\]|\\.)*"|`[^`]*`|[^"`])*?)\}\}/s);
+  const root: Node[] = [];
   const open: { node: Exclude<Node, string>; parent: Node[]; isChained: boolean }[] = [];
   let nodes = root;
   const begin = (action: string, isChained: boolean): void => {

@@ -36,7 +36,8 @@ export async function findQuotaBlockers(
   // Prefer the quota's current status, because the figures in the message may be outdated.
   const status = await unlessForbidden(reader.get(QUOTAS, name, namespace).then((quota) => quota?.status ?? {})) ??
     { used, hard };
-  const freed = [...terminating], blockers: Unstructured[] = [];
+  const freed = [...terminating];
+  const blockers: Unstructured[] = [];
   const exceeded = () =>
     Object.keys(requested).filter((resource) => {
       const limit = parseQuantity(field(status, "hard", resource));
@@ -67,7 +68,8 @@ function getUsage({ kind, spec }: Unstructured, resource: string): bigint {
   if (kind !== "Pod" || resource.endsWith("pods")) return parseAmount(1);
   const [, section = "requests", name = ""] = /^(?:(requests|limits)\.)?(.*)$/.exec(resource)!;
   const getContainerUsage = (container: unknown) => parseAmount(field(container, "resources", section, name));
-  const init = listField(spec, "initContainers"), sidecars = init.filter((c) => c.restartPolicy === "Always");
+  const init = listField(spec, "initContainers");
+  const sidecars = init.filter((c) => c.restartPolicy === "Always");
   const running = sum([...listField(spec, "containers"), ...sidecars].map(getContainerUsage));
   return init.map(getContainerUsage).reduce((a, b) => a > b ? a : b, running);
 }

@@ -28,7 +28,8 @@ export async function findWorkloadBlockers(
   reader: ClusterReader,
 ): Promise<Unstructured[]> {
   const unready = (await listActivePods(successor, reader)).filter((pod) => !isReadyPod(pod));
-  const consumers = new Map<Unstructured, Unstructured[]>(), blockers = new Set<Unstructured>();
+  const consumers = new Map<Unstructured, Unstructured[]>();
+  const blockers = new Set<Unstructured>();
   for (const candidate of candidates) consumers.set(candidate, await listActivePods(candidate, reader));
   if (unready.length === 0) return await findPodQuotaBlockers(ctx, successor, consumers, reader);
   for (const pod of unready) {
@@ -60,7 +61,8 @@ async function listActivePods(
 }
 
 async function blocksPod(old: Unstructured, pod: Unstructured, reader: ClusterReader): Promise<boolean> {
-  const node = field(pod, "spec", "nodeName"), oldNode = field(old, "spec", "nodeName");
+  const node = field(pod, "spec", "nodeName");
+  const oldNode = field(old, "spec", "nodeName");
   if (!oldNode || field(pod, "status", "phase") !== "Pending") return false;
   const scheduling = String(listField(pod, "status", "conditions").find((c) => c.reason === "Unschedulable")?.message);
   if (scheduling.includes("free ports") && !getHostPorts(old).isDisjointFrom(getHostPorts(pod))) return true;
@@ -98,8 +100,8 @@ function hasAntiAffinityTo(pod: Unstructured, { metadata: { labels = {} } }: Uns
     labelSelector &&
     Object.entries(field(labelSelector, "matchLabels") ?? {}).every(([key, value]) => labels[key] === value) &&
     listField(labelSelector, "matchExpressions").every(({ key, operator, values }) => {
-      const value = labels[String(key)],
-        isMatch = value !== undefined && (!Array.isArray(values) || values.includes(value));
+      const value = labels[String(key)];
+      const isMatch = value !== undefined && (!Array.isArray(values) || values.includes(value));
       return isMatch === (operator === "In" || operator === "Exists");
     })
   );

@@ -30,7 +30,8 @@ const SSH_KEY = /^((?:sk-)?(?:ssh|ecdsa)-[-a-z0-9@.]+) +([A-Za-z0-9+/]+={0,2})(?
 export async function writePublicKeys(secret: Secret, git: GitOptions): Promise<PublicKeys> {
   const values = new SecretValues(secret);
   // Put `allowed_signers` first so that line numbers in ssh-keygen errors match the Secret.
-  let signers = values.get("allowed_signers") ?? "", gpg = false;
+  let signers = values.get("allowed_signers") ?? "";
+  let gpg = false;
   if (signers !== "" && !signers.endsWith("\n")) signers += "\n";
   for (const key of values.keys().sort()) {
     const value = values.get(key) ?? "";

@@ -3,7 +3,8 @@ import type { JsonObject } from "../../../base/json/mod.ts";
 import { unsupportedAnnotations } from "../mod.ts";
 import { deployment, object, release, TestTarget } from "../../../../tests/support/cluster/apply.ts";
 
-const SSA = "kustomize.toolkit.fluxcd.io/ssa", RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
+const SSA = "kustomize.toolkit.fluxcd.io/ssa";
+const RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
 const SYNC_OPTIONS = "argocd.argoproj.io/sync-options";
 const config = (data: JsonObject = {}, metadata: object = {}) => object("v1", "ConfigMap", "cfg", { data }, metadata);
 

@@ -69,7 +69,8 @@ const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$
 
 /** Lists the keys that hold invalid base64, because the server's error does not identify them. */
 function explainInvalidBase64(message: string, object: Unstructured): string | undefined {
-  const field = isSecret(object) ? "data" : "binaryData", values = object[field];
+  const field = isSecret(object) ? "data" : "binaryData";
+  const values = object[field];
   if (!/\billegal base64 data\b/.test(message) || !isObject(values)) return undefined;
   const invalid = Object.keys(values).filter((key) => !BASE64.test(String(values[key] ?? "").replace(/[\r\n]/g, "")));
   const names = invalid.length > 0 ? invalid.map((key) => `${field}.${key}`).join(", ") : field;

@@ -6,7 +6,8 @@ import { formatCount } from "../../../base/yaml/mod.ts";
 const MIB = 2 ** 20;
 /** kube-apiserver accepts no larger request. */
 const MAX_OBJECT_BYTES = 3 * MIB;
-const MAX_TOTAL_BYTES = 64 * MIB, MAX_TOTAL_VALUES = 1_500_000;
+const MAX_TOTAL_BYTES = 64 * MIB;
+const MAX_TOTAL_VALUES = 1_500_000;
 
 /** Adds up the size that objects have as JSON, without serializing them. */
 export class ObjectSizes {

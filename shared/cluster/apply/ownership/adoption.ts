@@ -27,7 +27,8 @@ const LAST_APPLIED = ["f:metadata", "f:annotations", "f:kubectl.kubernetes.io/la
 /** Returns the adoption rules from `spec.adoptManagers`, or the defaults if it is unset. */
 export function resolveAdoption(release: Release, desired: Unstructured, live: Unstructured): Adoption {
   const configured = release.spec.adoptManagers;
-  const isShared = sharesObject(desired, live), isTakeover = getOwner(live) === undefined;
+  const isShared = sharesObject(desired, live);
+  const isTakeover = getOwner(live) === undefined;
   return {
     adoptedFields(entry) {
       const { manager = "" } = entry;

@@ -36,9 +36,11 @@ interface Leaf {
 /** Returns the leaves of the live object that the entries own and Convoy does not. */
 function findLeaves(live: Unstructured, entries: readonly ManagedFieldsEntry[]): Leaf[] {
   if (entries.length === 0) return [];
-  const { managedFields = [] } = live.metadata, all = unionFields(managedFields);
+  const { managedFields = [] } = live.metadata;
+  const all = unionFields(managedFields);
   return unionFields(entries).difference(unionFields(managedFields.filter(isOwnEntry))).paths().flatMap((elements) => {
-    let value: JsonValue | undefined = live as unknown as JsonObject, below: FieldSet | undefined = all;
+    let value: JsonValue | undefined = live as unknown as JsonObject;
+    let below: FieldSet | undefined = all;
     const steps: Step[] = [];
     for (const element of elements) {
       const child = resolveElement(element, value);
@@ -52,7 +54,8 @@ function findLeaves(live: Unstructured, entries: readonly ManagedFieldsEntry[]):
 
 /** Resolves a fieldsV1 element in a manifest, whose list items may omit keys that have defaults. */
 function resolveInManifest(parent: JsonValue | undefined, element: string): JsonValue | undefined {
-  const { step, value } = resolveElement(element, parent), keys = "index" in step && step.keys;
+  const { step, value } = resolveElement(element, parent);
+  const keys = "index" in step && step.keys;
   return keys && Array.isArray(parent) ? parent.find((item) => hasKeys(item, keys)) : value;
 }
 
@@ -131,9 +134,11 @@ export function findAddedPaths(
 ): string[] {
   // The creator of an object also owns every default, which cannot be distinguished from an addition.
   const entries = selectEntries(live, (manager) => MANUAL_MANAGER.test(manager) && manager !== "kubectl-create");
-  const manual = unionFields(entries), paths = new Set<string>();
+  const manual = unionFields(entries);
+  const paths = new Set<string>();
   for (const { elements, steps } of findLeaves(live, entries)) {
-    let rendered: JsonValue | undefined = desired as unknown as JsonObject, patterns = [...ignore, ...BOOKKEEPING];
+    let rendered: JsonValue | undefined = desired as unknown as JsonObject;
+    let patterns = [...ignore, ...BOOKKEEPING];
     for (const [index, step] of steps.entries()) {
       patterns = advance(patterns, step);
       if (covers(patterns)) break;

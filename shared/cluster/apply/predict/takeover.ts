@@ -31,7 +31,8 @@ const TRACKING = {
     "kubectl.kubernetes.io/last-applied-configuration",
   ],
 };
-const INSTANCE_LABEL = "app.kubernetes.io/instance", MANAGED_BY_LABEL = "app.kubernetes.io/managed-by";
+const INSTANCE_LABEL = "app.kubernetes.io/instance";
+const MANAGED_BY_LABEL = "app.kubernetes.io/managed-by";
 
 interface Prediction {
   live: Unstructured;
@@ -43,7 +44,8 @@ interface Prediction {
 
 /** Like {@link dryRunApply}, but ignores tracking metadata and needs only the permission to read the object. */
 export async function predictTakeover(...args: Parameters<typeof dryRunApply>): Promise<Prediction | undefined> {
-  let dryRun: Omit<Prediction, "isEstimate"> | undefined, isEstimate = false;
+  let dryRun: Omit<Prediction, "isEstimate"> | undefined;
+  let isEstimate = false;
   try {
     dryRun = await dryRunApply(...args);
   } catch (error) {

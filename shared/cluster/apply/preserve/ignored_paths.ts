@@ -52,11 +52,13 @@ export function withoutIgnoredPaths(
   if (ignore.length === 0) return { body: desired, usesLive: false };
   const { apiVersion, kind, metadata, ...content } = desired as unknown as JsonObject;
   const liveContent = { ...live, metadata: {} } as unknown as JsonObject;
-  const desiredMeta = metadata as JsonObject, liveMeta = live.metadata as unknown as JsonObject;
+  const desiredMeta = metadata as JsonObject;
+  const liveMeta = live.metadata as unknown as JsonObject;
   for (const key of WRITABLE_METADATA) {
     if (liveMeta[key] !== undefined) (liveContent.metadata as JsonObject)[key] = liveMeta[key];
   }
-  const used = { live: false }, all = unionFields(live.metadata.managedFields ?? []);
+  const used = { live: false };
+  const all = unionFields(live.metadata.managedFields ?? []);
   const cursor = { ignore, all, own: ownFields(live), isOwn: true, atomic: false, used };
   const body = mergeMap({ ...content, metadata: pick(desiredMeta, WRITABLE_METADATA) }, liveContent, cursor);
   const field = enforcedField(live);
@@ -102,7 +104,8 @@ function mergeMap(desired: JsonObject, current: JsonObject, cursor: Cursor): Jso
   }
   for (const key of Object.keys(current)) {
     if (Object.hasOwn(desired, key)) continue;
-    const ignore = advance(cursor.ignore, { key }), live = current[key]!;
+    const ignore = advance(cursor.ignore, { key });
+    const live = current[key]!;
     if (ignore.length === 0) continue;
     if (cursor.atomic && covers(ignore)) {
       cursor.used.live = true;
@@ -191,7 +194,8 @@ function findItem(
 ): JsonObject | undefined {
   const matchesKeys = (candidate: JsonValue): candidate is JsonObject =>
     isObject(candidate) && names.every((k) => item[k] === undefined || equalJson(item[k], candidate[k]));
-  const found = current.filter(matchesKeys), missing = names.filter((k) => item[k] === undefined);
+  const found = current.filter(matchesKeys);
+  const missing = names.filter((k) => item[k] === undefined);
   if (found.length < 2) return found[0];
   const isDefault = (candidate: JsonObject) =>
     [...own?.nodes ?? []].some(([element, { below }]) =>

@@ -24,8 +24,8 @@ export function resolveApplyPolicy(
   target: ClusterRules,
   autoscaled: readonly Pattern[] = [],
 ): ApplyPolicy {
-  const ignored = resolveIgnoreRules(release, desired, live, target),
-    configured = resolveAdoption(release, desired, live);
+  const ignored = resolveIgnoreRules(release, desired, live, target);
+  const configured = resolveAdoption(release, desired, live);
   const adoption: Adoption = {
     ...configured,
     // Adopting an ignored manager would erase the record of which fields are its own.

@@ -57,7 +57,8 @@ function injectedPaths(
 
 /** Fields that keep their live value when the manifest omits them, even if Convoy set that value. */
 function preservedWhenUnset(desired: Unstructured, live: Unstructured): FieldPath[] {
-  const { kind } = desired, { group } = parseApiVersion(desired.apiVersion);
+  const { kind } = desired;
+  const { group } = parseApiVersion(desired.apiVersion);
   if (group === "rbac.authorization.k8s.io" && isObject(desired.aggregationRule)) return [fields("rules")];
   if (group === "" && kind === "PersistentVolumeClaim") {
     return [fields("spec", "volumeName"), fields("spec", "storageClassName")];

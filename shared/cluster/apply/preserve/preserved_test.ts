@@ -4,12 +4,14 @@ import type { JsonObject } from "../../../base/json/mod.ts";
 import { withoutIgnoredPaths } from "./ignored_paths.ts";
 import { resolveApplyPolicy } from "./policy.ts";
 
-const INJECTED = btoa("-----BEGIN CERTIFICATE-----a"), OWN = btoa("-----BEGIN CERTIFICATE-----b");
+const INJECTED = btoa("-----BEGIN CERTIFICATE-----a");
+const OWN = btoa("-----BEGIN CERTIFICATE-----b");
 const service = { namespace: "apps", name: "api" };
 
 /** Returns the spec that an apply sends. */
 function sentSpec(apiVersion: string, kind: string, spec: JsonObject, liveSpec: JsonObject): unknown {
-  const desired = { apiVersion, kind, metadata: { name: "api" }, spec }, live = { ...desired, spec: liveSpec };
+  const desired = { apiVersion, kind, metadata: { name: "api" }, spec };
+  const live = { ...desired, spec: liveSpec };
   return withoutIgnoredPaths(desired, live, resolveApplyPolicy(release(), desired, live, {})).body.spec;
 }
 

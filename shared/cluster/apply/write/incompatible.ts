@@ -61,7 +61,8 @@ async function minimize(
 ): Promise<ForeignField[]> {
   if (await suffices(removed)) return [];
   if (suspects.length > 1) {
-    const half = suspects.length >> 1, rest = suspects.slice(half);
+    const half = suspects.length >> 1;
+    const rest = suspects.slice(half);
     const needed = await minimize(suspects.slice(0, half), [...removed, ...rest], suffices);
     return [...needed, ...await minimize(rest, [...removed, ...needed], suffices)];
   }

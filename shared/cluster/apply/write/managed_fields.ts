@@ -46,11 +46,13 @@ export function planOwnershipChange(
   const adopted = before.map((entry) => policy.adoptedFields(entry));
   const donors = before.filter((_, index) => adopted[index]);
   if (donors.length === 0 && policy.ignore.length === 0 && !before.some(policy.yieldsSharedFields)) return undefined;
-  const ownIndex = before.findIndex(isOwnEntry), own = parseEntryFields(before[ownIndex]);
+  const ownIndex = before.findIndex(isOwnEntry);
+  const own = parseEntryFields(before[ownIndex]);
   if (!own && (ownIndex >= 0 || donors.length === 0)) return undefined;
 
   const all = adopted.reduce<FieldSet>((set, fields) => fields ? set.union(fields) : set, own ?? new FieldSet());
-  const enforced = new FieldSet(), field = policy.enforcedField(live);
+  const enforced = new FieldSet();
+  const field = policy.enforcedField(live);
   if (field) enforced.insert(["f:spec", `f:${field}`]);
   const managed = withoutIgnored(all, live as unknown as JsonObject, policy.ignore)
     .union(all.intersection(OWNER_FIELDS.union(enforced)));
@@ -85,7 +87,8 @@ export function withFields(entry: ManagedFieldsEntry, fields: FieldSet): Managed
 function withoutDropped(theirs: FieldSet, own: FieldSet, manifest: JsonValue | undefined): FieldSet {
   const out = new FieldSet();
   for (const [element, node] of theirs.nodes) {
-    const shared = own.nodes.get(element), parsed = parseElement(element);
+    const shared = own.nodes.get(element);
+    const parsed = parseElement(element);
     const value = parsed.kind === "key" && Array.isArray(manifest)
       ? manifest.find((item) => hasKeys(item, parsed.fields))
       : resolveElement(element, manifest).value;

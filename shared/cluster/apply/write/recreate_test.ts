@@ -139,7 +139,9 @@ Deno.test("C07: a field that admission rewrites on creation does not cause repea
   // Simulate a mutating webhook that pins images only on creation.
   const pinImage = (manifest: Unstructured) =>
     JSON.parse(JSON.stringify(manifest).replace('"image":"a"', '"image":"a@sha256:1"'));
-  const { client } = t.target, create = client.create.bind(client), apply = client.apply.bind(client);
+  const { client } = t.target;
+  const create = client.create.bind(client);
+  const apply = client.apply.bind(client);
   client.create = (resource, manifest, options) =>
     create(resource, pinImage(manifest as unknown as Unstructured), options);
   client.apply = async (resource, manifest, options) => {

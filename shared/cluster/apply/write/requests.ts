@@ -86,7 +86,8 @@ export async function changeOwnership(
 ): Promise<Unstructured> {
   // Process the last entry first, so that removals do not shift the remaining indexes.
   const operations = [...entries.entries()].reverse().flatMap(([index, value]): PatchOperation[] => {
-    const path = `/metadata/managedFields/${index}`, before = live.metadata.managedFields?.[index];
+    const path = `/metadata/managedFields/${index}`;
+    const before = live.metadata.managedFields?.[index];
     if (value === before) return [];
     if (!before) return [{ op: "add", path, value }];
     return [{ op: "test", path, value: before }, value ? { op: "replace", path, value } : { op: "remove", path }];
@@ -122,7 +123,8 @@ function diffOperations(from: JsonValue | undefined, to: JsonValue | undefined, 
   if (equalJson(from, to)) return [];
   if (to === undefined) return [{ op: "remove", path }];
   if (!isObject(from) || !isObject(to)) return [{ op: "add", path, value: to }];
-  const before = new Map(Object.entries(from)), after = new Map(Object.entries(to));
+  const before = new Map(Object.entries(from));
+  const after = new Map(Object.entries(to));
   return [...new Set([...before.keys(), ...after.keys()])].flatMap((key) =>
     diffOperations(before.get(key), after.get(key), `${path}/${key.replaceAll("~", "~0").replaceAll("/", "~1")}`)
   );

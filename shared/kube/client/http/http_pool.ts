@@ -8,7 +8,9 @@ import { Http2Connection, type PoolTiming } from "./http2_connection.ts";
 import { guardHttp2Sessions } from "../../../base/runtime/mod.ts";
 
 /** HTTP/2's default windows let a server send only 64 KiB per round trip, for all watches and responses together. */
-const STREAM_WINDOW = 2 ** 20, CONNECTION_WINDOW = 4 * 2 ** 20, SESSION_MEMORY_MB = 64;
+const STREAM_WINDOW = 2 ** 20;
+const CONNECTION_WINDOW = 4 * 2 ** 20;
+const SESSION_MEMORY_MB = 64;
 
 /** A PEM-encoded client certificate and its key. */
 export interface ClientIdentity {

@@ -82,7 +82,8 @@ export function createInformer<T extends KubeObject>(options: InformerOptions<T>
       nextList = Promise.withResolvers();
     },
     prepare(object: T) {
-      const old = cache.get(keyOf(object)), { uid, resourceVersion } = object.metadata;
+      const old = cache.get(keyOf(object));
+      const { uid, resourceVersion } = object.metadata;
       if (old && old.metadata.uid === uid && old.metadata.resourceVersion === resourceVersion) return old;
       return transform(object);
     },
@@ -104,7 +105,8 @@ export function createInformer<T extends KubeObject>(options: InformerOptions<T>
   let reflector: AbortController | undefined;
   let position: ReflectorPosition = { version: "", replayUntil: "" };
   const reflect = async (version = "", replayUntil = "") => {
-    const abort = new AbortController(), stop = () => abort.abort(options.signal.reason);
+    const abort = new AbortController();
+    const stop = () => abort.abort(options.signal.reason);
     reflector?.abort();
     reflector = abort;
     position = { version, replayUntil };
@@ -147,7 +149,8 @@ export function createInformer<T extends KubeObject>(options: InformerOptions<T>
         if (old === undefined || isOlder(old, object.metadata.resourceVersion ?? "")) cache.set(object);
       }
       // The two caches are at different versions. The watch resumes from the older one, so that neither misses a change.
-      const { version, replayUntil } = position, other = added?.getVersion() ?? version;
+      const { version, replayUntil } = position;
+      const other = added?.getVersion() ?? version;
       const [older, newer] = isOlder(other, version) ? [other, version] : [version, other];
       void reflect(older, isOlder(newer, replayUntil) ? replayUntil : newer);
     },

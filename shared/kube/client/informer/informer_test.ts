@@ -116,7 +116,9 @@ for (const watchList of [false, true]) {
   const mechanism = watchList ? "new initial events" : "a new list";
   Deno.test(`informer recovers silently dropped events through ${mechanism} after relistMs`, async () => {
     using s = setup({ watchList, relistMs: 600_000 });
-    const a = createTestObject("a", "90"), b = createTestObject("b", "95"), c = createTestObject("c", "300");
+    const a = createTestObject("a", "90");
+    const b = createTestObject("b", "95");
+    const c = createTestObject("c", "300");
     const fullList = async (version: string, ...objects: KubeObject[]) => {
       if (!watchList) (await s.script.list()).respond(version, structuredClone(objects));
       const stream = (await s.script.watch()).open();

@@ -191,7 +191,8 @@ class KubeconfigReader {
   }
 
   #readImpersonation(user: JsonObject, entryName: string): ImpersonationConfig | undefined {
-    const as = asString(user.as), uid = asString(user["as-uid"]);
+    const as = asString(user.as);
+    const uid = asString(user["as-uid"]);
     const groups = asStrings(user["as-groups"]);
     const extraEntries = isObject(user["as-user-extra"]) ? Object.entries(user["as-user-extra"]) : [];
     const extra = Object.fromEntries(extraEntries.map(([key, values]) => [key, asStrings(values)]));

@@ -3,7 +3,8 @@ import type { Unstructured } from "../../../kube/client/mod.ts";
 import { hasHookAnnotation } from "./hooks.ts";
 import { sha256 } from "../../artifact/mod.ts";
 
-const MAX_NAME_LENGTH = 63, HASH_LENGTH = 8;
+const MAX_NAME_LENGTH = 63;
+const HASH_LENGTH = 8;
 
 interface NameIndex {
   /** The number of objects whose names are in `taken`. */
@@ -32,7 +33,8 @@ export function withHookName(
   if (generateName === "" || !hasHookAnnotation(metadata.annotations)) return object;
   const index = indexes.get(others) ?? { count: 0, taken: new Set(), numbers: new Map() };
   indexes.set(others, index);
-  const { taken, numbers } = index, key = JSON.stringify([file, kind, generateName]);
+  const { taken, numbers } = index;
+  const key = JSON.stringify([file, kind, generateName]);
   while (index.count < others.length) taken.add(others[index.count++]!.object.metadata.name);
   for (let number = numbers.get(key) ?? 1;; number++) {
     numbers.set(key, number);

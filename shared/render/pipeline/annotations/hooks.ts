@@ -15,10 +15,13 @@ export type RolloutAction = NonNullable<NonNullable<ReleaseStatus["history"]>[nu
 
 /** The comma-separated phases of a hook. On a live object, the phase that it was created for. */
 const HOOK_ANNOTATION = "convoy.kumodo.io/hook";
-const WEIGHT = `${HOOK_ANNOTATION}-weight`, TIMEOUT = `${HOOK_ANNOTATION}-timeout`;
+const WEIGHT = `${HOOK_ANNOTATION}-weight`;
+const TIMEOUT = `${HOOK_ANNOTATION}-timeout`;
 const DELETE_POLICY = `${HOOK_ANNOTATION}-delete-policy`;
-const ARGO = "argocd.argoproj.io/hook", HELM = "helm.sh/hook";
-const WAVE = "convoy.kumodo.io/wave", SYNC_WAVE = "argocd.argoproj.io/sync-wave";
+const ARGO = "argocd.argoproj.io/hook";
+const HELM = "helm.sh/hook";
+const WAVE = "convoy.kumodo.io/wave";
+const SYNC_WAVE = "argocd.argoproj.io/sync-wave";
 
 /** A phase, optionally limited to one action. */
 type Trigger = readonly [HookPhase, RolloutAction?];
@@ -81,7 +84,8 @@ function parseHook(object: Unstructured): HookDeclaration | undefined {
   const annotation = annotations && [HOOK_ANNOTATION, ARGO, HELM].find((name) => annotations[name] !== undefined);
   if (!annotation) return undefined;
   const text = annotation === HELM ? annotations[annotation]!.toLowerCase() : annotations[annotation]!;
-  const values = splitList(text), known = TRIGGERS[annotation]!;
+  const values = splitList(text);
+  const known = TRIGGERS[annotation]!;
   const triggers = values.flatMap((value) => Object.hasOwn(known, value) ? [known[value]!] : []);
   // Sync is also put on long-lived objects just to order them. Recreating those in every rollout would lose data.
   const isRegular = triggers.every(([phase]) => phase === "Sync") && !runsToCompletion(getGroupVersionKind(object)) &&
@@ -154,8 +158,10 @@ export function identitySlots(object: Unstructured): { occupies: string[]; exclu
 
 /** Reads a hook's settings. Invalid values count as unset, and {@link hookProblems} reports them. */
 export function hookSettings(object: Unstructured): HookSettings {
-  const annotations = object.metadata.annotations ?? {}, tool = parseHook(object)?.annotation ?? HOOK_ANNOTATION;
-  const weight = annotations[weightAnnotation(object)] ?? "", timeout = annotations[TIMEOUT];
+  const annotations = object.metadata.annotations ?? {};
+  const tool = parseHook(object)?.annotation ?? HOOK_ANNOTATION;
+  const weight = annotations[weightAnnotation(object)] ?? "";
+  const timeout = annotations[TIMEOUT];
   const policy = deletePolicy(annotations, tool) ?? (tool === HOOK_ANNOTATION ? "" : "BeforeHookCreation");
   // As in Helm, no policy deletes a CustomResourceDefinition, which would delete all objects of its kind.
   const policies = object.kind === "CustomResourceDefinition" ? [] : splitList(policy).map(normalizePolicy);
@@ -174,7 +180,8 @@ function normalizePolicy(policy: string): string {
 }
 
 function weightAnnotation(object: Unstructured): string {
-  const helm = `${HELM}-weight`, tool = parseHook(object)?.annotation;
+  const helm = `${HELM}-weight`;
+  const tool = parseHook(object)?.annotation;
   const names = isSyncHook(object)
     ? [WAVE, SYNC_WAVE]
     : tool === HELM
@@ -189,7 +196,8 @@ function isDuration(text: string): boolean {
 
 /** Validates a hook's annotations. Those of other tools are as lenient as in those tools. */
 export function hookProblems(object: Unstructured): string[] {
-  const annotations = object.metadata.annotations ?? {}, problems: string[] = [];
+  const annotations = object.metadata.annotations ?? {};
+  const problems: string[] = [];
   const reject = (annotation: string, expected: string) => {
     const shown = JSON.stringify(annotations[annotation]!.slice(0, 100));
     problems.push(

@@ -7,7 +7,9 @@ const job = (annotations?: Record<string, string>): Unstructured => ({
   kind: "Job",
   metadata: { name: "migrate", ...(annotations ? { annotations } : {}) },
 });
-const own = "convoy.kumodo.io/hook", argo = "argocd.argoproj.io/hook", helm = "helm.sh/hook";
+const own = "convoy.kumodo.io/hook";
+const argo = "argocd.argoproj.io/hook";
+const helm = "helm.sh/hook";
 
 /**
  * Each row has the annotations, followed by the phases for install, upgrade and rollback, or the outcome for a
@@ -36,7 +38,8 @@ const PHASES: [Record<string, string> | undefined, ...(string | undefined)[]][] 
 
 Deno.test("hook annotations take precedence in the order Convoy, Argo CD, Helm", () => {
   for (const [annotations, ...expected] of PHASES) {
-    const object = job(annotations), text = JSON.stringify(annotations);
+    const object = job(annotations);
+    const text = JSON.stringify(annotations);
     const found = isHook(object)
       ? (["Install", "Upgrade", "Rollback"] as const).map((action) => hookPhases(object, action).join(" "))
       : [selectManagedObjects([object]).length === 1 ? "member" : "skipped"];

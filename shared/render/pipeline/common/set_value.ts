@@ -2,7 +2,8 @@ import type { JsonValue } from "../../../base/json/mod.ts";
 
 /** Parses the text of a `targetPath` entry as `helm --set` does. Quotes around the text keep it a string, as in Flux. */
 export function parseSetValue(text: string): JsonValue {
-  const isQuoted = /^(["']).*\1$/s.test(text), inner = isQuoted ? text.slice(1, -1) : text;
+  const isQuoted = /^(["']).*\1$/s.test(text);
+  const inner = isQuoted ? text.slice(1, -1) : text;
   const parseItem = (item: string) => isQuoted ? removeEscapes(item) : parseScalar(removeEscapes(item));
   if (/^\{[^{}"\n\\]+\}$/.test(inner)) return inner.slice(1, -1).split(",").map(parseItem);
   // `--set` cannot express such a text as one value, so it is used as it is.

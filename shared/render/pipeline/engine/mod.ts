@@ -94,7 +94,8 @@ class WasmEngines implements Engines {
     const isRepeatable = ({ generated, missingKeys }: Result) => !generated?.length && !missingKeys;
     const { result, files: out, warnings } = await this.#run<Result>("helm", body, files, limits, isRepeatable);
     if (result.missingKeys) {
-      const left = keysLeft - result.missingKeys.length, replay = [...result.generated ?? []];
+      const left = keysLeft - result.missingKeys.length;
+      const replay = [...result.generated ?? []];
       if (left < 0) {
         throw new EngineError(`the chart generates more than ${MAX_RSA_KEYS} RSA keys: supply them in its values`);
       }

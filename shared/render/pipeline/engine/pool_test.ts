@@ -9,7 +9,8 @@ const PROGRAM = `onmessage = ({ data: { module, job } }) => {
 };`;
 
 function createPool(hasSpareCores = false) {
-  const clock = new FakeClock(), counts = { compiled: 0 };
+  const clock = new FakeClock();
+  const counts = { compiled: 0 };
   const pool = new EnginePool({
     program: new URL(`data:text/javascript,${encodeURIComponent(PROGRAM)}`),
     module() {
@@ -29,7 +30,8 @@ function createPool(hasSpareCores = false) {
 
 Deno.test("a burst of small jobs uses one worker, which ends when it is idle and restarts without compiling", async () => {
   using context = createPool();
-  const { pool, clock, counts, run } = context, jobs = Array.from({ length: 20 }, (_, i) => i);
+  const { pool, clock, counts, run } = context;
+  const jobs = Array.from({ length: 20 }, (_, i) => i);
   assert.deepEqual((await Promise.all(jobs.map((i) => run([i])))).map(([i]) => i), jobs);
   await clock.advance(IDLE_MS - 1);
   await run([1]);
@@ -45,9 +47,11 @@ Deno.test("a burst of small jobs uses one worker, which ends when it is idle and
 
 Deno.test("a job behind a long one gets its own worker, and only that one ends when it is idle", async () => {
   using context = createPool();
-  const { pool, clock, run } = context, stop = new AbortController();
+  const { pool, clock, run } = context;
+  const stop = new AbortController();
   await run([1]);
-  const long = run([], stop.signal), short = run([2]);
+  const long = run([], stop.signal);
+  const short = run([2]);
   await clock.advance(EXTRA_WORKER_MS);
   assert.deepEqual([[...await short], pool.size], [[2], 2]);
   await clock.advance(IDLE_MS);
@@ -72,7 +76,9 @@ Deno.test("a queue starts another worker only if there is a core for it", async 
 
 Deno.test("the first large job replaces the worker that was tuned for small jobs", async () => {
   using context = createPool();
-  const { pool, run } = context, large = Array(20_000).fill(1), sizes = [];
+  const { pool, run } = context;
+  const large = Array(20_000).fill(1);
+  const sizes = [];
   for (const job of [[1], large, [1], large]) sizes.push(await run(job).then(() => pool.size));
   assert.deepEqual(sizes, [1, 0, 1, 1]);
 });

@@ -2,7 +2,8 @@
 import { createHash } from "node:crypto";
 import { LRUCache } from "lru-cache";
 
-const MAX_BYTES = 16 * 2 ** 20, MAX_ENTRIES = 10_000;
+const MAX_BYTES = 16 * 2 ** 20;
+const MAX_ENTRIES = 10_000;
 /** Bounds the age of the time that `date` prints for an argument that is not a time, which the engine does not report. */
 const TTL_MS = 600_000;
 

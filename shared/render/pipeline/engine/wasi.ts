@@ -111,7 +111,8 @@ export class Wasi {
     if (fd !== 1 && fd !== 2) return EBADF;
     let total = 0;
     for (let i = 0; i < count; i++) {
-      const at = this.#view.getUint32(vectors + 8 * i, true), size = this.#view.getUint32(vectors + 8 * i + 4, true);
+      const at = this.#view.getUint32(vectors + 8 * i, true);
+      const size = this.#view.getUint32(vectors + 8 * i + 4, true);
       const text = this.#stderr + new TextDecoder().decode(this.#bytes(at, size).slice());
       this.#stderr = text.slice(0, MAX_STDERR_LENGTH) + text.slice(MAX_STDERR_LENGTH).slice(-MAX_STDERR_LENGTH);
       total += size;

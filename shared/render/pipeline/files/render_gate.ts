@@ -14,7 +14,9 @@ export class RenderGate {
   /** Starts counting one render. Dispose of the result when the render ends. */
   enter(): RenderMeter {
     const releases: (() => void)[] = [];
-    let admitted = Promise.resolve(), reached = 0, isEnded = false;
+    let admitted = Promise.resolve();
+    let reached = 0;
+    let isEnded = false;
     const admit = (bytes: number): Promise<void> => {
       for (const { slots } of this.#tiers.slice(reached).filter((tier) => bytes > tier.bytes)) {
         reached++;

@@ -21,7 +21,9 @@ export async function readDependencies(files: SourceFiles, folder: string): Prom
     const problem = `the chart exceeds the limit of ${formatCount(MAX_DEPENDENCIES)} dependencies; split it`;
     throw createFileError(join(folder, "Chart.yaml"), problem);
   }
-  const names = new Set<string>(), packed: string[] = [], budget = new ParseBudget();
+  const names = new Set<string>();
+  const packed: string[] = [];
+  const budget = new ParseBudget();
   if (declared.length > 0) {
     const charts = join(folder, "charts");
     for (const { path } of files.listFiles(charts)) {

@@ -50,9 +50,11 @@ export class GeneratedTexts {
 
 /** Finds what the earlier text has in place of `parts[at]`. Returns undefined unless exactly one value fits. */
 function findEarlier(parts: readonly string[], at: number, earlierText: string): string | undefined {
-  const value = parts[at]!, text = parts.join("");
+  const value = parts[at]!;
+  const text = parts.join("");
   if (value === text) return earlierText;
-  const before = parts[at - 1]!.split("\n").at(-1)!, after = parts[at + 1]!.split("\n")[0]!;
+  const before = parts[at - 1]!.split("\n").at(-1)!;
+  const after = parts[at + 1]!.split("\n")[0]!;
   const unique = (pattern: string, accepts: (candidate: string) => boolean): string | undefined => {
     const found = new Set([...earlierText.matchAll(new RegExp(pattern, "gm"))].map((m) => m[1]!).filter(accepts));
     return found.size === 1 ? [...found][0] : undefined;

@@ -41,14 +41,16 @@ export async function keepGenerated(
 ): Promise<{ objects: Unstructured[]; frozen: string[] }> {
   const objects = structuredClone(first.objects) as Unstructured[];
   const findSecond = createCounterpartFinder(second.objects);
-  const earlier = new Map<Unstructured, Unstructured | undefined>(), fields: GeneratedField[] = [];
+  const earlier = new Map<Unstructured, Unstructured | undefined>();
+  const fields: GeneratedField[] = [];
   for (const object of objects) {
     const other = findSecond(object);
     if (!other || equalJson(object, other)) continue;
     earlier.set(object, await findEarlier(object));
     for (const field of generatedFields(object, other, earlier.get(object))) fields.push(field);
   }
-  const texts = new GeneratedTexts(first.generated), secondTexts = new GeneratedTexts(second.generated);
+  const texts = new GeneratedTexts(first.generated);
+  const secondTexts = new GeneratedTexts(second.generated);
   for (const { value, earlier } of fields) {
     if (typeof value === "string" && typeof earlier === "string") texts.learn(value, earlier);
   }
@@ -78,7 +80,8 @@ function generatedFields(object: Unstructured, second: Unstructured, earlier?: U
   const visit = (parent: JsonObject | JsonValue[], other: JsonValue, old: JsonValue | undefined, at: string[]) => {
     const findItem = Array.isArray(parent) && Array.isArray(old) && createItemMatcher(parent, other, old);
     for (const [key, value] of Object.entries(parent)) {
-      const second = child(other, key), path = [...at, key];
+      const second = child(other, key);
+      const path = [...at, key];
       if (equalJson(value, second)) continue;
       const earlier = findItem ? findItem(Number(key)) : Array.isArray(parent) ? undefined : child(old, key);
       if (typeof value === "object" && value !== null && second) visit(value, second, earlier, path);
@@ -102,7 +105,8 @@ function createItemMatcher(
   old: JsonValue[],
 ): (at: number) => JsonValue | undefined {
   const getKey = (item?: JsonValue) => typeof item === "string" ? /^[\w.-]+=/.exec(item)?.[0] : child(item, "name");
-  const oldByKey = Map.groupBy(old, getKey), counts = new Map<JsonValue | undefined, number>();
+  const oldByKey = Map.groupBy(old, getKey);
+  const counts = new Map<JsonValue | undefined, number>();
   // For each item, the number of earlier items with its key.
   const positions = list.map(getKey).map((key) => counts.set(key, (counts.get(key) ?? -1) + 1).get(key)!);
   let firstIndexes: Map<string, number> | undefined;
@@ -145,7 +149,8 @@ function restoreField(field: GeneratedField, texts: GeneratedTexts, secondTexts:
   if (typeof value !== "string" || typeof second !== "string") return true;
   if (earlier !== undefined && typeof earlier !== "string") return true;
   const fixed = (parts: string[]) => parts.filter((_, at) => at % 2 === 0);
-  const fixedParts = fixed(texts.split(value)), restored = texts.restore(value, earlier);
+  const fixedParts = fixed(texts.split(value));
+  const restored = texts.restore(value, earlier);
   const isSeparable = equalJson(fixedParts, fixed(secondTexts.split(second)));
   if (earlier === undefined || (isSeparable && restored.isComplete)) {
     field.set(restored.text);
@@ -158,7 +163,8 @@ function restoreField(field: GeneratedField, texts: GeneratedTexts, secondTexts:
 
 /** Returns a function that finds the hashed text for a value that contains a checksum or is its beginning. */
 function createInputFinder(checksums: Sample["checksums"]): (value: string) => string | undefined {
-  const sums = Object.keys(checksums), index = new TextIndex(sums);
+  const sums = Object.keys(checksums);
+  const index = new TextIndex(sums);
   const byStart = Map.groupBy(sums, (sum) => sum.slice(0, MIN_CHECKSUM_LENGTH));
   return (value) => {
     const started = byStart.get(value.slice(0, MIN_CHECKSUM_LENGTH))?.find((sum) => sum.startsWith(value));

@@ -31,7 +31,8 @@ Deno.test("generated values are preserved", async (t) => {
           'token: "{{ randAlphaNum 9 | sha256sum }}"',
       ),
     };
-    const values = { a: "one", b: "one", other: "one" }, first = await render(chart, values);
+    const values = { a: "one", b: "one", other: "one" };
+    const first = await render(chart, values);
     assert.deepEqual(first.notes, []);
     assert.deepEqual((await render(chart, values, first.objects)).objects, first.objects);
     for (const key of Object.keys(values)) {
@@ -69,14 +70,16 @@ Deno.test("generated values are preserved", async (t) => {
           'args: [{{ .Values.arg }} "--key={{ uuidv4 }}", --salt, "{{ uuidv4 }}"]}',
       ),
     };
-    const first = await render(chart, {}), { env, args } = first.objects[0]!.spec as Record<string, unknown[]>;
+    const first = await render(chart, {});
+    const { env, args } = first.objects[0]!.spec as Record<string, unknown[]>;
     const second = await render(chart, { env: "{name: A, value: a},", arg: "-v," }, first.objects);
     assert.deepEqual(second.objects[0]!.spec, { env: [{ name: "A", value: "a" }, ...env!], args: ["-v", ...args!] });
   });
 
   await t.step("a field whose generated part cannot be located is kept whole, with a warning", async () => {
     const chart = { "a.yaml": secret("a", 'stringData: {config: "{{ .Values.user }}\\n{{ uuidv4 | sha1sum }}"}') };
-    const first = await render(chart, { user: "one" }), second = await render(chart, { user: "two" }, first.objects);
+    const first = await render(chart, { user: "one" });
+    const second = await render(chart, { user: "two" }, first.objects);
     assert.deepEqual(second.objects, first.objects);
     assert.match(second.notes[0]!.message, /Secret "a" stringData.config was not updated/);
   });

@@ -76,7 +76,8 @@ export async function readMissingDependencies(
 
 /** Validates the `name`, `repository` and `version` of a chart. @throws RenderError */
 export function parseDependency(dependency: JsonObject, file: string, content: string): MissingDependency {
-  const name = scalarToString(dependency["name"]), reference = scalarToString(dependency["version"]);
+  const name = scalarToString(dependency["name"]);
+  const reference = scalarToString(dependency["version"]);
   const repository = trimTrailing(scalarToString(dependency["repository"]).replace(/^alias:/, "@"), "/");
   const label = `the dependency "${name.slice(0, 80)}"`;
   if (!/^[\w][\w.-]{0,127}$/.test(name)) throw createFileError(file, `${label} has an invalid chart name`);

@@ -19,7 +19,8 @@ const SEGMENT = /((?:[^\\.[=,]|\\.)+)((?:\[\d{1,4}\])*)(?:\.(?!$)|$)/gsy;
  * @throws RenderError
  */
 export function resolveTargetPaths(entries: readonly ChartValues[], inline: ChartValues | undefined): ChartValues[] {
-  const ordered: ChartValues[] = [], last = inline ? [inline] : [];
+  const ordered: ChartValues[] = [];
+  const last = inline ? [inline] : [];
   let isFirst = true;
   for (const entry of entries) {
     const { targetPath, name, text } = entry;
@@ -27,7 +28,8 @@ export function resolveTargetPaths(entries: readonly ChartValues[], inline: Char
       ordered.push(entry);
       continue;
     }
-    const path = parsePath(targetPath, name), listAt = path.findIndex((step) => typeof step === "number");
+    const path = parsePath(targetPath, name);
+    const listAt = path.findIndex((step) => typeof step === "number");
     // Helm replaces a list as a whole, so the document repeats the list's other items.
     const keys = listAt < 0 ? path : path.slice(0, listAt);
     const list = listAt < 0 ? undefined : findLast([...ordered, ...last], keys);
@@ -44,7 +46,8 @@ export function resolveTargetPaths(entries: readonly ChartValues[], inline: Char
 
 /** Whether `values` has a value at a `targetPath`, or a list on the way to it. False for an invalid path. */
 export function overlapsTargetPath(values: JsonValue | undefined, targetPath: string): boolean {
-  const path = tryParsePath(targetPath) ?? [], listAt = path.findIndex((step) => typeof step === "number");
+  const path = tryParsePath(targetPath) ?? [];
+  const listAt = path.findIndex((step) => typeof step === "number");
   return path.length > 0 && readValue(values, listAt < 0 ? path : path.slice(0, listAt)) !== undefined;
 }
 

@@ -23,7 +23,10 @@ import { hasPassword, parseGitUrl, parseRemote, redactUrl, type RemoteType } fro
 import type { SourceFiles } from "../files/source_files.ts";
 import { decodeFile } from "../common/text_encoding.ts";
 
-const MAX_REMOTES = 200, MAX_DEPTH = 10, MAX_CHARTS = 100, MAX_URL_LENGTH = 2048;
+const MAX_REMOTES = 200;
+const MAX_DEPTH = 10;
+const MAX_CHARTS = 100;
+const MAX_URL_LENGTH = 2048;
 const GENERATED = ".convoy-generated";
 /** Each numbered directory here shows the entire source again, so that one base can be rewritten in several ways. */
 const COPY = /^\.convoy-copies\/\d+(\/|$)/;
@@ -140,8 +143,8 @@ export class Localizer {
 
   /** Rewrites plugin configurations, and moves those that inflate a chart to `charts`. */
   async #localizePlugins(entry: string, scope: Scope, charts: JsonObject[] | undefined): Promise<string> {
-    const isInline = /\n|^\s*\{/.test(entry),
-      local = isInline ? entry : await this.#localizeResource(entry, "Resource", scope);
+    const isInline = /\n|^\s*\{/.test(entry);
+    const local = isInline ? entry : await this.#localizeResource(entry, "Resource", scope);
     const file = isInline ? undefined : this.files.file(resolvePath(scope.folder, local) ?? "");
     const original = file ? await this.#parse(file) : isInline ? parseText(scope.file, entry, this.#budget) : [];
     const kept = structuredClone(original).filter((config) => {
@@ -159,7 +162,8 @@ export class Localizer {
       replaceStrings(object, field.split("."), (entry) => {
         if (entry.includes("\n")) return entry;
         // A generator's file is `KEY=PATH`, or a path whose last segment is the key.
-        const hasKey = field.endsWith("files.*"), key = hasKey ? /^[^=:/]+=/.exec(entry)?.[0] ?? "" : "";
+        const hasKey = field.endsWith("files.*");
+        const key = hasKey ? /^[^=:/]+=/.exec(entry)?.[0] ?? "" : "";
         const { path, isRemote } = this.#locate(entry.slice(key.length), "File", scope);
         if (!isRemote || path === undefined) return entry;
         return (hasKey ? key || `${posix.basename(redactUrl(entry))}=` : "") + relativePath(scope, path);
@@ -188,16 +192,17 @@ export class Localizer {
     if (mount === undefined) return { path: undefined, isRemote: true };
     const download = `${mount}/${getDownloadPath(dependency)}`;
     if (this.files.file(download)) return { path: download, isRemote: true };
-    const directory = parseGitUrl(entry)?.path ?? "", path = directory ? `${mount}/${directory}` : mount;
+    const directory = parseGitUrl(entry)?.path ?? "";
+    const path = directory ? `${mount}/${directory}` : mount;
     if (findKustomization(this.files, path)) return { path, isRemote: true };
     throw fail(`has no kustomization.yaml in "${directory || "."}": correct the path or the ref`);
   }
 
   /** Records a remote. Returns its directory, or undefined if it is not mounted. */
   #require(dependency: MissingDependency, { file, depth }: Scope): string | undefined {
-    const key = getDependencyKey(dependency),
-      mount = getMountPath(dependency),
-      isMissing = !this.source.isFolder(mount);
+    const key = getDependencyKey(dependency);
+    const mount = getMountPath(dependency);
+    const isMissing = !this.source.isFolder(mount);
     if (depth >= MAX_DEPTH || (this.remotes.size >= MAX_REMOTES && !this.remotes.has(key))) {
       const limit = `the limit of ${MAX_REMOTES} remotes or ${MAX_DEPTH} levels of nested remotes`;
       throw createFileError(file, `the kustomization exceeds ${limit}; copy some of them into the source`);

@@ -35,7 +35,8 @@ export async function mountRemotes(
   if (remotes.length === 0) return files;
   const mounts = new Map<string | undefined, SourceFiles>();
   for (const { dependency, artifact } of remotes) {
-    const mount = getMountPath(dependency), listed = await artifacts.files(artifact, ".", { linked: true });
+    const mount = getMountPath(dependency);
+    const listed = await artifacts.files(artifact, ".", { linked: true });
     mounts.set(mount, new ListedFiles(listed.map((file) => ({ ...file, path: `${mount}/${file.path}` }))));
   }
   const select = (path: string) => mounts.get(findMount(path)) ?? files;

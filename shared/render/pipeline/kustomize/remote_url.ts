@@ -19,7 +19,8 @@ const ORIGIN = /^(?:git::)?((?:ssh|https?):\/\/)?([a-z][a-z0-9-]*@)?(.*)$/i;
 
 /** Returns undefined unless Kustomize would treat the text as a directory in a Git repository. */
 export function parseGitUrl(text: string): GitUrl | undefined {
-  const [location = "", query] = text.split(/\?(.*)/s), parameters = new URLSearchParams(query);
+  const [location = "", query] = text.split(/\?(.*)/s);
+  const parameters = new URLSearchParams(query);
   const [origin, rest] = splitOrigin(location) ?? [];
   if (origin === undefined || rest === undefined) return undefined;
   const segments = origin === "file://" ? /^(.*)()$/ : /^([^/]*\/[^/]*)(.*)$/;
@@ -39,7 +40,8 @@ export function parseGitUrl(text: string): GitUrl | undefined {
 /** Splits a location after its host. Only GitHub and `user@host:path` need no scheme. */
 function splitOrigin(location: string): [string, string] | undefined {
   if (/^file:\/\//i.test(location)) return ["file://", location.slice("file://".length)];
-  const [, prefix = "", user = "", rest = ""] = ORIGIN.exec(location) ?? [], scheme = prefix.toLowerCase();
+  const [, prefix = "", user = "", rest = ""] = ORIGIN.exec(location) ?? [];
+  const scheme = prefix.toLowerCase();
   const isHttp = scheme.startsWith("http");
   if (/^github\.com[:/]/i.test(rest)) {
     const isSsh = !isHttp && (scheme !== "" || user !== "");
@@ -66,7 +68,8 @@ export function parseRemote(entry: string, accepted: RemoteType, content: string
   if (git && (!url || isGitDirectory(url))) return { ...toGitDependency(git), ...moving };
   if (!url) return undefined;
   const name = url.pathname.split("/").findLast(Boolean)?.replace(/[^\w.-]/g, "_").slice(-100) ?? "file";
-  const location = url.origin + url.pathname, { search } = url;
+  const location = url.origin + url.pathname;
+  const { search } = url;
   const common = git && !isManifestUrl(url)
     ? { type: "Resource", ...moving } as const
     : { type: "File", content } as const;

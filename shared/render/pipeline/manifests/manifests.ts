@@ -34,10 +34,12 @@ const SERVER_FIELDS = ["managedFields", "resourceVersion", "uid", "generation", 
  * @throws RenderError for conflicting duplicates, invalid hook annotations and objects that are too large
  */
 export function finishObjects(rendered: readonly LocatedObject[], options: ManifestOptions): RenderResult {
-  const errors: RenderProblem[] = [], notes: RenderProblem[] = [];
+  const errors: RenderProblem[] = [];
+  const notes: RenderProblem[] = [];
   const getScope = createScopeLookup(rendered.map((p) => p.object));
   const seen = new Map<string, LocatedObject>();
-  const objects: Unstructured[] = [], sizes = new ObjectSizes();
+  const objects: Unstructured[] = [];
+  const sizes = new ObjectSizes();
   const namespace = options.overrideNamespace ? options.targetNamespace : undefined;
   for (const located of namespace ? overrideNamespace(rendered, namespace) : rendered) {
     const { group } = parseApiVersion(located.object.apiVersion);
@@ -66,7 +68,8 @@ export function finishObjects(rendered: readonly LocatedObject[], options: Manif
 
 function createDuplicateProblem(located: LocatedObject, other: LocatedObject, object: Unstructured): RenderProblem {
   const { namespace, name } = object.metadata;
-  const label = `${object.kind} ${namespace ? `${namespace}/` : ""}${name}`, at = `${other.file}:${other.line}`;
+  const label = `${object.kind} ${namespace ? `${namespace}/` : ""}${name}`;
+  const at = `${other.file}:${other.line}`;
   const message = isHook(object) === isHook(other.object)
     ? `${label} is defined twice: also at ${at}; remove one of them`
     : `${label} is defined as both a hook and a regular object: also at ${at}; rename one of them`;

@@ -20,7 +20,8 @@ export function overrideNamespace(all: readonly LocatedObject[], namespace: stri
     return [`${kind}/${from}/${metadata.name}`, `ServiceAccount/${from}/default`];
   }));
   return all.map((located) => {
-    const object = cloneJson(located.object), path = REFERENCES.get(object.kind);
+    const object = cloneJson(located.object);
+    const path = REFERENCES.get(object.kind);
     if (object.metadata.namespace) object.metadata.namespace = namespace;
     for (const reference of path ? valuesAt(object as never, path).filter(isObject) : []) {
       const id = `${reference.kind ?? "Service"}/${reference.namespace || "default"}/${reference.name}`;

@@ -34,7 +34,8 @@ export class Decryptor {
     files: readonly EngineFile[],
     getMode: (path: string) => DecryptionMode = () => "Decrypt",
   ): Promise<EngineFile[]> {
-    const problems: RenderProblem[] = [], out: EngineFile[] = [];
+    const problems: RenderProblem[] = [];
+    const out: EngineFile[] = [];
     for (const file of files) {
       const mode = getMode(file.path);
       try {

@@ -4,7 +4,8 @@ import type { Unstructured } from "../../../kube/client/mod.ts";
 
 /** Replaces the values of a stored Secret that were rotated on the cluster. */
 export function withLiveValues(stored: Unstructured, live: Unstructured | undefined): Unstructured {
-  const values = secretData(live), entries = [...secretData(stored)];
+  const values = secretData(live);
+  const entries = [...secretData(stored)];
   if (entries.every(([key, value]) => (values.get(key) ?? value) === value)) return stored;
   const { stringData: _, ...rest } = stored;
   return { ...rest, data: Object.fromEntries(entries.map(([key, value]) => [key, `${values.get(key) ?? value}`])) };

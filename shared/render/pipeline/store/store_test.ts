@@ -71,7 +71,8 @@ Deno.test("computeRenderRef() depends on the Release, the objects and their orde
 });
 
 Deno.test("putRender() creates a small Render without a read if the status does not list it", async () => {
-  const { client, stored, log } = fakeClient(), objects = [object("a", {})];
+  const { client, stored, log } = fakeClient();
+  const objects = [object("a", {})];
   const { renderRef } = await putRender(client, { ...release, status: {} }, "r1", objects);
   assert.deepEqual(log, ["create "]);
   await putRender(client, { metadata: { ...release.metadata, uid: "u2" }, status: {} }, "r2", objects);

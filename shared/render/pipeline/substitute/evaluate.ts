@@ -7,7 +7,8 @@ type Lookup = (name: string) => string | undefined;
 
 /** Limits on the total output and pattern matching of one render, so that substitution cannot block the process. */
 const MAX_CHARACTERS = 8 * 2 ** 20;
-const MAX_STEPS = 20_000_000, BYTES_PER_STEP = 16;
+const MAX_STEPS = 20_000_000;
+const BYTES_PER_STEP = 16;
 
 /** Substitution exceeded its output or pattern matching limit. */
 export class SubstitutionLimitError extends Error {
@@ -119,7 +120,8 @@ function changeCase(text: string, operator: string): string {
 
 /** Returns a substring by byte offset and length. Partial characters at either end are dropped. */
 function sliceBytes(value: string, offset: string, length: string | undefined): string {
-  const from = parseInteger(offset), count = length === undefined ? Infinity : parseInteger(length);
+  const from = parseInteger(offset);
+  const count = length === undefined ? Infinity : parseInteger(length);
   if (from === undefined || count === undefined) return value;
   const bytes = Buffer.from(value);
   const start = from < 0 ? Math.max(0, bytes.length + from) : from;

@@ -103,9 +103,11 @@ class Parser {
   /** Parses a nested expression, or literal text up to the next expression or the `end` character. */
   #parseOperand(name: string, end: RegExp, depth: number, escapes = false): string | Expression {
     if (this.#consume("${")) return this.#parseExpression(depth + 1);
-    let out = "", from = this.#position;
+    let out = "";
+    let from = this.#position;
     for (; this.#position < this.text.length; this.#position++) {
-      const char = this.text[this.#position]!, next = this.text[this.#position + 1] ?? "";
+      const char = this.text[this.#position]!;
+      const next = this.text[this.#position + 1] ?? "";
       if (escapes && ((char === "$" && next === "$") || (char === "\\" && /[/\\]/.test(next)))) {
         out += this.text.slice(from, this.#position++);
         from = this.#position;

@@ -10,7 +10,8 @@ export function matchPrefix(text: readonly string[], pattern: string, mode: "sho
   const steps = parse([...pattern]);
   if (!steps) return 0;
   // Track every pattern position that can match next. A `*` can also match nothing.
-  let active = new Uint8Array(steps.length + 1), last = 0;
+  let active = new Uint8Array(steps.length + 1);
+  let last = 0;
   const reach = (set: Uint8Array, at: number) => {
     set[at] = 1;
     while (steps[at] === "*") set[++at] = 1;

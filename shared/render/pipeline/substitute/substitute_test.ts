@@ -17,7 +17,8 @@ type Values = Readonly<Record<string, string>>;
 const variables = (values: Values) => mergeVariables(Object.entries(values).map(([name, value]) => ({ name, value })));
 
 function run(object: object, values: Values): { result: JsonObject; missing: string[]; errors: string[] } {
-  const missing: string[] = [], errors: string[] = [];
+  const missing: string[] = [];
+  const errors: string[] = [];
   const result = new Substitution({
     variables: variables(values),
     onMissing: (name, path) => missing.push(`${name} at ${path}`),
@@ -104,7 +105,8 @@ Deno.test("keys are substituted, key collisions are reported, and __proto__ is a
 });
 
 Deno.test("an annotation or label disables substitution, and Convoy's takes precedence over Flux's", () => {
-  const convoy = "convoy.kumodo.io/substitute", flux = "kustomize.toolkit.fluxcd.io/substitute";
+  const convoy = "convoy.kumodo.io/substitute";
+  const flux = "kustomize.toolkit.fluxcd.io/substitute";
   const data = (metadata: object) =>
     run({ metadata: { name: "x", ...metadata }, data: "${A}" }, { A: "1" }).result.data;
   assert.equal(data({ annotations: { [convoy]: "Disabled" } }), "${A}");

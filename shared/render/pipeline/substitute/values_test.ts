@@ -19,7 +19,8 @@ function prepare(variables: Record<string, string>): ReturnType<typeof prepareRe
 Deno.test("substitute: target Values changes what the chart receives, and not what it renders", async () => {
   const engines = createEngines({ workers: 1 });
   try {
-    const job = await prepare({ DOMAIN: "example.com" }), { objects } = await renderObjects(job, { engines });
+    const job = await prepare({ DOMAIN: "example.com" });
+    const { objects } = await renderObjects(job, { engines });
     assert.deepEqual(objects[0]!.object.data, { url: btoa("web.example.com"), script: "echo ${HOME}" });
     assert.notEqual((await prepare({ DOMAIN: "example.org" })).digest, job.digest);
     await assert.rejects(prepare({}), /values\.url needs the variable DOMAIN, which is not set/);

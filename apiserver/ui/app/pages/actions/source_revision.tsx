@@ -14,7 +14,8 @@ interface ReleaseSource {
 export function SourceRevision({ release: { metadata, status } }: { release: Release }): JSX.Element {
   const { data, error } = useGet<ReleaseSource>(apiPath(RELEASES, metadata.namespace, metadata.name, "source"));
   const revision = (data?.status?.artifact ?? data?.status?.artifacts?.[0])?.revision;
-  const next = status?.next, previewed = (next ?? activeRender(status))?.revision;
+  const next = status?.next;
+  const previewed = (next ?? activeRender(status))?.revision;
   const sentences = [
     !next && "The result cannot be previewed: the source is rendered again, which may change objects or fail.",
     error && `The source's revision cannot be read: ${error.message}`,

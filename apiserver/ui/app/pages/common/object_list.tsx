@@ -28,7 +28,8 @@ function rank({ status }: WithConditions): number {
 }
 
 export function ObjectList<T extends KubeObject & WithConditions>(props: ObjectListProps<T>): JSX.Element {
-  const { label, value, resourceOf, columns, children } = props, [search] = useQuery("q");
+  const { label, value, resourceOf, columns, children } = props;
+  const [search] = useQuery("q");
   const href = (object: T) => objectHref(resourceOf(object), object.metadata.namespace!, object.metadata.name);
   const rows = useMemo(
     () =>

@@ -9,8 +9,10 @@ import { describeRender } from "../common/renders.ts";
 export function CompareRenders({ release }: { release: Release }): JSX.Element {
   const { metadata: { namespace = "", name }, status: { renders = [], next } = {} } = release;
   const all = [...renders.filter((row) => row.renderRef !== next?.renderRef), ...next ? [next] : []].reverse();
-  const [fromQuery, setFrom] = useQuery("from"), [toQuery, setTo] = useQuery("to");
-  const from = fromQuery || (all[1]?.renderRef ?? (next && "none")), to = toQuery || all[0]?.renderRef;
+  const [fromQuery, setFrom] = useQuery("from");
+  const [toQuery, setTo] = useQuery("to");
+  const from = fromQuery || (all[1]?.renderRef ?? (next && "none"));
+  const to = toQuery || all[0]?.renderRef;
   const diff = useDiff(from && to ? { namespace, name, from, to } : undefined);
   if (!from || !to) {
     return <Empty title="Nothing to compare">A diff needs two Renders. The next change creates another one.</Empty>;

@@ -15,7 +15,8 @@ export function hookState({ state, run, assessedRun }: HookRecord): keyof typeof
 }
 
 export function HookBadge({ hook, stale }: { hook: HookRecord; stale: string | undefined }): JSX.Element {
-  const state = hookState(hook), isFinal = state === "Succeeded" || state === "Failed";
+  const state = hookState(hook);
+  const isFinal = state === "Succeeded" || state === "Failed";
   return stale && !isFinal
     ? <Badge tone="stale" title={stale}>Stale, was {state}</Badge>
     : <Badge tone={TONES[state]}>{state}</Badge>;

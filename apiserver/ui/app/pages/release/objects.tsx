@@ -88,8 +88,11 @@ const idOf = (entry: InventoryEntry): string => `${entry.group} ${formatObject(e
 export function Objects(
   { release, entries, stale }: { release: Release; entries: InventoryEntry[]; stale: StaleCauses },
 ): JSX.Element {
-  const [search] = useQuery("q"), [wave] = useQuery("wave"), [problems, setProblems] = useQuery("problems");
-  const [openId, setOpenId] = useState<string>(), active = activeRender(release.status)?.renderRef;
+  const [search] = useQuery("q");
+  const [wave] = useQuery("wave");
+  const [problems, setProblems] = useQuery("problems");
+  const [openId, setOpenId] = useState<string>();
+  const active = activeRender(release.status)?.renderRef;
   const rows = useMemo(
     () =>
       entries.filter((entry) =>
@@ -161,8 +164,8 @@ export function Objects(
 }
 
 function ObjectDetails({ entry, stale, onClose }: EntryProps & { onClose(): void }): JSX.Element {
-  const { drift } = entry,
-    paths = (list: string[] | undefined) => list && <code class="message">{list.join("\n")}</code>;
+  const { drift } = entry;
+  const paths = (list: string[] | undefined) => list && <code class="message">{list.join("\n")}</code>;
   return (
     <Dialog title={formatObject(entry)} onClose={onClose}>
       {(close) => (

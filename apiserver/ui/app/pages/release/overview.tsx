@@ -24,9 +24,9 @@ const MAX_PROBLEMS = 5;
 export function Overview(
   { release, inventory, stale }: { release: Release; inventory: Loaded<Inventory>; stale: StaleCauses },
 ): JSX.Element {
-  const { spec: { source, render, drift }, status = {} } = release,
-    rollout = status.history?.at(-1),
-    { lifecycle } = status;
+  const { spec: { source, render, drift }, status = {} } = release;
+  const rollout = status.history?.at(-1);
+  const { lifecycle } = status;
   return (
     <>
       {inventory.data && <Problems inventory={inventory.data} stale={stale} />}
