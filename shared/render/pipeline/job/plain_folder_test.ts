@@ -96,7 +96,7 @@ const steps: Record<string, (render: Render) => Promise<void>> = {
     const files = {
       "apps/main.jsonnet": `local k = import "k.libsonnet";
         function(count, suffix="") [k.map("m" + i + suffix, importstr 'sub/text.txt') for i in std.range(1, count)]`,
-      "apps/sub/one.jsonnet": `(import "k.libsonnet").map(std.extVar("name"), (import "../../../top.json").text)`,
+      "apps/sub/one.jsonnet": `(import "k.libsonnet").map(std.extVar("name"), (import "../../top.json").text)`,
       "apps/sub/text.txt": "on",
       "apps/plain.yaml": configMap("plain"),
       "old/k.libsonnet": "error 'a later library takes precedence'",
