@@ -30,6 +30,7 @@ Deno.test("the standalone server's OpenAPI documents list every subresource of R
         assert.deepEqual(listSubresources("releasesets"), {
           status: ["get", "patch", "put"],
           approve: ["post"],
+          diff: ["get"],
           pin: ["delete", "put"],
           sync: ["post"],
         });

@@ -60,7 +60,7 @@ export function checkSoak(context: StepContext, healthy: readonly ClusterState[]
 /** Whether the clock was set back to before the start of the period. A check would take no sample until then. */
 function awaitsWallClock({ input, step }: StepContext, startedAt: string): boolean {
   return Date.parse(startedAt) > input.now + END_TOLERANCE_MS &&
-    (step.checks ?? []).some(({ when }) => when === "Soak");
+    (step.checks ?? []).some((check) => check.when === "Soak");
 }
 
 /** Returns the failure of a check that keeps running after the step has passed. */
