@@ -1,5 +1,6 @@
 /** Checks the API server: its APIService, its version and the user's permissions. @module */
 import { customResourceDefinitions } from "../../apiserver/convoy/mod.ts";
+import { formatNames } from "../../shared/base/format/mod.ts";
 import { API_SERVICES, API_VERSION, GROUP, SYSTEM_NAMESPACE, VERSION } from "../../shared/api/mod.ts";
 import { type Condition, ignoreNotFound, type KubeClient, type KubeObject } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
@@ -67,8 +68,7 @@ export async function checkVersion(client: KubeClient): Promise<Finding> {
     missing.push(...findExtraFields(kind, ours, theirs));
     if (theirs) unknown.push(...findExtraFields(kind, theirs, ours));
   }
-  const list = (fields: string[]) =>
-    fields.slice(0, 3).join(", ") + (fields.length > 3 ? ` and ${fields.length - 3} more` : "");
+  const list = (fields: string[]) => formatNames(fields, 3);
   if (missing.length > 0) {
     const fix = "Upgrade the server, or use the CLI of the server's version";
     return { check, result: "warning", message: `the server is older than this CLI: it lacks ${list(missing)}`, fix };

@@ -1,7 +1,7 @@
 /** Finds the target's context, and derives the Cluster's name and connection settings from it. @module */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
-import { formatNames } from "../../controllers/common/mod.ts";
+import { formatNames } from "../../shared/base/format/mod.ts";
 import { readTextFile } from "../../shared/base/text/mod.ts";
 import { parseKubeconfig } from "../../shared/kube/client/mod.ts";
 import { findKubeconfigFiles } from "../common/connect.ts";

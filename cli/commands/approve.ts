@@ -1,5 +1,6 @@
 /** Implements `convoy approve`. @module */
 import type { Command } from "commander";
+import { formatNames } from "../../shared/base/format/mod.ts";
 import { RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
 import {
   describeRevision,
@@ -184,13 +185,12 @@ function listDetails(set: ReleaseSet, { step, revision }: StepRevision, isApprov
     isApproval && entry.revision === revision && entry.step < step &&
     entry.step > (getRevision(set, revision)?.passedSteps ?? 0)
   );
-  const more = ownClusters > clusterNames.length ? ` and ${ownClusters - clusterNames.length} more` : "";
   return formatRows([
     ["Step:", [...earlier.map((entry) => entry.step), step].map((number) => describeStep(set, number)).join(", ")],
     ["Revision:", describeRevision(set, revision)],
     ...included.map((other) => ["Includes:", describeRevision(set, other.revision)]),
     ...current && current !== revision ? [["Replaces:", describeRevision(set, current)]] : [],
-    ...clusterNames.length > 0 ? [["Clusters:", clusterNames.join(", ") + more]] : [],
+    ...clusterNames.length > 0 ? [["Clusters:", formatNames(clusterNames, Infinity, ownClusters)]] : [],
   ]);
 }
 

@@ -7,7 +7,8 @@ import { findMatchingSource, findOnlyCluster } from "../create/existing.ts";
 import { buildRelease, buildSource, type NewSource, parseReference, type ReleaseFlags } from "../create/objects.ts";
 import { collect } from "../common/flags.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
-import { formatList, serializeManifests, UsageError } from "../common/output.ts";
+import { serializeManifests, UsageError } from "../common/output.ts";
+import { formatNames } from "../../shared/base/format/mod.ts";
 import { parseTimeout } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
 import { addConnectOptions, type Print, releasePath } from "./shared.ts";
@@ -131,7 +132,7 @@ async function createObjects(
   if (existing && !equalJson(releaseSpec.parse(release.spec), existing.spec)) {
     const fields = listDifferences(releaseSpec.parse(release.spec) as JsonValue, existing.spec as JsonValue, "spec");
     throw new Error(
-      `Release "${name}" already exists with a different spec (${formatList(fields, 5)}), and was not changed. ` +
+      `Release "${name}" already exists with a different spec (${formatNames(fields, 5)}), and was not changed. ` +
         `Correct it with "kubectl edit release ${name} -n ${namespace}", or choose another name`,
     );
   }

@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander";
-import { durationMs } from "../../shared/api/mod.ts";
+import { durationMs, parseDuration } from "../../shared/api/mod.ts";
 import { StatusError, type Transport, TransportError } from "../../shared/kube/client/mod.ts";
 import { formatObjectRef } from "../../shared/status/inventory/mod.ts";
 import type { ConnectOptions } from "../common/connect.ts";
@@ -112,7 +112,7 @@ export function addLogs(program: Command, print: Print, printError: Print): void
 
 /** Converts the flags to PodLogOptions. @throws UsageError */
 function buildQuery({ follow, previous, timestamps, tail, since, sinceTime }: LogsOptions): Record<string, string> {
-  if (since !== undefined && !(/^(\d+(\.\d+)?(ms|s|m|h))+$/.test(since) && durationMs(since) > 0)) {
+  if (since !== undefined && !parseDuration(since)) {
     throw new UsageError(`Cannot use "${since}": --since takes a duration such as 30s, 5m or 3h`);
   }
   if (sinceTime !== undefined && !(/^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(sinceTime) && Date.parse(sinceTime))) {

@@ -1,7 +1,6 @@
 /** Helpers of the commands that store a pin or a mutation. @module */
-import { getRestoreState, type Release } from "../../shared/api/mod.ts";
+import { getRestoreState, parseDuration, type Release } from "../../shared/api/mod.ts";
 import { UsageError } from "../common/output.ts";
-import { parseDuration } from "../wait/poll.ts";
 import type { CommandIo } from "./shared.ts";
 
 /** Returns the `expiresAt` field for the value of `--for`. @throws UsageError */

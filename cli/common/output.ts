@@ -115,8 +115,3 @@ function withoutManagedFields(value: unknown): unknown {
   const { managedFields: _, ...metadata } = object.metadata;
   return { ...object, metadata };
 }
-
-/** Joins the first `max` names and counts the rest. */
-export function formatList(names: readonly string[], max: number): string {
-  return names.slice(0, max).join(", ") + (names.length > max ? ` and ${names.length - max} more` : "");
-}

@@ -9,7 +9,8 @@ import { equalJson } from "../../shared/base/json/mod.ts";
 import { hasReason } from "../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { listAll } from "../common/list_all.ts";
-import { formatList, UsageError } from "../common/output.ts";
+import { UsageError } from "../common/output.ts";
+import { formatNames } from "../../shared/base/format/mod.ts";
 import type { NewSource } from "./objects.ts";
 
 type Source = GitRepository & HelmRegistry;
@@ -24,7 +25,7 @@ export async function findOnlyCluster({ client, namespace }: ApiConnection): Pro
   if (names.length === 1) return names[0]!;
   throw new UsageError(
     names.length > 0
-      ? `Cannot choose between the Clusters ${formatList(names, 10)}: pass --cluster NAME`
+      ? `Cannot choose between the Clusters ${formatNames(names, 10)}: pass --cluster NAME`
       : `Cannot find a Cluster in namespace "${namespace}": run "convoy cluster add CONTEXT", ` +
         "or pass --cluster NAMESPACE/NAME for a shared one",
   );

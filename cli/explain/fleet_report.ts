@@ -1,7 +1,7 @@
 /** The result of `convoy status` without a name, in which objects with the same problem form one group. @module */
 import { OVERALL_STATES, type OverallState } from "../../shared/api/state/mod.ts";
+import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import type { Fleet, Problem } from "./fleet_problems.ts";
-import { formatList } from "../common/output.ts";
 
 interface ProblemGroup {
   state: OverallState;
@@ -109,12 +109,8 @@ function formatGroup(
   const place = clusters.length > 1 ? ` on ${clusters.length} clusters` : clusters[0] ? ` on ${clusters[0]}` : "";
   return [
     `${title}: ${subject}${place} (${detail})`,
-    ...(names.length > 1 ? [formatList(names, maxNames)] : []),
+    ...(names.length > 1 ? [formatNames(names, maxNames)] : []),
     message.replace(/\s+/g, " "),
     `Next: ${next}`,
   ].join("\n  ");
-}
-
-function formatCount(count: number, kind: string): string {
-  return `${count} ${count === 1 ? kind : `${kind.replace(/y$/, "ie")}s`}`;
 }

@@ -1,6 +1,7 @@
 /** Selects the containers whose logs `convoy logs` prints. @module */
 import { type EntryKey, formatObjectRef } from "../../shared/status/inventory/mod.ts";
-import { formatList, UsageError } from "../common/output.ts";
+import { UsageError } from "../common/output.ts";
+import { formatNames } from "../../shared/base/format/mod.ts";
 import { isFailingPod, listContainers, selectContainer } from "../target/pods.ts";
 import { type LiveNode, mayOwnPods, type Workloads } from "../target/workloads.ts";
 import { isUnhealthy, type ReleaseDetails } from "./objects.ts";
@@ -64,7 +65,7 @@ export function findNamedOwners(argument: string, owners: readonly PodOwner[], w
       : workloads.getSubtree(owner).filter(matches).map((node) => ({ ...node, message: "" }))
   );
   if (found.length > 0) return found;
-  const names = formatList(owners.map(({ kind, name }) => `${kind.toLowerCase()}/${name}`), MAX_NAMES);
+  const names = formatNames(owners.map(({ kind, name }) => `${kind.toLowerCase()}/${name}`), MAX_NAMES);
   throw new UsageError(`Cannot find "${argument}" in the Release: use ${names}, or one of their Pods`);
 }
 
@@ -94,5 +95,5 @@ export function selectContainers(
   }).filter((containers) => containers.length > 0);
   if (sources.length > 0) return sources;
   const names = [...new Set(pods.flatMap((pod) => listContainers(pod.object)))];
-  throw new UsageError(`Cannot find the container "${container}": the Pods have ${formatList(names, MAX_NAMES)}`);
+  throw new UsageError(`Cannot find the container "${container}": the Pods have ${formatNames(names, MAX_NAMES)}`);
 }

@@ -15,7 +15,7 @@ import {
   monitoredEntries,
   recordedHooks,
 } from "../../shared/status/inventory/mod.ts";
-import { formatList } from "../common/output.ts";
+import { formatNames } from "../../shared/base/format/mod.ts";
 import type { WarnedConnection } from "./connection.ts";
 import { parseStaleWarnings } from "./stale_warnings.ts";
 
@@ -87,7 +87,7 @@ export function isUnhealthy({ health }: ShownObject): boolean {
 }
 
 function describeDrift(fields: readonly string[], manager: string | undefined, { status }: Release): string {
-  const list = formatList(fields, MAX_FIELDS);
+  const list = formatNames(fields, MAX_FIELDS);
   // The Release has not applied these objects, so the source may have changed instead of the object.
   if (status?.observedSince) return `differs from the Render in ${list}${manager ? ` (managed by ${manager})` : ""}`;
   return `${list} changed${manager ? ` by ${manager}` : ""}`;

@@ -1,5 +1,6 @@
 /** Formats what an import did not carry over. @module */
 import { SecretTexts } from "../../shared/render/pipeline/mod.ts";
+import { formatCount } from "../../shared/base/format/mod.ts";
 import type { InputObject } from "./checkout.ts";
 import type { Conversion } from "./conversion.ts";
 import { maskCredentials } from "./credentials.ts";
@@ -52,9 +53,9 @@ export class Report {
   /** Returns all lines. The last one has the counts. */
   format(): string {
     const { converted, partial, failed, outOfScope, fields, unreadable } = this.counts;
-    const summary = `${count(converted + partial + failed + outOfScope, "object")}: ${converted} converted, ` +
-      `${partial} converted with ${count(fields, "field")} not carried over, ${failed} not converted, ` +
-      `${outOfScope} out of scope${unreadable > 0 ? `; ${count(unreadable, "input")} could not be read` : ""}`;
+    const summary = `${formatCount(converted + partial + failed + outOfScope, "object")}: ${converted} converted, ` +
+      `${partial} converted with ${formatCount(fields, "field")} not carried over, ${failed} not converted, ` +
+      `${outOfScope} out of scope${unreadable > 0 ? `; ${formatCount(unreadable, "input")} could not be read` : ""}`;
     const secrets = [...this.#secrets].map(([name, text]) => `Secret ${name} is needed: ${text}`).sort();
     const { mask } = SecretTexts.of(this.#masked);
     return [...[...this.#lines, ...this.#reminders, ...secrets].map(mask).map(maskCredentials), summary].join("\n");
@@ -65,8 +66,4 @@ export class Report {
     const subject = `${object.kind} ${namespace && `${namespace}/`}${name}${cluster ? ` (${cluster})` : ""}`;
     this.#lines.push(`${location}: ${subject}: ${text.replace(/\s*\n\s*/g, " ")}`);
   }
-}
-
-function count(n: number, noun: string): string {
-  return `${n} ${noun}${n === 1 ? "" : "s"}`;
 }

@@ -23,7 +23,7 @@ import {
   readReleaseState,
 } from "../../shared/api/state/mod.ts";
 import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { formatList } from "../common/output.ts";
+import { formatNames } from "../../shared/base/format/mod.ts";
 import type { WaitContext } from "../common/target_action.ts";
 import { poll, type PollOptions, type Progress } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
@@ -76,7 +76,7 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
   const held = relevant.filter((release) => !isReached(release)).map(({ metadata }) => metadata.name);
   if (held.length > 0) {
     options.report(
-      `warning: these Releases are held or unreachable, and may not run it: ${formatList(held, MAX_NAMES)}`,
+      `warning: these Releases are held or unreachable, and may not run it: ${formatNames(held, MAX_NAMES)}`,
     );
   }
   return { set: result.set, summary: summarize(result, step, isUnpinned ? deployed : []) };
@@ -206,7 +206,7 @@ function summarize({ set, expected, passed }: Pass, step: number | undefined, de
     `revision: ${describeRevision(set, passed)}`,
     ...passed === expected ? [] : [`this revision has superseded ${describeRevision(set, expected)}`],
     ...describeOtherRevisions(set, passed, step),
-    ...deployed.length > 0 ? [`source: ${formatList(deployed, MAX_NAMES)}`] : [],
+    ...deployed.length > 0 ? [`source: ${formatNames(deployed, MAX_NAMES)}`] : [],
     ...(skipped ?? []).map((entry) => `${describeStep(set, entry.step)} was not validated: ${entry.message}`),
   ].join("\n");
 }

@@ -1,5 +1,6 @@
 /** Reads the state of a Pod's containers. @module */
 import type { KubeObject, Unstructured } from "../../shared/kube/client/mod.ts";
+import { formatCount } from "../../shared/base/format/mod.ts";
 
 interface ContainerStatus {
   name: string;
@@ -51,7 +52,7 @@ export function describePod(object: Unstructured): { status: string; message: st
     status: pod.metadata.deletionTimestamp
       ? "Terminating"
       : status.reason ?? unscheduled?.reason ?? (state?.waiting ?? state?.terminated)?.reason ?? phase,
-    message: restarts > 0 ? `${restarts} restart${restarts === 1 ? "" : "s"}` : "",
+    message: restarts > 0 ? formatCount(restarts, "restart") : "",
   };
 }
 

@@ -1,5 +1,5 @@
 /** The polling loop of `convoy wait` and of every `--wait` flag. @module */
-import { durationMs, type Release, RELEASES } from "../../shared/api/mod.ts";
+import { parseDuration, type Release, RELEASES } from "../../shared/api/mod.ts";
 import { hasReason, type KubeClient, StatusError, TransportError } from "../../shared/kube/client/mod.ts";
 import { UsageError } from "../common/output.ts";
 
@@ -19,11 +19,6 @@ export interface PollOptions {
   startedAt?: number;
   /** Called whenever the reason for waiting changes. */
   onProgress?: ((message: string) => void) | undefined;
-}
-
-/** Converts a duration to ms. The entire text must match, so that the unsupported "1d12h" is not read as 12 hours. */
-export function parseDuration(text: string): number | undefined {
-  return /^(\d+(\.\d+)?(h|ms|m|s))+$/.test(text) ? durationMs(text) : undefined;
 }
 
 /** Converts `--timeout`, in seconds or as a duration, to ms. @throws UsageError */

@@ -2,7 +2,7 @@
 import { type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../shared/api/mod.ts";
 import { hasReason, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { formatObjectRef, managedEntries } from "../../shared/status/inventory/mod.ts";
-import { formatList } from "../common/output.ts";
+import { formatNames } from "../../shared/base/format/mod.ts";
 
 const MAX_LISTED = 5;
 
@@ -26,6 +26,6 @@ export async function describeUnpruned(
   if (entries.some((entry) => !entry.stale && entry.renderRef !== status?.renderRef)) return undefined;
   const names = entries.filter((entry) => entry.stale).map(formatObjectRef);
   if (names.length === 0) return undefined;
-  return `objects that were removed from the Render are not pruned: ${formatList(names, MAX_LISTED)}. ` +
+  return `objects that were removed from the Render are not pruned: ${formatNames(names, MAX_LISTED)}. ` +
     `"convoy status ${metadata.name}" shows why`;
 }

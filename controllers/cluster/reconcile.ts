@@ -18,7 +18,8 @@ import { formatObjectRef } from "../../shared/status/inventory/mod.ts";
 import type { WriteThroughCache } from "../../shared/status/release/mod.ts";
 import { TargetError, type Targets } from "../../shared/cluster/target/mod.ts";
 import { computeStatus, expiryWarningTime, type Probe } from "./status.ts";
-import { formatCount, formatNames, updateStatus } from "../common/mod.ts";
+import { updateStatus } from "../common/mod.ts";
+import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 
 /** Probe interval for a reachable cluster. It can be long, because watches detect outages between probes. */
 export const PROBE_MS = 600_000;

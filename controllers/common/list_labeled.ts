@@ -2,7 +2,7 @@
 import { ClusterReader } from "../../shared/cluster/deletion/mod.ts";
 import type { GroupKind, Target } from "../../shared/cluster/target/mod.ts";
 import { type Resource, StatusError, type Unstructured } from "../../shared/kube/client/mod.ts";
-import { inParallel } from "./requests.ts";
+import { inParallel } from "../../shared/base/runtime/mod.ts";
 
 const MAX_CONCURRENT_LISTS = 4;
 

@@ -1,6 +1,6 @@
 /** Builds the payloads for Slack and Microsoft Teams. Both use only elements that render no Markdown. @module */
 import type { NotificationMessage } from "../../shared/api/mod.ts";
-import { formatCount } from "../common/mod.ts";
+import { formatCount } from "../../shared/base/format/mod.ts";
 import { neutralize, truncate } from "./text.ts";
 
 type Group = NotificationMessage["groups"][number];

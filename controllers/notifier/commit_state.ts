@@ -8,6 +8,7 @@ import {
   type Notification,
   type NotificationStatus,
   ORIGINAL_REPOSITORY_ANNOTATION,
+  parseCommit,
   type Release,
   RELEASE_SET,
   type ReleaseSet,
@@ -16,7 +17,8 @@ import {
 import { findReleaseStep, findRevisions, isCurrent, listSteps } from "../../shared/api/state/mod.ts";
 import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { formatCount, formatNames, sha256 } from "../common/mod.ts";
+import { sha256 } from "../common/mod.ts";
+import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { NotificationFailure } from "./failure.ts";
 import { isFailedResult, readSignals, type Staleness } from "./signals.ts";
 
@@ -157,8 +159,4 @@ function closeCommit(commit: Commit, releases: readonly Release[]): CommitUpdate
   return isStandalone && results.every((result) => result === "Succeeded")
     ? { commit: { ...commit, state: "Success" }, description: `Rolled out to ${total}` }
     : { commit: { ...commit, state: "Superseded" }, description: "Superseded by a newer commit" };
-}
-
-function parseCommit(revision: string | undefined): string | undefined {
-  return /(?:^|@)sha(?:1|256):([0-9a-f]{40,64})$/.exec(revision ?? "")?.[1];
 }

@@ -4,13 +4,12 @@ import { Buffer } from "node:buffer";
 import { createHmac } from "node:crypto";
 import { markRestored } from "../../apiserver/backup/objects.ts";
 import { NAMESPACES, NOTIFICATIONS } from "../../shared/api/mod.ts";
-import { rfc3339 } from "../../shared/base/runtime/mod.ts";
+import { inParallel, rfc3339 } from "../../shared/base/runtime/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
 import { runs } from "../../tests/support/base/long.ts";
 import { eventually } from "../../tests/support/base/mod.ts";
 import { readPage } from "../../tests/support/docs/markdown.ts";
 import { NotifierHarness, SIGNING_KEY } from "../../tests/support/notifier/harness.ts";
-import { inParallel } from "../common/mod.ts";
 import { DEFAULT_NOTIFICATION_HOSTS } from "./mod.ts";
 
 const FAILED = { RolloutSucceeded: "False:Failed", Healthy: "False:Degraded" };

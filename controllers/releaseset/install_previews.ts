@@ -5,7 +5,7 @@ import { listSteps } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { deleteRender, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
 import { getInstallPreviews, putInstallPreviews, putInstallRender } from "../../shared/rollout/mod.ts";
-import { inParallel } from "../common/mod.ts";
+import { inParallel } from "../../shared/base/runtime/mod.ts";
 import type { SetDeps } from "./deps.ts";
 import type { PendingInstall } from "./upcoming.ts";
 import { isRejection } from "./writes.ts";

@@ -2,7 +2,8 @@
 import { type Release, RELEASES, type ReleaseSet, SET_NEXT, SET_UPDATED_AT } from "../../shared/api/mod.ts";
 import { listActivePins, type StepRevision } from "../../shared/api/state/mod.ts";
 import { hasReason, StatusError } from "../../shared/kube/client/mod.ts";
-import { formatCount, formatNames, inParallel } from "../common/mod.ts";
+import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
+import { inParallel } from "../../shared/base/runtime/mod.ts";
 import type { SetDeps } from "./deps.ts";
 import type { Fleet } from "./fleet.ts";
 import { annotateRelease, deleteIfUnchanged, recordUpdate, writeRelease } from "./members.ts";

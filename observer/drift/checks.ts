@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import type { Release } from "../../shared/api/mod.ts";
 import { canonicalJson } from "../../shared/base/json/mod.ts";
-import { backoffDelay } from "../../shared/base/runtime/mod.ts";
+import { backoffDelay, inParallel } from "../../shared/base/runtime/mod.ts";
 import { applyOverrides, findSkip, MutationError } from "../../shared/cluster/apply/mod.ts";
 import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
 import { isOlder, type Resource } from "../../shared/kube/client/mod.ts";
@@ -78,22 +78,11 @@ export class DriftChecks {
     for (const entry of managed) if (!waiting.has(entry)) cache.waiting.delete(entryId(entry));
     const deadline = clock.monotonic() + RECONCILE_BUDGET_MS;
     let after = Infinity;
-    const queue = [...due, ...waiting].values();
-    const worker = async () => {
-      for (const entry of queue) {
-        if (clock.monotonic() >= deadline) {
-          after = 1;
-          return;
-        }
-        const retryAfter = await (waiting.has(entry) ? this.#checkWaiting(entry, ctx) : this.#checkEntry(entry, ctx));
-        after = Math.min(after, retryAfter);
-      }
-    };
-    // Wait for all workers before throwing, so that no check outlives the reconcile.
-    const outcomes = await Promise.allSettled(
-      Array.from({ length: Math.min(MAX_CONCURRENT_CHECKS, needed.length) }, worker),
-    );
-    for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
+    await inParallel([...due, ...waiting], async (entry) => {
+      if (clock.monotonic() >= deadline) return void (after = 1);
+      const retryAfter = await (waiting.has(entry) ? this.#checkWaiting(entry, ctx) : this.#checkEntry(entry, ctx));
+      after = Math.min(after, retryAfter);
+    }, MAX_CONCURRENT_CHECKS);
     const now = clock.monotonic();
     for (const check of cache.checks.values()) {
       if (check.expiresAt > now) after = Math.min(after, check.expiresAt - now);

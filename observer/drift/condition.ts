@@ -12,12 +12,12 @@ import {
 import {
   describeEmptyRelease,
   describeEmptyRender,
-  formatList,
   formatObjectCount,
   formatObjectRef,
   isRollingOut,
   unknownCondition,
 } from "../live/mod.ts";
+import { formatList } from "../../shared/base/format/mod.ts";
 import type { DriftResult, StoredDrift } from "./cache.ts";
 import { describeDrift } from "./events.ts";
 

@@ -2,7 +2,8 @@
 import type { Release } from "../../shared/api/mod.ts";
 import type { EventRecorder } from "../../shared/kube/controller/mod.ts";
 import { entryId, isObserved, type ManagedEntry } from "../../shared/status/inventory/mod.ts";
-import { formatList, formatObjectCount, formatObjectRef } from "../live/mod.ts";
+import { formatObjectCount, formatObjectRef } from "../live/mod.ts";
+import { formatList } from "../../shared/base/format/mod.ts";
 import type { DriftCache, DriftResult, StoredDrift } from "./cache.ts";
 
 /** Drift of further objects in the same reconcile is summarized in one event. */

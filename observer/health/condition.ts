@@ -7,12 +7,12 @@ import {
   describeEmptyRelease,
   describeEmptyRender,
   findMonitoredRender,
-  formatList,
   formatObjectCount,
   formatObjectRef,
   isRollingOut,
   unknownCondition,
 } from "../live/mod.ts";
+import { formatList } from "../../shared/base/format/mod.ts";
 
 /** An inventory entry and its health. `state` is undefined if the object has never been assessed. */
 export interface EntryHealth {

@@ -1,5 +1,6 @@
 /** Helpers that build the `InSync` and `Healthy` conditions. @module */
 import { TargetError } from "../../shared/cluster/target/mod.ts";
+import { formatCount } from "../../shared/base/format/mod.ts";
 import { TransportError } from "../../shared/kube/client/mod.ts";
 import type { EntryKey } from "../../shared/status/inventory/mod.ts";
 import type { ConditionResult } from "../../shared/status/release/mod.ts";
@@ -29,11 +30,5 @@ export function formatObjectRef({ kind, namespace, name }: EntryKey): string {
 }
 
 export function formatObjectCount(n: number): string {
-  return `${n} object${n === 1 ? "" : "s"}`;
-}
-
-/** Joins the first three items and appends the number of remaining items. */
-export function formatList(items: readonly string[]): string {
-  const remaining = items.length - 3;
-  return items.slice(0, 3).join("; ") + (remaining > 0 ? `; and ${remaining} more` : "");
+  return formatCount(n, "object");
 }

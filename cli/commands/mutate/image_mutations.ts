@@ -5,7 +5,8 @@ import { isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
 import { field } from "../../../shared/cluster/deletion/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { getGroupVersionKind, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
-import { formatList, UsageError } from "../../common/output.ts";
+import { UsageError } from "../../common/output.ts";
+import { formatNames } from "../../../shared/base/format/mod.ts";
 
 type Mutation = NonNullable<Release["spec"]["mutations"]>[number];
 
@@ -87,7 +88,7 @@ function repository(image: string): string {
 
 function formatContainers(containers: readonly Container[]): string {
   const names = containers.map(({ object, name }) => `${name} in ${object.kind}/${object.metadata.name}`);
-  return formatList(names, MAX_LISTED);
+  return formatNames(names, MAX_LISTED);
 }
 
 function createMutation({ object, path, name: container }: Container, image: string): Mutation {

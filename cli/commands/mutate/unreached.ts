@@ -4,7 +4,7 @@ import { equalJson } from "../../../shared/base/json/mod.ts";
 import { matchesMutationTarget } from "../../../shared/cluster/apply/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 import { formatObjectRef, managedEntries, recordedHooks } from "../../../shared/status/inventory/mod.ts";
-import { formatList } from "../../common/output.ts";
+import { formatNames } from "../../../shared/base/format/mod.ts";
 import { readInventory } from "../preview/compare.ts";
 
 type Mutation = NonNullable<Release["spec"]["mutations"]>[number];
@@ -32,7 +32,7 @@ export async function describeUnreached(
     .filter((entry) => changed.some(({ target }) => matchesMutationTarget(target, entry)))
     .map(formatObjectRef);
   if (inventory && names.length === 0) return undefined;
-  const objects = inventory ? formatList(names, MAX_LISTED) : "any object that the rollout has not reached";
+  const objects = inventory ? formatNames(names, MAX_LISTED) : "any object that the rollout has not reached";
   const cause = status.conditions?.find(({ type }) => type === "Applied")?.message;
   const previous = rollbackRender(status);
   const fix = previous

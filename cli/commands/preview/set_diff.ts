@@ -93,8 +93,8 @@ function formatRevision(set: ReleaseSet, diff: RevisionDiff, withDiffs: boolean)
   const header = [
     `Revision ${revision}, for ${steps.map((step) => describeStep(set, step)).join(", ")}`,
     ...formatSection("Commits", commits.length > 0 ? formatRows(commits.map(toCells)).split("\n") : []),
-    ...formatSection("Releases to install", formatNames(installed)),
-    ...formatSection("Releases to delete", formatNames(removed)),
+    ...formatSection("Releases to install", listNames(installed)),
+    ...formatSection("Releases to delete", listNames(removed)),
   ];
   return [header.join("\n"), ...groups.map((group) => formatGroup(group, withDiffs))].join("\n\n");
 }
@@ -127,7 +127,7 @@ function formatGroup({ releases, objects, images, settings, text }: DiffGroup, w
   ].join("\n");
 }
 
-function formatNames({ count, names }: ReleaseNames): string[] {
+function listNames({ count, names }: ReleaseNames): string[] {
   return count > names.length ? [...names, `and ${count - names.length} more`] : names;
 }
 

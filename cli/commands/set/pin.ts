@@ -16,7 +16,8 @@ import { equalJson } from "../../../shared/base/json/mod.ts";
 import { hasReason } from "../../../shared/kube/client/mod.ts";
 import { parseExpiry } from "../requests.ts";
 import type { CommandIo } from "../shared.ts";
-import { formatList, UsageError } from "../../common/output.ts";
+import { UsageError } from "../../common/output.ts";
+import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { Selection } from "../../common/targets.ts";
 import { poll, type Progress } from "../../wait/poll.ts";
 import { listMembers, requestSetSync, rereadSet, setPath } from "../../set/client.ts";
@@ -221,7 +222,7 @@ async function warnIfNotDeployed(
   });
   const pinned = members.filter((release) => pins.some(({ step }) => step === (findReleaseStep(set, release) ?? step)));
   const warn = (releases: typeof pinned, state: string, end: string): void => {
-    const names = formatList(releases.map(({ metadata }) => metadata.name), MAX_NAMES);
+    const names = formatNames(releases.map(({ metadata }) => metadata.name), MAX_NAMES);
     if (names) report(`warning: these Releases are ${state}, so they do not change ${end}: ${names}`);
   };
   warn(pinned.filter(({ spec }) => spec.suspend || spec.pin), "paused or pinned", "until that ends");

@@ -2,8 +2,8 @@
 import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { finishObjects, hasHookAnnotation, type RenderSettings } from "../../../shared/render/pipeline/mod.ts";
-import { formatList } from "../../common/output.ts";
-import { parseDuration } from "../../wait/poll.ts";
+import { formatNames } from "../../../shared/base/format/mod.ts";
+import { parseDuration } from "../../../shared/api/mod.ts";
 import { type Spec, unlessEmpty } from "../conversion.ts";
 import { ConversionError, type Fields } from "../fields.ts";
 import { getKey } from "../input.ts";
@@ -193,5 +193,5 @@ async function compareWithFlux(folder: NonNullable<Content["folder"]>, render: R
 }
 
 function listObjects(objects: readonly JsonObject[]): string {
-  return formatList(objects.map((object) => `${object.kind} ${getKey(object).name}`), 3);
+  return formatNames(objects.map((object) => `${object.kind} ${getKey(object).name}`), 3);
 }

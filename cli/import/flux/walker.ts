@@ -2,7 +2,7 @@
 import { compileGlobs, GlobError } from "../../../shared/base/globs/mod.ts";
 import { type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { RenderError, SubstitutionLimitError } from "../../../shared/render/pipeline/mod.ts";
-import { formatList } from "../../common/output.ts";
+import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { Checkout, InputObject } from "../checkout.ts";
 import { describeRenderError } from "../credentials.ts";
 import { ConversionError, Fields } from "../fields.ts";
@@ -58,7 +58,7 @@ export class Walker {
       folder: { checkout, path, objects: [], isIncluded },
     };
     if (!content.isComplete) {
-      node.notes.push(`remote resources were not searched for Flux objects: ${formatList(built.skipped, 1)}`);
+      node.notes.push(`remote resources were not searched for Flux objects: ${formatNames(built.skipped, 1)}`);
     }
     for (const { object, file } of built.objects) {
       if (file) this.reachedFiles.add(file);

@@ -12,7 +12,7 @@ import {
   usesExpressions,
 } from "../../../shared/api/releaseset/mod.ts";
 import { parseYaml } from "../../../shared/base/yaml/mod.ts";
-import { formatNames } from "../format.ts";
+import { formatNames } from "../../../shared/base/format/mod.ts";
 import { sha256 } from "../keys.ts";
 import { truncateName } from "../names.ts";
 import type { Item } from "./items.ts";

@@ -5,6 +5,7 @@ import {
   getSourceRef,
   type GitRepository,
   ORIGINAL_REPOSITORY_ANNOTATION,
+  parseCommit,
   type Release,
   requestedArtifact,
   sourceObjectKey,
@@ -84,12 +85,8 @@ interface ArtifactId {
   revision?: string | undefined;
 }
 
-/** Whether two artifacts have the same digest or come from the same commit. */
+/** Whether two artifacts have the same digest or come from the same commit of a branch or tag. */
 export function isSameRevision(lastRendered: ArtifactId | undefined, { digest, revision }: ArtifactId): boolean {
-  const commit = parseCommit(revision);
-  return lastRendered?.digest === digest || (commit !== undefined && parseCommit(lastRendered?.revision) === commit);
-}
-
-function parseCommit(revision = ""): string | undefined {
-  return /@(sha(?:1|256):[0-9a-f]+)$/.exec(revision)?.[1];
+  const [commit, last] = [revision, lastRendered?.revision].map((one) => one?.includes("@") && parseCommit(one));
+  return lastRendered?.digest === digest || (Boolean(commit) && commit === last);
 }

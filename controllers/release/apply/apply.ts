@@ -1,13 +1,13 @@
 /** Applies the objects of a wave in the order of their kinds. @module */
 import { applyRank } from "../../../shared/render/pipeline/mod.ts";
-import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
+import { type EntryKey, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import type { ApplyResult } from "../caches/apply_cache.ts";
-import { forEachLimit, groupByRank } from "../common/concurrency.ts";
-import { formatList, formatObjectRef } from "../common/format.ts";
+import { groupByRank } from "../common/group_by_rank.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
+import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import type { AppliedReason } from "../../../shared/api/state/mod.ts";
 import { type ApplyItem, isCrd } from "../desired/items.ts";
 import { type ApplyContext, applyItem } from "./apply_item.ts";
-import { formatCount } from "../../common/mod.ts";
 
 /** Whether the result needs a user's intervention. */
 export function isRejected(result: ApplyResult | undefined): boolean {

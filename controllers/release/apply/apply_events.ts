@@ -3,11 +3,11 @@ import type { Release } from "../../../shared/api/mod.ts";
 import { type ApplyOutcome, unsupportedAnnotations } from "../../../shared/cluster/apply/mod.ts";
 import type { Redact } from "../../../shared/cluster/redaction/mod.ts";
 import type { EventRecorder } from "../../../shared/kube/controller/mod.ts";
-import { formatList, formatObjectRef } from "../common/format.ts";
+import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
+import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import type { EventReason } from "../common/reasons.ts";
 import type { ApplyItem } from "../desired/items.ts";
 import { getReplicas } from "./replicas.ts";
-import { formatCount } from "../../common/mod.ts";
 
 const MAX_DETAIL = 500;
 

@@ -2,7 +2,7 @@
 import { isAutoscaler } from "../../../shared/cluster/apply/mod.ts";
 import type { ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { formatList } from "../common/format.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 import { hasSucceeded } from "../common/queries.ts";
 import { POLL_MS } from "../common/requeue.ts";
 import type { RolloutContext } from "../context.ts";

@@ -23,7 +23,7 @@ import {
   unmarkPrerequisite,
 } from "../../../shared/render/pipeline/mod.ts";
 import { Blocked, Rejected } from "../common/blocked.ts";
-import { formatList } from "../common/format.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 import { POLL_MS } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 

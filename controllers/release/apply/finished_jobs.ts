@@ -3,7 +3,7 @@ import type { InventoryEntry } from "../../../shared/api/mod.ts";
 import { isObject } from "../../../shared/base/json/mod.ts";
 import { getLive } from "../../../shared/cluster/apply/mod.ts";
 import { isManifestAssessed } from "../../../shared/status/inventory/mod.ts";
-import { forEachLimit } from "../common/concurrency.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
 

@@ -8,7 +8,7 @@ import { getLive } from "../../../shared/cluster/apply/mod.ts";
 import { assessOnTarget, compileHealthRules, type HealthContext } from "../../../shared/cluster/health/mod.ts";
 import { runsToCompletion } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
-import { forEachLimit } from "../common/concurrency.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { hasSucceeded, isActionRunning, isHealthyOrSuspended } from "../common/queries.ts";
 import { toObjectKey } from "../common/object_key.ts";
 import { requeueDelay } from "../common/requeue.ts";

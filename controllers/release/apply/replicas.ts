@@ -13,7 +13,7 @@ import {
   REPLICAS_ANNOTATION,
 } from "../../../shared/cluster/apply/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import { forEachLimit } from "../common/concurrency.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { toObjectKey } from "../common/object_key.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";

@@ -3,7 +3,7 @@ import type { InventoryEntry } from "../../../shared/api/mod.ts";
 import { findMutationNames } from "../../../shared/cluster/apply/mod.ts";
 import { assess } from "../../../shared/cluster/health/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
-import { formatObjectRef } from "../common/format.ts";
+import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { objectCounter } from "../common/metrics.ts";
 import { isHealthyOrSuspended } from "../common/queries.ts";
 import type { Uses } from "../context.ts";

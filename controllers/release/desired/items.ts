@@ -5,10 +5,9 @@ import { resolveObjectNamespace } from "../../../shared/cluster/apply/mod.ts";
 import { createRedactor, type Redact } from "../../../shared/cluster/redaction/mod.ts";
 import type { GroupKind, Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, parseApiVersion, type Resource, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
+import { entryId, type EntryKey, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { findWaveAnnotation } from "../../common/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { formatObjectRef } from "../common/format.ts";
 
 /** A rendered object with its API resource, namespace and wave resolved. */
 export interface ApplyItem extends EntryKey {

@@ -3,7 +3,7 @@ import { FINALIZER, type Release } from "../../../shared/api/mod.ts";
 import { describeNotReady, type Milestone, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { formatList } from "../common/format.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 import { isPassive } from "../common/queries.ts";
 import { FAST_POLL_MS, SLOW_POLL_MS } from "../common/requeue.ts";
 

@@ -1,6 +1,6 @@
 /** Releases that are deleted together are uninstalled in the reverse order of their rollout. @module */
 import { Blocked } from "../common/blocked.ts";
-import { formatList } from "../common/format.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 import { releasesOfTenant } from "../common/indexes.ts";
 import { isOrphaned } from "../common/queries.ts";
 import { POLL_MS } from "../common/requeue.ts";

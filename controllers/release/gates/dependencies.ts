@@ -4,7 +4,7 @@ import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { getWave } from "../../common/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { formatList } from "../common/format.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 import { dependencyKey, releasesDependingOn, releasesOfTenant } from "../common/indexes.ts";
 import { isPassive } from "../common/queries.ts";
 import { SLOW_POLL_MS } from "../common/requeue.ts";

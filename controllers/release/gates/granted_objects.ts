@@ -5,7 +5,7 @@ import type { Target } from "../../../shared/cluster/target/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { getGroupVersionKind, isPrerequisite } from "../../../shared/render/pipeline/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { formatObjectRef } from "../common/format.ts";
+import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { findCustomKinds, findResource } from "../desired/items.ts";
 
 /** Checks objects and hooks. A chart's `crds/` is exempt, because a CRD that already exists is not written. */

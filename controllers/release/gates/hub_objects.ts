@@ -5,7 +5,7 @@ import { resolveObjectNamespace } from "../../../shared/cluster/apply/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { getGroupVersionKind, isHook, isPrerequisite } from "../../../shared/render/pipeline/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { formatObjectRef } from "../common/format.ts";
+import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 
 /** The kinds in scope `Release`. No other kind can be held to the limits of one Release. */
 const RELEASE_SCOPE_KINDS: ReadonlySet<string> = new Set([

@@ -7,7 +7,7 @@ import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { getRelease } from "../../common/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { formatList } from "../common/format.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 import { dependencyKeys, releasesOfTenant } from "../common/indexes.ts";
 import { toObjectKey } from "../common/object_key.ts";
 import { activePin } from "../common/queries.ts";

@@ -9,10 +9,16 @@ import {
 } from "../../../shared/api/mod.ts";
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import { dataLossWarning } from "../../../shared/cluster/deletion/mod.ts";
-import { entryKey, managedEntries, membershipWriter, toMembershipEntry } from "../../../shared/status/inventory/mod.ts";
-import { createManifestFinder, formatCount, haveRelisted } from "../../common/mod.ts";
+import {
+  entryKey,
+  formatObjectRef,
+  managedEntries,
+  membershipWriter,
+  toMembershipEntry,
+} from "../../../shared/status/inventory/mod.ts";
+import { createManifestFinder, haveRelisted } from "../../common/mod.ts";
+import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { Blocked, catchTargetErrors } from "../common/blocked.ts";
-import { formatList, formatObjectRef } from "../common/format.ts";
 import { toObjectKey } from "../common/object_key.ts";
 import { activePin, isActionRunning, isOrphaned, rolloutStatus } from "../common/queries.ts";
 import type { ReconcileContext, Uses } from "../context.ts";

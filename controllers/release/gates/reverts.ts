@@ -14,8 +14,9 @@ import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.
 import { isSyncHook } from "../../../shared/render/pipeline/mod.ts";
 import { hasTtl } from "../apply/finished_jobs.ts";
 import { Blocked } from "../common/blocked.ts";
-import { forEachLimit } from "../common/concurrency.ts";
-import { formatList, formatObjectRef } from "../common/format.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
+import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 import { activePin } from "../common/queries.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";

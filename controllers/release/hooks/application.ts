@@ -5,10 +5,10 @@ import { checkOwnership, formatOwner } from "../../../shared/cluster/apply/mod.t
 import { isContainerKind } from "../../../shared/cluster/deletion/mod.ts";
 import { hasReason, keyOf } from "../../../shared/kube/client/mod.ts";
 import { selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
-import { entryId, type EntryKey, recordedHooks } from "../../../shared/status/inventory/mod.ts";
+import { entryId, type EntryKey, formatObjectRef, recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { forEachLimit } from "../common/concurrency.ts";
-import { formatList, formatObjectRef } from "../common/format.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 import { isDeletedOrRetired } from "../common/queries.ts";
 import { POLL_MS } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";

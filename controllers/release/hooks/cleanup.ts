@@ -11,8 +11,7 @@ import {
   runsToCompletion,
   wasCreatedAsHook,
 } from "../../../shared/render/pipeline/mod.ts";
-import { entryId, hookId, hookObject, recordedHooks } from "../../../shared/status/inventory/mod.ts";
-import { formatObjectRef } from "../common/format.ts";
+import { entryId, formatObjectRef, hookId, hookObject, recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import { type HookContext, type HookDeps, hookStates, isDeleteHook, refreshRecords, writeRecords } from "./context.ts";
 import { deleteLive, findLive, isInInventory, isOwned, isTransient, type LiveObject, orphanLive } from "./live.ts";
 import { finishTime, type HookStatus } from "./state.ts";

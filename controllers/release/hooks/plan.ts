@@ -1,6 +1,6 @@
 /** Plans the next step for the hooks of one phase, and describes hooks in messages. @module */
 import type { HookRecord } from "../../../shared/api/mod.ts";
-import { formatList } from "../common/format.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 
 type Phase = HookRecord["phase"];
 

@@ -18,9 +18,8 @@ import {
   runsToCompletion,
   wasCreatedAsHook,
 } from "../../../shared/render/pipeline/mod.ts";
-import { hookObject, recordedHooks } from "../../../shared/status/inventory/mod.ts";
+import { formatObjectRef, hookObject, recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import type { StartProblem } from "../caches/hook_cache.ts";
-import { formatObjectRef } from "../common/format.ts";
 import { hasRunningContainer } from "./active.ts";
 import { HOOK_RENDER_ANNOTATION, type HookContext, hookKey } from "./context.ts";
 import { deleteLive, findLive, isInInventory, isTransient, type LiveObject } from "./live.ts";

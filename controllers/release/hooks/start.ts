@@ -5,14 +5,18 @@
  * @module
  */
 import { isObject } from "../../../shared/base/json/mod.ts";
-import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import { forEachLimit, rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { hookRunAnnotations } from "../../../shared/render/pipeline/mod.ts";
-import { entryId, type HookEntry, hookId, recordedHooks } from "../../../shared/status/inventory/mod.ts";
+import {
+  entryId,
+  formatObjectRef,
+  type HookEntry,
+  hookId,
+  recordedHooks,
+} from "../../../shared/status/inventory/mod.ts";
 import { applyItem } from "../apply/apply_item.ts";
 import type { StartProblem } from "../caches/hook_cache.ts";
-import { forEachLimit } from "../common/concurrency.ts";
-import { formatObjectRef } from "../common/format.ts";
 import { requeueDelay } from "../common/requeue.ts";
 import { findCustomKinds } from "../desired/items.ts";
 import {

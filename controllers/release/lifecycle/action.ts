@@ -2,7 +2,8 @@
 import type { HealthState, Release, ReleaseStatus } from "../../../shared/api/mod.ts";
 import { isSuspendable } from "../../../shared/cluster/apply/mod.ts";
 import type { Blocked } from "../common/blocked.ts";
-import { formatList, formatObjectRef } from "../common/format.ts";
+import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
+import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { isActionRunning, isHealthyOrSuspended } from "../common/queries.ts";
 import { appliedStatus } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
@@ -10,7 +11,6 @@ import type { ApplyItem } from "../desired/items.ts";
 import type { RolloutResult } from "../rollout/result.ts";
 import { type ActionProgress, blockedActionProgress } from "./progress.ts";
 import { type RestartContext, restartWorkloads } from "./restart.ts";
-import { formatCount } from "../../common/mod.ts";
 
 const DESIRED_STATES: Readonly<Record<string, string>> = { Suspend: "Suspended", Resume: "Running", Retire: "Retired" };
 const ACTION_POLL_MS = 15_000;

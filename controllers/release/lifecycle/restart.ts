@@ -10,15 +10,14 @@ import { field } from "../../../shared/cluster/deletion/mod.ts";
 import { assess } from "../../../shared/cluster/health/mod.ts";
 import type { Redact } from "../../../shared/cluster/redaction/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
+import { entryId, formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { createHealthContext } from "../apply/recheck_health.ts";
-import { formatList, formatObjectRef } from "../common/format.ts";
+import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { toObjectKey } from "../common/object_key.ts";
 import { requeueDelay } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
 import type { ActionProgress } from "./progress.ts";
-import { formatCount } from "../../common/mod.ts";
 
 const RESTART_ANNOTATION = "convoy.kumodo.io/restart";
 const RESTARTABLE_KINDS = new Set(["apps/Deployment", "apps/StatefulSet", "apps/DaemonSet"]);

@@ -2,7 +2,7 @@
 import type { HookRecord } from "../../../shared/api/mod.ts";
 import { type ManagedEntry, recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { formatList } from "../common/format.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 import { POLL_MS } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import { findSkipReason } from "../hooks/application.ts";

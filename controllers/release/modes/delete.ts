@@ -34,7 +34,7 @@ import { uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
 import { checkGrants, getTarget } from "../preconditions.ts";
 import { describeRecovery, findByOwnerLabel } from "../prune/recover.ts";
 import { orphanEntries } from "../prune/remove.ts";
-import { formatCount } from "../../common/mod.ts";
+import { formatCount } from "../../../shared/base/format/mod.ts";
 import type { Mode } from "./mode.ts";
 
 type FinalizeContext = Omit<UninstallContext, "target"> & TargetDeps & Uses<"repositories" | "registries">;

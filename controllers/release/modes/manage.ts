@@ -1,7 +1,7 @@
 /** Mode Manage: rolls the pinned or newest Render out, or maintains the active one while that is blocked. @module */
 import { putRender } from "../../../shared/render/pipeline/mod.ts";
 import { Blocked, catchTargetErrors } from "../common/blocked.ts";
-import { formatList } from "../common/format.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 import type { ReconcileContext } from "../context.ts";
 import { computeWarnings } from "../desired/ineffective_settings.ts";
 import { selectBlocked } from "../desired/rollback.ts";

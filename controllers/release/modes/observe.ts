@@ -10,7 +10,7 @@ import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
 import { isPrerequisite, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
 import { membershipWriter, monitoredEntries, toMembershipEntry } from "../../../shared/status/inventory/mod.ts";
-import { formatCount } from "../../common/mod.ts";
+import { formatCount } from "../../../shared/base/format/mod.ts";
 import { Blocked, catchTargetErrors } from "../common/blocked.ts";
 import { isSyncRequested } from "../common/queries.ts";
 import type { ReconcileContext } from "../context.ts";

@@ -8,7 +8,7 @@ import {
 } from "../../../shared/api/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { WriteThroughCache } from "../../../shared/status/release/mod.ts";
-import { forEachLimit } from "../common/concurrency.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { toObjectKey } from "../common/object_key.ts";
 import { PeerReleases } from "../peers/peers.ts";
 

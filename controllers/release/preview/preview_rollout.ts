@@ -42,7 +42,7 @@ import { createManifestFinder, loadLastManifests } from "../../common/mod.ts";
 import { previewCrd } from "../apply/crds.ts";
 import { findExpiredJobs, hasTtl } from "../apply/finished_jobs.ts";
 import { Blocked } from "../common/blocked.ts";
-import { forEachLimit } from "../common/concurrency.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { checkGrantedObjects } from "../gates/granted_objects.ts";
 import { checkHubObjects } from "../gates/hub_objects.ts";
 import { type ApplyItem, findCustomKinds, resolveItems } from "../desired/items.ts";

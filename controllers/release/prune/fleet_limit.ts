@@ -1,10 +1,9 @@
 /** Implements `spec.hub.maxDelete`, which keeps one commit from uninstalling the Releases that a Release manages. @module */
 import { goesToHub, GROUP, type Release } from "../../../shared/api/mod.ts";
 import type { KubeObject } from "../../../shared/kube/client/mod.ts";
-import { entryId, type EntryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
-import { formatCount } from "../../common/mod.ts";
+import { entryId, type EntryKey, formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
+import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { formatList, formatObjectRef } from "../common/format.ts";
 import { POLL_MS } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";

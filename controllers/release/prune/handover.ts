@@ -15,20 +15,21 @@ import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import {
   entryId,
   entryKey,
+  formatObjectRef,
   managedEntries,
   type ManagedEntry,
   membershipWriter,
   toMembershipEntry,
 } from "../../../shared/status/inventory/mod.ts";
-import { forEachLimit } from "../common/concurrency.ts";
-import { formatList, formatObjectRef } from "../common/format.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
+import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { isDeletedOrRetired } from "../common/queries.ts";
 import type { TargetDeps, Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
 import type { Peer, PeerDelayReason } from "../peers/peers.ts";
 import { isSameRevision, type SourceOverlap } from "../../common/source_use/mod.ts";
 import { getTarget } from "../preconditions.ts";
-import { createManifestFinder, formatCount, loadStoredObjects } from "../../common/mod.ts";
+import { createManifestFinder, loadStoredObjects } from "../../common/mod.ts";
 import type { Rendered } from "../render/renderer.ts";
 import { mightRender, readSourceText } from "./might_render.ts";
 import { type HandoverDecision, type PeerClaims, planHandover } from "./plan_handover.ts";

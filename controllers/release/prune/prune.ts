@@ -1,15 +1,15 @@
 /** Prunes the objects that were removed from the Render. @module */
 import { durationMs, pruneToken, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import { isSyncHook } from "../../../shared/render/pipeline/mod.ts";
-import { entryId, managedEntries, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
+import { entryId, formatObjectRef, managedEntries, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import type { PruneResult } from "../caches/prune_cache.ts";
-import { formatList, formatObjectRef } from "../common/format.ts";
+import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { objectCounter } from "../common/metrics.ts";
 import { deletionPollDelay, earliestRequeue, requeueDelay } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
 import { isPruneFrozen } from "../common/freeze.ts";
-import { formatCount, loadLastManifests } from "../../common/mod.ts";
+import { loadLastManifests } from "../../common/mod.ts";
 import { checkFleetLimit, isFleetObject } from "./fleet_limit.ts";
 import { decideHandovers, describeWaits, handOver } from "./handover.ts";
 import { isConfirmed, isOverLimit } from "./limit.ts";

@@ -12,9 +12,9 @@ import {
   type ManagedEntry,
   recordedHooks,
 } from "../../../shared/status/inventory/mod.ts";
-import { formatList } from "../common/format.ts";
+import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import type { Uses } from "../context.ts";
-import { formatCount, getWave, listLabeled } from "../../common/mod.ts";
+import { getWave, listLabeled } from "../../common/mod.ts";
 
 export interface Recovery {
   entries: ManagedEntry[];

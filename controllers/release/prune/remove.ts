@@ -4,12 +4,13 @@ import { ClusterReader, DeletionGuard, type Denial, unlessForbidden } from "../.
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, type ObjectKey, type Resource, StatusError } from "../../../shared/kube/client/mod.ts";
 import { applyRank, loadRedactor } from "../../../shared/render/pipeline/mod.ts";
-import { entryId, type EntryKey, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
-import { forEachLimit, groupByRank } from "../common/concurrency.ts";
-import { formatObjectRef } from "../common/format.ts";
+import { entryId, type EntryKey, formatObjectRef, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
+import { groupByRank } from "../common/group_by_rank.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { toObjectKey } from "../common/object_key.ts";
 import type { Uses } from "../context.ts";
-import { formatCount, isKnownApplied, type LastManifests } from "../../common/mod.ts";
+import { isKnownApplied, type LastManifests } from "../../common/mod.ts";
+import { formatCount } from "../../../shared/base/format/mod.ts";
 import type { ReleaseStatus } from "../../../shared/api/mod.ts";
 import { deletionScope } from "./scope.ts";
 

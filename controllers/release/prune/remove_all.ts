@@ -1,10 +1,10 @@
 /** Removes all objects of a Release that is deleted or retired. @module */
 import { goesToHub } from "../../../shared/api/mod.ts";
-import { entryId, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
-import { formatList, formatObjectRef } from "../common/format.ts";
+import { entryId, formatObjectRef, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
+import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { deletionPollDelay, requeueDelay } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
-import { formatCount, loadLastManifests } from "../../common/mod.ts";
+import { loadLastManifests } from "../../common/mod.ts";
 import { handOver } from "./handover.ts";
 import { type RemoveContext, removeEntries } from "./remove.ts";
 import { findPendingPeers } from "./successor.ts";

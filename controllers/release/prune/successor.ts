@@ -6,7 +6,7 @@ import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { formatList } from "../common/format.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 import { conditionStatus } from "../common/queries.ts";
 import type { Uses } from "../context.ts";
 import type { Peer } from "../peers/peers.ts";

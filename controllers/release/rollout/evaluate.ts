@@ -8,12 +8,11 @@ import {
 } from "../../../shared/api/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { omitBuiltInRule } from "../../../shared/cluster/health/mod.ts";
-import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
-import { formatList, formatObjectRef } from "../common/format.ts";
+import { entryId, type EntryKey, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
+import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { isHealthyOrSuspended } from "../common/queries.ts";
 import type { RolloutReason } from "../common/reasons.ts";
 import { POLL_MS } from "../common/requeue.ts";
-import { formatCount } from "../../common/mod.ts";
 
 export type Wave = NonNullable<ReleaseStatus["waves"]>[number];
 

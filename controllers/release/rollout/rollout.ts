@@ -1,5 +1,5 @@
 /** One reconcile of a rollout: write the inventory, apply, prune, evaluate. @module */
-import { managedEntries } from "../../../shared/status/inventory/mod.ts";
+import { formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { type ApplySummary, summarizeApply } from "../apply/apply.ts";
 import { checkMovingAutoscalers } from "../apply/autoscalers.ts";
 import { correctDrift } from "../apply/correct.ts";
@@ -11,7 +11,7 @@ import { awaitsDependency } from "../caches/apply_cache.ts";
 import { correctsDrift } from "../caches/drift_cache.ts";
 import type { PruneResult } from "../caches/prune_cache.ts";
 import type { Blocked } from "../common/blocked.ts";
-import { formatList, formatObjectRef } from "../common/format.ts";
+import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { earliestRequeue, POLL_MS, requeueDelay } from "../common/requeue.ts";
 import type { RolloutContext } from "../context.ts";
 import type { DesiredState } from "../desired/select_render.ts";
@@ -24,7 +24,6 @@ import { executePlan, type Execution, startHooksInNamespaces } from "./execute.t
 import { writeInventory } from "./inventory.ts";
 import type { Step } from "./plan.ts";
 import { rolloutEntries, type RolloutResult, toRolloutResult } from "./result.ts";
-import { formatCount } from "../../common/mod.ts";
 
 /** Server errors fail the rollout after this many attempts in a row, which takes about a minute. */
 const MAX_TRANSIENT_ATTEMPTS = 4;

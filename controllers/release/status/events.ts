@@ -2,7 +2,7 @@
 import type { Release, ReleaseStatus } from "../../../shared/api/mod.ts";
 import type { Metrics } from "../../../shared/base/runtime/mod.ts";
 import { type EventRecorder, findCondition } from "../../../shared/kube/controller/mod.ts";
-import { formatList } from "../common/format.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 import { rolloutCounter } from "../common/metrics.ts";
 import { type AppliedReason, isRollbackReason } from "../../../shared/api/state/mod.ts";
 import type { EventReason } from "../common/reasons.ts";

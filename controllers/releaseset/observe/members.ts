@@ -13,7 +13,7 @@ import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { isOlder } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import type { HeartbeatMonitor } from "../../../shared/status/heartbeat/mod.ts";
-import { formatNames } from "../../common/mod.ts";
+import { formatNames } from "../../../shared/base/format/mod.ts";
 import { isAtPin, pinMovingSources, type PinnedRelease, withholdsReferences } from "../../common/release_set/mod.ts";
 import { memberKey, releaseName, setLabel } from "../names.ts";
 import type { ReleaseEvidence, RolloutState } from "../plan/mod.ts";

@@ -1,6 +1,6 @@
 /** What the planner knows while it plans one step, and the questions that it asks about a cluster. @module */
 import { durationMs } from "../../../shared/api/mod.ts";
-import { formatNames } from "../../common/mod.ts";
+import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { StepRecord } from "./record.ts";
 import type { ClusterState, PlanInput, StepSpec } from "./types.ts";
 

@@ -1,5 +1,5 @@
 /** Decides whether a step's clusters prove its revision. A step never passes because nothing is left to wait for. @module */
-import { formatNames } from "../../common/mod.ts";
+import { formatNames } from "../../../shared/base/format/mod.ts";
 import { formatClusters, type StepContext } from "./context.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 

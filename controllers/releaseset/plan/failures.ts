@@ -1,5 +1,5 @@
 /** Decides whether a step's revision has failed on its clusters. @module */
-import { formatCount, formatNames } from "../../common/mod.ts";
+import { formatCount, formatNames } from "../../../shared/base/format/mod.ts";
 import {
   finishedEarlier,
   formatClusters,

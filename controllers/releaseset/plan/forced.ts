@@ -1,6 +1,6 @@
 /** Deploys a pin or an automatic rollback. Neither passes the gates, and neither promotes its revision. @module */
 import type { StepPin } from "../../../shared/api/state/mod.ts";
-import { formatCount } from "../../common/mod.ts";
+import { formatCount } from "../../../shared/base/format/mod.ts";
 import { formatClusters, hasRolledOut, participates, type StepContext } from "./context.ts";
 import { checkFreeze } from "./gates.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";

@@ -1,6 +1,6 @@
 /** Advances the revision that a step has started: it updates the clusters, collects the evidence and passes. @module */
 import { findSkip, type StepSkip } from "../../../shared/api/state/mod.ts";
-import { formatCount } from "../../common/mod.ts";
+import { formatCount } from "../../../shared/base/format/mod.ts";
 import {
   finishedEarlier,
   formatClusters,

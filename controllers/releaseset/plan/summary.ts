@@ -1,7 +1,7 @@
 /** Describes the state of each step, and derives the set's `RolloutSucceeded` condition from them. @module */
 import type { StepStatus } from "../../../shared/api/mod.ts";
 import { findApproval } from "../../../shared/api/state/mod.ts";
-import { formatCount } from "../../common/mod.ts";
+import { formatCount } from "../../../shared/base/format/mod.ts";
 import { formatClusters, hasRolledOut, participates } from "./context.ts";
 import { hasFailed } from "./failures.ts";
 import { mayUpdate } from "./rollout.ts";

@@ -1,7 +1,7 @@
 /** Undoes the rename of an item when a step returns to a revision from before it. @module */
 import type { GitRepository, ReleaseSet } from "../../../shared/api/mod.ts";
 import type { Informer } from "../../../shared/kube/client/mod.ts";
-import { formatNames } from "../../common/mod.ts";
+import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { ObservedCluster } from "../observe/cluster_state.ts";
 import type { ObservedMember } from "../observe/members.ts";
 import type { ItemRemovalPlan } from "./removed_items.ts";

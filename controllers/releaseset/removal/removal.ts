@@ -8,7 +8,8 @@ import {
 } from "../../../shared/api/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { resolveCount } from "../plan/mod.ts";
-import { formatCount, sha256 } from "../../common/mod.ts";
+import { sha256 } from "../../common/mod.ts";
+import { formatCount } from "../../../shared/base/format/mod.ts";
 import type { Uninstalls } from "./uninstalls.ts";
 
 const MAX_LISTED_RELEASES = 20;

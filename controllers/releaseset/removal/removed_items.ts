@@ -14,7 +14,7 @@ import {
 import { selectsCluster } from "../../../shared/api/releaseset/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { Informer } from "../../../shared/kube/client/mod.ts";
-import { formatNames } from "../../common/mod.ts";
+import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { ObservedCluster } from "../observe/cluster_state.ts";
 import { readReachability } from "../observe/member_state.ts";
 import { releaseName } from "../names.ts";

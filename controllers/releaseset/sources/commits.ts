@@ -10,6 +10,7 @@ import {
   GIT_REPOSITORIES,
   type GitRepository,
   ORIGINAL_REPOSITORY_ANNOTATION,
+  parseCommit,
   type ReleaseSet,
 } from "../../../shared/api/mod.ts";
 import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
@@ -106,7 +107,7 @@ export async function resolveCommits(
       pins.set(key, { value: git.repository, revision });
       continue;
     }
-    const commit = parseCommit(source);
+    const commit = parseCommit(source.status?.artifact?.revision);
     if (!commit) {
       waitFor(source, `Waiting for ${title} to fetch`);
       continue;
@@ -181,10 +182,6 @@ function listFileSettings(contents: readonly ReleaseContent[]): ReturnType<typeo
   return [...new Map(all.map((settings) => [canonicalJson(settings), settings])).values()];
 }
 
-function parseCommit({ status }: GitRepository): string | undefined {
-  return /sha(?:1|256):([0-9a-f]+)$/.exec(status?.artifact?.revision ?? "")?.[1];
-}
-
 function asArtifactError(error: unknown): ArtifactError {
   if (error instanceof ArtifactError) return error;
   throw error;
@@ -215,7 +212,7 @@ async function writeSnapshot(
 ): Promise<void> {
   const { name: from, namespace = "" } = source.metadata;
   const spec = snapshotSpec(source, commit, live);
-  const baseline = live?.metadata.annotations?.[BASELINE] ?? parseCommit(source) ?? commit;
+  const baseline = live?.metadata.annotations?.[BASELINE] ?? parseCommit(source.status?.artifact?.revision) ?? commit;
   const annotations = {
     [ORIGINAL_REPOSITORY_ANNOTATION]: from,
     [BASELINE]: baseline,

@@ -1,7 +1,7 @@
 /** Deletes the objects that a set created for pins that are no longer used. @module */
 import { GIT_REPOSITORIES, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import { inParallel } from "../../common/mod.ts";
+import { inParallel } from "../../../shared/base/runtime/mod.ts";
 import type { SourcePins } from "../../common/release_set/mod.ts";
 import { listMembers, listRepositoryReleases, listSnapshots } from "../indexes.ts";
 import { deleteIfUnchanged } from "../members.ts";

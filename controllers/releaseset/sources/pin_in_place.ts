@@ -13,7 +13,7 @@ import {
   SET_REVISION,
 } from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
-import { inParallel } from "../../common/mod.ts";
+import { inParallel } from "../../../shared/base/runtime/mod.ts";
 import { findPin, pinContent, pinKey, withholdsReferences } from "../../common/release_set/mod.ts";
 import { getSourceObject } from "../../common/source_use/mod.ts";
 import { listHubReferences } from "../../../shared/render/inputs/mod.ts";

@@ -1,8 +1,7 @@
 /** Polls the ConfigMaps and Secrets that the Releases of a set reference. @module */
 import { CONFIG_MAPS, SECRETS } from "../../../shared/api/mod.ts";
-import type { Clock } from "../../../shared/base/runtime/mod.ts";
+import { type Clock, inParallel } from "../../../shared/base/runtime/mod.ts";
 import { ignoreNotFound, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
-import { inParallel } from "../../common/mod.ts";
 import type { DataReference } from "../../../shared/render/inputs/mod.ts";
 
 /** Shorter than the interval of an idle set's reconciles, so that each of them notices a change. */

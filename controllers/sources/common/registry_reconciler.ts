@@ -3,7 +3,7 @@ import { durationMs, type RegistryStatus } from "../../../shared/api/mod.ts";
 import { artifactPath, type ArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import type { Action, EventRecorder } from "../../../shared/kube/controller/mod.ts";
 import { keyOf, type KubeClient, type Resource } from "../../../shared/kube/client/mod.ts";
-import { type Clock, rfc3339, trimTrailing } from "../../../shared/base/runtime/mod.ts";
+import { type Clock, inParallel, rfc3339, trimTrailing } from "../../../shared/base/runtime/mod.ts";
 import { asFailure, SourceFailure } from "./failure.ts";
 import { requestedAt } from "./fetch_requests.ts";
 import { type ArtifactEntry, type ArtifactState, type Registry, RegistryCache } from "./registry_cache.ts";
@@ -13,7 +13,6 @@ import { nextFetchDelay, withTimeLimit } from "./timing.ts";
 import type { ArtifactRequest } from "./artifact_requests.ts";
 import type { DependencyReports } from "./dependency_reports.ts";
 import { type Ready, SourceStatusWriter } from "./status_writer.ts";
-import { inParallel } from "../../common/mod.ts";
 
 /** The result of the last successful fetch of an artifact. */
 export interface PreviousArtifact {

@@ -6,7 +6,7 @@
 import { type Dependency, MAX_DEPENDENCIES, ORIGINAL_REPOSITORY_ANNOTATION } from "../../../shared/api/mod.ts";
 import type { ArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import type { Action } from "../../../shared/kube/controller/mod.ts";
-import { type Logger, rfc3339, Semaphore } from "../../../shared/base/runtime/mod.ts";
+import { inParallel, type Logger, rfc3339, Semaphore } from "../../../shared/base/runtime/mod.ts";
 import {
   asFailure,
   type DependencyReports,
@@ -129,11 +129,7 @@ export class DependencyReconciler {
       if (pending.length === 0) return;
       const dependencies = pending.map(({ dependency }) => dependency);
       session = await withTimeLimit(origin.timeoutMs, clock, signal, (limited) => origin.open(dependencies, limited));
-      const queue = [...pending];
-      const worker = async (session: DependencySession) => {
-        for (let item = queue.shift(); item; item = queue.shift()) await this.#fetch(source, origin, item, session);
-      };
-      await Promise.all(Array.from({ length: MAX_CONCURRENT_FETCHES }, () => worker(session!)));
+      await inParallel(pending, (item) => this.#fetch(source, origin, item, session!), MAX_CONCURRENT_FETCHES);
     } catch (error) {
       if (signal.aborted) return;
       const failure = asFailure(error);

@@ -12,7 +12,8 @@ import {
   type ManagedEntry,
   recordedHooks,
 } from "../../../shared/status/inventory/mod.ts";
-import { formatList, formatObjectRef, type ObserverDeps } from "../../live/mod.ts";
+import { formatObjectRef, type ObserverDeps } from "../../live/mod.ts";
+import { formatList } from "../../../shared/base/format/mod.ts";
 import { runningHooks } from "../hooks.ts";
 import type { RedactFor } from "../redact_results.ts";
 import { isWorkload } from "./finder.ts";

@@ -1,5 +1,5 @@
 /** The baseline of the `commits` benchmark: a client that only sends the applies. @module */
-import { inParallel } from "../../../controllers/common/mod.ts";
+import { inParallel } from "../../../shared/base/runtime/mod.ts";
 import { APP_RESOURCES, type Change, changedObjects, type WatchedTarget } from "./kustomizations.ts";
 
 const CONCURRENCY = 32;

@@ -6,7 +6,7 @@ import { startProfile } from "../cpu_profile.ts";
 import { type ConvoyProcess, readUsage, type Samples, startConvoy, wait, waitUntilStable } from "../convoy_process.ts";
 import { appFiles, appName, OBJECTS } from "./apps.ts";
 import type { BenchTargets } from "./targets.ts";
-import { inParallel } from "../../../controllers/common/mod.ts";
+import { inParallel } from "../../../shared/base/runtime/mod.ts";
 
 export interface Scenario {
   name: string;

@@ -58,7 +58,7 @@ export function rendersSecrets(
   return render?.decryption !== undefined || named.some(({ kind }) => kind === "Secret");
 }
 
-export { durationMs, VARIABLE_NAME } from "../schema/rules.ts";
+export { durationMs, parseDuration, VARIABLE_NAME } from "../schema/rules.ts";
 
 /** The author and subject of a Git commit. */
 export type Commit = NonNullable<NonNullable<SourceStatus["artifact"]>["commit"]>;

@@ -1,5 +1,6 @@
 /** Collects the previews of a ReleaseSet's waiting Releases, and groups the equal ones. @module */
 import { SET_ITEM } from "../metadata_keys.ts";
+import { formatNames } from "../../base/format/mod.ts";
 import type { StepStatus } from "../kinds/release_set_status.ts";
 import {
   describeRevision,
@@ -243,10 +244,9 @@ class Findings {
   }
 
   list(type: FindingType): string[] {
-    return [...this.#names[type]].map(([message, names]) => {
-      const more = names.length > MAX_LISTED ? ` and ${names.length - MAX_LISTED} more` : "";
-      return `Release ${names.sort().slice(0, MAX_LISTED).join(", ")}${more}: ${message}`;
-    });
+    return [...this.#names[type]].map(([message, names]) =>
+      `Release ${formatNames(names.sort(), MAX_LISTED)}: ${message}`
+    );
   }
 }
 

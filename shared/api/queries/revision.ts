@@ -14,6 +14,11 @@ export function matchesRevision(revision: string | undefined, expected: string):
   return name !== undefined && withoutV(name) === withoutV(expected);
 }
 
+/** Returns the hash at the end of a revision, which for a Git source is the commit. */
+export function parseCommit(revision: string | undefined): string | undefined {
+  return /(?:^|@)sha(?:1|256):([0-9a-f]+)$/.exec(revision ?? "")?.[1];
+}
+
 /** Whether the text is the full name of a Render. */
 export function isRenderName(text: string): boolean {
   return /^sha256-[0-9a-f]+$/.test(text);

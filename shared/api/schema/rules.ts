@@ -106,6 +106,11 @@ export function durationMs(value: string): number {
   return total;
 }
 
+/** Like {@link durationMs}, for unvalidated text. All of it must match, so that the unsupported "1d12h" is not read as 12 hours. */
+export function parseDuration(text: string): number | undefined {
+  return /^(\d+(\.\d+)?(h|ms|m|s))+$/.test(text) ? durationMs(text) : undefined;
+}
+
 const SUBDOMAIN = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$";
 
 /** Name of an object (DNS-1123 subdomain). */

@@ -3,6 +3,7 @@ export * from "./clock.ts";
 export * from "./logger.ts";
 export * from "./metrics.ts";
 export { Backoff, backoffDelay, type BackoffOptions } from "./backoff.ts";
+export { forEachLimit, inParallel } from "./concurrency.ts";
 export { escapeControls } from "./escape_controls.ts";
 export { redactText } from "./redact.ts";
 export { Semaphore } from "./semaphore.ts";

@@ -1,4 +1,5 @@
 /** Limits the memory and time that parsing may take. @module */
+import { formatNumber } from "../format/mod.ts";
 
 const MAX_CHARACTERS = 64 * 2 ** 20;
 const MAX_VALUES = 1_500_000;
@@ -20,7 +21,7 @@ export class ParseBudget {
     this.#characters += characters;
     this.#values += values;
     if (!this.isExhausted) return undefined;
-    const limit = this.#values > MAX_VALUES ? `${formatCount(MAX_VALUES)} values` : `${MAX_CHARACTERS / 2 ** 20} MiB`;
+    const limit = this.#values > MAX_VALUES ? `${formatNumber(MAX_VALUES)} values` : `${MAX_CHARACTERS / 2 ** 20} MiB`;
     return `the input exceeds the limit of ${limit}, counting earlier files and expanded aliases; split it or make it smaller`;
   }
 
@@ -37,8 +38,4 @@ export class ParseBudget {
     this.#reparsed += characters;
     return this.#reparsed <= MAX_REPARSED;
   }
-}
-
-export function formatCount(count: number): string {
-  return String(count).replace(/\B(?=(\d{3})+$)/g, ",");
 }

@@ -1,6 +1,6 @@
 /** Runs js-yaml's parser, which keeps all events in memory, within limits. @module */
 import { type Event, getScalarValue, parseEvents, type ScalarEvent } from "js-yaml";
-import { formatCount } from "./budget.ts";
+import { formatNumber } from "../format/mod.ts";
 import { type Positions, YamlError } from "./error.ts";
 
 const MAX_NODES = 1_000_000;
@@ -38,13 +38,13 @@ export class Section {
   readEvents(maxDepth: number, text: string = this.text): Event[] {
     const tooLarge = (limit: string) =>
       this.createError(0, `the document exceeds the limit of ${limit}; split it`, { code: "TooLarge" });
-    if (text.length > MAX_LINES && this.countLines() > MAX_LINES) throw tooLarge(`${formatCount(MAX_LINES)} lines`);
+    if (text.length > MAX_LINES && this.countLines() > MAX_LINES) throw tooLarge(`${formatNumber(MAX_LINES)} lines`);
     // The parser has no size limit and no callback. It compares its depth with `maxDepth` once per node, so an object
     // that converts to that number can count the nodes and stop the parser before they fill the memory.
     let nodes = 0;
     const counter = {
       valueOf(): number {
-        if (++nodes > MAX_NODES) throw tooLarge(`${formatCount(MAX_NODES)} keys and values`);
+        if (++nodes > MAX_NODES) throw tooLarge(`${formatNumber(MAX_NODES)} keys and values`);
         return maxDepth;
       },
       toString: () => String(maxDepth),

@@ -1,5 +1,5 @@
 /** YAML parsing and serialization, compatible with kubectl. @module */
-export { formatCount, ParseBudget } from "./budget.ts";
+export { ParseBudget } from "./budget.ts";
 export { YamlError } from "./error.ts";
 export { parseDocuments, parseYaml } from "./parse.ts";
 export { type LocatedScalar, locateScalars } from "./locate_scalars.ts";

@@ -4,6 +4,7 @@
  * @module
  */
 import type { JsonObject } from "../../base/json/mod.ts";
+import { formatCount } from "../../base/format/mod.ts";
 import {
   checkStaleStatus,
   degradeAfterTimeout,
@@ -20,8 +21,6 @@ import {
   wasHealthy,
 } from "./helpers.ts";
 import type { Assessment, HealthContext } from "./types.ts";
-
-const plural = (n: number, noun: string) => `${n} ${noun}${n === 1 ? "" : "s"}`;
 
 /** A Deployment is Healthy once all replicas are updated and available and no old replicas remain. */
 export function assessDeployment(object: JsonObject, ctx: HealthContext): Assessment {
@@ -49,8 +48,8 @@ export function assessDeployment(object: JsonObject, ctx: HealthContext): Assess
     return available === 0 ? degraded(message) : degradeAfterTimeout(message, unavailableSince, ctx, deadline);
   }
   if (updated < desired) return progressing(`${updated} of ${desired} updated${failureDetail}`);
-  if (total > updated) return progressing(`${plural(total - updated, "old replica")} pending termination`);
-  if (updated > desired) return progressing(`${plural(updated - desired, "replica")} pending termination`);
+  if (total > updated) return progressing(`${formatCount(total - updated, "old replica")} pending termination`);
+  if (updated > desired) return progressing(`${formatCount(updated - desired, "replica")} pending termination`);
   if (available < desired) {
     const message = `${available} of ${desired} available${failureDetail}`;
     // Without a cached healthy generation, use the conditions to determine whether the rollout had completed.
@@ -77,7 +76,7 @@ export function assessReplicaSet(object: JsonObject, ctx: HealthContext): Assess
     return degradeAfterTimeout(`${total} of ${desired} created; ${formatCondition(failure)}`, failure.since, ctx);
   }
   if (total < desired) return progressing(`${total} of ${desired} created`);
-  if (total > desired) return progressing(`${plural(total - desired, "replica")} pending termination`);
+  if (total > desired) return progressing(`${formatCount(total - desired, "replica")} pending termination`);
   if (available < desired) {
     const message = `${available} of ${desired} available`;
     return available === 0 && wasHealthy(object, ctx) ? degraded(message) : progressing(message);
@@ -100,7 +99,7 @@ export function assessStatefulSet(object: JsonObject, ctx: HealthContext): Asses
     ? getNumber(object, "status", "availableReplicas") ?? 0
     : ready;
   if (total < desired) return progressing(`${total} of ${desired} created`);
-  if (total > desired) return progressing(`${plural(total - desired, "replica")} pending termination`);
+  if (total > desired) return progressing(`${formatCount(total - desired, "replica")} pending termination`);
   if (availability < desired) {
     const message = `${availability} of ${desired} ready`;
     return availability === 0 && wasHealthy(object, ctx) ? degraded(message) : progressing(message);

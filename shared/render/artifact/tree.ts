@@ -4,6 +4,7 @@
  * @module
  */
 import { Buffer } from "node:buffer";
+import { formatNames } from "../../base/format/mod.ts";
 import { createHash } from "node:crypto";
 import { ArtifactError } from "./error.ts";
 
@@ -174,11 +175,8 @@ export class Tree {
     const distance = (name: string): number => new Set(name).symmetricDifference(letters).size;
     const names = [...this.#folders].filter((f) => f.startsWith(prefix)).map((f) => f.slice(prefix.length))
       .filter((name) => name !== "" && !name.includes("/")).sort().sort((a, b) => distance(a) - distance(b));
-    const listed = names.slice(0, MAX_LISTED).map((name) => `"${name}"`).join(", ");
-    const more = names.length > MAX_LISTED ? ` and ${names.length - MAX_LISTED} more` : "";
-    return `${depth > 0 ? `"${parts.slice(0, depth).join("/")}/"` : "the root"} contains ${
-      listed || "only files"
-    }${more}`;
+    const listed = formatNames(names.map((name) => `"${name}"`), MAX_LISTED);
+    return `${depth > 0 ? `"${parts.slice(0, depth).join("/")}/"` : "the root"} contains ${listed || "only files"}`;
   }
 }
 

@@ -1,5 +1,6 @@
 /** Turns a render job into objects. @module */
 import { gunzipSync } from "node:zlib";
+import { formatNames } from "../../base/format/mod.ts";
 import { rendersSecrets } from "../../api/mod.ts";
 import { equalJson, parseJson, stringifyJson } from "../../base/json/mod.ts";
 import { createRedactor } from "../../cluster/redaction/mod.ts";
@@ -314,9 +315,8 @@ function chartNotes(
     notes.push(createProblem(file || "a template", 0, message));
   }
   if (!tools.reader && lookups.length > 0) {
-    const shown = lookups.slice(0, 3).map((l) => `${l.apiVersion}/${l.kind}/${l.namespace}/${l.name}`).join(", ");
-    const more = lookups.length > 3 ? ` and ${lookups.length - 3} more` : "";
-    notes.push(createProblem(chart, 0, `lookup finds nothing without a cluster (${shown}${more})`));
+    const shown = formatNames(lookups.map((l) => `${l.apiVersion}/${l.kind}/${l.namespace}/${l.name}`), 3);
+    notes.push(createProblem(chart, 0, `lookup finds nothing without a cluster (${shown})`));
   }
   return notes;
 }

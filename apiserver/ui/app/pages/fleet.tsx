@@ -1,5 +1,6 @@
 /** The Fleet page: every Release with its four signals, problems first. @module */
 import type { JSX } from "preact";
+import { formatCount } from "./common/format.ts";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { FLAGS, OVERALL_STATES, type StateWord } from "../../../../shared/api/state/mod.ts";
 import { useList, useStale } from "../api/hooks.ts";
@@ -41,8 +42,6 @@ const COLUMNS: Column<FleetRelease>[] = [
   })),
   { title: "Revision", cell: ({ revision }) => <code title={revision}>{revision}</code> },
 ];
-
-const formatCount = (count: number, noun: string) => `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
 
 export function FleetPage(): JSX.Element {
   const namespace = useNamespace();

@@ -2,9 +2,9 @@
 import { desiredObject, impersonation, sendApply } from "../../../../shared/cluster/apply/mod.ts";
 import { ClusterReader } from "../../../../shared/cluster/deletion/mod.ts";
 import { DiscoveryError, StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
-import { entryId, type EntryKey, type ManagedEntry } from "../../../../shared/status/inventory/mod.ts";
+import { entryId, type EntryKey, formatObjectRef, type ManagedEntry } from "../../../../shared/status/inventory/mod.ts";
 import type { PruneResult } from "../../caches/prune_cache.ts";
-import { formatList, formatObjectRef } from "../../common/format.ts";
+import { formatList } from "../../../../shared/base/format/mod.ts";
 import { POLL_MS, requeueDelay } from "../../common/requeue.ts";
 import type { Uses } from "../../context.ts";
 import type { ApplyItem } from "../../desired/items.ts";

@@ -1,7 +1,7 @@
 /** Limits the size of a Release's objects, both after rendering and after mutations. @module */
 import { Buffer } from "node:buffer";
 import type { JsonValue } from "../../../base/json/mod.ts";
-import { formatCount } from "../../../base/yaml/mod.ts";
+import { formatNumber } from "../../../base/format/mod.ts";
 
 const MIB = 2 ** 20;
 /** kube-apiserver accepts no larger request. */
@@ -35,7 +35,7 @@ export class ObjectSizes {
     if (bytes > MAX_OBJECT_BYTES) return `exceeds Kubernetes' limit of ${MAX_OBJECT_BYTES / MIB} MiB for one object`;
     const exceeded = this.#bytes > MAX_TOTAL_BYTES
       ? `${MAX_TOTAL_BYTES / MIB} MiB`
-      : this.#values > MAX_TOTAL_VALUES && `${formatCount(MAX_TOTAL_VALUES)} values`;
+      : this.#values > MAX_TOTAL_VALUES && `${formatNumber(MAX_TOTAL_VALUES)} values`;
     return exceeded ? `takes the Release's objects over their limit of ${exceeded}` : undefined;
   }
 }

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import { formatByteLimit, hasMoreValues } from "../../../base/net/mod.ts";
 import { limitEntries } from "../../../base/runtime/mod.ts";
-import { formatCount } from "../../../base/yaml/mod.ts";
+import { formatNumber } from "../../../base/format/mod.ts";
 import { TransportError, type TransportResponse } from "../contract.ts";
 
 export interface ResponseLimits {
@@ -54,7 +54,7 @@ export class ResponseLimiter {
     const check = (text: string, subject: string): string => {
       if (size) size.bytes += Buffer.byteLength(text);
       if (!hasMoreValues(text, limits.values)) return text;
-      throw new ResponseLimitError(server, subject, `${formatCount(limits.values)} JSON values`);
+      throw new ResponseLimitError(server, subject, `${formatNumber(limits.values)} JSON values`);
     };
     const bytes = (max: number, subject: string) => ({
       max,
@@ -84,7 +84,7 @@ export class ResponseLimiter {
     size.objects += Math.max(objects, 1);
     if (size.bytes > listBytes) throw new ResponseLimitError(this.server, "a list", formatByteLimit(listBytes));
     if (size.objects > listObjects) {
-      throw new ResponseLimitError(this.server, "a list", `${formatCount(listObjects)} objects`);
+      throw new ResponseLimitError(this.server, "a list", `${formatNumber(listObjects)} objects`);
     }
     if (nextToken) this.#lists.set(digest(String(nextToken)), size);
   }

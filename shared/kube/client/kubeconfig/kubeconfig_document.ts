@@ -2,7 +2,8 @@
 import { Buffer } from "node:buffer";
 import { isObject, type JsonValue, setKey } from "../../../base/json/mod.ts";
 import { formatByteLimit } from "../../../base/net/mod.ts";
-import { formatCount, parseYaml, YamlError } from "../../../base/yaml/mod.ts";
+import { parseYaml, YamlError } from "../../../base/yaml/mod.ts";
+import { formatNumber } from "../../../base/format/mod.ts";
 
 /** A kubeconfig cannot be used. The message states its origin, the invalid field and how to fix it. */
 export class KubeconfigError extends Error {
@@ -37,7 +38,7 @@ export function parseKubeconfigDocument(text: string, options: { label: string; 
   if (Buffer.byteLength(text) > maxBytes) throw fail(`${tooLarge}; remove the contexts that are not needed`);
   // The depth is checked while parsing, so brackets need not be counted.
   if (!options.allowFiles && text.split(/[\n\r]+|,|[-?] /, MAX_SECRET_ITEMS + 1).length > MAX_SECRET_ITEMS) {
-    throw fail(`it exceeds the limit of ${formatCount(MAX_SECRET_ITEMS)} lines and list items`);
+    throw fail(`it exceeds the limit of ${formatNumber(MAX_SECRET_ITEMS)} lines and list items`);
   }
 
   let expandedLength = 0;

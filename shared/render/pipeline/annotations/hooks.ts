@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { durationMs, type HookRecord, type ReleaseStatus } from "../../../api/mod.ts";
+import { durationMs, type HookRecord, parseDuration, type ReleaseStatus } from "../../../api/mod.ts";
 import { isObject, type JsonValue } from "../../../base/json/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts";
 import { isPrerequisite } from "./crds.ts";
@@ -191,7 +191,7 @@ function weightAnnotation(object: Unstructured): string {
 }
 
 function isDuration(text: string): boolean {
-  return /^(\d+(\.\d+)?(h|ms|m|s))+$/.test(text) && durationMs(text) >= 1000;
+  return (parseDuration(text) ?? 0) >= 1000;
 }
 
 /** Validates a hook's annotations. Those of other tools are as lenient as in those tools. */

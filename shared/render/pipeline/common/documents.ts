@@ -3,7 +3,8 @@ import { decodeText, TextError } from "../../../base/text/mod.ts";
 import { type ArtifactFile, isLfsPointer } from "../../artifact/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
-import { formatCount, ParseBudget, parseDocuments, splitJsonObjects, YamlError } from "../../../base/yaml/mod.ts";
+import { ParseBudget, parseDocuments, splitJsonObjects, YamlError } from "../../../base/yaml/mod.ts";
+import { formatNumber } from "../../../base/format/mod.ts";
 import { createProblem, MAX_PROBLEMS, type RenderProblem } from "./error.ts";
 import { withHookName } from "../annotations/hook_names.ts";
 import { LFS_POINTER_MESSAGE } from "./lfs_pointers.ts";
@@ -130,7 +131,7 @@ export function addDocument(
     return;
   }
   if (out.length >= MAX_OBJECTS) {
-    return report(`exceeds the limit of ${formatCount(MAX_OBJECTS)} objects; split the Release`);
+    return report(`exceeds the limit of ${formatNumber(MAX_OBJECTS)} objects; split the Release`);
   }
   if (String(value.apiVersion).startsWith("kustomize.config.k8s.io/") && !isObject(value.metadata)) {
     return report(

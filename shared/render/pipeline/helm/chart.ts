@@ -2,7 +2,8 @@
 import { Buffer } from "node:buffer";
 import { defaultLimits, resolvePath } from "../../artifact/mod.ts";
 import { equalJson, isObject, type JsonObject } from "../../../base/json/mod.ts";
-import { formatCount, ParseBudget } from "../../../base/yaml/mod.ts";
+import { ParseBudget } from "../../../base/yaml/mod.ts";
+import { formatNumber } from "../../../base/format/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../../kube/client/mod.ts";
 import { readDependencies, scalarToString } from "./dependencies.ts";
 import { addDocument, type LocatedObject, type ManifestFile, parseManifests } from "../common/documents.ts";
@@ -39,7 +40,7 @@ export async function collectChart(
     for (const file of files.listFiles(from)) chart.set(to + file.path.slice(from ? from.length + 1 : 0), file);
     if (chart.size <= defaultLimits.entries) return;
     const problem = `the chart and its file:// dependencies exceed the limit of ${
-      formatCount(defaultLimits.entries)
+      formatNumber(defaultLimits.entries)
     } files`;
     throw createFileError(root || ".", `${problem}; remove some of them`);
   };
@@ -108,7 +109,7 @@ export function splitLikeHelm(path: string, text: string): string {
   if (documents.length > MAX_DOCUMENTS) {
     throw createFileError(
       path,
-      `the output exceeds the limit of ${formatCount(MAX_DOCUMENTS)} documents; split the chart`,
+      `the output exceeds the limit of ${formatNumber(MAX_DOCUMENTS)} documents; split the chart`,
     );
   }
   return documents.map((document, i) => {

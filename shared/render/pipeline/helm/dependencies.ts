@@ -2,7 +2,8 @@ import { tryDecodeText } from "../../../base/text/mod.ts";
 import { MAX_DEPENDENCIES } from "../../../api/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
 import { parseVersion } from "../../../base/semver/mod.ts";
-import { formatCount, ParseBudget, parseDocuments, YamlError } from "../../../base/yaml/mod.ts";
+import { ParseBudget, parseDocuments, YamlError } from "../../../base/yaml/mod.ts";
+import { formatNumber } from "../../../base/format/mod.ts";
 import { createFileError } from "../common/error.ts";
 import type { SourceFiles } from "../files/source_files.ts";
 
@@ -18,7 +19,7 @@ export async function readDependencies(files: SourceFiles, folder: string): Prom
   const declared = await readDependencyList(files, join(folder, "requirements.yaml")) ??
     await readDependencyList(files, join(folder, "Chart.yaml")) ?? [];
   if (declared.length > MAX_DEPENDENCIES) {
-    const problem = `the chart exceeds the limit of ${formatCount(MAX_DEPENDENCIES)} dependencies; split it`;
+    const problem = `the chart exceeds the limit of ${formatNumber(MAX_DEPENDENCIES)} dependencies; split it`;
     throw createFileError(join(folder, "Chart.yaml"), problem);
   }
   const names = new Set<string>();

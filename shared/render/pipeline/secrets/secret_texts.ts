@@ -1,5 +1,6 @@
 import { isObject, type JsonValue } from "../../../base/json/mod.ts";
-import { formatCount, parseDocuments, YamlError } from "../../../base/yaml/mod.ts";
+import { parseDocuments, YamlError } from "../../../base/yaml/mod.ts";
+import { formatNumber } from "../../../base/format/mod.ts";
 import { createRedactor, type Redact } from "../../../cluster/redaction/mod.ts";
 import type { HelmValues } from "../engine/contract.ts";
 import { createFileError } from "../common/error.ts";
@@ -46,7 +47,7 @@ export class SecretTexts {
         this.#texts.add(line);
         this.#texts.add(JSON.stringify(line).slice(1, -1));
         if (this.#texts.size <= MAX_TEXTS) continue;
-        const limit = `the limit of ${formatCount(MAX_TEXTS)} distinct lines`;
+        const limit = `the limit of ${formatNumber(MAX_TEXTS)} distinct lines`;
         throw createFileError(
           "",
           `the Secrets and encrypted files that the render reads exceed ${limit}; split the Release`,

@@ -15,7 +15,7 @@ import {
 import { formatCount } from "../common/format.ts";
 import { Review } from "./review.tsx";
 import { getAccess, type SetAction } from "./set_action.ts";
-import { formatNames, formatStepName } from "./steps.ts";
+import { formatClusterNames, formatStepName } from "./steps.ts";
 
 export function listGateActions(set: ReleaseSet, now: number): SetAction[] {
   return listSteps(set).flatMap((status) => [
@@ -52,7 +52,7 @@ function approve(set: ReleaseSet, status: StepStatus, revision: string): SetActi
     hasReason: true,
     preview: () => ({
       summary: `Starts ${describeStep(set, step)}, which has ${formatCount(ownClusters, "cluster")}` +
-        `${ownClusters > 0 ? `: ${formatNames(clusterNames, ownClusters)}` : ""}. ` +
+        `${ownClusters > 0 ? `: ${formatClusterNames(clusterNames, ownClusters)}` : ""}. ` +
         (later.length > 0 ? `These steps follow without another approval: ${later.join(", ")}. ` : "") +
         "The approval applies only to this revision:",
       review: (onLoaded) => <Review key={JSON.stringify(basis)} step={step} revision={revision} onLoaded={onLoaded} />,

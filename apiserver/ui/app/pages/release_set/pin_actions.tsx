@@ -17,7 +17,7 @@ import { ExpirySelect, readExpiry } from "../actions/expiry.tsx";
 import { Fields } from "../common/layout.tsx";
 import { Revision } from "./revision.tsx";
 import { getAccess, type SetAction } from "./set_action.ts";
-import { formatNames } from "./steps.ts";
+import { formatClusterNames } from "./steps.ts";
 
 const PAUSED = "The ReleaseSet is paused. No cluster changes until you unpause it.";
 
@@ -132,7 +132,7 @@ function Change({ set, status, to }: { set: ReleaseSet; status: StepStatus; to: 
   const isChange = revision !== to;
   return (
     <div class="revision-change">
-      <h3>{describeStep(set, step)}: {formatNames(clusterNames, ownClusters) || "no clusters"}</h3>
+      <h3>{describeStep(set, step)}: {formatClusterNames(clusterNames, ownClusters) || "no clusters"}</h3>
       <Fields
         values={{
           From: isChange && revision && <Revision set={set} id={revision} />,

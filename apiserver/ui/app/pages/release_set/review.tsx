@@ -9,7 +9,7 @@ import { DiffView, parseDiff } from "../common/diff.tsx";
 import { formatCount, formatRevision } from "../common/format.ts";
 import { Banner } from "../common/layout.tsx";
 import { Revision } from "./revision.tsx";
-import { formatNames } from "./steps.ts";
+import { formatClusterNames } from "./steps.ts";
 import { useSetDiff } from "./use_set_diff.ts";
 
 /** The ReleaseSet of the page. The action of an open dialog has only the state at the time of opening. */
@@ -55,11 +55,13 @@ function Changes({ diff: { commits, groups, installed, removed } }: { diff: Revi
     <>
       {removed.count > 0 && (
         <Banner tone="bad">
-          Uninstalls {formatCount(removed.count, "Release")}: {formatNames(removed.names, removed.count)}
+          Uninstalls {formatCount(removed.count, "Release")}: {formatClusterNames(removed.names, removed.count)}
         </Banner>
       )}
       {installed.count > 0 && (
-        <p>Installs {formatCount(installed.count, "Release")}: {formatNames(installed.names, installed.count)}</p>
+        <p>
+          Installs {formatCount(installed.count, "Release")}: {formatClusterNames(installed.names, installed.count)}
+        </p>
       )}
       {commits.length > 0 && (
         <div class="review-part">
@@ -88,7 +90,7 @@ function Group({ group, isOpen }: { group: DiffGroup; isOpen: boolean }): JSX.El
   return (
     <details class="review-group" open={isOpen}>
       <summary>
-        <strong>{formatCount(releases.length, "Release")}:</strong> {formatNames(names)}
+        <strong>{formatCount(releases.length, "Release")}:</strong> {formatClusterNames(names)}
       </summary>
       <div class="stack">
         <Values

@@ -18,7 +18,7 @@ import { formatDuration, Time, useNow } from "../common/time.tsx";
 import { Checks } from "./checks.tsx";
 import { Revision } from "./revision.tsx";
 import { selectActions, type SetAction } from "./set_action.ts";
-import { describeSelection, formatNames, formatStepName } from "./steps.ts";
+import { describeSelection, formatClusterNames, formatStepName } from "./steps.ts";
 
 interface StepProps {
   set: ReleaseSet;
@@ -78,7 +78,7 @@ export function StepCard(
       <Checks set={set} step={step} actions={actions} />
       <Fields
         values={{
-          Clusters: ownClusters > 0 ? formatNames(clusterNames, ownClusters) : "None of its own",
+          Clusters: ownClusters > 0 ? formatClusterNames(clusterNames, ownClusters) : "None of its own",
           Selects: (spec?.clusters?.selector || ownClusters === 0) && selection,
           "Up to": spec?.upTo !== "100%" && spec?.upTo,
           Soak: state !== "Soaking" && spec?.soak,
@@ -163,7 +163,7 @@ function FreezeNote({ clusters }: { clusters: Cluster[] }): JSX.Element {
         const { reason, expiresAt } = group[0]!.spec.freeze!;
         return (
           <div key={key} class="step-note tone-paused">
-            <h3>Frozen: {formatNames(group.map(({ metadata }) => metadata.name))}</h3>
+            <h3>Frozen: {formatClusterNames(group.map(({ metadata }) => metadata.name))}</h3>
             <p class="message">{reason}</p>
             <p class="small">
               Ends <Time at={expiresAt} />

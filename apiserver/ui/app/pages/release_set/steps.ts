@@ -1,5 +1,6 @@
 /** Names the steps of a ReleaseSet and their clusters. @module */
 import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
+import { formatNames } from "../../../../../shared/base/format/mod.ts";
 import { FINAL_STEP_NAME, getFinalStep } from "../../../../../shared/api/state/mod.ts";
 
 export function formatStepName(set: ReleaseSet, { step, name }: Pick<StepStatus, "step" | "name">): string {
@@ -7,9 +8,8 @@ export function formatStepName(set: ReleaseSet, { step, name }: Pick<StepStatus,
 }
 
 /** Joins the first names of a list, and counts the others. */
-export function formatNames(names: readonly string[], total: number = names.length): string {
-  const shown = names.slice(0, 10);
-  return shown.join(", ") + (total > shown.length ? ` and ${total - shown.length} more` : "");
+export function formatClusterNames(names: readonly string[], total: number = names.length): string {
+  return formatNames(names, 10, total);
 }
 
 /** Describes the clusters that a step selects from. */

@@ -1,0 +1,25 @@
+/** Formats counts and lists for messages. The web UI uses this module, so it imports nothing. @module */
+
+/** Returns "1 object" or "2 objects". */
+export function formatCount(count: number, noun: string): string {
+  return `${count} ${count === 1 ? noun : `${noun.replace(/(?<=[^aeiou])y$/, "ie")}s`}`;
+}
+
+/**
+ * Returns "a, b and 3 more".
+ * @param total the size of the complete list, if `names` has only its first items
+ */
+export function formatNames(names: readonly string[], max = 5, total: number = names.length): string {
+  const shown = names.slice(0, max);
+  return shown.join(", ") + (total > shown.length ? ` and ${total - shown.length} more` : "");
+}
+
+/** Returns "a; b; and 3 more", for texts that can contain commas. */
+export function formatList(texts: readonly string[], max = 3): string {
+  return [...texts.slice(0, max), ...texts.length > max ? [`and ${texts.length - max} more`] : []].join("; ");
+}
+
+/** Returns "10,000". */
+export function formatNumber(count: number): string {
+  return String(count).replace(/\B(?=(\d{3})+$)/g, ",");
+}
