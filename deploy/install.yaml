@@ -13,7 +13,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: apiserver
 ---
 apiVersion: v1
@@ -24,7 +24,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: controller-manager
 ---
 apiVersion: v1
@@ -35,7 +35,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: observer
 ---
 apiVersion: v1
@@ -46,7 +46,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 data:
   endpoints: ""
   keysSecret: convoy-keys
@@ -60,7 +60,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 rules:
   - apiGroups: [apiregistration.k8s.io]
     resources: [apiservices]
@@ -83,7 +83,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 rules:
   # Drift detection sends dry-run applies, which need the same permissions as real ones.
   - apiGroups: ["*"]
@@ -104,7 +104,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 rules:
   - apiGroups: [convoy.kumodo.io]
     resources: [releases, releasesets, releaseinventories, renders, healthrules, grants, clusters, gitrepositories, helmregistries, ociregistries, notifications]
@@ -146,7 +146,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 rules:
   - apiGroups: [convoy.kumodo.io]
     resources: [releases, releaseinventories, renders, healthrules, grants, clusters]
@@ -179,7 +179,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -212,7 +212,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -265,7 +265,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [convoy.kumodo.io]
@@ -279,7 +279,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -296,7 +296,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -313,7 +313,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -330,7 +330,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -347,7 +347,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -364,7 +364,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -382,7 +382,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 rules:
   # RBAC cannot limit create to a name.
   - apiGroups: [""]
@@ -406,7 +406,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -428,7 +428,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -442,7 +442,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -460,7 +460,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -478,7 +478,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -496,7 +496,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -514,7 +514,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: apiserver
 spec:
   type: ClusterIP
@@ -533,7 +533,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: controller-manager
 spec:
   replicas: 1
@@ -624,7 +624,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: observer
 spec:
   replicas: 1
@@ -714,7 +714,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: apiserver
 spec:
   replicas: 1
@@ -820,7 +820,7 @@ metadata:
   labels:
     app.kubernetes.io/name: convoy
     app.kubernetes.io/instance: "convoy"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 spec:
   # Convoy's API server sets caBundle.
   group: convoy.kumodo.io
