@@ -40,7 +40,10 @@ export interface ReconcilerDeps {
   clock: Clock;
   writer: WriterDeps;
   heartbeats?: HeartbeatMonitor;
-  /** Both are set if the controller is sharded. `releases` then has only those of the shard's Clusters. */
+  /**
+   * `shard` and `foreign` are set if the controller is sharded. `releases` then contains only the Releases of this
+   * shard's Clusters.
+   */
   shard?: Shard;
   foreign?: ForeignReleases | undefined;
   peers: PeerReleases;
@@ -65,10 +68,16 @@ export interface ReconcilerDeps {
 
 export interface ReconcileContext extends ReconcilerDeps, ReleaseCaches {
   release: Release;
-  /** The stored status with the pending requests recorded. During a rollout, also with its start. */
+  /**
+   * The stored status, plus the pending requests that `recordRequests` added. In a {@link RolloutContext}, it also
+   * contains what `recordStart` added.
+   */
   status: Readonly<ReleaseStatus>;
   statusWriter: StatusWriter;
-  /** The value of the sync-requested-at annotation, once the fetch that it includes has finished. */
+  /**
+   * The value of the sync-requested-at annotation. While a new request waits for its source to be fetched or for a
+   * freeze to end, this is still the last request that was handled.
+   */
   syncRequest: string | undefined;
   /** Start of the reconcile in ms, for timeouts and retries. It does not jump when the wall clock does. */
   now: number;
@@ -77,7 +86,7 @@ export interface ReconcileContext extends ReconcilerDeps, ReleaseCaches {
   /** Start of the reconcile by the monotonic clock. */
   startedAt: number;
   signal: AbortSignal;
-  /** Why the health loop's results for this Release are stale, if they are. */
+  /** A message that explains why the health loop's results for this Release are stale. Unset if they are current. */
   healthOutage?: string | undefined;
   /** When the last outage of the health loop ended, comparable with `now`, or 0. */
   healthRecoveredAt: number;
@@ -91,7 +100,10 @@ export interface RolloutContext extends ReconcileContext {
   rendered: Rendered;
   /** The rendered objects, including hooks, with mutations and suspension applied. */
   objects: readonly Unstructured[];
-  /** Writes `Applied=Unknown` before a side effect that a restarted controller must know about. */
+  /**
+   * Writes the status early, with `Applied=Unknown` and this message. Call it before a side effect that the controller
+   * must know about after a restart, such as the start of a rollout or the recreation of an object.
+   */
   checkpoint(message: string): Promise<void>;
 }
 

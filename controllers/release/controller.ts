@@ -44,7 +44,8 @@ import { SetOrder } from "../common/set_order/mod.ts";
 
 // Workers mostly wait for targets. With few workers, a few hanging clusters would block all others.
 const DEFAULT_WORKERS = 64;
-// Rollouts that share a low rate limit would all start, and then time out while they wait for each other.
+// A cluster gets at most one worker for this many requests per second of its rate limit. Otherwise, all rollouts on a
+// cluster with a low limit would start together, and time out while they compete for requests.
 const QPS_PER_WORKER = 25;
 
 export const releaseRole: Role = {
@@ -107,6 +108,8 @@ export const releaseRole: Role = {
         ],
         reconcile: (key, { signal }) => reconciler.reconcile(key, signal),
         defaultWorkers: DEFAULT_WORKERS,
+        // The queue has one partition for each namespace and Cluster. A partition's budget of workers grows only while
+        // its reconciles finish, so a cluster that hangs cannot occupy all workers.
         partitionOf(key) {
           const release = informers.releases.get(key);
           return release ? tenantKey(release) : "";

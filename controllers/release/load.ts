@@ -57,7 +57,7 @@ export async function load(
   };
   const findSource = () => currentArtifact(inputs);
   const freeze = computeFreeze(inputs, findSource);
-  // A sync waits for the end of a freeze.
+  // During a freeze, a sync request stays pending. Mode Observe applies nothing, so it still handles the request.
   const isHeld = isFrozen({ freeze }) && selectMode(release) !== "Observe";
   const current = {
     ...inputs,
@@ -76,14 +76,15 @@ export async function load(
   const { expired } = ctx.status;
   const isExpiryNew = expired?.some((time) => !release.status?.expired?.includes(time));
   if (!approved && !isOverrideNew && !isExpiryNew) return ctx;
-  // These are stored first, so that a restart cannot bind an approval or an override to a later revision, or undo an expiry.
+  // Store a new approval, freeze override or expiry before acting on it. After a restart, the controller could
+  // otherwise bind the approval or override to a later revision, or treat an expired pin or mutation as active.
   await ctx.statusWriter.write({ ...release.status, freeze, expired, ...approved && { approval: approved.approval } });
   return { ...ctx, status: approved ?? ctx.status };
 }
 
 /**
- * Returns the sync request to act on. While a new one waits for its fetch, that is the one already handled. Otherwise the
- * sync would reapply the previous revision and retry its failed hooks.
+ * Returns the sync request to act on. While a new request waits for its source to be fetched, returns the last handled
+ * request. Acting on the new one earlier would reapply the previous revision and retry its failed hooks.
  */
 function getSyncRequest(deps: ReconcilerDeps, release: Release): string | undefined {
   const isWaiting = listSourceUses(release).some((use) => awaitsFetch(release, getSourceObject(deps, use)));

@@ -15,21 +15,22 @@ import type { Outcome } from "./status/outcome.ts";
 
 export type NextContext = CandidateContext & Uses<"client" | "inventory" | "writer" | "events" | "signal">;
 
-/** Without `next`, `status.next` stays as it is. */
+/** The status fields that describe the upcoming Render. If the key `next` is absent, `status.next` does not change. */
 export type NextRender = Pick<Outcome, "next" | "sourceRender">;
 
 /** Stores the upcoming Render, or deletes it if nothing holds the Release back. */
 export async function reconcileNextRender(ctx: NextContext, blocked: Blocked | undefined): Promise<NextRender> {
   const { release, status, wallTime, peers } = ctx;
   const reason = blocked?.reason;
-  // A Render that waits for review stays available during an outage.
+  // Keep `status.next` while the target cluster is unavailable, so that users can still review it for a manual sync.
   const isReviewed = release.spec.syncPolicy === "Manual" && reasonHas(reason, "targetUnavailable");
   if (status.observedSince || isReviewed) return {};
   const isHeld = reasonHas(reason, "holdsRender");
   const isPinned = (!blocked || reason === "Retired") && activePin(release, wallTime);
   if (!isHeld && !isPinned) return { next: await replaceNext(ctx, undefined) };
   const rendered = await catchTargetErrors(release, async () => {
-    // A pin that has not been rolled out yet comes before the source.
+    // If the Release is held back, its next Render is the pinned one, if any. If the pin is already in effect, the next
+    // Render is the one from the source.
     const candidate = await (isHeld ? preferredCandidate : sourceCandidate)(ctx, false);
     return candidate instanceof Blocked ? candidate : await candidate.load();
   });
@@ -53,8 +54,9 @@ export async function reconcileNextRender(ctx: NextContext, blocked: Blocked | u
 }
 
 /**
- * Stores the upcoming Render ahead of the status write if it needs a sync or an override, or has just got one. Its diff
- * is then available as soon as `Applied` reports it, and the approval or override can name it.
+ * Stores the upcoming Render before the status is written, if the Render waits for a sync or a freeze override, or has
+ * just received one. Its diff is then available as soon as `Applied` reports the wait, and the approval or override can
+ * refer to the Render by name.
  */
 export async function storeReviewedRender(ctx: NextContext, blocked: Blocked | undefined): Promise<NextRender> {
   const { approval, freeze } = ctx.status;
@@ -69,8 +71,11 @@ export async function storeReviewedRender(ctx: NextContext, blocked: Blocked | u
 }
 
 /**
- * Identifies the Render that a sync has approved if the Release cannot deploy it yet. The revision alone would also cover
- * later changes of the spec and of referenced values. Returns undefined while the source or a parent is not ready.
+ * Identifies the Render that a sync has approved, if the Release cannot deploy it yet. An approval that named only the
+ * revision would also cover later changes of the spec and of referenced values, which no user has reviewed.
+ *
+ * Returns undefined while the source or a parent is not ready, and null if the approval must end because no Render can
+ * be produced.
  */
 export async function renderForApproval(ctx: NextContext, outcome: Outcome): Promise<Outcome["approvalCandidate"]> {
   const { blocked, started, sourceRender } = outcome;
@@ -107,7 +112,7 @@ export async function replaceNext(
   const previous = nextRender(status);
   if (previous?.renderRef === rendered?.renderRef) {
     await onStored?.();
-    // A commit that changes no object keeps the Render.
+    // A commit that changes no object produces the same Render, so only the revision is updated.
     return previous && rendered && previous.revision !== rendered.revision
       ? { ...previous, revision: rendered.revision }
       : previous;

@@ -16,7 +16,10 @@ import { Blocked } from "./common/blocked.ts";
 import type { TargetDeps, Uses } from "./context.ts";
 import { getSourceObject, type SourceDeps } from "../common/source_use/mod.ts";
 
-/** How the cluster differs from the one last applied to: another cluster, or an older state of the same one. */
+/**
+ * How the target cluster has changed since the last apply. `Replaced`: it is a different cluster. `Restored`: it is the
+ * same cluster, reset to an older state.
+ */
 export type ClusterChange = "Replaced" | "Restored" | undefined;
 
 export interface ConnectedCluster {

@@ -39,7 +39,8 @@ export class ReleaseReconciler {
   async reconcile(key: string, signal: AbortSignal): Promise<Action> {
     const after = await this.#runSteps(key, signal);
     if (after === undefined) return { await: "change" };
-    // A rollout that has yielded or owes a status write goes ahead of those that have not started.
+    // A delay of 1 ms means that work remains, as when a rollout has yielded its worker. Such a Release, and one with a
+    // delayed status write, gets priority over Releases whose rollout has not started.
     return { after, priority: after === 1 || this.#throttle.dueAt(key) !== undefined };
   }
 

@@ -1,6 +1,7 @@
 /**
- * Renders the revision that a Release's set will roll out next, for `status.setPreview`. Nothing selects that Render for
- * a rollout. See docs/diff.md.
+ * Renders the revision that a Release's ReleaseSet will roll out next, for `status.setPreview`. That Render is only a
+ * preview, and is never applied. See docs/diff.md.
+ *
  * @module
  */
 import {
@@ -43,7 +44,10 @@ const MAX_SETTINGS = 50;
 const MAX_VALUE_LENGTH = 200;
 const MAX_ERROR_LENGTH = 1024;
 
-/** Returns the new `status.setPreview`. It never waits for a render: a finished one enqueues the Release. */
+/**
+ * Returns the new `status.setPreview`. The preview is rendered in the background, so this returns the stored value
+ * until the result is ready. A finished render enqueues the Release.
+ */
 export async function reconcileSetPreview(ctx: PreviewContext): Promise<ReleaseStatus["setPreview"]> {
   const { release, status, client, setPreviews: { queue } } = ctx;
   const { setPreview: stored } = status;
@@ -142,7 +146,10 @@ export async function renderContent(
   }
 }
 
-/** @throws the error, unless it is an expected one */
+/**
+ * Converts a rejected request or a pending artifact into the preview's error message.
+ * @throws any other error
+ */
 function describeError(error: unknown): { error: string } {
   // The message of a rejected request may quote Secret data.
   if (error instanceof StatusError) return { error: `a request failed with status ${error.code}` };
@@ -167,7 +174,10 @@ async function previewUpdate(
   return { ...next, metadata: { ...next.metadata, uid: uid ?? keyOf(next) }, status: current.status ?? {} };
 }
 
-/** Unlike the candidate of a rollout, it waits for no parent and tells no peer. */
+/**
+ * Renders the Release for a preview. Unlike `sourceCandidate`, this does not wait for a parent Release, and does not
+ * report the result to the other Releases on the cluster.
+ */
 async function render(ctx: RenderDeps & Uses<"release">): Promise<Rendered | Blocked> {
   const { release, artifacts, missingDependencies, renderer } = ctx;
   const found = currentArtifact(ctx);
@@ -208,7 +218,10 @@ function listChangedSettings(current: Release, next: Release): SetPreview["setti
   }));
 }
 
-/** Omits what the diff of the objects shows, and the set's own records. */
+/**
+ * Returns the parts of a Release whose changes the preview lists as settings. It omits the source and the render
+ * options, whose effect the diff of the objects shows, and the fields that the ReleaseSet uses for its bookkeeping.
+ */
 function selectSettings({ metadata: { name, labels, annotations }, spec }: Release): Unstructured {
   const { source: _source, render: _render, pinnedInputs: _inputs, freezeOverride: _override, ...settings } = spec;
   const omitRecords = (map: Record<string, string> = {}): Record<string, string> =>

@@ -2,7 +2,10 @@
 import type { Release, ReleaseInventory } from "../../shared/api/mod.ts";
 import type { Uses } from "./context.ts";
 
-/** In mode Correct, returns the inventory with stale drift results set to Unknown, as in a cluster outage. */
+/**
+ * Returns the inventory, with all drift results set to Unknown if `spec.drift.mode` is Correct and the drift loop's
+ * results are stale. Drift correction then treats the objects as unchecked, as it does after a cluster outage.
+ */
 export function withoutStaleDrift(
   { heartbeats }: Uses<"heartbeats">,
   release: Release,

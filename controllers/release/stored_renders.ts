@@ -7,7 +7,10 @@ import { deleteExpiredRenders } from "./retention.ts";
 import { reconcileSetPreview } from "./set_preview.ts";
 import { hasChildren } from "./status/compute.ts";
 
-/** @param ctx its `status` is the computed one */
+/**
+ * Updates the stored Renders, and writes the status again if that changes one of its references to them.
+ * @param ctx its `status` must be the result of `computeStatus`
+ */
 export async function retainRenders(
   ctx: NextContext & Uses<"statusWriter" | "setPreviews">,
   blocked: Blocked | undefined,

@@ -9,7 +9,7 @@ export type ApplyResult =
   /** `owner`: `namespace/name` of the Release that owns the object. */
   | { state: "conflict"; detail: string; owner: string };
 
-/** Whether the object can be applied as soon as something else exists. */
+/** Whether the object only waits for a prerequisite on the cluster, such as its namespace or the CRD of its kind. */
 export function awaitsDependency(result: ApplyResult): boolean {
   return result.state === "waiting" || result.state === "failed" && result.isUnserved === true;
 }
@@ -25,7 +25,9 @@ export class ApplyCache {
   #applyId = "";
   /** The apply results by entry ID. An object with a result is not sent again. */
   readonly results = new Map<string, ApplyResult>();
-  /** The unsent objects whose manifest the rollout does not change: the previous Render, by entry ID. */
+  /**
+   * The unsent objects whose manifest is the same as in the previous Render. Maps each entry ID to that Render's name.
+   */
   readonly unchanged = new Map<string, string>();
   /** Entry IDs whose health in the inventory may predate the last apply. */
   readonly staleHealth = new Set<string>();

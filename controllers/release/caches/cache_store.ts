@@ -37,7 +37,10 @@ export class CacheStore {
     return this.#getEntry(release).caches;
   }
 
-  /** Returns the time on the Release's {@link SteadyClock}. The caches hold such times, so they are emptied if it jumps. */
+  /**
+   * Returns the time on the Release's {@link SteadyClock}. If that clock has jumped, the Release's caches are cleared,
+   * because the retry times in them are no longer comparable with it.
+   */
   readTime(release: Release, wallTime: number, monotonic: number): number {
     const entry = this.#getEntry(release);
     const { now, hasJumped } = entry.clock.read(release, wallTime, monotonic);
@@ -49,7 +52,10 @@ export class CacheStore {
     this.#byKey.delete(key);
   }
 
-  /** A Release that was recreated under the same name gets a new entry. */
+  /**
+   * Returns the Release's entry, creating it if needed. A Release that was recreated under the same name gets a new
+   * one.
+   */
   #getEntry(release: Release): Entry {
     const { uid } = release.metadata;
     const found = this.#byKey.get(keyOf(release));

@@ -5,7 +5,9 @@ import { runsToCompletion } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import { type Correction, recentCorrections } from "../../../shared/status/release/mod.ts";
 
-/** A drift result for which an apply changed nothing is retried this often. */
+/**
+ * The delay before an object is reapplied, if the last apply changed nothing and its drift result is still the same.
+ */
 const NO_OP_RETRY_MS = 30_000;
 /** Limits the size of `status.corrections`. */
 const MAX_STORED_CORRECTIONS = 100;
@@ -16,10 +18,13 @@ interface Inputs {
   now: number;
 }
 
-/** Limits the applies that change nothing. The backoff of effective corrections is stored in the status. */
+/**
+ * The in-memory state of drift correction for one Release. It limits how often an apply that changes nothing is
+ * repeated. The backoff of corrections that did change an object is stored in `status.corrections`.
+ */
 export class DriftCache {
   readonly #noOps = new Map<string, { drift: string; at: number }>();
-  /** When each unchecked entry was first seen or last applied, in ms. */
+  /** For each entry without a current drift result, when it was first seen without one or was last applied, in ms. */
   readonly #uncheckedSince = new Map<string, number>();
   /** When to read the chart's `crds/` and the namespace from `spec.createNamespace`, which no watch covers (ms). */
   prerequisitesDueAt = 0;
@@ -39,7 +44,10 @@ export class DriftCache {
     return sorted;
   }
 
-  /** Returns the entries to reapply: drifted ones and, once per interval, unchecked ones. Mode Report has none. */
+  /**
+   * Returns the entries to reapply: drifted ones and, once per `spec.interval`, those without a current drift result.
+   * Returns none unless `spec.drift.mode` is Correct.
+   */
   due(inputs: Inputs, entries: readonly ManagedEntry[]): ManagedEntry[] {
     const times = this.#dueTimes(inputs, entries);
     return entries.filter((_, index) => (times[index] ?? Infinity) <= inputs.now);
@@ -77,7 +85,7 @@ export class DriftCache {
       const last = corrections.get(id);
       const notBefore = last ? Date.parse(last.notBefore) : 0;
       if (entry.drift?.checkedRenderRef !== entry.renderRef || entry.drift.state === "Unknown") {
-        // An unobserved Job may have finished and expired, and would run again.
+        // Without a drift result, a Job may have finished and been removed by its TTL. Reapplying would run it again.
         if (runsToCompletion(entry)) return Infinity;
         if (!this.#uncheckedSince.has(id)) this.#uncheckedSince.set(id, now);
         return Math.max(notBefore, this.#uncheckedSince.get(id)! + interval);

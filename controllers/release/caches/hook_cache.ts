@@ -15,7 +15,7 @@ export interface StartDelay extends StartProblem {
   /** Time of the next try, in ms. */
   retryAt: number;
   attempts: number;
-  /** The start of the attempt that this backoff applies to, in ms. A new attempt does not wait. */
+  /** The start of the rollout or uninstall attempt that this backoff belongs to, in ms. A later attempt ignores it. */
   attemptedAt: number;
 }
 

@@ -2,14 +2,20 @@
 import type { Release } from "../../../shared/api/mod.ts";
 import { isActionRunning, rolloutStatus } from "../common/queries.ts";
 
-/** A larger difference between the wall clock and the monotonic clock is a jump. */
+/** If the wall clock and the monotonic clock diverge by more than this, the wall clock is considered to have jumped. */
 const JUMP_MS = 2_000;
-/** Rollouts that start within one second get timestamps that are slightly ahead. */
+/**
+ * How far a stored timestamp may be in the future without indicating that the wall clock was set back. Each rollout's
+ * start time is at least a second after the previous one's, so rollouts in quick succession are slightly ahead.
+ */
 const AHEAD_MS = 30_000;
 
 /**
- * Equals the wall clock unless that has jumped. Timeouts count from timestamps in the status, so this clock continues at
- * the pace of the monotonic one until the running work is finished and the wall clock has passed those timestamps.
+ * A clock that protects a Release's timeouts from jumps of the wall clock. Timeouts count from timestamps in the
+ * status, so a jump would shorten or extend them.
+ *
+ * Normally this clock equals the wall clock. After a jump, it continues at the pace of the monotonic clock. It returns
+ * to the wall clock once the running work has finished and the wall clock has caught up with the stored timestamps.
  */
 export class SteadyClock {
   /** The last time minus the monotonic time at that moment. */

@@ -6,7 +6,7 @@ export function isFrozen({ freeze }: Pick<ReleaseStatus, "freeze">): boolean {
   return freeze !== undefined && (freeze.override?.renderRef ?? freeze.override?.revision) === undefined;
 }
 
-/** Whether stale objects must stay, because their rollout had ended before the freeze. */
+/** Whether a freeze postpones pruning. Only a rollout that is allowed to continue during the freeze may still prune. */
 export function isPruneFrozen(status: ReleaseStatus): boolean {
   return isFrozen(status) && !status.freeze!.continuesRollout;
 }

@@ -22,7 +22,10 @@ export function releasesOnCluster(releases: Informer<Release>, key: string): Rel
   return releases.byIndex(BY_CLUSTER, key);
 }
 
-/** Returns the Releases with the same namespace and Cluster, including this one. No others can make it wait. */
+/**
+ * Returns the Releases with the same namespace and Cluster, including this one. Cluster waves and handovers apply only
+ * within this group.
+ */
 export function releasesOfTenant(releases: Pick<Informer<Release>, "byIndex">, release: Release): Release[] {
   return releases.byIndex(BY_TENANT, tenantKey(release));
 }

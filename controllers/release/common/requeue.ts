@@ -3,9 +3,11 @@ import { backoffDelay } from "../../../shared/base/runtime/mod.ts";
 
 /** Delay for polling state that no watch reports. */
 export const POLL_MS = 30_000;
-/** The fallback poll interval for waits that a status change of another Release is expected to end. */
+/**
+ * The poll interval while waiting for another Release whose status change should enqueue this one. It is a safety net.
+ */
 export const SLOW_POLL_MS = 60_000;
-/** The poll interval for waits for another Release whose end enqueues nothing. */
+/** The poll interval while waiting for another Release, if no trigger reports the end of the wait. */
 export const FAST_POLL_MS = 5_000;
 
 /** Returns 250 ms, doubled for each attempt up to `maxMs`, with ±10% jitter. */

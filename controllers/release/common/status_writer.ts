@@ -11,7 +11,10 @@ export class StatusWriter {
     this.#written = release;
   }
 
-  /** The Release as cached or as last written. Changes are relative to it. */
+  /**
+   * The Release as this reconcile last wrote it, or the cached one before the first write. A new status is compared
+   * with it to find the changes.
+   */
   get written(): Release {
     return this.#written;
   }

@@ -79,19 +79,22 @@ export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): 
 }
 
 /**
- * Returns the active Render, for use while a newer one is blocked. Its rollout may be half applied, and drift correction,
- * mutations and lifecycle actions must keep working. After `spec.remediation` has decided to roll back, returns that Render.
+ * Returns the fallback: the Render to maintain while the desired one is blocked. Usually that is the active Render,
+ * because its rollout may be half applied, and drift correction, mutations and lifecycle actions must keep working.
+ * After `spec.remediation` has decided to roll back, it is the Render to roll back to. Returns undefined if there is no
+ * Render that is safe to maintain.
  */
 export function fallbackCandidate(
   { release, status, wallTime, renderer }: Uses<"release" | "status" | "wallTime" | "renderer">,
   { reason }: Blocked,
 ): Candidate | undefined {
   const row = activeRender(status);
-  // Something newer may be deployed: by another tool during an observation, or by Convoy after the backup was made.
+  // After an observation or a restore, the cluster may run something newer than the active Render, which a fallback
+  // would revert. Another tool may have deployed it during the observation, or Convoy after the backup was made.
   if (!row || status.observedSince || getRestoreState(release)) return undefined;
   const isApplied = row === appliedRender(status);
   const waitsForWave = reasonHas(reason, "waitsForReleases");
-  // A user who pins an older Render does not want the rest of this one.
+  // The user has pinned another Render, which waits for other Releases. Do not finish the half-applied one meanwhile.
   if (!isApplied && waitsForWave && activePin(release, wallTime)) return undefined;
   const rollback = status.remediation?.rollback;
   const stored = status.renders?.find((r) => r.renderRef === rollback?.renderRef);
@@ -105,7 +108,8 @@ export function fallbackCandidate(
     };
   }
   const source = isApplied && status.source || describeSource(row.revision, row.valuesRevision);
-  // Pruning needs the digest to check whether peers have read the same artifact.
+  // A fallback prunes only if it has the artifact digest, which shows whether peers have read the same artifact. The
+  // digest is omitted while the desired Render waits for other Releases, which postpones pruning.
   const digest = source.digest === undefined || waitsForWave ? {} : { digest: source.digest };
   return {
     inputs: `fallback ${row.renderRef}`,
@@ -148,7 +152,7 @@ async function loadSource(ctx: SourceContext, found: FoundSource): Promise<Sourc
   const source = await addContentDigest(found, release, artifacts);
   if (source instanceof Blocked) return source;
   const origin = () => {
-    // Register before reading, so that any later change triggers a reconcile.
+    // Register before reading the source object, so that any later change of its dependencies triggers a reconcile.
     waitingForCharts.add(keyOf(release));
     return getSourceObject(ctx, release);
   };
@@ -157,7 +161,8 @@ async function loadSource(ctx: SourceContext, found: FoundSource): Promise<Sourc
     grant: requireGrant(ctx, release),
     getSourceObject: origin,
   });
-  // A fetch request can change a remote that moves, although the source's artifact stays the same.
+  // A remote that is not fixed to one version can change with any fetch, even if the source's artifact does not. A
+  // Release with such a remote therefore stays registered.
   const isSettled = !(complete instanceof Blocked) && !complete.remotes?.some((r) => isMovingRemote(r.dependency));
   if (isSettled) waitingForCharts.delete(keyOf(release));
   return complete;

@@ -6,14 +6,17 @@ import type { DesiredState } from "./select_render.ts";
 const WAVES = "spec.waves has no effect";
 const MAX_PRUNE = "spec.maxPrune has no effect";
 
-/** Returns the value for `status.warnings`. After a restart, those of the render itself are known only from the status. */
+/**
+ * Returns the value for `status.warnings`: the warnings of the render, and one for each setting that has no effect. A
+ * stored Render does not include its warnings, so for it they are taken from the current status.
+ */
 export function computeWarnings(
   { release: { spec }, status }: Uses<"release" | "status">,
   { rendered, objects }: DesiredState,
 ): string[] {
   const notes = rendered.notes ??
     (status.warnings ?? []).filter((text) => !text.startsWith(WAVES) && !text.startsWith(MAX_PRUNE));
-  // Hooks can have a wave of their own.
+  // Search all objects, including hooks, because a wave may contain only hooks.
   const unused = (spec.waves ?? []).filter(({ wave }) => !objects.some((object) => getWave(object) === wave));
   return [
     ...notes,

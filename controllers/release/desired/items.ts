@@ -63,7 +63,10 @@ export function findNamespaces(names: ReadonlySet<string>, items: readonly Apply
   return items.filter((item) => item.group === "" && item.kind === "Namespace" && names.has(item.name));
 }
 
-/** Returns undefined if the kind's API service is unavailable, so that only the objects of that kind wait. */
+/**
+ * Looks up the API resource of a kind. Returns undefined if the kind is not served or its API service is unavailable,
+ * so that an unavailable service blocks only the objects of its own kinds.
+ */
 export async function findResource(target: Target, kind: GroupKind): Promise<Resource | undefined> {
   try {
     return await target.resourceFor(kind);

@@ -1,4 +1,14 @@
-/** Keeps a Release from rendering a commit before other Releases have applied that commit's spec and values for it. @module */
+/**
+ * Keeps a Release from rendering a commit with an outdated spec or outdated values.
+ *
+ * A parent is a Release that applies this Release's manifest, or the ConfigMaps and Secrets that it references. One
+ * commit can change both those objects and this Release's files, so the parent must apply them first. To find out
+ * whether a commit does, the child compares its manifest in the parent's Render of the commit (`status.sourceRender`)
+ * with the earlier ones. It thus waits only for a change that concerns it. It never waits for the parent's whole
+ * rollout, because that rollout waits for the child.
+ *
+ * @module
+ */
 import { listSourceUses } from "../../../shared/api/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
@@ -14,13 +24,17 @@ const BRIEF_POLL_MS = 500;
 
 export type ParentContext = ParentDeps & Uses<"release" | "status" | "referenceOwners"> & Partial<Uses<"peers">>;
 
-/** The wait for a parent that is about to read the commit, which a settled child need not report. */
+/**
+ * A brief wait for a parent that is about to read the commit. A child that is fully applied keeps its status during
+ * this wait, so that `Applied` does not change with every commit.
+ */
 export class ParentPending extends Blocked {}
 
 /**
- * Returns `Blocked` unless the Release's spec and referenced values are known to be the ones that belong to these files.
- * Otherwise returns whether another Release applies those values, and whether it may have just done so, in which case a
- * cache cannot be trusted.
+ * Returns `Blocked` unless the Release's spec and referenced values are known to belong to the commit in `found`.
+ *
+ * Otherwise, `hasManagedValues` is whether another Release applies the referenced values. `mayHaveNewValues` is whether
+ * it may have just changed them, in which case the caller must bypass its cache of values.
  */
 export async function checkParents(
   ctx: ParentContext,
@@ -37,7 +51,8 @@ export async function checkParents(
   for (const managed of [...own, ...references]) {
     const wait = await findParentWait(ctx, { ...managed, readerUid: release.metadata.uid, reads });
     if (!wait) continue;
-    // Only a change of the Release's own parent, in the same shard, enqueues it.
+    // A trigger enqueues this Release only for the parent that owns it, and only within one shard. Any other parent has
+    // to be polled more often.
     const isWatched = wait.parent.metadata.uid === getOwner(release)?.uid && releases.get(keyOf(wait.parent));
     const requeueAfter = isWatched ? SLOW_POLL_MS : wait.isBrief ? BRIEF_POLL_MS : FAST_POLL_MS;
     return new (wait.isBrief ? ParentPending : Blocked)("WaitingForDependency", wait.message, requeueAfter);
@@ -64,7 +79,11 @@ export async function confirmValues(
   return parents instanceof Blocked ? parents : undefined;
 }
 
-/** With `commits: Follow`, a set's Release reads each commit directly, but gets that commit's template and item from the set. */
+/**
+ * Returns `Blocked` until the Release's ReleaseSet has given it the spec that belongs to this commit. With
+ * `commits: Follow`, the Release reads each commit directly, but the same commit may also change the set's template or
+ * items, and those changes arrive later, through the set.
+ */
 async function checkTemplate(
   ctx: ParentContext,
   { artifact, values }: FoundSource,

@@ -25,7 +25,10 @@ export interface ApplyPlan {
    * - `Reevaluate`: mutations changed what a successful rollout runs. Finished waves stay finished.
    */
   rollout?: "Start" | "Resume" | "Retry" | "Reevaluate";
-  /** For `Start`: the previous Render, if it is fully applied and nothing but the new Render calls for an apply. */
+  /**
+   * The name of the previous Render. It is set for `Start` if that Render is fully applied and the new Render is the
+   * only reason to apply. Objects that are the same in both Renders may then be skipped.
+   */
   baseline?: string;
 }
 
@@ -52,12 +55,13 @@ export function planApply(
     (sync || overridesChanged);
   if (
     status.interruptedBy === "Retirement" || status.observedSince || (isResumeRequested && result !== "Unknown") ||
-    // A rollout without replicas has not shown that its workloads run.
+    // The last rollout ran while suspended, with no replicas, so it has not shown that the workloads can run.
     (isRunning && status.history?.at(-1)?.result === "Suspended")
   ) return { scope: "All", rollout: "Resume" };
-  // Restart and Suspend also request a sync, but must not run a failed hook again.
+  // A sync retries a failed rollout. The Restart and Suspend actions also request a sync, but they must not retry,
+  // because that would run failed hooks again.
   const retries = sync && result === "False" && newAction !== "Restart" && newAction !== "Suspend";
-  // An attempt that the health loop cannot observe would only time out.
+  // An automatic retry waits until the health loop can reach the cluster. Without health results it would time out.
   const isRemediated = status.interruptedBy === "Remediation" && !isHealthUnreachable(status);
   if (retries || isRemediated || status.interruptedBy === "Suspend") return { scope: "All", rollout: "Retry" };
   if (overridesChanged && isRunning && result === "True") return { scope: "All", rollout: "Reevaluate" };
@@ -80,7 +84,7 @@ export function settingsDigest({ spec }: Release): string {
     adoptManagers,
     serviceAccountName,
     desiredState,
-    // Appended only if set, so that the digests of other Releases stay the same.
+    // `spec.hub` is appended only if it is set, so that the stored digests of Releases without it remain valid.
     ...spec.hub ? [spec.hub] : [],
   ];
   return sha256(canonicalJson(settings.map((value) => value ?? null))).slice(0, 32);
@@ -90,7 +94,10 @@ export type SettledContext = Uses<
   "release" | "status" | "now" | "wallTime" | "syncRequest" | "inventory" | "applyCache" | "driftCache"
 >;
 
-/** Returns the name of the Render for these inputs if it is fully applied, with no pruning or hooks pending. */
+/**
+ * Returns the name of the Render for these inputs if it is settled: fully applied, with no pruning, hooks or drift
+ * correction pending. A settled Render does not have to be loaded.
+ */
 export function findSettledRender(ctx: SettledContext, inputs: string, cluster: ConnectedCluster): string | undefined {
   const { release, status, applyCache: { settled, results }, driftCache } = ctx;
   if (settled?.inputs !== inputs || isActionRunning(status)) return undefined;

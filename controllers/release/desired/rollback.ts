@@ -12,7 +12,7 @@ import type { Rendered } from "../render/renderer.ts";
 
 /** Returns the value for `status.remediation.inputs`. @param inputs those of the candidate that failed */
 export function inputsDigest({ metadata }: Release, inputs: string): string {
-  // The UID only keeps the cache entries of different Releases apart.
+  // The inputs include the Release's UID only to keep cache entries apart. It does not affect the Render, so omit it.
   return sha256(inputs.replace(metadata.uid ?? "", "")).slice(0, 32);
 }
 
@@ -24,8 +24,9 @@ export function rolloutSettingsDigest({ spec }: Release): string {
 }
 
 /**
- * Returns `Blocked` for the Render that was rolled back, until another attempt is requested. The inputs identify it as
- * well as its name, because a chart may generate other objects each time.
+ * Returns `Blocked` for the Render that was rolled back, until another attempt is requested. That Render is recognized
+ * by its name or by its inputs. The name is not enough, because a chart can generate different objects, and thus a
+ * different name, from the same inputs.
  */
 export function checkRolledBack(
   { release, status, wallTime }: Uses<"release" | "status" | "wallTime">,
@@ -39,12 +40,18 @@ export function checkRolledBack(
   return isSame ? new Blocked("RolledBack", describeRollback(status)!.message) : undefined;
 }
 
-/** Returns what to report if a fallback is blocked too. A rollback's own problem matters more than its cause. */
+/**
+ * Chooses the reason to report when both the desired Render and its fallback are blocked. That is normally the desired
+ * Render's reason. If the fallback is an automatic rollback, its own reason is reported, because it needs attention.
+ */
 export function selectBlocked(preferred: Blocked | undefined, fallback: Blocked): Blocked {
   return preferred && !isRollbackReason(preferred.reason) ? preferred : fallback;
 }
 
-/** Whether this is the stored Render that a rollback returns to. One from the source has a digest. */
+/**
+ * Whether `rendered` was loaded as the target of an automatic rollback. A Render of the same name that comes from the
+ * source is not, and is recognized by its artifact digest.
+ */
 export function isRollbackTarget({ remediation }: ReleaseStatus, { renderRef, digest }: Rendered): boolean {
   return remediation?.rollback?.renderRef === renderRef && digest === undefined;
 }

@@ -91,7 +91,10 @@ export async function selectRender(
   }
 }
 
-/** Returns the Render of the previous revision, if the Release reports it as applied and it needs no work. */
+/**
+ * Returns the Render of the previous revision, if the Release reports it as applied and it needs no work. The Release
+ * keeps reporting it during a brief wait for its parent.
+ */
 function findStillSettled(ctx: SelectContext, cluster: ConnectedCluster): SettledState | undefined {
   const { status, applyCache: { settled } } = ctx;
   if (!settled || !status.source || conditionStatus(status, "Applied") !== "True") return undefined;
@@ -99,7 +102,10 @@ function findStillSettled(ctx: SelectContext, cluster: ConnectedCluster): Settle
   return settledRef ? { settledRef, source: status.source, cluster, isFallback: false } : undefined;
 }
 
-/** Repeats an unsuccessful `Applied` of this generation, because a pending artifact adds nothing to it. */
+/**
+ * Returns what to report while an artifact is pending. If `Applied` already gives a reason why this generation is not
+ * applied, that reason is repeated, because it is more useful than the wait for the artifact.
+ */
 export function awaitArtifact({ metadata, status }: Release, pending: ArtifactPendingError): Blocked {
   const applied = findCondition(status?.conditions, "Applied");
   // The progress message of an apply that has finished since then would be wrong.
@@ -117,7 +123,7 @@ async function prepare(
   isFallback: boolean,
 ): Promise<DesiredState | SettledState | Blocked> {
   const { release, status, wallTime } = ctx;
-  // A Render that is fully applied is checked again when the Grant changes.
+  // The Grant counts as an input, so that a settled Render has to pass the gates again when the Grant changes.
   const { grant } = cluster.target;
   const inputs = grant ? `${candidate.inputs} ${grant.metadata.uid} ${grant.metadata.generation}` : candidate.inputs;
   const settledRef = findSettledRender(ctx, inputs, cluster);
@@ -143,7 +149,7 @@ async function prepare(
     ? withoutHandedOver(items, ctx.inventory())
     : items;
   const action = rolloutAction(status, rendered, cluster.change);
-  // A message can name the map keys of a manifest.
+  // A mutation's message can quote map keys of a manifest, which may come from a Secret.
   const mutations = overridden.mutations.map((m) => m.message ? { ...m, message: rendered.mask(m.message) } : m);
   return { ...overridden, mutations, inputs, source, cluster, isFallback, rendered, items: owned, plan, action };
 }

@@ -15,7 +15,10 @@ interface BlockingRelease {
   name: string;
   wave: number;
   reason: string;
-  /** Whether the Release can become ready without a change of `Applied` or `Healthy`. */
+  /**
+   * Whether the Release can become ready without a change of `Applied` or `Healthy`. No trigger reports that, so the
+   * waiting Release has to poll.
+   */
   needsPolling: boolean;
 }
 

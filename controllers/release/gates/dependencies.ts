@@ -47,7 +47,10 @@ function describeUnmet(
   return describeUnready(other, until === "Applied" ? "Applied" : "RolledOut");
 }
 
-/** The parent of both Releases applies a change to the dependency only once this Release is healthy. */
+/**
+ * Returns a hint if both Releases have the same parent, which applies the dependency in a later wave. That can
+ * deadlock: the parent updates the dependency only once this Release is healthy, but this Release waits for it.
+ */
 function describeInvertedWaves(release: Release, other: Release | undefined): string {
   const parent = getOwner(release)?.release;
   if (!other || !parent || getOwner(other)?.release !== parent) return "";

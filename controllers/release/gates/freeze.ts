@@ -14,7 +14,10 @@ import type { Rendered } from "../render/renderer.ts";
 
 type FreezeContext = Uses<"release" | "status" | "wallTime">;
 
-/** Returns `Blocked` for a change that no override covers. Drift correction and a running rollout are no such change. */
+/**
+ * Returns `Blocked` if the Cluster is frozen and the plan makes a change that no override covers. Drift correction and
+ * a rollout that was already running may continue during a freeze.
+ */
 export function checkFreeze(ctx: FreezeContext, desired: DesiredState): Blocked | undefined {
   if (!ctx.status.freeze || isCovered(ctx.status, desired.rendered)) return undefined;
   const change = describeChange(ctx, desired);

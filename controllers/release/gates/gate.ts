@@ -7,7 +7,8 @@ import type { Attempt, Selection } from "../desired/selection.ts";
 
 /** Returns `Blocked` if the mode must not act on the subject. */
 export type Gate<T> = {
-  // A method, so that gates of different subjects can be listed in one table of modes.
+  // Declared as a method because TypeScript checks method parameters bivariantly. That allows modes with different
+  // subjects to be listed in one table.
   check(ctx: ReconcileContext, subject: T): Blocked | undefined | Promise<Blocked | undefined>;
 }["check"];
 

@@ -7,14 +7,18 @@ import { getGroupVersionKind, isHook, isPrerequisite } from "../../../shared/ren
 import { Blocked } from "../common/blocked.ts";
 import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 
-/** The kinds in scope `Release`. No other kind can be held to the limits of one Release. */
+/** The kinds that `spec.hub.scope: Release` allows. Other kinds could give the Release more permissions than it has. */
 const RELEASE_SCOPE_KINDS: ReadonlySet<string> = new Set([
   ...["Release", "GitRepository", "HelmRegistry", "OCIRegistry"].map((kind) => `${GROUP}/${kind}`),
   "/ConfigMap",
   "/Secret",
 ]);
 
-/** @param hasGrant whether a Grant limits the Release on its cluster */
+/**
+ * Returns `Blocked` for the first object that the Release may not apply to the hub.
+ *
+ * @param hasGrant whether a Grant limits the Release on its cluster
+ */
 export function checkHubObjects(
   objects: readonly Unstructured[],
   release: Release,
@@ -38,7 +42,10 @@ function isRelease(object: Unstructured): boolean {
   return object.kind === "Release" && getGroupVersionKind(object).group === GROUP;
 }
 
-/** A commit must not lift the limit that protects against it. */
+/**
+ * Rejects a rendered Release that sets another `spec.hub.maxDelete` than the Release that applies it. The limit
+ * protects against a bad commit, so a commit must not be able to raise it.
+ */
 function checkMaxDelete(object: Unstructured, { spec }: Release): string | undefined {
   const max = isRelease(object) ? (object as Partial<Release>).spec?.hub?.maxDelete : undefined;
   return !max || max === spec.hub!.maxDelete

@@ -4,13 +4,17 @@ import { Blocked } from "../common/blocked.ts";
 import type { Uses } from "../context.ts";
 import type { Rendered } from "../render/renderer.ts";
 
-/** Returns `Blocked` for an unapproved Render of the source. A pin is itself a request, so it needs no approval. */
+/**
+ * Returns `Blocked` for a Render of the source that no sync has approved. A pinned Render needs no approval, because a
+ * user chose it explicitly.
+ */
 export function checkApproval(
   { release, status }: Uses<"release" | "status">,
   { renderRef, revision, valuesRevision, digest, isFallback }: Rendered,
 ): Blocked | undefined {
   if (release.spec.syncPolicy !== "Manual" || isFallback || digest === undefined) return undefined;
-  // After an observation, another tool may have deployed something newer than the active Render.
+  // The active Render needs no new approval, except after an observation. Another tool may have deployed something
+  // newer during that time, which reapplying the active Render would revert.
   if (renderRef === activeRender(status)?.renderRef && !status.observedSince) return undefined;
   const { approval } = status;
   const isApproved = approval?.revision === revision && approval.valuesRevision === valuesRevision;

@@ -35,7 +35,10 @@ type PredecessorContext = Uses<
   | "shard"
 >;
 
-/** Returns `Blocked` if the Release waits for itself. The active Render is maintained even then. */
+/**
+ * Returns `Blocked` if dependencies and cluster waves form a cycle through this Release. The fallback is exempt, so
+ * that the active Render is still maintained, and so is a pin of an installed application.
+ */
 export function checkOrderIsPossible(
   ctx: PredecessorContext,
   selected: DesiredState | SettledState,
@@ -91,7 +94,10 @@ async function checkFutureWaves(
   return new Blocked("WaitingForClusterWave", message, FAST_POLL_MS);
 }
 
-/** Whether the child only waits for its parent to prune it. The parent first waits for its other children. */
+/**
+ * Whether a Release of a lower wave was removed from its parent's Render and only waits to be pruned. Waiting for it
+ * would deadlock, because the parent prunes only after its other children are healthy.
+ */
 async function awaitsPrune(ctx: PredecessorContext, child: Release): Promise<boolean> {
   const { inventories, client, shard, signal } = ctx;
   if (findCondition(child.status?.conditions, "Applied")?.reason !== "WaitingForDependency") return false;
@@ -107,8 +113,9 @@ async function awaitsPrune(ctx: PredecessorContext, child: Release): Promise<boo
 }
 
 /**
- * Whether a pin, or the pin or rollback of a set's step, selects the Render of an installed application. A new installation
- * still needs its dependencies.
+ * Whether the Render was chosen explicitly for an application that is already installed: by `spec.pin`, or by a pin or
+ * rollback of a ReleaseSet's step. Such a rollout does not wait for other Releases. A new installation, as on a
+ * replaced cluster or after a retirement, still needs its dependencies.
  */
 function isPinnedInPlace(
   { release, status, peers, wallTime }: PredecessorContext,

@@ -35,7 +35,7 @@ export function isUnchecked(release: Release): boolean {
   return state !== undefined && !state.checked;
 }
 
-/** Whether the Release was restored, and an informer has not seen the restore yet. */
+/** Whether the Release was restored from a backup, and an informer may still hold objects from before the restore. */
 export function awaitsInformers(
   ctx: Uses<"inventories" | "clusters" | "grants" | "repositories" | "registries">,
   release: Release,
@@ -50,7 +50,7 @@ export function awaitsInformers(
 export function awaitSource(ctx: ReconcileContext): Blocked | undefined {
   const { release, wallTime } = ctx;
   if (!isUnchecked(release) || (isConfirmed(release) && activePin(release, wallTime))) return undefined;
-  // Without the status, the message does not claim that the backup's revision is the applied one.
+  // The status is omitted, or the message would claim that the backup's revision is still the applied one.
   const found = currentArtifact({ ...ctx, release: { ...release, status: {} } });
   if (!(found instanceof Blocked)) return undefined;
   return new Blocked(
@@ -59,7 +59,11 @@ export function awaitSource(ctx: ReconcileContext): Blocked | undefined {
   );
 }
 
-/** Blocks a rollout that would undo later changes. Otherwise adds the untracked objects to the inventory. */
+/**
+ * Blocks the first rollout after a restore if it would undo changes made after the backup, until a user confirms it.
+ * Once the rollout may proceed, objects that have the Release's owner label but are missing from the restored inventory
+ * are added to it.
+ */
 export async function checkRollout(reconcile: ReconcileContext, desired: DesiredState): Promise<Blocked | undefined> {
   const ctx = { ...reconcile, target: desired.cluster.target };
   const { release, status, wallTime } = ctx;
@@ -75,7 +79,8 @@ export async function checkRollout(reconcile: ReconcileContext, desired: Desired
   }
   const untracked = await findUntracked(ctx);
   const find = createManifestFinder(desired.objects, release, { hooks: true });
-  // Without a new Render from the source, the objects probably belong to a spec that the backup lacks.
+  // Untracked objects that the Render lacks would be pruned. If the Render is pinned or is the backup's own, they
+  // probably come from a newer spec that the backup lacks, so all are at risk. Otherwise, only those with data are.
   const isOldRender = activePin(release, wallTime) ||
     desired.rendered.renderRef === getRestoreState(release)?.renderRef;
   const atRisk = untracked.entries.filter((entry) => {
@@ -99,7 +104,10 @@ export function needsFullApply(release: Release, { plan }: DesiredState): boolea
   return getRestoreState(release)?.confirmed === true && plan.scope === "Drifted";
 }
 
-/** Blocks a retirement from the backup that has objects to delete, because the Release may have been resumed since. */
+/**
+ * Blocks a retirement that was requested before the backup and has objects to delete, until a user confirms it. The
+ * Release may have been resumed after the backup.
+ */
 export async function checkRetirement(
   ctx: ReconcileContext,
   { target }: ConnectedCluster,
@@ -133,7 +141,7 @@ export async function checkDeletion(ctx: ReconcileContext): Promise<Blocked | un
   );
 }
 
-/** Removes the annotations when the first rollout after the restore has a result. */
+/** Removes the restore annotations once the first rollout or retirement after the restore has a result. */
 export async function finishCatchUp(ctx: ReconcileContext, { rollout, retirement }: Outcome): Promise<void> {
   const hasResult = retirement || (rollout && rolloutStatus(ctx.status) !== "Unknown");
   if (getRestoreState(ctx.release)?.checked && hasResult) await writeState(ctx, undefined);

@@ -1,4 +1,4 @@
-/** Finds what a restored Release would undo of the changes that Convoy made after the backup. @module */
+/** Finds the changes that Convoy made after a backup and that the restored Release would undo. @module */
 import { getRestoreState } from "../../../shared/api/mod.ts";
 import { equalJson, isObject } from "../../../shared/base/json/mod.ts";
 import {
@@ -27,16 +27,22 @@ import { createManifestFinder, loadStoredObjects } from "../../common/mod.ts";
 
 type RevertContext = Uses<"release" | "status" | "wallTime" | "client" | "target" | "signal">;
 
-/** What continuing would do, and how to avoid it if applying the current spec does not. */
+/**
+ * A risk of continuing after a restore. `effect` is what would happen. `remedy` is how to avoid that, and is set only
+ * if applying the current spec would not help.
+ */
 export interface Risk {
   effect: string;
   remedy?: string;
 }
 
 /**
- * Describes the objects that would return to their state in the backup. A field that Convoy still manages has the value
- * that Convoy last applied, so this needs no clock and ignores edits by others. A missing object always counts, because
- * nothing shows who deleted it.
+ * Describes the objects that an apply would return to their state in the backup, or returns undefined if there are
+ * none.
+ *
+ * Only fields that Convoy's field manager still owns are compared. Such a field has the value that Convoy last applied,
+ * so the comparison needs no timestamps and ignores edits by other managers. A missing object always counts, because
+ * nothing shows whether Convoy or a user deleted it.
  */
 export async function describeReverts(
   ctx: RevertContext,
@@ -81,7 +87,7 @@ export async function describeReverts(
   };
   const deleted = nameApplied(missing.filter((item) => !hasTtl(item)));
   if (deleted) return { effect: `create ${deleted} again, which may have been pruned after the backup` };
-  // A complete apply reports these itself.
+  // When every object is sent, the apply itself reports those that have another owner or cannot be read.
   if (state.plan.scope === "All") return undefined;
   const foreign = nameApplied(moved);
   if (foreign) return { effect: `claim ${foreign}, which another Release now owns` };
@@ -115,15 +121,17 @@ function isReportedAsApplied({ release, status }: RevertContext, { rendered }: D
   return wave ? wave.applied === wave.objects : status.renderRef === rendered.renderRef;
 }
 
-/** A rejected request is left for the apply to report. */
+/** Returns null for a request that the cluster rejected permanently, which the apply reports. Rethrows other errors. */
 function ignoreRejection(error: unknown): null {
   if (error instanceof StatusError && !isTransient(error)) return null;
   throw error;
 }
 
 /**
- * Returns the paths of the `fields` (FieldsV1) that the apply changes although their desired values are the same as in the
- * backup. List keys are omitted, because they are values and could come from a Secret.
+ * Returns the paths in `fields` (FieldsV1) that the apply would revert: it changes their live value, although their
+ * desired value is the same as in the backup. List keys are omitted from the paths, because they could come from a
+ * Secret.
+ * @param versions the value at `path` in the backup, the desired object, the live object and the dry run's result
  */
 function findRevertedPaths(fields: unknown, versions: unknown[], path = ""): string[] {
   const [old, desired, live, result] = versions;

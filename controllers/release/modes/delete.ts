@@ -60,12 +60,18 @@ export const deleteMode: Mode<Release> = {
   },
 };
 
-/** A freeze and the order between Releases matter only while objects have to be deleted. */
+/**
+ * Skips the gate if the Release orphans its objects or has already removed them. A freeze and the deletion order matter
+ * only while objects have to be deleted.
+ */
 function whileUninstalling(gate: Gate<Release>): Gate<Release> {
   return (ctx, release) => isOrphaned(release) || ctx.pruneCache.isUninstalled ? undefined : gate(ctx, release);
 }
 
-/** After `spec.deletionTimeout` the deletion is reported as failed, but it is still retried. */
+/**
+ * Returns what to report for an unfinished deletion, with a hint on how to orphan the objects if it seems stuck. After
+ * `spec.deletionTimeout` the deletion is reported as failed, but it is still retried.
+ */
 function describeDelay({ release, now, pruneCache }: FinalizeContext, blocked: Blocked): Blocked {
   const { reason, message, requeueAfter = POLL_MS } = blocked;
   const { deletionTimeout } = release.spec;

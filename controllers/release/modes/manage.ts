@@ -27,7 +27,10 @@ import { continueObservation } from "./observe.ts";
 
 type Subject = DesiredState | SettledState;
 
-/** A settled Render has passed the gate before, and none of its objects is applied again. */
+/**
+ * Skips the gate for a settled Render, which is one that is fully applied and needs no work. It passed the gate when it
+ * was applied, and this reconcile sends none of its objects.
+ */
 function unlessSettled(gate: Gate<DesiredState>): Gate<Subject> {
   return (ctx, subject) => isSettled(subject) ? undefined : gate(ctx, subject);
 }
@@ -52,7 +55,7 @@ export const manageMode: Mode<Subject> = {
   ],
 
   async act(ctx, { subject, blocked }) {
-    // The takeover of an observed Release has not started.
+    // `spec.observeOnly` was removed, but the first rollout is blocked. The Release keeps observing until it can start.
     if (blocked && ctx.status.observedSince) return await continueObservation(ctx, blocked);
     const outcome = !subject
       ? { blocked }
@@ -64,14 +67,20 @@ export const manageMode: Mode<Subject> = {
   },
 };
 
-/** @param blocked set if the subject is the fallback */
+/**
+ * Evaluates a settled Render from the inventory, without applying anything.
+ * @param blocked set if the subject is the fallback
+ */
 function evaluate(ctx: ReconcileContext, settled: SettledState, blocked: Blocked | undefined): Outcome {
   const rollout = evaluateSettled(ctx, settled, blocked !== undefined);
   const sourceRender = blocked ? undefined : describeSourceRender(settled.source, settled.settledRef);
   return { blocked, rollout, sourceRender, action: evaluateAction(ctx, rollout, blocked) };
 }
 
-/** @param blocked set if the subject is the fallback */
+/**
+ * Starts or continues the rollout of a Render, and then advances the lifecycle action.
+ * @param blocked set if the subject is the fallback
+ */
 async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Blocked | undefined): Promise<Outcome> {
   const { release, client, events, statusWriter } = ctx;
   const { rendered, objects, items, cluster, plan } = subject;
@@ -102,7 +111,8 @@ async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Bl
   };
   const rolloutCtx = { ...ctx, status: outcome.started!, target: cluster.target, rendered, objects, checkpoint };
   const result = await catchTargetErrors(release, async () => {
-    // A confirmation names the rollout, so the deletion limit is checked once that is recorded.
+    // `spec.hub.maxDelete` is checked here and not in a gate. A user's confirmation refers to a specific rollout, so
+    // `recordStart` must have added that rollout to the status first.
     const rollout = await checkUninstallingEdits(rolloutCtx, items) ?? await reconcileRollout(rolloutCtx, desired);
     if (rollout instanceof Blocked) return selectBlocked(blocked, rollout);
     return { rollout, action: await reconcileAction(rolloutCtx, items, rollout, blocked) };
@@ -110,7 +120,10 @@ async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Bl
   return result instanceof Blocked ? { ...outcome, blocked: result } : { ...outcome, ...result };
 }
 
-/** A pinned Render has no digest, and says nothing about the source. */
+/**
+ * Returns the value for `status.sourceRender`. Returns undefined for a pinned Render, which has no artifact digest and
+ * does not show what the source renders now.
+ */
 function describeSourceRender({ digest, ...revisions }: Subject["source"], renderRef: string): Outcome["sourceRender"] {
   return digest === undefined ? undefined : { ...revisions, renderRef };
 }

@@ -1,6 +1,11 @@
 /**
- * Mode Observe: stores the Render in `status.next` and lists its objects for the drift and health loops, without applying
- * them. See docs/migrating.md.
+ * Mode Observe: stores the Render in `status.next` and lists its objects for the drift and health loops, without
+ * applying them. See docs/migrating.md.
+ *
+ * The Render is recorded only in `status.next`, and its inventory entries have `observedRenderRef` instead of
+ * `renderRef`. No other step can therefore mistake these objects for applied ones, or prune them.
+ * `status.observedSince` stays set until the takeover, which is the first rollout after `spec.observeOnly` is removed.
+ *
  * @module
  */
 import { activeRender, type Release } from "../../../shared/api/mod.ts";
@@ -54,12 +59,16 @@ export const observeMode: Mode<Observed> = {
   },
 };
 
-/** Keeps the observation up to date while something else is reported, such as the wait of a takeover. */
+/**
+ * Updates the observed Render and its inventory entries, but reports `blocked` in `Applied`. It is used while an
+ * observing Release is paused, and while its takeover is blocked.
+ */
 export async function continueObservation(ctx: ReconcileContext, blocked: Blocked): Promise<Outcome> {
   if (reasonHas(blocked.reason, "targetUnavailable")) return { blocked };
   const subject = await catchTargetErrors(ctx.release, async () => passGates(ctx, GATES, await selectObserved(ctx)));
   const outcome = subject instanceof Blocked ? { blocked: subject } : await observe(ctx, subject);
-  // A peer's prune waits until this Release has rendered the revision, and the takeover may be waiting for that peer.
+  // Tell the other Releases on the cluster that this one has rendered the revision. One of them may wait for that
+  // before it prunes, while this Release's takeover waits for it.
   if (!(subject instanceof Blocked) && outcome.next) {
     const { digest, revision } = subject.rendered;
     ctx.peers.recordRender(keyOf(ctx.release), {
@@ -119,7 +128,10 @@ async function observe(ctx: ReconcileContext, { target, rendered, objects }: Obs
   return { ...result instanceof Blocked ? { blocked: result } : result, isSyncHandled: true };
 }
 
-/** Also names a state that was requested before the observation began, because the takeover would enforce it. */
+/**
+ * Returns the message of an observing Release. It mentions a `spec.desiredState` other than Running, because that state
+ * takes effect as soon as `spec.observeOnly` is removed.
+ */
 function describeObservation({ spec: { desiredState = "Running" } }: Release, detail = ""): Blocked {
   const pending = desiredState === "Running"
     ? ""

@@ -32,14 +32,14 @@ export async function enqueueChangedFirst(
   const cancel = clock.after(HEAD_START_MS, () => add(remaining));
   const hasChanged = async (release: Release): Promise<boolean> => {
     const { git } = release.spec.source;
-    // Otherwise, the repository only provides values files.
+    // A Release that reads only values files from this repository is not compared, and counts as changed.
     if (!git || sourceObjectKey(release) !== keyOf(repository)) return true;
     const digest = (artifact: ArtifactRef) => digestSourcePath(artifacts, { artifact, path: git.path }, release);
     return await digest(before) !== await digest(after);
   };
   const changed: string[] = [];
   try {
-    // The previous artifact is not worth a download.
+    // Compare only if the previous artifact is available locally. A better order is not worth a download.
     for (const release of await artifacts.has(before.digest) ? releases : []) {
       if (await hasChanged(release)) changed.push(keyOf(release));
     }

@@ -31,19 +31,25 @@ export const onDriftChange: Trigger = ({ inventories, releases }, enqueue) => [i
   },
 })];
 
-/** The conditions of an unfinished rollout or action quote the messages of unhealthy objects. */
+/**
+ * Enqueues a Release with an unfinished rollout or lifecycle action when the message of an unhealthy object changes.
+ * Its conditions quote these messages, and would otherwise be outdated.
+ */
 export const onHealthMessageChange: Trigger = ({ inventories, releases, writer }, enqueue) => [inventories.addHandler({
   onUpdate(old, inventory) {
     const key = keyOf(inventory);
     const release = releases.get(key);
     if (!release || !isUnfinished(writer.writeCache.newest(release))) return;
-    // A new state has enqueued the Release already.
+    // If a state changed too, `onHealthChange` or `onHookChange` has already enqueued the Release.
     if (healthChanged(old, inventory) || hooksChanged(old, inventory)) return;
     if (healthMessagesChanged(old, inventory)) enqueue.addAfter(key, MESSAGE_DEBOUNCE_MS);
   },
 })];
 
-/** Enqueues the Releases that depend on results which became stale or current. */
+/**
+ * Enqueues Releases when the results of the health or drift loop become stale or current again. Only Releases that act
+ * on those results are affected: those with unfinished work, and those that correct drift.
+ */
 export const onStalenessChange: Trigger = ({ heartbeats, releases }, enqueue) => {
   if (!heartbeats) return [];
   let before = new Map<string, string>();

@@ -33,7 +33,10 @@ export function readinessChanged(old: Release, release: Release): boolean {
   return appliedOrHealthyChanged(old, release) || !equalJson(summarize(old), summarize(release));
 }
 
-/** Whether a Release has rendered or applied more of the Releases that it manages, or its apply has ended in another way. */
+/**
+ * Whether a parent Release has made progress that its children may be waiting for: it has rendered another revision,
+ * applied a wave or a Render, or has another reason in `Applied`.
+ */
 export function applyChanged(old: Release, release: Release): boolean {
   const summarize = ({ status }: Release): unknown => [
     status?.sourceRender ?? null,
@@ -113,7 +116,7 @@ export function entryChanged(
 ): (release: Release) => boolean {
   const a = old.status;
   const b = registry.status;
-  // Whether the status is up to date affects every artifact.
+  // When the status catches up with the registry's spec or falls behind it, every Release is affected.
   const affectsAll = isCurrent(a, old) !==
       isCurrent(b, registry) ||
     findCondition(a?.conditions, "Ready")?.observedGeneration !==

@@ -52,7 +52,10 @@ export const onParentApply: Trigger = ({ releases, inventories }, enqueue) => [r
   },
 })];
 
-/** `PeerReleases` knows which Releases wait, and also enqueues them when a reconcile has rendered or handed over. */
+/**
+ * Enqueues the Releases that wait for a peer before they prune or take over an object. `PeerReleases` tracks these
+ * waits. This trigger reports status changes to it, and reconciles report their renders and handovers directly.
+ */
 export const onHandoverProgress: Trigger = ({ releases, peers }, enqueue) => {
   peers.enqueue = (key) => enqueue.add(key);
   return [releases.addHandler({

@@ -50,7 +50,10 @@ export const onRemoteDependencyChange: Trigger = (deps, enqueue) =>
     for (const key of users().map(keyOf)) if (deps.waitingForCharts.has(key)) enqueue.add(key);
   });
 
-/** `ReferenceWatches` starts its watches when a reconcile finds the references. */
+/**
+ * Enqueues a Release when a ConfigMap or Secret that it references changes. Only the callback is set here, because
+ * `ReferenceWatches` starts a watch when a reconcile first reads the reference.
+ */
 export const onReferenceChange: Trigger = ({ references }, enqueue) => {
   references.enqueue = (key) => enqueue.add(key);
   return [];
