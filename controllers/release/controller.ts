@@ -44,8 +44,8 @@ import { SetOrder } from "../common/set_order/mod.ts";
 
 // Workers mostly wait for targets. With few workers, a few hanging clusters would block all others.
 const DEFAULT_WORKERS = 64;
-// A cluster gets at most one worker for this many requests per second of its rate limit. Otherwise, all rollouts on a
-// cluster with a low limit would start together, and time out while they compete for requests.
+// A cluster's budget of workers grows to at most one for this many requests per second of its rate limit. Otherwise,
+// all rollouts on a cluster with a low limit would start together, and time out while they compete for requests.
 const QPS_PER_WORKER = 25;
 
 export const releaseRole: Role = {

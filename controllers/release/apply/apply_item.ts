@@ -23,7 +23,10 @@ export interface ApplyContext {
   signal: AbortSignal;
   /** Results by item ID. Items with a result are skipped, and new results are added. */
   results: Map<string, ApplyResult>;
-  /** All manifests of the Render. Without them, the Release's live autoscalers count instead of the rendered ones. */
+  /**
+   * All manifests of the Render, used to find out whether an autoscaler controls a workload's replica count. If this is
+   * unset, the Release's live autoscalers are used instead.
+   */
   manifests?: readonly Unstructured[] | undefined;
   /** Whether the object is expected not to exist, which saves a read. */
   isNew?(item: ApplyItem): boolean;
@@ -33,7 +36,7 @@ export interface ApplyContext {
   shouldYield?(): boolean;
   /** Awaited before an object is deleted for recreation. */
   onRecreate?(item: ApplyItem): Promise<void>;
-  /** Removes Secret data from text of the target cluster. */
+  /** Removes Secret data from messages that the target cluster returns. */
   mask: Redact;
   onAccepted?(item: ApplyItem, outcome: AcceptedOutcome): void;
 }
@@ -50,7 +53,7 @@ export async function applyItem(
   established: Map<string, boolean>,
 ): Promise<ApplyResult> {
   const { target, release, signal } = ctx;
-  // An excluded object's kind need not exist.
+  // Check for an exclusion first, because the cluster may not serve the kind of an excluded object.
   const skipped = findSkip(item.object);
   if (skipped) return acceptOutcome(item, { kind: "unchanged", object: item.object, adopted: false, skipped }, ctx);
   if (item.crd && !await isEstablished(item.crd.name, target, established, signal)) {

@@ -9,8 +9,9 @@ import type { RolloutContext } from "../context.ts";
 import { decideHandovers, describeWaits } from "../prune/handover.ts";
 
 /**
- * Records whether a peer may take over a removed autoscaler. That decides which replica count is applied, so the start of
- * a rollout waits for the peers that are about to read the revision.
+ * Records whether another Release may take over an autoscaler that was removed from the Render. If so, the workload
+ * keeps its autoscaled replica count. Otherwise it returns to the count in its manifest. Returns `Blocked` at the start
+ * of a rollout while that depends on a peer that is about to read the revision.
  */
 export async function checkMovingAutoscalers(
   ctx: RolloutContext,

@@ -55,7 +55,8 @@ export async function correctDrift(ctx: CorrectContext, items: readonly ApplyIte
       now - Date.parse(last.time) < durationMs(release.spec.timeout) &&
       (isMissing(item) || !isHealthyOrSuspended(entries.get(item.id)?.state));
   };
-  // A recreation needs no checkpoint here: after a crash, the missing object is drift again.
+  // Recreating an object needs no checkpoint here. If the controller crashes after the deletion, the drift loop reports
+  // the object as missing, and it is corrected again.
   const send = (batch: ApplyItem[]) => sendObjects({ ...ctx, checkpoint: () => Promise.resolve() }, batch, entries);
   let starting: ApplyItem | undefined;
   for (const [number, wave] of [...Map.groupBy(items, (item) => item.wave)].sort(([a], [b]) => a - b)) {
@@ -71,6 +72,7 @@ export async function correctDrift(ctx: CorrectContext, items: readonly ApplyIte
       const entry = entries.get(id);
       if (result?.state !== "accepted" || !entry) continue;
       driftCache.recordApply(entry, result.change !== "unchanged", now);
+      // Only an apply that changed the object advances its backoff, because the drift result may have been outdated.
       if (result.change === "unchanged") continue;
       const correction = nextCorrection(id, corrections.get(id), now);
       corrections.set(id, result.change === "created" ? { ...correction, recreated: true } : correction);
@@ -83,7 +85,10 @@ export async function correctDrift(ctx: CorrectContext, items: readonly ApplyIte
   return { corrections: driftCache.limitCorrections(corrections.values()), blocked };
 }
 
-/** Skips the objects that are exempt from drift detection. The drift loop does that for the objects that it checks. */
+/**
+ * Marks the unchecked objects that are exempt from drift detection as accepted, so that they are not reapplied. The
+ * drift loop normally applies this exemption, but it has no result for these objects.
+ */
 async function skipExempt({ target, signal, applyCache }: CorrectContext, unchecked: ApplyItem[]): Promise<void> {
   await forEachLimit(unchecked, async (item) => {
     const live = item.resource && await getLive(target, item.resource, toObjectKey(item), signal)
@@ -92,7 +97,10 @@ async function skipExempt({ target, signal, applyCache }: CorrectContext, unchec
   });
 }
 
-/** Recreates the objects that are not in the inventory. A failure does not block the other corrections. */
+/**
+ * Recreates the namespace from `spec.createNamespace` and the CRDs from a chart's `crds/`. They are not in the
+ * inventory, so the drift loop does not check them. A failure does not block the other corrections.
+ */
 async function restorePrerequisites(ctx: CorrectContext): Promise<Blocked | undefined> {
   const { release: { spec }, now, driftCache } = ctx;
   const blocked = await createNamespace(ctx, { warns: false }) ?? await installCrds(ctx, { onlyMissing: true });
@@ -102,7 +110,7 @@ async function restorePrerequisites(ctx: CorrectContext): Promise<Blocked | unde
     driftCache.prerequisitesDueAt = now + POLL_MS;
     return undefined;
   }
-  // A server error must not clear a failure that is already reported.
+  // Once a failure is reported, the count stays at its limit, so that a later server error does not hide the failure.
   driftCache.prerequisiteFailures = blocked ? MAX_TRANSIENT_FAILURES : 0;
   const hasPrerequisites = spec.createNamespace !== undefined || ctx.objects.some(isPrerequisite);
   driftCache.prerequisitesDueAt = blocked ? 0 : hasPrerequisites ? now + durationMs(spec.interval) : Infinity;

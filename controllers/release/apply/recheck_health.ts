@@ -24,7 +24,10 @@ export function createHealthContext(
   return { now: clock.now(), rules: compileHealthRules(release.spec.healthRules ?? [], healthRules.list(), true) };
 }
 
-/** Reads the objects with stale health. Returns the ms until the next poll, or undefined if none remain. */
+/**
+ * Reads the objects whose recorded health may predate their last apply, and stops ignoring that health once the live
+ * object agrees with it. Returns the ms until the next poll, or undefined if no such object remains.
+ */
 export async function recheckHealth(
   ctx: Uses<"release" | "status" | "clock" | "target" | "signal" | "inventory" | "applyCache" | "healthRules">,
   items: readonly ApplyItem[],
@@ -40,7 +43,7 @@ export async function recheckHealth(
   const before = stale.size;
   const isConfirmed = async (item: ApplyItem): Promise<boolean> => {
     const { id, resource } = item;
-    // A claim's health depends on its StorageClass, which only the health loop reads.
+    // A PersistentVolumeClaim's health depends on its StorageClass, which only the health loop reads.
     if (!resource || item.kind === "PersistentVolumeClaim") return true;
     const live = await getLive(target, resource, toObjectKey(item), signal);
     // Only the health loop knows whether a deleted Job had completed.
@@ -48,7 +51,8 @@ export async function recheckHealth(
     const { state, hasOutdatedPods } = await assessOnTarget(target, live, health);
     if (hasOutdatedPods) return assessed.some((entry) => entry.hasOutdatedPods && entryId(entry) === id);
     if (state === "Progressing") return recorded.get(id) === "Progressing";
-    // Without a recorded result, one from before the apply may still arrive.
+    // A degraded or missing object needs a recorded result that says so. If there is none yet, a healthy result from
+    // before the apply could still arrive.
     return (state !== "Degraded" && state !== "Missing") || recorded.has(id) && !isHealthyOrSuspended(recorded.get(id));
   };
   await forEachLimit(items.filter((item) => stale.has(item.id)), async (item) => {

@@ -20,7 +20,11 @@ type SelectContext = Uses<
   "release" | "status" | "now" | "target" | "inventory" | "peers" | "applyCache" | "driftCache" | "hookCache"
 >;
 
-/** Brings the cached results in line with the plan. Returns whether failed objects are retried in this reconcile. */
+/**
+ * Selects the objects to send by removing their cached apply results, because only objects without a result are sent.
+ * After a restart, it first rebuilds the results from the status and the inventory. Returns whether failed objects are
+ * retried in this reconcile.
+ */
 export function selectObjects(ctx: SelectContext, { plan, items, rendered: { renderRef } }: DesiredState): boolean {
   const { release, status, now, applyCache: cache } = ctx;
   const applyId = `${renderRef} ${release.metadata.generation}`;
@@ -62,7 +66,8 @@ function restoreResults(cache: ApplyCache, entries: readonly ManagedEntry[], ite
 
 function selectDrifted(ctx: SelectContext, entries: readonly ManagedEntry[]): void {
   const { applyCache: cache } = ctx;
-  // Rejected objects have their own backoff. A new correction ends it, because it may restore what they lack.
+  // Select only accepted objects, because rejected ones have their own backoff. A new correction resets that backoff,
+  // because it may restore something that the rejected objects need.
   const due = ctx.driftCache.due(ctx, entries).map(entryId).filter((id) => cache.isAccepted(id));
   for (const id of due) cache.results.delete(id);
   for (const [id, result] of cache.results) if (awaitsDependency(result)) cache.results.delete(id);

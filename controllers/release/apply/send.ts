@@ -67,9 +67,11 @@ export async function sendObjects(
         accepted.push([item, outcome.object]);
         const entry = entries.get(item.id);
         const isAssessed = entry?.assessedRenderRef === rendered.renderRef;
-        // The health loop may be assessing an unchanged entry right now, from a read before this apply.
+        // Only a health result from before this apply can be stale. An entry marked `unchanged` may still get one,
+        // because the health loop can be assessing it right now from an earlier read.
         if (!isAssessed && !entry?.unchanged) return;
-        // An earlier process may have made the change, and the health loop may not have seen it yet.
+        // Assess the response even if this apply changed nothing. The controller may have changed the object before a
+        // restart, and the health loop may not have seen that yet.
         let needsPods = false;
         const { state, hasOutdatedPods } = assess(outcome.object, { ...health, onPodsNeeded: () => needsPods = true });
         const isWorse = (!isAssessed || isHealthyOrSuspended(entry.state)) &&

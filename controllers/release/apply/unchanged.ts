@@ -28,7 +28,10 @@ export async function selectUnchanged(
   for (const item of items.filter(isUnchanged)) applyCache.unchanged.set(item.id, baseline);
 }
 
-/** Accepts the unchanged items that are known to match, without a request. Each item gets this chance once. */
+/**
+ * Marks unchanged items as accepted, without a request, if the drift loop's stored result shows that they match their
+ * manifest. Each item is considered only once, so a later attempt sends it.
+ */
 export function skipUnchanged(
   ctx: Uses<"release" | "target" | "wallTime" | "heartbeats" | "applyCache">,
   items: readonly ApplyItem[],
@@ -45,7 +48,8 @@ export function skipUnchanged(
     if (drift?.state !== "InSync" || drift.checkedRenderRef !== baseline || drift.verifiedSettings !== settings) {
       continue;
     }
-    // A watch in this process shows a change before the drift loop has stored it.
+    // A watch in this process can show a change before the drift loop has stored it. The watch can only prevent the
+    // skip. It may be outdated itself, so it never makes an object count as applied.
     const watched = findWatched(target, item);
     const isRefuted = watched && !(watched.object &&
       isUntouched(watched.object, desiredObject(item.object, release, item.resource), release, target));

@@ -1,4 +1,10 @@
-/** Finds live objects in the watches that the roles of this process share, which saves the read before an apply. @module */
+/**
+ * Finds live objects in the watches that the roles of this process share, which saves the read before an apply.
+ *
+ * The apply carries preconditions in place of that read, because a cached object may be outdated.
+ *
+ * @module
+ */
 import { type Target, TargetError, unconfined } from "../../../shared/cluster/target/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { ApplyItem } from "../desired/items.ts";
@@ -27,8 +33,9 @@ export function findWatched(target: Target, item: ApplyItem): { object: Unstruct
 }
 
 /**
- * Counts a read that a watch would have saved, as happens when the observer runs in another process. A burst of them
- * starts the watch. It has no handler, so it stops after the target's idle time.
+ * Counts a read of an object whose kind this process does not watch, as when the observer runs in another process.
+ * After a burst of such reads, starts a watch to save further ones. The watch keeps no handler, so it stops after the
+ * target's idle time.
  */
 export function watchAfterBurst(target: Target, { resource }: ApplyItem, now: number): void {
   if (!resource) return;

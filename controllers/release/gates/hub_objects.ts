@@ -7,7 +7,10 @@ import { getGroupVersionKind, isHook, isPrerequisite } from "../../../shared/ren
 import { Blocked } from "../common/blocked.ts";
 import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 
-/** The kinds that `spec.hub.scope: Release` allows. Other kinds could give the Release more permissions than it has. */
+/**
+ * The kinds that `spec.hub.scope: Release` allows. Only for these can the controller check that an object stays within
+ * the permissions of the Release that applies it.
+ */
 const RELEASE_SCOPE_KINDS: ReadonlySet<string> = new Set([
   ...["Release", "GitRepository", "HelmRegistry", "OCIRegistry"].map((kind) => `${GROUP}/${kind}`),
   "/ConfigMap",

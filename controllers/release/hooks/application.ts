@@ -1,4 +1,9 @@
-/** Hooks follow the application, not the Release object. These checks determine which Release an application belongs to. @module */
+/**
+ * Determines which Release an application belongs to. An application can move from one Release to another, and hooks
+ * must run only for the Release that really installs or uninstalls it.
+ *
+ * @module
+ */
 import { getRelease } from "../../common/mod.ts";
 import type { Release } from "../../../shared/api/mod.ts";
 import { checkOwnership, formatOwner } from "../../../shared/cluster/apply/mod.ts";
@@ -44,9 +49,10 @@ export async function checkOwnershipBeforeHooks(
 }
 
 /**
- * Returns why removing this Release does not uninstall its application, or undefined if it does.
- *
- * @param isUninstalling objects may already have been deleted or orphaned, so only other Releases count
+ * Returns why the delete hooks must be skipped, or undefined if they must run. They are skipped if another Release
+ * continues the application, or if this Release does not own it.
+ * @param isUninstalling whether the uninstall has started. Objects may then have been deleted or orphaned already, so
+ * only a claim of another Release is a reason to skip
  */
 export async function findSkipReason(
   ctx: HookContext & Uses<"objects" | "peers" | "releases" | "shard">,

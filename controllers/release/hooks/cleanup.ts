@@ -19,8 +19,8 @@ import { finishTime, type HookStatus } from "./state.ts";
 type Cleanup = (found: LiveObject) => Promise<Denial | void>;
 
 /**
- * Applies HookSucceeded, HookFailed and the TTLs of Jobs. As in Helm, that happens when a phase has succeeded or failed,
- * because later hooks may use the objects of earlier ones.
+ * Applies the delete policies HookSucceeded and HookFailed, and sets the TTLs of Jobs. As in Helm, that happens only
+ * when the whole phase has succeeded or failed, because later hooks may use the objects of earlier ones.
  *
  * @param isHealthy whether all regular objects are applied and healthy; until then they may need the Sync hooks' objects
  */
@@ -113,7 +113,10 @@ function deleteOrOrphan(ctx: HookDeps, cause: "prune" | "uninstall" | undefined)
   };
 }
 
-/** Reads the hook's timeout from the live object, because its manifest may no longer be stored. */
+/**
+ * Whether the hook has finished or exceeded its timeout. The timeout is read from the live object, because the hook's
+ * manifest may no longer be stored.
+ */
 async function hasFinishedOrTimedOut(ctx: HookContext, record: HookRecord): Promise<boolean> {
   if (!runsToCompletion(record) || record.startedAt === undefined || finishTime(record)) return true;
   const { now, timeout } = ctx.operation;

@@ -46,7 +46,8 @@ export async function removePredecessor(ctx: HookContext, hook: RenderHook): Pro
   // An earlier process created the object for this run, but stopped before recording the start.
   if (owner === "own" && belongsToHookRun(live, { phase, run: rfc3339(operation.attemptedAt) })) return undefined;
   if (live.metadata.deletionTimestamp) return waitForDeletion(ctx, found);
-  // The hook ran after the backup was taken. Applying it changes only its annotations, so its result counts for this run.
+  // After a restore, this object shows that the hook already ran for this Render, after the backup was taken. Keep it:
+  // the apply changes only its annotations, so its result counts for this run.
   const isSameRender = live.metadata.annotations?.[HOOK_RENDER_ANNOTATION] === operation.renderRef;
   if (getRestoreState(release) && isSameRender && wasCreatedAsHook(live, phase)) return undefined;
   if (!runsToCompletion && (isInInventory(ctx, found) || findSkip(object, live))) return undefined;
@@ -86,7 +87,10 @@ function waitForDeletion(
   return { cause: "Transient", message: `waits for ${formatObjectRef(key)} of an earlier run to be deleted${detail}` };
 }
 
-/** A hook that runs within its timeout is not deleted, because an interrupted migration may be unrecoverable. */
+/**
+ * Whether the Job or Pod of an earlier run is running and within its timeout. It is then not deleted, because an
+ * interrupted migration may be unrecoverable.
+ */
 async function isStillRunning(ctx: HookContext, { live }: LiveObject): Promise<boolean> {
   const { now, timeout } = ctx.operation;
   const createdAt = Date.parse(live.metadata.creationTimestamp ?? "");
@@ -103,7 +107,7 @@ async function shouldRecreate(ctx: HookContext, hook: RenderHook, { resource }: 
     const job = await findLive(ctx, hookObject(record));
     if (job && await isStillRunning(ctx, job)) return false;
   }
-  // If the new manifest is invalid, deleting the old object would lose its data.
+  // Validate the new manifest with a dry run first. If it is invalid, deleting the old object would only lose its data.
   try {
     const options = { ...impersonation(release), signal, dryRun: true, fieldValidation: "Strict" } as const;
     await target.client.create(resource, desiredObject(hook.object, release, resource), options);

@@ -54,7 +54,8 @@ function activePhases({ release, status }: Uses<"release" | "status">): HookPhas
  */
 export async function checkHooks(ctx: HookContext & Uses<"objects">, isHealthy: boolean): Promise<RolloutHooks> {
   const isPruning = await pruneRemovedHooks(ctx, ctx.objects);
-  // A hook that finishes during the cleanup must not count yet, or the rollout would succeed without its cleanup.
+  // Read the states before the cleanup. A hook that finishes in between must not count as finished yet, or the rollout
+  // would succeed without cleaning it up.
   const all = hookStates(ctx);
   await applyDeletePolicies(ctx, isHealthy);
   return {
@@ -66,8 +67,8 @@ export async function checkHooks(ctx: HookContext & Uses<"objects">, isHealthy: 
 }
 
 /**
- * Returns when the last hook that objects had to wait for ended, in ms, or `now` while one is running. The rollout's timeout
- * counts from then, because each hook has its own.
+ * Returns when the last hook that delayed the rollout's objects ended, in ms, or `now` while one is running. The
+ * rollout's timeout counts from that time, because each hook has a timeout of its own.
  */
 export function getHooksEndTime(
   inventory: ReleaseInventory | undefined,
@@ -82,7 +83,8 @@ export function getHooksEndTime(
     const timeout = timeoutSeconds ? timeoutSeconds * 1000 : durationMs(spec.timeout);
     const finishedAt = finishTime(record);
     if (finishedAt === undefined) return Math.min(now, startedAt + timeout);
-    // The health loop records the end by the wall clock. An end in the future was recorded before that was set back.
+    // The health loop records the end by the wall clock, so convert it to the clock of `now`. An end in the future was
+    // recorded before the wall clock was set back, and needs no conversion.
     return Math.min(now, finishedAt > wallTime ? finishedAt : finishedAt + now - wallTime);
   };
   const started = recordedHooks(inventory).filter((r) => r.renderRef === renderRef && r.startedAt);

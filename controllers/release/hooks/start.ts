@@ -82,7 +82,7 @@ export async function startHooks(
     },
   );
   await writeRecords(ctx, records);
-  // Nothing is recorded if the inventory has been deleted.
+  // Create only the hooks whose record was written. No record is written if the inventory has been deleted.
   const recorded = new Set(recordedHooks(ctx.inventory()).filter((record) => record.run === run).map(hookId));
   await forEachLimit(ready.filter((hook) => recorded.has(hookId(hook))), async (hook) => {
     if (await tryStep(applyHook, hook)) created.push(startedRecord(hook));

@@ -45,7 +45,8 @@ export function computeHookStates(
   return hooks.map((hook, i) => {
     const { name, phase, order, sync } = hook;
     const record = byId.get(hookId(hook));
-    // The failed attempt deleted this hook's object, but the Jobs that run again may need it.
+    // On a retry, create a supporting hook such as a ConfigMap again. Its delete policy removed it after the failed
+    // attempt, but the Jobs that run again may need it.
     const isNeededAgain = !hook.runsToCompletion && hook.deleteAfter.includes("Succeeded") && unfinished.has(phase) &&
       parseTime(record?.run) < operation.attemptedAt;
     const state = (isNeededAgain ? undefined : started[i]) ??
@@ -68,7 +69,7 @@ export function getWaitStartTime(record: HookRecord | undefined, { attemptedAt, 
 /** Returns the state of a hook that has started in this operation, or undefined if it has to be started. */
 function startedState(hook: RenderHook, record: HookRecord | undefined, operation: HookOperation): State | undefined {
   if (record?.renderRef !== operation.renderRef || parseTime(record.run) < operation.startedAt) return undefined;
-  // The object may or may not have been created. Starting the hook finds that out.
+  // The run is recorded but its start is not, so the object may or may not exist. `startHooks` handles both cases.
   if (record.startedAt === undefined) return undefined;
   const { state, message } = record.assessedRun === record.run ? record : {} as Partial<HookRecord>;
   if (!hook.runsToCompletion || state === "Succeeded") return { state: "succeeded" };
@@ -77,7 +78,7 @@ function startedState(hook: RenderHook, record: HookRecord | undefined, operatio
   if (state !== "Failed" && remainingMs > 0) return { state: "running", requeueAfter: remainingMs, message };
   if (parseTime(record.run) < operation.attemptedAt) return undefined;
   if (state !== "Failed" && operation.isUnobserved) return { state: "running", message };
-  // A hook that timed out is recorded as Failed once its delete policy removes it.
+  // When a delete policy removes a hook that timed out, it is recorded as Failed. Its end time still shows the timeout.
   const isLate = parseTime(record.finishedAt) >= Date.parse(record.startedAt) + timeout;
   const failure = state === "Failed" ? "Failed" : "TimedOut";
   if (state === "Failed" && !isLate) return { state: "failed", failure, message };

@@ -39,7 +39,7 @@ export async function loadDeleteHooks(
   try {
     const render = await getRender(client, metadata.namespace ?? "", renderRef);
     const { objects } = render;
-    // A Render from before `spec.hub` was set has not been checked for hooks in the hub.
+    // Hooks cannot run in the hub. A gate rejects them, but not in a Render that was applied before `spec.hub` was set.
     const onCluster = objects.filter((object) =>
       isHook(object) && !goesToHub(release, getGroupVersionKind(object).group)
     );
@@ -61,7 +61,8 @@ export async function loadDeleteHooks(
 
 /** Returns the time in ms, rounded to seconds like the records, from which hook runs belong to this uninstall. */
 function uninstallStart({ metadata, spec }: Release): number {
-  // Resuming drops the records, so all of them belong to this retirement. Deleting the Release continues it.
+  // Resuming a Release drops the records of its delete hooks, so all that exist belong to this retirement. Deleting a
+  // retired Release continues the same uninstall, and does not run the hooks again.
   if (spec.desiredState === "Retired") return 0;
   return Math.floor((Date.parse(metadata.deletionTimestamp ?? "") || 0) / 1000) * 1000;
 }

@@ -12,8 +12,9 @@ interface UninstallWork {
 }
 
 /**
- * Omits that namespace, its contents and its hooks. The namespace waits for the Release, accepts no new object and loses its
- * RoleBindings, so waiting for any of them would never end.
+ * Removes the Release's own namespace, with the objects and hooks in it, from the uninstall if that namespace is being
+ * deleted on the cluster that hosts Convoy. Waiting for them would never end: the namespace waits for the Release's
+ * finalizer, accepts no new hook objects, and loses the RoleBindings that the deletions need.
  */
 export async function omitTerminatingNamespace(
   ctx: Uses<"release" | "client" | "signal">,

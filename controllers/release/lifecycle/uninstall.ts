@@ -48,7 +48,8 @@ async function runPhase(
     if (ctx.hookCache.isFirstReport(text)) ctx.events.event(ctx.release, "Normal", "HooksSkipped", text);
     return undefined;
   }
-  // The records store the decision. Once the objects are deleted, nothing else shows that this Release owned them.
+  // Record all delete hooks now, which stores the decision to run them. After the objects are deleted, nothing else
+  // would show that this Release owned the application and must run its PostDelete hooks.
   if (!isUninstalling) await writeRecords(ctx, hooks.hooks.map((hook) => newRecord(ctx, hook)));
   return await runDeleteHooks(ctx, phase);
 }
@@ -56,13 +57,15 @@ async function runPhase(
 async function removeObjects(ctx: UninstallContext, entries: readonly ManagedEntry[]): Promise<Blocked | undefined> {
   if (entries.length === 0) return undefined;
   const records = recordedHooks(ctx.inventory());
-  // A successor runs its hooks as soon as it owns the objects, and needs the hooks' names for that.
+  // Orphan the hook objects before the handover. The Release that takes over runs its own hooks as soon as it owns the
+  // application, and would fail if objects with the same names still belonged to this one.
   if (records.length > 0 && !records.some(isDeleteHook) && (await findClaims(ctx, entries)).size > 0) {
     const blocked = await cleanUpHooks(ctx, records, true);
     if (blocked) return blocked;
   }
   const remaining = await removeAll(entries, ctx);
-  // A retirement can be canceled from here on, and the install hooks then have to run again.
+  // Drop the records of the rollout's hooks. If the retirement is canceled after objects were deleted, the application
+  // is installed again, and those hooks have to run again.
   if (!ctx.release.metadata.deletionTimestamp) {
     const rolloutRecords = records.filter((record) => !isDeleteHook(record));
     if (await removeHookObjects(ctx, rolloutRecords)) await writeRecords(ctx, [], rolloutRecords);

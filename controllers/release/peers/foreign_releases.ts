@@ -50,7 +50,10 @@ export class ForeignReleases {
     return this.#listForeignKeys(release).some((key) => !this.#watches.get(byName(key))?.informer.synced);
   }
 
-  /** Separate watches can deliver a change of a Release before an earlier one of its dependency, so this reads them. */
+  /**
+   * Returns `Blocked` unless the cached dependencies from other shards have the same generation as on the API server.
+   * They come from separate watches, so a change of this Release can arrive before an earlier change of its dependency.
+   */
   async confirmDependencies(release: Release, signal: AbortSignal): Promise<Blocked | undefined> {
     for (const key of this.#listForeignKeys(release)) {
       const [namespace, name] = key.split("/") as [string, string];
@@ -90,7 +93,8 @@ export class ForeignReleases {
       this.#cancelUpdate = undefined;
       const needed = this.#listNeededWatches();
       const started = [...needed.difference(this.#watches)].map((id) => this.#startWatch(id));
-      // What a new watch finds can close a cycle, however far it is from the shard's own Releases.
+      // Reconcile the dependents once the new watches have synced. A Release that they find can complete a dependency
+      // cycle, even if it is several steps away from this shard's Releases.
       if (started.length > 0) Promise.allSettled(started).then(() => this.#enqueueDependents());
       for (const [id, { informer, abort }] of this.#watches) {
         if (needed.has(id)) continue;
@@ -101,7 +105,10 @@ export class ForeignReleases {
     });
   }
 
-  /** A cycle can lead through the dependencies and the lower cluster waves of a foreign Release. */
+  /**
+   * Returns the IDs of the watches that are needed. Besides direct dependencies, they cover the dependencies and lower
+   * cluster waves of each foreign Release, because a cycle can lead through those.
+   */
   #listNeededWatches(): Set<string> {
     const needed = new Set<string>();
     const reached = new Set(this.own.byIndex(WITH_DEPENDENCIES, ""));

@@ -1,6 +1,9 @@
 /**
- * Tracks which revision each Release has rendered, for handovers within a cluster. After a restart no peer counts as having
- * read a revision until it is reconciled, which delays pruning but does not change its result.
+ * Tracks which revision each Release has rendered, so that objects can move between peers without being deleted. The
+ * peers of a Release are the other Releases of its namespace on the same Cluster.
+ *
+ * This state is only in memory. After a restart, no peer counts as having read a revision until it is reconciled, which
+ * delays pruning but does not change its result.
  *
  * @module
  */
@@ -147,8 +150,8 @@ export class PeerReleases {
   }
 
   /**
-   * Whether a peer at another revision has rendered everything that the Release's revision changes for it. It may be ahead,
-   * or its set may have had no reason to update it.
+   * Whether a peer that is at another revision has nevertheless rendered every change that the Release's revision has
+   * for it. The peer may be at a later revision, or its ReleaseSet may have had no reason to update it.
    */
   async hasCaughtUp(peer: Peer, release: Release): Promise<boolean> {
     const { sets, sources } = this.deps;
@@ -162,7 +165,10 @@ export class PeerReleases {
       : !isFixed(other, theirs!);
   }
 
-  /** Only the newest revision of a source is known not to be older than a set's snapshot of it. */
+  /**
+   * Whether `other` may be older than the snapshot at which a ReleaseSet holds the Release's source. Revisions cannot
+   * be ordered, so if `other` follows that source directly, it counts as current only at the source's newest revision.
+   */
   #lagsBehindSnapshot(other: Release, release: Release): boolean {
     const { sources } = this.deps;
     const uses = listSourceUses(release);
@@ -206,8 +212,9 @@ export class PeerReleases {
   }
 
   /**
-   * Enqueues the Release once all of `others`, or with `any` one of them, have made progress. Only an evenly spread sample
-   * of a long list is tracked; a Release that is enqueued too early waits again.
+   * Registers a wait. The Release is enqueued once all of `others` have made progress, or one of them if `any` is set.
+   * To bound memory, a wait for all tracks only an evenly spread sample of a long list. A Release that is enqueued too
+   * early as a result registers its wait again.
    */
   wait(key: string, others: readonly string[], any = false): void {
     for (const other of this.#waitsFor.get(key)?.pending ?? []) this.#awaitedBy.get(other)?.delete(key);
@@ -243,7 +250,7 @@ export class PeerReleases {
   }
 }
 
-/** Whether a set holds a Git or OCI source at one revision. */
+/** Whether a ReleaseSet holds the Release's Git or OCI source at one revision. */
 function isFixed({ spec: { source: { git, oci } } }: Release, followed: Followed): boolean {
   return git ? git.repository !== followed.name : oci?.resolved !== undefined;
 }

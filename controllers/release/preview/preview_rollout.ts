@@ -61,11 +61,14 @@ export interface PreviewInput {
   /** The client for Convoy's API server. */
   client: KubeClient;
   target: Target;
-  /** `renderRef` is any other name for objects that are not a stored Render. */
+  /** The objects to preview. If they are not a stored Render, `renderRef` can be any name that no stored Render has. */
   rendered: Rendered;
   /** The manifests that were applied last. A skipped object gets a note only if its manifest differs. */
   deployed: readonly Unstructured[];
-  /** Compares the Render as it is stored: without overrides and the rules for pruning. */
+  /**
+   * Whether to preview drift instead of a rollout. The Render is then compared as it is stored, without overrides and
+   * without the rules for pruning.
+   */
   isDrift: boolean;
   /** Omits `spec.createNamespace` and the CRDs from `crds/`. */
   isInventoryOnly: boolean;
@@ -226,13 +229,17 @@ function describeOutcome(
   }
   const ignore = resolveIgnoreRules(release, manifest, live, target).paths;
   const changed = diffPaths(live, object, { ignore });
-  // A suspension also scales a workload whose replica count is ignored.
+  // In a rollout, ignored fields count too, because a suspension scales a workload even if its replica count is
+  // ignored.
   const isChanged = changed.length > 0 || (!isDrift && diffPaths(live, object).length > 0);
   const added = ignoresDrift(manifest, live) ? [] : findAddedPaths(live, manifest, ignore, changed);
   return { live, desired: isChanged ? object : live, added };
 }
 
-/** Returns the objects that the inventory lists, but the Render does not. Only those that are deleted have a live side. */
+/**
+ * Previews the objects that the inventory lists but the Render does not. Only those that would be deleted get a `live`
+ * object, which makes the diff show them as removed.
+ */
 async function previewStale(
   input: PreviewInput,
   items: readonly ApplyItem[],

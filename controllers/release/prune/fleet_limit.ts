@@ -63,7 +63,7 @@ export async function checkUninstallingEdits(
   const total = [...before, ...members.map(toKey)];
   const blocked = checkFleetLimit(ctx, "retire or remove the deletion guards of", affected, total);
   if (!blocked) return undefined;
-  // A confirmation also covers the prune of this rollout, so the message must name that.
+  // The same confirmation also allows this rollout's prune, so the message must list the objects to be pruned too.
   const ids = new Set(items.map(({ id }) => id));
   const stale = release.spec.prune ? before.filter((entry) => !ids.has(entryId(entry))) : [];
   const pruned = `. It also prunes ${formatCount(stale.length, "object")}: ${formatList(stale.map(formatObjectRef))}`;

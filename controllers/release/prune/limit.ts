@@ -12,7 +12,10 @@ export function isOverLimit(count: number, before: number, max: Release["spec"][
   return typeof max === "number" ? count > max : count * 100 > Number(max.replace("%", "")) * before;
 }
 
-/** Whether a user has confirmed the prune of the current rollout. */
+/**
+ * Whether a user has confirmed the prune of the current rollout. The confirmation is an annotation that identifies one
+ * rollout, so it survives a restart and does not carry over to a later rollout.
+ */
 export function isConfirmed({ metadata }: Pick<Release, "metadata">, status: ReleaseStatus): boolean {
   const token = pruneToken(status);
   return token !== undefined && metadata.annotations?.[PRUNE_CONFIRMED] === token;

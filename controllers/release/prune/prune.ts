@@ -82,8 +82,8 @@ export async function prune(
 }
 
 /**
- * Whether peers' claims can be checked. They cannot for a fallback Render with an unknown artifact, whose revision may
- * have moved objects to other Releases.
+ * Whether the controller can check which stale objects other Releases claim. It cannot for a fallback Render without an
+ * artifact digest. That Render's revision may have moved objects to other Releases, so nothing is pruned.
  */
 export function canCheckPeers({ digest, isFallback }: PruneContext["rendered"]): boolean {
   return digest !== undefined || !isFallback;

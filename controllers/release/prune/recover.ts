@@ -68,9 +68,10 @@ export async function findByOwnerLabel(
     // Controllers copy labels to the objects that they create, so only applied objects count.
     if (!wasApplied(object)) continue;
     const entry = toEntry(object, resource, release.status?.renderRef ?? "");
-    // Another team can put this label on its own objects.
+    // Ignore objects outside the Release's Grant. Another team can put this label on its own objects.
     if (target.grant && checkGrantedObject(target.grant, entryKey(entry))) continue;
-    // A PostDelete hook runs after all objects are deleted, so it is not one of them.
+    // With `hooks`, the Jobs and Pods of hooks are deleted like regular objects. PostDelete hooks are the exception,
+    // because they run after all regular objects have been deleted.
     const isHook = wasCreatedAsHook(object) &&
       !(hooks && runsToCompletion(resource) && !wasCreatedAsHook(object, "PostDelete"));
     (isHook ? found.hooks : found.entries).push(entry);

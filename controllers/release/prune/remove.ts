@@ -134,7 +134,8 @@ function groupForDeletion(entries: readonly ManagedEntry[]): ManagedEntry[][] {
   for (const { namespace = "", wave = 0 } of entries) {
     firstWave.set(namespace, Math.min(wave, firstWave.get(namespace) ?? Infinity));
   }
-  // A Namespace is applied with its first object, whatever its own wave.
+  // A Namespace is applied with the first object in it, even if its own wave is later. It is therefore deleted with
+  // that earlier wave, after its contents.
   const getWave = ({ group, kind, name, wave = 0 }: ManagedEntry) =>
     group === "" && kind === "Namespace" ? Math.min(wave, firstWave.get(name) ?? Infinity) : wave;
   const rank = (entry: ManagedEntry) => getWave(entry) * 1000 + applyRank(entry.group, entry.kind);
@@ -164,7 +165,7 @@ async function removeEntry(
   try {
     let outcome = await attempt();
     if (outcome.kind === "gone" && outcome.unserved) {
-      // Its CRD may serve the object in another version by now.
+      // Refresh discovery and try again, because the CRD may now serve the object in another version.
       target.invalidateDiscovery();
       outcome = await attempt();
     }
@@ -187,8 +188,10 @@ async function removeEntry(
 }
 
 /**
- * Resolves an entry's resource and key. Returns undefined if the object cannot exist: the kind is not served, or has another
- * scope than was assumed before its CRD existed. A request would then address an unrelated object.
+ * Resolves an entry's resource and key. Returns undefined if the object cannot exist. That is the case if its kind is
+ * not served, or if the entry was recorded before its CRD existed and assumed the wrong scope. A request with the wrong
+ * scope would address an unrelated object.
+ * @throws DiscoveryError if the kind's API service is unavailable, so that its objects are never assumed to be deleted
  */
 export async function locateEntry(
   { group, kind, namespace, name }: ManagedEntry,
@@ -225,7 +228,11 @@ export async function orphanEntries(
   return failures;
 }
 
-/** Holds an object that the failed rollout adopted or took over, and a Secret, whose generated values retained data may need. */
+/**
+ * Keeps an automatic rollback from deleting two types of objects. One is an object that existed before the failed
+ * rollout, which only adopted it or took it over. The other is any Secret, because retained data may need its generated
+ * values, such as a database password.
+ */
 async function checkRollbackHold(
   { target, signal }: Uses<"target" | "signal">,
   remediation: ReleaseStatus["remediation"],

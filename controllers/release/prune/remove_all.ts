@@ -50,7 +50,8 @@ export async function removeAll(
       `Did not delete ${names}: objects in the hub are deleted only by pruning`,
     );
   }
-  // Check before the handover, so that a peer that renders in between is seen by one of the two steps.
+  // Look for pending peers before the handover. A peer that renders between the two steps is then either still awaited
+  // or receives its objects. In the opposite order, both steps could miss it.
   const awaited = findPendingPeers(ctx);
   const handover = await handOver(ctx, remaining(), client);
   for (const id of handover.ids) ids.add(id);

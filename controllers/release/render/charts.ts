@@ -1,4 +1,9 @@
-/** Adds the chart dependencies that are not vendored, and remotes. The source controller fetches them. @module */
+/**
+ * Adds to a source what its render needs from elsewhere: chart dependencies that are not vendored, and the remote
+ * bases, files and charts of kustomizations. The source controller fetches them.
+ *
+ * @module
+ */
 import {
   checkRemoteUrl,
   type Dependency,

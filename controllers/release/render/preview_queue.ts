@@ -1,7 +1,10 @@
 /** Renders previews outside the reconciles, so that they take no worker, engine or cache entry from a rollout. @module */
 import { backoffDelay, type Clock, type Logger, Semaphore } from "../../../shared/base/runtime/mod.ts";
 
-/** Previews mostly wait for an engine. More than one lets them pass a cluster that hangs. */
+/**
+ * Previews mostly wait for a render engine. Several run concurrently so that a cluster that hangs does not block the
+ * rest.
+ */
 const CONCURRENCY = 4;
 const BACKOFF = { minMs: 1_000, maxMs: 300_000, jitter: 0.1 };
 

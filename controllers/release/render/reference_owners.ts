@@ -20,9 +20,12 @@ export class ReferenceOwners {
     this.#cache = new LRUCache({ max: 10_000, ttl: CACHE_MS, perf: cacheClock(clock) });
   }
 
-  /** Returns the managed objects with only their name and owner, because other annotations may contain their data. */
+  /**
+   * Returns the referenced ConfigMaps and Secrets that a Release manages. Each has only its name and owner, because
+   * other annotations may contain its data.
+   */
   async listManaged({ metadata: { namespace = "" }, spec }: Release): Promise<ManagedReference[]> {
-    // A ReleaseSet pins only data that belongs to the commit.
+    // References that a ReleaseSet has pinned need no check, because the set pins only data that belongs to the commit.
     const references = spec.pinnedInputs?.references ? [] : listHubReferences(spec);
     const found = await Promise.all(references.map(({ kind, name }) => this.#find(kind, namespace, name)));
     return found.filter((reference) => reference !== undefined);

@@ -10,7 +10,10 @@ import { catchTargetErrors } from "../common/blocked.ts";
 import { type ReferencedValues, type ReferenceWatches, ValuesReader } from "../../../shared/render/inputs/mod.ts";
 import { sha256 } from "../../common/mod.ts";
 
-/** How long a cluster's capabilities are cached. They rarely change, and many Releases share a cluster. */
+/**
+ * How long a cluster's capabilities are cached. They rarely change, and many Releases share a cluster. No watch reports
+ * a change, so a reconcile reads them again after this time. A sync request bypasses the cache.
+ */
 const CACHE_MS = 60_000;
 
 export interface RenderInputs extends ReferencedValues {

@@ -69,7 +69,7 @@ export interface Rendered extends ResolvedRender {
   digest?: string;
   /** Whether this is the active Render, used because a newer one is blocked. */
   isFallback?: boolean;
-  /** Removes Secret data from text of the target cluster. */
+  /** Removes Secret data from messages that the target cluster returns. */
   mask: Redact;
 }
 
@@ -83,7 +83,10 @@ interface CachedRender {
   outcome: Blocked | Omit<ResolvedRender, "objects" | "lookedUpSecrets"> & { renderRef: string };
 }
 
-/** Identifies the inputs of a render without reading its files. */
+/**
+ * Returns a key that identifies the inputs of a render, without reading its files. The key contains a digest of the
+ * files that the render depends on, not the revision, so a revision that changes none of them is not rendered again.
+ */
 export function renderInputs(release: Release, source: Source, inputs: RenderInputs): string {
   const digest = sha256(canonicalJson([inputs, source.valuesContent ?? "", ignoresOverlay(release)]));
   return canonicalJson([release.metadata.uid, source.content, source.path, release.spec.render, digest]);
@@ -180,7 +183,14 @@ export class Renderer {
     }
   }
 
-  /** Returns the Render for the source. @returns Blocked with SourceFailed, RenderFailed or EmptyRender */
+  /**
+   * Returns the Render for the source, from the cache if its inputs are unchanged.
+   *
+   * A chart that reads `.Release.Revision` is first rendered with the previous number, to see whether anything else has
+   * changed. Otherwise each rollout would change the objects and cause another one.
+   *
+   * @returns Blocked with SourceFailed, RenderFailed or EmptyRender
+   */
   async render(
     release: Release,
     source: Source,
@@ -302,7 +312,10 @@ export class Renderer {
     return { ...resolved, revision, valuesRevision: values?.revision, digest, mask };
   }
 
-  /** Until a Render is fully applied, the target can also quote the objects of the one that it replaces. */
+  /**
+   * Returns the function that removes Secret data from the target's messages. It also covers the previously applied
+   * Render, because the target can quote those objects until the new Render is fully applied.
+   */
   async #createMask(
     release: Release,
     renderRef: string,

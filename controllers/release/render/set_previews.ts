@@ -19,10 +19,12 @@ type QueueDeps = ConstructorParameters<typeof PreviewQueue>[0];
 
 export class SetPreviews {
   readonly queue: PreviewQueue<RenderedPreview>;
-  /** It has its own engines and caches, and watches nothing. */
+  /** A separate renderer, so that previews take no engine or cache entry from a rollout. It watches no references. */
   readonly renderer: Renderer;
   readonly #client: KubeClient;
-  /** By set and Render. A revision caches what it has built. */
+  /**
+   * The loaded revisions, by the set's UID and the name of the revision's Render. Each one caches what it has resolved.
+   */
   readonly #revisions = new LRUCache<string, SetRevision>({ max: 20 });
 
   constructor(

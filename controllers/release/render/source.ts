@@ -126,7 +126,10 @@ function toArtifactRef({ digest, revision, lastUpdateTime, url }: ArtifactRef): 
 
 type SourceObject = KubeObject & { status?: Pick<SourceStatus, "observedGeneration" | "conditions"> };
 
-/** Whether a first rollout would use an artifact of the source's previous spec. Only a deployed Release may do that. */
+/**
+ * Whether the artifact must not be used because it was fetched for an earlier spec of the source. A Release that is
+ * already deployed may keep using it, unless a Grant limits source URLs. A first rollout waits for the new artifact.
+ */
 function isTooOld(source: SourceObject, release: Release, isUrlLimited: boolean): boolean {
   // Only the condition shows that every artifact of a registry has been fetched again.
   const ready = findCondition(source.status?.conditions, "Ready");

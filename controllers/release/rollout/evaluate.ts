@@ -24,9 +24,15 @@ export interface RolloutEntry extends EntryKey {
   state?: HealthState;
   message?: string;
   cause?: string;
-  /** Whether the workload is healthy only with Pods of an earlier template. It finishes its wave, but not the rollout. */
+  /**
+   * Whether the workload is healthy, but still runs Pods of an earlier template. Its wave may finish, but the rollout
+   * waits until those Pods are replaced.
+   */
   hasOutdatedPods?: boolean;
-  /** Whether the object was already degraded and is unchanged. It then fails the rollout only at the timeout. */
+  /**
+   * Whether the object was degraded before the rollout, and the rollout has not changed it. The rollout did not cause
+   * that problem, so the object fails it only at the timeout.
+   */
   degradedBeforeRollout?: boolean;
 }
 
@@ -140,7 +146,7 @@ export interface RolloutInput {
  */
 export type HooksVerdict = { failed: string } | { pending: string } | { upcoming: string; hint?: string };
 
-/** The result of the rollout so far. `after` is the time until it times out, in ms. */
+/** The result of the rollout so far. `requeueAfter` is the delay in ms until it must be evaluated again. */
 export interface RolloutVerdict {
   status: "True" | "False" | "Unknown";
   reason: RolloutReason;
@@ -170,7 +176,7 @@ export function evaluateRollout(input: RolloutInput): RolloutVerdict {
     const message = `Waiting for current health: ${input.healthOutage}`;
     return { status: "Unknown", reason: "Progressing", message, requeueAfter: POLL_MS };
   }
-  // A running hook may be what a degraded object needs.
+  // A degraded object does not fail the rollout while a hook runs, because the hook may be what makes it healthy.
   if (input.hooks && "pending" in input.hooks) {
     return { status: "Unknown", reason: "Progressing", message: input.hooks.pending };
   }

@@ -30,7 +30,10 @@ export interface Execution {
   hooks: RolloutHooks;
   /** The result of pruning, or undefined if pruning was not due. */
   pruned: PruneResult | undefined;
-  /** The inventory that the steps were planned from. A later health change triggers another reconcile. */
+  /**
+   * The inventory from which the steps were planned. The rollout is evaluated from the same one, so that both agree. A
+   * later health change triggers another reconcile.
+   */
   inventory: ReleaseInventory | undefined;
   requeueAfter: number | undefined;
 }

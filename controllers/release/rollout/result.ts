@@ -53,7 +53,8 @@ export function rolloutEntries(
     const degradedBeforeRollout = degraded.has(item.id) && !(applied && result.modified);
     return { ...entryKey(item), wave: item.wave, applied, degradedBeforeRollout };
   });
-  // An unchanged object is assessed ahead of its wave, and must not fail the rollout before its turn.
+  // The health loop assesses an unchanged object before its wave is applied. Ignore that result until then, so that the
+  // object cannot fail the rollout ahead of its wave.
   const isUsable = (entry: InventoryEntry): boolean =>
     !unusable.has(entryId(entry)) && (!entry.unchanged || ctx.applyCache.isAccepted(entryId(entry)));
   return addHealthStates(entries, recorded.filter(isUsable), renderRef);
@@ -83,7 +84,7 @@ export function toRolloutResult(
   const verdict = evaluateRollout({
     entries,
     applied: {
-      // With PruneBlocked the Render itself is fully applied.
+      // PruneBlocked does not fail the rollout, because the Render itself is fully applied.
       status: applied.reason === "PruneBlocked" ? "True" : isTolerated ? "Unknown" : appliedStatus(applied.reason),
       message: applied.message,
     },
@@ -96,7 +97,8 @@ export function toRolloutResult(
     healthOutage: isRunning ? ctx.healthOutage : undefined,
     now,
   });
-  // The rollout succeeded while spec.maxPrune held these deletions, so only Applied can report that they are running.
+  // A user has confirmed deletions that spec.maxPrune held back. The rollout has already succeeded, which is final, so
+  // only Applied can report that they are in progress.
   const isDeleting = pruning?.pending.length && hasSucceeded(status) && isConfirmed(ctx.release, status);
   if (isDeleting && applied.reason === "Applied") result.applied = { reason: "Progressing", message: applied.message };
   const requeueAfter = earliestRequeue(result.requeueAfter, verdict.requeueAfter);

@@ -38,7 +38,8 @@ export async function reconcileRollout(ctx: RolloutContext, desired: DesiredStat
   await selectUnchanged(ctx, desired);
   const stale = await writeInventory(ctx, items);
   const isQuick = status.renders?.length === 1 && items.length <= MAX_QUICK_OBJECTS && items.length === objects.length;
-  // A chart always needs the checkpoint, or a crash would render it again with other generated values.
+  // A chart always needs the checkpoint, which records its Render in the status. After a crash without it, the chart
+  // would be rendered again, and could generate other values than those already applied, such as a new password.
   const isChart = ctx.rendered.digests !== undefined;
   if (plan.rollout && (isChart || !isQuick)) {
     await ctx.checkpoint(`Applying ${formatCount(objects.length, "object")} of ${revision}`);
@@ -56,6 +57,8 @@ export async function reconcileRollout(ctx: RolloutContext, desired: DesiredStat
 
   const countAccepted = () => items.filter((item) => cache.isAccepted(item.id)).length;
   const acceptedBefore = countAccepted();
+  // Drift is corrected before the planner runs. The planner stops at a wave with a rejected object, which would keep
+  // the objects of later waves from being corrected.
   const correction = corrects ? await correctDrift(ctx, items) : undefined;
   const execution = await executePlan(withHooks, items, stale);
   const { next, hooks, pruned } = execution;
@@ -64,7 +67,8 @@ export async function reconcileRollout(ctx: RolloutContext, desired: DesiredStat
   const hasFailures = cache.results.size > countAccepted();
   if (hasFailures && isRetryDue) {
     const attempts = countAccepted() > acceptedBefore ? 0 : cache.retry.attempts + 1;
-    // No event announces that a namespace or a kind is back, so they are polled more often than rejected objects.
+    // No watch reports that a missing namespace or kind has appeared, so objects that wait for one are retried more
+    // often than rejected objects.
     const delay = summary.onlyWaiting
       ? requeueDelay(attempts, POLL_MS)
       : requeueDelay(attempts + 4, corrects || cache.results.values().some(awaitsDependency) ? POLL_MS : 300_000);

@@ -7,8 +7,11 @@ import type { ApplyItem } from "../desired/items.ts";
 import { createManifestFinder, loadLastManifests } from "../../common/mod.ts";
 
 /**
- * Returns the IDs of the objects whose manifest has not changed since their health was last assessed. This matters for Jobs
- * with a TTL, which then do not run again, and for waves, which the health loop then assesses ahead of their apply.
+ * Returns the IDs of the objects whose manifest has not changed since their health was last assessed. Their inventory
+ * entries are marked `unchanged`, which has two effects. A Job that its TTL has removed does not run again. The health
+ * loop assesses the objects before they are applied, so that unchanged waves pass in one reconcile.
+ *
+ * The health recorded for the previous Render is not simply reused, because the health loop may have stopped since.
  */
 export async function findUnchangedManifests(
   { release, status, client, rendered }: Uses<"release" | "status" | "client" | "rendered">,
@@ -16,7 +19,7 @@ export async function findUnchangedManifests(
   entries: readonly ManagedEntry[],
 ): Promise<Set<string>> {
   const hasWaves = items.some(({ wave }) => wave !== items[0]!.wave);
-  // Other mutations or settings can change an object whose manifest is the same.
+  // If the mutations or the apply settings have changed, an object can change although its manifest is the same.
   const isAppliedAlike = (["appliedOverrides", "appliedSettings"] as const).every((field) =>
     status[field] === release.status?.[field]
   );

@@ -5,8 +5,12 @@ import { hasSucceeded, isHealthyOrSuspended } from "../common/queries.ts";
 import type { Uses } from "../context.ts";
 
 /**
- * Returns the IDs of the entries whose health must be ignored. Of the results of a stale health loop, these are the ones
- * that would finish a wave or the rollout. The others open no gate, and keep explaining a failure.
+ * Returns the IDs of the entries whose recorded health must be ignored. That always includes results that may predate
+ * the last apply.
+ *
+ * While the health loop's results are stale, it also includes those that would finish a wave or the rollout, because
+ * progress needs current evidence. The other results cannot advance the rollout, so they are still used to explain a
+ * failure.
  */
 export function findUnusableHealth(
   { status, applyCache, healthOutage }: Uses<"status" | "applyCache" | "healthOutage">,

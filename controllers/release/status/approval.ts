@@ -12,7 +12,10 @@ import type { FoundSource } from "../render/source.ts";
 import type { StatusBuilder } from "./builder.ts";
 import type { Outcome } from "./outcome.ts";
 
-/** Returns the status with a new request bound to the source's current revision, or undefined if there is no such request. */
+/**
+ * Records a new sync request as an approval of the Render that it names, or else of the source's current revision.
+ * Returns the new status, or undefined if there is no new request.
+ */
 export function bindApproval(
   { release, status, syncRequest }: Uses<"release" | "status" | "syncRequest">,
   findSource: () => FoundSource | undefined,
@@ -24,7 +27,8 @@ export function bindApproval(
   const found = findSource();
   const revision = found?.artifact.revision;
   const valuesRevision = found?.values?.revision;
-  // A request in a backup was made for what was newest then.
+  // A request that was restored from a backup and names no revision approves nothing. It was meant for the revision
+  // that was newest at the time, not for the current one.
   const isTargeted = target
     ? [revision, valuesRevision].some((candidate) => matchesRevision(candidate, target))
     : getRestoreState(release)?.syncRequest !== request;
@@ -37,7 +41,11 @@ export function spendApproval({ status }: StatusBuilder): void {
   if (status.approval) status.approval = { request: status.approval.request };
 }
 
-/** Ends an approval that was used or cannot be. One that something else holds back is narrowed to one Render. */
+/**
+ * Updates `status.approval` after a reconcile. The approval ends if it was used, or if its Render cannot be deployed.
+ * If another gate holds the Render back, the approval is narrowed from a revision to that one Render, so that it does
+ * not cover later changes of the spec or the values.
+ */
 export function recordApproval(builder: StatusBuilder, outcome: Outcome): void {
   const { blocked, sourceRender, approvalCandidate: candidate } = outcome;
   const { release, status } = builder;
@@ -45,7 +53,8 @@ export function recordApproval(builder: StatusBuilder, outcome: Outcome): void {
   const { next, approval } = status;
   if (approval?.revision === undefined) return;
   const { request, revision, valuesRevision } = approval;
-  // If no new Render could be made, the one that waited is the only one that can have been reviewed.
+  // Prefer the Render in `status.next`. If rendering has failed since, it is the only one that a user can have
+  // reviewed.
   if (next?.revision === revision && (!sourceRender || sourceRender.valuesRevision === valuesRevision)) {
     status.approval = { request, renderRef: next.renderRef };
   } else if (candidate?.revision === revision && candidate.valuesRevision === valuesRevision) {

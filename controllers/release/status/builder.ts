@@ -14,7 +14,10 @@ export type StatusInputs = Uses<"release" | "now" | "wallTime" | "syncRequest"> 
 
 /** A copy of a status, with setters for the controller's conditions. The original is never modified. */
 export class StatusBuilder {
-  /** Only its own fields and those of `remediation` and `lifecycle` may be assigned. Other values are shared. */
+  /**
+   * The status being built. It is a shallow copy, so assign only to its own fields and to those of `remediation` and
+   * `lifecycle`. All other nested values are shared with the original and must be replaced, not modified.
+   */
   readonly status: ReleaseStatus;
   readonly release: Release;
   readonly now: number;

@@ -1,4 +1,9 @@
-/** Determines why the controller changes a cluster, from the plan and the changes that the API server has recorded. @module */
+/**
+ * Determines the causes that `status.history` lists for an apply, such as a new revision or a user's request. They
+ * follow from the apply plan and from the changes of the Release that the API server has recorded.
+ *
+ * @module
+ */
 import { type Cause, type Change, readChanges, type Trigger } from "../../../shared/api/history/mod.ts";
 import { type ReleaseStatus, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import { hasExpired } from "../../../shared/api/state/mod.ts";
@@ -55,7 +60,8 @@ export function takeCauses(
   }
   if (plan.rollout && plan.rollout !== "Reevaluate") {
     const requests = [...overrides, ...select("Resume", "Unpause", "Rollback", "Pin", "Unpin", "Sync", ...SPEC)];
-    // Without a request, the Cluster was unpaused, or the Release was restored or changed by an earlier version.
+    // No recorded request explains this rollout, so infer the cause. That happens when the Cluster was unpaused, when
+    // the Release was restored from a backup, or when an earlier version of Convoy accepted the request.
     if (requests.length === 0 && before.interruptedBy !== "Remediation") {
       requests.push({ trigger: plan.rollout === "Resume" ? "Resume" : before.interruptedBy ? "Unpause" : "Sync" });
     }
@@ -73,7 +79,10 @@ function findExpiredMutations({ release, wallTime }: StatusBuilder, before: Rele
   return expired.length > 0 ? [{ trigger: "Expiry", detail }] : [];
 }
 
-/** Returns what has selected a new Render, or else what has let it pass. */
+/**
+ * Returns the main cause of a new rollout. Several can apply together, so they are checked in order of precedence. A
+ * new revision or a change of the inputs is the cause only if nothing more specific explains the rollout.
+ */
 function findStartCause(
   { release, wallTime }: StatusBuilder,
   before: ReleaseStatus,
@@ -96,7 +105,7 @@ function findStartCause(
   }
   if (isRollbackTarget(before, rendered)) return { trigger: "Remediation" };
   if (spec.syncPolicy === "Manual" && (before.approval?.revision ?? before.approval?.renderRef)) {
-    // Another gate can hold an approved Render back after its sync request was handled.
+    // Search the handled changes too, because another gate can hold an approved Render back after its sync was handled.
     return { ...readChanges(release).findLast(({ trigger }) => trigger === "Sync"), trigger: "Approval" };
   }
   if (requests[0]) return requests[0];

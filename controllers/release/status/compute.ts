@@ -98,8 +98,8 @@ function recordSource(
 }
 
 /**
- * Whether the Release manages Releases or ReleaseSets, or may manage ConfigMaps and Secrets that they read. Any Cluster can
- * be the one that hosts the hub.
+ * Whether the Release may be a parent: it manages Releases or ReleaseSets, or ConfigMaps and Secrets that those could
+ * read. ConfigMaps and Secrets count on every Cluster, because any Cluster could be the one that hosts the hub.
  */
 export function hasChildren(release: Release, inventory: ReleaseInventory | undefined): boolean {
   const isChild = ({ group, kind }: InventoryEntry): boolean =>
@@ -107,6 +107,10 @@ export function hasChildren(release: Release, inventory: ReleaseInventory | unde
   return isHubOnly(release) || (inventory?.inventory?.some(isChild) ?? false);
 }
 
+/**
+ * Records the progress of a rollout. `status.renderRef` and `status.source` change only after a complete apply. Until
+ * then, `activeRender` is the Render that is being rolled out.
+ */
 function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {
   const { status, release } = builder;
   const { waves, verdict, entries, completed, corrections } = rollout;
@@ -128,7 +132,7 @@ function recordRollout(builder: StatusBuilder, rollout: RolloutResult): void {
 /** Stores the verdict in the last history entry. Success is final. */
 function recordResult({ release, status, now }: StatusBuilder, verdict: RolloutVerdict): void {
   if (hasSucceeded(status)) return;
-  // No pod ran while suspended, so a rollback must not choose this rollout.
+  // A rollout that succeeds while suspended has run no Pod. It gets its own result, so that no rollback selects it.
   const reason = verdict.status === "True" && release.spec.desiredState === "Suspended" ? "Suspended" : verdict.reason;
   const history = setRolloutResult(status.history, { ...verdict, reason }, now);
   if (history) status.history = history;
@@ -148,7 +152,10 @@ function recordRetirement(builder: StatusBuilder, retirement: Outcome["retiremen
   status.waves = [];
 }
 
-/** A blocked rollout still times out, unless it is paused. Returns undefined if there is nothing to report. */
+/**
+ * Evaluates a running rollout that this reconcile could not advance. It still times out, unless the Release or its
+ * Cluster is paused. Returns undefined if there is nothing to report.
+ */
 function evaluateBlockedRollout(
   builder: StatusBuilder,
   { blocked }: Outcome,
@@ -187,7 +194,10 @@ function recordLifecycle(
   return recordAction(builder, rollout || retirement ? action : blockedActionProgress(blocked!), notBefore);
 }
 
-/** A failed action can still succeed later. */
+/**
+ * Records an action's progress in `LifecycleSucceeded`, and returns the ms until the next check. An action that has
+ * failed becomes successful if the requested state is reached later.
+ */
 function recordAction(builder: StatusBuilder, progress: ActionProgress | undefined, notBefore = 0): number | undefined {
   const { status, now, release: { spec: { timeout } } } = builder;
   const { lifecycle } = status;

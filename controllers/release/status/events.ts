@@ -25,7 +25,10 @@ export function emitStatusEvents(
   }
 }
 
-/** Returns the events for a status change. Requests are reported by the API server, which knows the user. */
+/**
+ * Returns the events for a status change. They report only results. The API server emits the events for requests,
+ * because it knows which user made them.
+ */
 export function statusEvents({ status: before = {}, spec }: Release, after: ReleaseStatus): PendingEvent[] {
   const pending: PendingEvent[] = [];
   const applied = findChangedCondition("Applied", before, after);
@@ -36,7 +39,7 @@ export function statusEvents({ status: before = {}, spec }: Release, after: Rele
   const addResultEvent = (type: "RolloutSucceeded" | "LifecycleSucceeded", failure: EventReason, isNew = false) => {
     const condition = findChangedCondition(type, before, after) ??
       (isNew ? findCondition(after.conditions, type) : undefined);
-    // The event for Applied reports a rollback.
+    // A rollback needs no event here, because the event for Applied already reports it.
     if (!condition || condition.status === "Unknown" || isRollbackReason(condition.reason)) return;
     const { message } = condition;
     pending.push(
@@ -70,7 +73,7 @@ export function statusEvents({ status: before = {}, spec }: Release, after: Rele
 function findChangedCondition(type: string, before: ReleaseStatus | undefined, after: ReleaseStatus) {
   const a = findCondition(before?.conditions, type);
   const b = findCondition(after.conditions, type);
-  // A result that was hidden while a Render waited for a sync is not new.
+  // WaitingForSync hides the earlier rollout's success. Its reappearance for the same Render is not a new result.
   if (a?.reason === "WaitingForSync" && b?.reason === "Succeeded" && before?.renderRef === after.renderRef) return;
   return b && (a?.status !== b.status || a.reason !== b.reason) ? b : undefined;
 }

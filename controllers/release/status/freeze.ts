@@ -31,7 +31,10 @@ type FindSource = () => FoundSource | Blocked;
 
 const MAX_RECORDED = 5;
 
-/** Returns the value for `status.freeze`. A Release that may not use the Cluster learns nothing about it. */
+/**
+ * Returns the value for `status.freeze`. Returns undefined if the Release has no access to the Cluster, so that its
+ * status does not disclose the freeze.
+ */
 export function computeFreeze(inputs: FreezeInputs, findSource: FindSource): ReleaseStatus["freeze"] {
   const { release, clusters, listGrants, wallTime } = inputs;
   const { status = {} } = release;
@@ -52,7 +55,10 @@ function isRolloutRunning(status: ReleaseStatus): boolean {
   return isScheduled || (Boolean(history?.length) && rolloutStatus(status) === "Unknown");
 }
 
-/** Binds a new override to what the Release would deploy, after the fetch that was requested with it. */
+/**
+ * Determines what `spec.freezeOverride` covers. A new override is bound to the revision or Render that the Release
+ * would deploy once the fetch that was requested with it has finished. A result with only `generation` covers nothing.
+ */
 function bindOverride(inputs: FreezeInputs, findSource: FindSource): Coverage | undefined {
   const { release: { metadata: { generation, annotations }, spec, status }, syncRequest } = inputs;
   if (!generation || spec.freezeOverride?.generation !== generation) return undefined;
@@ -60,14 +66,15 @@ function bindOverride(inputs: FreezeInputs, findSource: FindSource): Coverage | 
   const stored = status?.freeze?.override;
   // A later sync request ends the override.
   if (stored?.generation === generation) return stored.request === request ? stored : { generation };
-  // The binding is lost if the Release has no access to its Cluster for a while.
+  // The history lists this override, so it was bound before and must not be bound to a newer revision. The stored
+  // binding is lost when the Release temporarily has no access to its Cluster.
   const record = describeOverride(spec.freezeOverride);
   if (status?.history?.some((entry) => isRecorded(entry, record))) return { generation };
   const target = request === syncRequest ? selectTarget(inputs, findSource) : undefined;
   return target && { generation, ...request && { request }, ...target };
 }
 
-/** Returns undefined while the source may still deliver the revision. */
+/** Returns the revision or Render that a new override covers, or undefined while the source may still deliver it. */
 function selectTarget(
   { release, wallTime, syncRequest }: FreezeInputs,
   findSource: FindSource,
@@ -84,14 +91,16 @@ function selectTarget(
     return isExpected ? { renderRef: row.renderRef } : onlyActive;
   }
   const found = findSource();
-  // The fetch of a sync is final. Otherwise it is safe to wait for a revision that the request or a ReleaseSet has named.
+  // If the revision is not available, keep waiting only if the override or a ReleaseSet names it, because no other
+  // commit can then take its place. With a sync, the fetch has already finished, so there is nothing to wait for.
   const isNamed = expected !== undefined || metadata.labels?.[RELEASE_SET] !== undefined;
   const unavailable = isNamed && !isSyncRequested({ status, syncRequest }) ? undefined : onlyActive;
   if (found instanceof Blocked) return found.reason === "Progressing" ? undefined : unavailable;
   const { revision } = found.artifact;
   const valuesRevision = found.values?.revision;
   if (expected && ![revision, valuesRevision].some((one) => matchesRevision(one, expected))) return unavailable;
-  // A request in a backup was made for what was newest then.
+  // An override that was restored from a backup and names no revision was meant for the one that was newest at the
+  // time. It must not cover the current one.
   if (!expected && getRestoreState(release)) return onlyActive;
   return { revision, ...valuesRevision && { valuesRevision } };
 }

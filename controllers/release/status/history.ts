@@ -49,7 +49,10 @@ export function appendRollout(
   return dropOldEntries([...before, next]);
 }
 
-/** Retains the last entries, and one for each earlier Render, so that many mutations cannot displace a rollback's target. */
+/**
+ * Trims the history to its most recent entries, plus one entry for each earlier Render. Every mutation adds an entry,
+ * so many mutations could otherwise displace the entry that a rollback needs.
+ */
 function dropOldEntries(history: readonly HistoryEntry[]): HistoryEntry[] {
   const recent = new Set(history.slice(-MAX_ENTRIES));
   return groupByRender(history).slice(-MAX_ENTRIES).flatMap((group) => {

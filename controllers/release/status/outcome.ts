@@ -22,11 +22,14 @@ export interface Outcome extends Attempt {
   next?: ReleaseStatus["next"];
   /** The stored Render of the source's current revision, if it is known. */
   sourceRender?: ReleaseStatus["sourceRender"];
-  /** The source's Render while a blocked Release has an approval that names only a revision, or null if none can be made. */
+  /**
+   * The Render to which an approval is narrowed, if the Release is blocked and the approval names only a revision. Null
+   * if no Render can be produced, which ends the approval.
+   */
   approvalCandidate?: ReleaseStatus["sourceRender"] | null;
   /** The warnings of the pinned or newest Render, if they are known. */
   notes?: readonly string[] | undefined;
-  /** Whether a sync request needs no apply to be complete. */
+  /** Whether a pending sync request counts as handled although nothing was applied, as in mode Observe. */
   isSyncHandled?: boolean;
   /** An additional requeue delay in ms. */
   requeueAfter?: number | undefined;

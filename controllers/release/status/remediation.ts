@@ -1,6 +1,10 @@
 /**
- * Maintains `status.remediation`. A retry or a rollback is decided from the result of one reconcile and stored. The next
- * reconcile carries it out, so a crash neither repeats nor loses it.
+ * Maintains `status.remediation`. A retry or a rollback is decided from the result of one reconcile and stored. The
+ * next reconcile carries it out, so a crash neither repeats nor loses it.
+ *
+ * A rollback blocks the failed revision and applies the last successful Render as its fallback. `RolloutSucceeded` then
+ * stays False, and only the history has the rollback's own result.
+ *
  * @module
  */
 import {
@@ -24,7 +28,11 @@ import type { Outcome } from "./outcome.ts";
 const BACKOFF = { minMs: 5_000, maxMs: 300_000, jitter: 0 };
 const MAX_MESSAGE = 1024;
 
-/** Starts over if a user asks for another attempt. After a rollback, the record stays until that attempt starts. */
+/**
+ * Resets the remediation if a user asks for another attempt: with a sync, a pin, a change of the rollout settings, or
+ * the removal of the remediation policy. After a rollback, the record is only marked, and stays until that attempt
+ * starts.
+ */
 export function recordAttemptRequest(builder: StatusBuilder): void {
   const { release, status, wallTime } = builder;
   const { remediation } = status;
@@ -38,7 +46,10 @@ export function recordAttemptRequest(builder: StatusBuilder): void {
   else delete status.remediation;
 }
 
-/** Lifecycle actions and mutations also request a sync, but must not bring back a failed revision. */
+/**
+ * Whether a user has requested a sync for its own sake. Lifecycle actions and mutations also request one, but they must
+ * not bring back a revision that has failed.
+ */
 function isExplicitSync({ release, status, wallTime, syncRequest }: StatusBuilder): boolean {
   if (!isSyncRequested({ status, syncRequest })) return false;
   const requestedAt = Date.parse(syncRequest!);
@@ -107,7 +118,10 @@ export function recordRemediation(
   return 1;
 }
 
-/** Time without a cluster is not a failure of the revision, so the attempt starts again without being counted. */
+/**
+ * Interrupts the current attempt during an outage of the cluster. An outage is not a failure of the revision, so the
+ * attempt starts again afterward and does not count as a retry.
+ */
 function recordOutage({ status, written }: StatusBuilder): void {
   const { reason, nextRetryAt, rollbackAt } = status.remediation ?? {};
   const wasRunning = rolloutStatus(written) === "Unknown";
@@ -138,7 +152,7 @@ function describeFailure(
     startedAt: times.filter((time) => time !== undefined).sort()[0]!,
     revision,
     ...before,
-    // A later commit may have the same objects.
+    // A later commit may produce the same Render. Record the newest inputs and revision, so that they count as failed.
     ...(inputs && !blocked ? { inputs: inputsDigest(release, inputs), revision: attemptedRevision ?? revision } : {}),
     renderRef,
     settings: rolloutSettingsDigest(release),
@@ -147,7 +161,10 @@ function describeFailure(
   };
 }
 
-/** There is none if the failed Render itself has succeeded before, for example if a mutation broke it. */
+/**
+ * Returns the last successful Render. Returns undefined if it is no longer stored, or if it is the Render that has now
+ * failed, for example because a mutation broke it.
+ */
 function findRollbackTarget(status: ReleaseStatus): Remediation["rollback"] {
   const { lastSuccessfulRenderRef: renderRef, renders = [], history = [] } = status;
   const row = renders.find((r) => r.renderRef === renderRef);
@@ -167,7 +184,10 @@ function reportRollback(builder: StatusBuilder, { rollout }: Outcome): void {
   builder.setApplied(reason, message + progress);
 }
 
-/** Tracks the Render to return to, because the history is short and a retry replaces its entry. */
+/**
+ * Updates `status.lastSuccessfulRenderRef`, the target of an automatic rollback. The history cannot serve that purpose,
+ * because it is trimmed and a retry replaces its last entry.
+ */
 function recordLastSuccess({ release, status }: StatusBuilder): void {
   const { history = [], lastSuccessfulRenderRef: recorded } = status;
   const last = history.at(-1);

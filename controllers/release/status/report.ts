@@ -5,7 +5,10 @@ import { selectControllerDelay, type WriteThrottle } from "../../../shared/statu
 import type { Uses } from "../context.ts";
 import { emitStatusEvents } from "./events.ts";
 
-/** Returns the ms until the write is due, if it only reports progress and is delayed. */
+/**
+ * Writes the status and emits its events. A change that only reports progress may be delayed instead, to save writes.
+ * In that case, returns the ms until the write is due.
+ */
 export async function report(
   ctx: Uses<"release" | "statusWriter" | "clock" | "startedAt" | "events" | "metrics">,
   throttle: WriteThrottle,

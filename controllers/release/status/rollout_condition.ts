@@ -5,7 +5,11 @@ import type { RolloutVerdict } from "../rollout/evaluate.ts";
 import type { StatusBuilder } from "./builder.ts";
 
 /**
- * Sets the condition, after `Applied` and the history. It keeps its value if the rollout was not evaluated.
+ * Sets `RolloutSucceeded`. Call it after `Applied` and the history are updated, because it reads both. The condition
+ * keeps its value if the rollout was not evaluated.
+ *
+ * A rollout's success is final, whatever its objects' health does later. It lasts until the next rollout or a change of
+ * mutations.
  *
  * @param isFallback whether the verdict is about an earlier Render, because the desired one is blocked
  */
@@ -21,7 +25,8 @@ export function deriveRolloutSucceeded(
   const rollback = describeRollback(status);
   const setUnknown = (reason: string, message: string) => builder.set("RolloutSucceeded", "Unknown", reason, message);
   const wasHeld = stored?.reason === "ObserveOnly" || stored?.reason === "WaitingForSync";
-  // A pause, an outage or the wait for another Release does not deploy the Render either.
+  // Keep reporting WaitingForSync while Applied reports a pause, an outage or a wait for another Release, because the
+  // new Render is still not deployed.
   const waitsForSync = applied.reason === "WaitingForSync" ||
     (stored?.reason === "WaitingForSync" && applied.status === "Unknown" && release.spec.syncPolicy === "Manual");
 
@@ -30,10 +35,11 @@ export function deriveRolloutSucceeded(
     setUnknown("Progressing", `No rollout has started: ${applied.message}`);
   } else if (rollback) builder.set("RolloutSucceeded", "False", rollback.reason, rollback.message);
   else if (waitsForSync && hasSucceeded(status)) {
-    // `kubectl wait` would take True for the result of the newest revision.
+    // Report Unknown, because `kubectl wait` would mistake True for the result of the newest revision.
     setUnknown("WaitingForSync", `A new Render has not been synced. The rollout of ${revision} succeeded`);
   } else if (verdict?.status === "True" && isFallback) {
-    // `kubectl wait` ignores a condition of an earlier generation, so a blocked spec does not count as rolled out.
+    // The success is that of the fallback, so it is reported for an earlier generation. `kubectl wait` ignores such a
+    // condition, and therefore does not take the blocked spec for rolled out.
     const message = `${verdict.message} at ${revision}; the newer desired state is not rolled out`;
     const generation = stored?.status === "True" ? stored.observedGeneration : (release.metadata.generation ?? 1) - 1;
     builder.set("RolloutSucceeded", "True", verdict.reason, message, generation);

@@ -91,7 +91,10 @@ function changesUnfinishedRollout({ release, status, wallTime }: StatusBuilder):
     status.appliedOverrides !== overridesDigest(release, wallTime);
 }
 
-/** Gives the result its own entry, because it is no longer that of the earlier change. Hooks and waves do not start again. */
+/**
+ * Adds a history entry when mutations or a suspension change a rollout that has not succeeded. The eventual result then
+ * belongs to this change and not to the earlier one. Hooks and waves do not start again.
+ */
 function continueRollout({ status, now }: StatusBuilder, cause: Cause | undefined): void {
   const last = status.history!.at(-1)!;
   const attemptStartedAt = last.attemptStartedAt ?? last.startedAt;

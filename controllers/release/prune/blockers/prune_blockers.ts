@@ -1,4 +1,9 @@
-/** Prunes a stale object early when it holds something exclusive that its successor needs. @module */
+/**
+ * Prunes a stale object early when it holds something exclusive, such as a node port or quota, that its successor in
+ * the new Render needs. Regular pruning waits until the successor is healthy, which would never happen.
+ *
+ * @module
+ */
 import { desiredObject, impersonation, sendApply } from "../../../../shared/cluster/apply/mod.ts";
 import { ClusterReader } from "../../../../shared/cluster/deletion/mod.ts";
 import { DiscoveryError, StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
@@ -77,7 +82,8 @@ async function findApplyBlockers(
   const dryRun = (object: Unstructured): Promise<string | undefined> =>
     sendApply(target, item.resource!, object, { ...impersonation(release), signal, dryRun: true })
       .then(() => undefined, (error) => error instanceof StatusError ? error.message : Promise.reject(error));
-  // The cached message may be masked or shortened, but a dry run does not allocate cluster IPs.
+  // Get the full error from a dry run, because the cached message may be masked or shortened. The cached one is still
+  // needed if the dry run succeeds, because a dry run allocates no cluster IPs and misses conflicts over them.
   const message = await dryRun(successor) ?? result.detail;
   if (!isConflictMessage(message)) return [];
   const live = await readLive(ctx, entries, reader);

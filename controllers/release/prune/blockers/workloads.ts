@@ -42,7 +42,8 @@ export async function findWorkloadBlockers(
         break;
       }
     }
-    // This pod has a node and is not ready for a reason of its own, so the successor may be broken.
+    // This Pod is scheduled and no stale Pod blocks it, yet it is not ready. The successor may be broken, so the old
+    // workloads must keep running.
     if (!isBlocked && field(pod, "spec", "nodeName")) return [];
   }
   return [...blockers];

@@ -35,7 +35,8 @@ export async function findUninstalls(
     const found = await findSetUninstalls(ctx, changes, before, after);
     uninstalls.push(...found.uninstalls);
     for (const member of found.members) compared.add(keyOf(member));
-    // A harmless edit of a large set must not raise a limit that is a percentage.
+    // A set's Releases count toward the base of a percentage only if the set can uninstall them. Otherwise, a harmless
+    // edit of a large set would raise the limit.
     if (canUninstall(after) || found.uninstalls.length > 0) members.push(...found.members);
   }
   for (const live of releases) {
@@ -102,7 +103,7 @@ async function predictChanges(ctx: UninstallContext, items: readonly ApplyItem[]
     : { changes, releases: [...releases.values()], sets: atRisk.filter(({ after }) => mightRead(after, changes)) };
 }
 
-/** Whether a spec has one of the fields without which no change empties or retires a Release. */
+/** Whether the spec retires the Release or has `allowEmpty`. Without one of these, no change can uninstall it. */
 function isAtRisk(spec: unknown): boolean {
   return isObject(spec) && (spec["desiredState"] === "Retired" || spec["allowEmpty"] === true);
 }

@@ -50,12 +50,18 @@ function getPruneLimit({ spec }: Guarded): Limit {
   return spec.prune === false ? 0 : spec.maxPrune ?? "100%";
 }
 
-/** The end of an observation is a takeover, which deletes nothing, so `observeOnly` is not compared. */
+/**
+ * Whether deleting the Release orphans its objects because of its deletion policy. `observeOnly` also has that effect,
+ * but is ignored here, because removing it starts a takeover and deletes nothing.
+ */
 function keepsObjects({ spec: { deletionPolicy }, annotations }: Guarded): boolean {
   return isOrphaned({ spec: { deletionPolicy }, metadata: { annotations } } as Release);
 }
 
-/** Whether `after` allows more than `before` for some total. Later commits can change the base of a percentage. */
+/**
+ * Whether the limit `after` allows more deletions than `before` for any total number of objects. A switch between a
+ * count and a percentage usually does, because later commits can change the total.
+ */
 function allowsMore(before: Limit, after: Limit): boolean {
   const old = Number.parseFloat(String(before));
   const next = Number.parseFloat(String(after));

@@ -73,7 +73,10 @@ export function listRemovals(ctx: ChangeContext, items: readonly ApplyItem[]): H
     .map((entry) => ({ kind: entry.kind, key: keyOf({ metadata: entry }), before: undefined, after: undefined }));
 }
 
-/** Returns the live object. The apply reports an object that may not be read. */
+/**
+ * Returns the live object, or undefined if it does not exist or may not be read. The apply reports a missing
+ * permission.
+ */
 export async function readLive(ctx: ChangeContext, item: ApplyItem): Promise<Unstructured | undefined> {
   const { target, signal } = ctx;
   if (item.kind === "Release") {
@@ -106,7 +109,10 @@ export async function predictChange(
   return { kind: item.kind, key: keyOf({ metadata: item }), before: live, after };
 }
 
-/** A dry run accounts for defaults, for removed fields, and for the fields that users have set with kubectl. */
+/**
+ * Returns the object as it would be after the apply. A dry run is used where possible, because it accounts for
+ * defaults, for removed fields, and for the fields that users have set with kubectl.
+ */
 async function predictObject(
   ctx: ChangeContext,
   item: ApplyItem,
@@ -121,13 +127,14 @@ async function predictObject(
       throw error;
     });
   if (predicted && (!live || getOwner(live)?.uid)) return predicted;
-  // An earlier wave may make a rejected object acceptable, and an adoption removes the fields that kubectl applied.
+  // The dry run is not reliable here, so estimate the result. If it was rejected, an earlier wave may still make the
+  // object acceptable. If the object is being adopted, the real apply also removes the fields that kubectl applied.
   const base = predicted ?? { ...live, ...manifest };
   const schema = { Release: releaseSpec, ReleaseSet: releaseSetSpec, Grant: grantSpec }[item.kind];
   if (!schema) return base;
-  // It is unknown which live fields remain, so those that limit deletions are assumed not to.
+  // It is unknown which live fields will remain. Assume the worst: the fields that limit deletions are removed.
   const kept = Object.entries(isObject(live?.spec) ? live.spec : {}).filter(([field]) => !GUARD_FIELDS.includes(field));
   const spec = schema.safeParse({ ...Object.fromEntries(kept), ...(isObject(object.spec) && object.spec) }).data;
-  // An invalid spec is never stored.
+  // The API server rejects an invalid spec, so the live object would stay as it is.
   return spec ? { ...base, metadata: manifest.metadata, spec: spec as JsonObject } : live;
 }

@@ -53,7 +53,7 @@ export async function explainUninstall(
 /** Whether the apply changes which files a source provides. */
 export function changesFiles(changes: HubChanges, kind: string, key: string): boolean {
   const change = changes.get(kind, key);
-  // Without its source, a Release stays as it is.
+  // Deleting a source does not count, because a Release without its source keeps its objects.
   return change?.after !== undefined &&
     hasRelevantChange(change.before?.spec, change.after.spec, HARMLESS_SOURCE_FIELDS);
 }
@@ -98,10 +98,14 @@ function hasRelevantChange(before: unknown, after: unknown, harmless: ReadonlySe
     .some((field) => hasRelevantChange(a[field], b[field], harmless, path ? `${path}.${field}` : field));
 }
 
-/** Renders the Release with its new spec. A render that fails is no evidence that objects remain. */
+/**
+ * Renders the Release with its new spec. Returns why that can uninstall it, or undefined if objects remain. A failed
+ * render counts as a risk, because it does not show that any object remains.
+ */
 async function explainEmptyRender(ctx: CandidateContext, changed: Release): Promise<string | undefined> {
   const { name, namespace = "", uid, generation = 0 } = changed.metadata;
-  // The renderer caches by UID, and must keep the Release's own result. With its owner, it would wait for this apply.
+  // Use another UID, so that this render does not replace the Release's own result in the renderer's cache. Omit the
+  // owner label, or the render would wait for the parent's apply, which is the one being checked.
   const release = { ...changed, metadata: { name, namespace, uid: `${uid}-preview`, generation: generation + 1 } };
   const rendered = await catchTargetErrors(release, async () => {
     const preview = {
@@ -109,13 +113,14 @@ async function explainEmptyRender(ctx: CandidateContext, changed: Release): Prom
       release,
       status: release.status ?? {},
       waitingForCharts: new Set<string>(),
-      // This apply changes none of the referenced values, and their owner may be the Release that is applying it.
+      // Do not wait for the Release that manages the referenced values, which may be the one being checked. The caller
+      // has established that this apply changes none of them.
       referenceOwners: { listManaged: () => Promise.resolve([]) },
     };
     const candidate = await sourceCandidate(preview, false);
     return candidate instanceof Blocked ? candidate : await candidate.load();
   });
-  // The message could quote inputs that the readers of the parent may not see.
+  // Report only the reason. The message could quote inputs that users who can read the parent may not see.
   if (rendered instanceof Blocked) return `has allowEmpty, and its new spec cannot be rendered: ${rendered.reason}`;
   return selectManagedObjects(rendered.objects).length === 0 ? "would render no objects" : undefined;
 }

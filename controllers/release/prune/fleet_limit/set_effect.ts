@@ -68,7 +68,8 @@ export async function findSetUninstalls(
   const inputs = await readInputs(ctx, before ?? after, after);
   const old = before && await resolve(ctx, before, inputs, new HubChanges());
   const desired = await resolve(ctx, after, inputs, changes);
-  // The set is waiting for something else, and the apply changes nothing that selects its Releases.
+  // The set cannot be resolved before or after the apply, for an unrelated reason. The apply has no effect on it unless
+  // it changes the set, its Clusters or its overrides.
   const changesClusters = changes.applyTo("Cluster", after.spec.clusters.namespace ?? namespace, []).length > 0;
   const changesOverrides = (after.spec.overrides ?? [])
     .some(({ configMap }) => configMap && changes.get("ConfigMap", `${namespace}/${configMap.name}`));
@@ -87,9 +88,11 @@ export async function findSetUninstalls(
         ? `belongs to ReleaseSet ${name}, whose new items are not known yet`
         : compareLater(member);
     } else if (!next) {
-      // A Release that was unmatched before is deleted already, or waits for the set's own approval.
+      // A Release that the set had already stopped selecting does not count. It is being deleted regardless of this
+      // apply, or waits for the set's own approval.
       const isDeleted = after.spec.onUnmatch === "Delete" && (!old || previous || before!.spec.onUnmatch !== "Delete");
-      // A later commit can select a kept Release again without changing the set.
+      // If the items come from Git, a later commit can select a retained Release again, without another change of the
+      // set. The Release would then get the new template, so its guards are compared now.
       const mayReturn = before !== after && after.spec.items?.git !== undefined;
       if (isDeleted) cause = `is no longer selected by ReleaseSet ${name}`;
       else if (mayReturn) cause = compareLater(member);
@@ -109,7 +112,10 @@ function getTemplate({ spec: { template } }: ReleaseSet): Guarded {
   return { spec: template.spec, annotations: template.metadata?.annotations };
 }
 
-/** Compares the guards of a Release that the set cannot resolve now, but updates as soon as it can. */
+/**
+ * Returns which guard a Release could lose if the set cannot compute its spec now. The set updates the Release as soon
+ * as it can, so the template and every override are compared with the Release's current guards.
+ */
 function explainUnresolved(member: Release, set: ReleaseSet): string | undefined {
   const guarded = toGuarded(member);
   const template = getTemplate(set);
