@@ -43,6 +43,8 @@ export function findViolations(files: ReadonlyMap<string, string>): string[] {
     if (!isProductSource(file)) continue;
     for (const [, specifier] of text.matchAll(/\b(?:from|import)\s*\(?\s*"(\.[^"]*\.tsx?)"/g)) {
       const target = join(dirname(file), specifier!);
+      // The example in a module comment imports its own module.
+      if (target === file) continue;
       const from = file.split("/");
       const to = target.split("/");
       const depth = from.findIndex((name, index) => name !== to[index]);

@@ -1,4 +1,30 @@
-/** The Kubernetes client: transports, REST client, kubeconfig, informers, discovery. @module */
+/**
+ * The Kubernetes client: typed requests, informers, discovery and kubeconfig files. A client sends its requests through
+ * a `Transport`, so the same code reaches a cluster over HTTP or Convoy's API server in the same process.
+ *
+ * @example Read an object that may not exist. For a real cluster, use `kubeconfigFileTransport`.
+ * ```ts
+ * import assert from "node:assert/strict";
+ * import { createKubeClient, hasReason } from "./mod.ts";
+ *
+ * const PODS = { group: "", version: "v1", plural: "pods", kind: "Pod", namespaced: true };
+ * const stored = { apiVersion: "v1", kind: "Pod", metadata: { namespace: "shop", name: "web" } };
+ * const details = { kind: "pods", name: "db" };
+ * const notFound = { apiVersion: "v1", kind: "Status", status: "Failure", reason: "NotFound", code: 404, details };
+ * const client = createKubeClient({
+ *   async request({ path }) {
+ *     const [status, body] = path === "/api/v1/namespaces/shop/pods/web" ? [200, stored] : [404, notFound];
+ *     return { status, headers: {}, text: async () => JSON.stringify(body), async *lines() {} };
+ *   },
+ *   close() {},
+ * });
+ *
+ * assert.deepEqual(await client.get(PODS, { namespace: "shop", name: "web" }), stored);
+ * await assert.rejects(client.get(PODS, { namespace: "shop", name: "db" }), (error) => hasReason(error, "NotFound"));
+ * ```
+ *
+ * @module
+ */
 export * from "./contract.ts";
 export * from "./types.ts";
 export * from "./status.ts";

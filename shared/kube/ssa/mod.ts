@@ -17,6 +17,25 @@
  *
  * The library never adds defaults or drops unknown fields. It reads defaults of list keys to identify list items.
  *
+ * @example A second field manager can change an owned field only with `force`.
+ * ```ts
+ * import assert from "node:assert/strict";
+ * import { applyPatch, compileSchema, ConflictError, type Obj } from "./mod.ts";
+ *
+ * const apiVersion = "example.com/v1";
+ * const schema = compileSchema({ type: "object", "x-kubernetes-preserve-unknown-fields": true });
+ * const kind = { schemas: new Map([[apiVersion, schema]]), flavor: "custom", statusSubresource: false } as const;
+ *
+ * function scale(live: Obj | undefined, manager: string, replicas: number, force = false): Obj {
+ *   const config = { apiVersion, kind: "Database", metadata: { name: "orders" }, spec: { replicas } };
+ *   return applyPatch({ kind, apiVersion, live, config, manager, force, now: "2026-01-01T00:00:00Z" }).object;
+ * }
+ *
+ * const live = scale(undefined, "pipeline", 2);
+ * assert.throws(() => scale(live, "autoscaler", 5), ConflictError);
+ * assert.deepEqual(scale(live, "autoscaler", 5, true).spec, { replicas: 5 });
+ * ```
+ *
  * @module
  */
 export type * from "./contract.ts";
