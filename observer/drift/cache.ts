@@ -23,7 +23,10 @@ export interface CachedCheck {
   expiresAt: number;
   /** The number of consecutive checks that failed or found that the cluster does not serve the kind. */
   failures: number;
-  /** A digest of the manifest, if a dry run verified it. The result then also holds for a later Render with that manifest. */
+  /**
+   * A digest of the manifest, if a dry run showed that the object matches it. The result then also holds for a later
+   * Render with the same manifest, which saves another dry run.
+   */
   manifestDigest?: string;
   /** Set if the cluster did not serve the kind. The loop must then poll discovery. */
   unserved?: true;
@@ -34,11 +37,18 @@ export class DriftCache extends ReleaseCache {
   readonly checks = new Map<string, CachedCheck>();
   /** The IDs of entries whose object was created, deleted or changed outside its status since the last check. */
   readonly dirty = new Set<string>();
-  /** The monotonic time of the next check and the latest result of each object that may have changed while it waits for an apply. */
+  /**
+   * The entries that wait for an apply and whose object may have changed since their stored result, by entry ID.
+   * `dueAt` is the monotonic time of the next check, `isOutdated` brings that check forward after a change, and `drift`
+   * is the result of the last check.
+   */
   readonly waiting = new Map<string, { dueAt: number; isOutdated?: boolean; drift?: StoredDrift }>();
   /** Maps an entry ID to the monotonic time at which discovery first failed to find its kind. */
   readonly unservedSince = new Map<string, number>();
-  /** The last reported drift by entry ID. Unlike the stored result, it outlasts an outage or a failed check. */
+  /**
+   * The last drift that was reported for each entry ID. An outage or a failed check resets the result in the inventory,
+   * so without this record the same drift would cause another event afterwards.
+   */
   readonly reported = new Map<string, StoredDrift>();
   /** The monotonic time until which results stored by a previous process are trusted without a new check. */
   trustStoredUntil: number | undefined;

@@ -45,9 +45,9 @@ const MAX_AUTHORS = 5;
 const MAX_MESSAGE_LENGTH = 300;
 const MAX_ATTEMPTS = 3;
 const UNCOMPARED_ANNOTATIONS: readonly Pattern[] = [
-  // Objects that an earlier Convoy version applied lack this one.
+  // Objects that an earlier version of Convoy applied lack this annotation, which is not drift.
   MUTATED_REPLICAS_ANNOTATION,
-  // The API server increments this one with each change of a DaemonSet's template.
+  // The API server increments this annotation with each change of a DaemonSet's template, also in a dry run.
   "deprecated.daemonset.template.generation",
 ].map((name) => [{ name: "metadata" }, { name: "annotations" }, { name }]);
 
@@ -57,21 +57,26 @@ export interface CheckInput {
   resource: Resource;
   /** The rendered manifest, with the Release's overrides applied. */
   rendered: Unstructured;
-  /** Removes Secret data from text of the target cluster. */
+  /** Removes Secret data from text that the target cluster returns. */
   redact: Redact;
   /** The live object from the watch cache, if it is cached. */
   cached: Unstructured | undefined;
-  /** Whether the check predicts a takeover. The markers that only silence drift then have no effect. */
+  /**
+   * Whether the Release is observe-only, so that the check predicts what taking over the object would change. A marker
+   * that only disables drift detection is then ignored, because it would not prevent that change.
+   */
   isObserved?: boolean;
   schemas: CrdSchemas;
   signal: AbortSignal;
 }
 
 /**
- * The result of a check and the resourceVersion that it applies to. `unlabeled` means that the object lacks this
- * Release's owner label. `changing` means that the object changed during every attempt. `scaled` means that the
- * result depends on whether an autoscaler exists. `matchedBy` is set if an apply would change nothing, as opposed to
- * an object that is in sync because it is exempt or may be absent.
+ * The result of a check and the resourceVersion that it applies to.
+ * - `unlabeled`: the object lacks this Release's owner label.
+ * - `scaled`: the result depends on whether an autoscaler exists for the object.
+ * - `matchedBy`: how the check found that an apply would change nothing. It is unset if the object is in sync only
+ *   because it is exempt from drift detection or may be absent.
+ * - `changing`: there is no result, because the object changed during every attempt.
  */
 type CheckResult =
   | {
@@ -168,7 +173,7 @@ function findIrreversiblePaths(error: StatusError, live: Unstructured, desired: 
   return findOverwrittenPaths(live, desired, error);
 }
 
-/** Returns the managers with the times of their entries, latest first. */
+/** Returns the field managers that caused the drift, each with the time of its latest change, latest first. */
 function summarizeAuthors(authors: readonly ManagedFieldsEntry[], live: Unstructured): StoredDrift["changedBy"] {
   return authors.map((entry) => ({ manager: entry.manager!, time: getManagedFieldsTime(live, entry) ?? "" }))
     .sort((a, b) => b.time.localeCompare(a.time) || a.manager.localeCompare(b.manager))
@@ -223,7 +228,7 @@ function describeRejection({ redact }: CheckInput, error: StatusError): string {
   return `${summary}: ${text.length > MAX_MESSAGE_LENGTH ? `${text.slice(0, MAX_MESSAGE_LENGTH)}…` : text}`;
 }
 
-/** Limits the JSON pointers and redacts them, because a map key can be made from a Secret. */
+/** Shortens a list of JSON pointers and redacts their segments, because a map key can be derived from a Secret. */
 function listFields(fields: string[], { redact }: CheckInput): string[] {
   const redactKey = (segment: string): string => {
     const key = segment.replaceAll("~1", "/").replaceAll("~0", "~");

@@ -15,7 +15,10 @@ import type { EntryDrift } from "./condition.ts";
 import { CrdSchemas } from "./crd_schemas.ts";
 import { getStoredResult, isStoredResultTrusted } from "./entries.ts";
 
-/** The change is usually Convoy's own apply, which the Release's status confirms within this time. */
+/**
+ * How long to delay the check of an object that changes while its entry waits for an apply. The change is usually that
+ * apply, which the Release's status confirms within this time.
+ */
 const WAITING_DELAY_MS = 5_000;
 
 const MAX_CONCURRENT_CHECKS = 4;
@@ -30,7 +33,10 @@ const MIN_BACKOFF_MS = 30_000;
 const MAX_BACKOFF_MS = 300_000;
 /** The initial backoff before discovery is retried for a kind that the cluster does not serve. */
 const UNSERVED_RETRY_MS = 1_000;
-/** How long a kind must be absent before its objects are Missing. This is slightly more than discovery can be stale. */
+/**
+ * How long discovery must fail to find a kind before its objects are Missing. This is slightly longer than cached
+ * discovery data can be out of date, so that a new CRD is not mistaken for an absent one.
+ */
 const DISCOVERY_GRACE_MS = 11_000;
 
 interface CheckContext {
@@ -67,7 +73,9 @@ export class DriftChecks {
   async checkEntries(key: string, ctx: CheckContext, managed: readonly ManagedEntry[]): Promise<CheckSummary> {
     const { clock } = this.#deps;
     const { cache } = ctx;
-    // Stored results are shown as stale, so the first checks are spread only as far as the load requires.
+    // After a restart, each Release trusts its stored results for a different time, so that the first checks do not all
+    // run together. Users see these results as stale meanwhile, so the spread is short and grows with the number of
+    // Releases.
     const spreadMs = Math.min(this.#deps.options.driftSweepMs, 20_000, 2_000 + 20 * this.#deps.releases.size);
     cache.trustStoredUntil ??= clock.monotonic() + sweepOffset(key) * spreadMs;
     const needed = managed.filter((entry) => this.#needsCheck(entry, ctx));
@@ -93,6 +101,7 @@ export class DriftChecks {
     const checked = managed.map((entry) => {
       const interim = cache.waiting.get(entryId(entry))?.drift;
       const finding = this.#currentResult(entry, ctx);
+      // A check made while the entry waits for an apply is newer than the cached result, and overrides its InSync.
       const isRefuted = finding?.state === "InSync" && interim && interim.state !== "InSync";
       return { entry, finding: isRefuted ? undefined : finding, interim };
     });
@@ -175,7 +184,10 @@ export class DriftChecks {
     return Infinity;
   }
 
-  /** Checks an entry that waits for an apply, if its check is due. Returns the ms until the next check. */
+  /**
+   * Checks an entry that waits for an apply, if its check is due. A rollout can be blocked for a long time, and the
+   * entry's stored result would otherwise hide changes to the object. Returns the ms until the next check.
+   */
   async #checkWaiting(entry: ManagedEntry, ctx: CheckContext): Promise<number> {
     const { release, view, cache } = ctx;
     const id = entryId(entry);
@@ -210,7 +222,8 @@ export class DriftChecks {
     let schemas = this.#schemas.get(shared);
     if (!schemas) this.#schemas.set(shared, schemas = new CrdSchemas(shared, this.#deps.clock));
     const result = await checkObject({ release, target, schemas, signal, isObserved: isObserved(entry), ...object });
-    // A rollout skips a verified object, so the result must be one that a watch event withdraws promptly.
+    // `verifiedSettings` lets the Release controller skip the apply of an object whose manifest is unchanged. Set it
+    // only if a watch covers every input of the result, so that a change withdraws the result promptly.
     const isWatched = (observed.kind === "object" || observed.kind === "absent") && !observed.isPolled;
     if ("changing" in result || !result.matchedBy || result.unlabeled || result.scaled || !isWatched) return result;
     return { ...result, finding: { ...result.finding, verifiedSettings: specKey } as DriftResult };
@@ -282,8 +295,10 @@ export function sweepOffset(key: string): number {
 }
 
 /**
- * Returns the result to store for an entry that was checked before. The status lags behind the apply, so the object may
- * match either Render. The result retains `checkedRenderRef`, so the controller does not treat it as drift to correct.
+ * Returns the result to store for an entry that waits for an apply and has a result from an earlier check. The
+ * Release's status lags behind the apply, so the object may match either the new Render or the one that it was last
+ * checked against. The result retains the old `checkedRenderRef`, so that the Release controller does not treat it as
+ * drift to correct.
  *
  * @param compare Compares the object with a Render. Returns undefined if that is not possible.
  */
@@ -295,7 +310,8 @@ async function checkWaitingEntry(
   const next = await compare(renderRef);
   if (next?.state === "InSync") return { ...next, checkedRenderRef };
   const previous = checkedRenderRef === renderRef ? undefined : await compare(checkedRenderRef);
-  // Unless another manager caused it, a difference may come from a mutation or from a Render between the two.
+  // A difference from the earlier Render is drift only if another field manager caused it. Otherwise Convoy itself may
+  // have applied a mutation, or a Render between the two.
   const isKnown = previous && previous.state !== "Unknown" &&
     (previous.state !== "Drifted" || previous.changedBy?.length);
   return isKnown ? { ...previous, checkedRenderRef } : { state: "Unknown", checkedRenderRef };

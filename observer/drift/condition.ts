@@ -25,7 +25,10 @@ import { describeDrift } from "./events.ts";
 export interface EntryDrift {
   entry: ManagedEntry;
   finding: DriftResult | undefined;
-  /** The result for an object that waits for an apply. It is stored in the entry, but never makes `InSync` False. */
+  /**
+   * The result of a check made while the entry waits for an apply. It is stored in the entry, but never makes `InSync`
+   * False.
+   */
   interim?: StoredDrift | undefined;
 }
 

@@ -6,18 +6,22 @@ import { formatObjectCount, formatObjectRef } from "../live/mod.ts";
 import { formatList } from "../../shared/base/format/mod.ts";
 import type { DriftCache, DriftResult, StoredDrift } from "./cache.ts";
 
-/** Drift of further objects in the same reconcile is summarized in one event. */
+/** The most objects that get their own event in one reconcile. One more event summarizes the rest. */
 const MAX_EVENTS = 5;
 
 /** Names a drifted or missing object, and the field managers that changed it. */
 export function describeDrift(entry: ManagedEntry, { state, changedBy = [] }: StoredDrift): string {
   const authors = changedBy.map(({ manager, time }) => time ? `${manager} at ${time}` : manager).join(", ");
-  // An observed object may differ only because the source is ahead of the cluster.
+  // The object of an observe-only Release may differ only because the source is ahead of the cluster, so its field
+  // managers have not necessarily changed it.
   const verb = isObserved(entry) ? "managed" : "changed";
   return formatObjectRef(entry) + (state === "Missing" ? " (missing)" : authors && ` (${verb} by ${authors})`);
 }
 
-/** Emits events for drift that the entries do not record yet. Call it after the findings were stored. */
+/**
+ * Emits an event for each object whose drift is new, compared with the last report or the stored result. Call it after
+ * the findings were stored.
+ */
 export function emitDriftEvents(
   events: EventRecorder,
   release: Release,

@@ -82,6 +82,7 @@ export class DriftObserver implements Observer<DriftCache, DriftResults> {
     };
   }
 
+  /** Returns the ms until the Release's next periodic reconcile. Each Release has its own offset in the interval. */
   #sweepDelay(key: string): number {
     const { clock, options: { driftSweepMs: sweepMs } } = this.deps;
     const phase = (clock.monotonic() / sweepMs + sweepOffset(key)) % 1;

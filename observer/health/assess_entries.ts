@@ -159,7 +159,10 @@ export function isCompletedJob(entry: ManagedEntry): boolean {
   return entry.kind === "Job" && entry.group === "batch" && entry.state === "Healthy" && isManifestAssessed(entry);
 }
 
-/** Reports whether the status names the generation. Without a status subresource, each status write increments it. */
+/**
+ * Reports whether the object's status has an `observedGeneration` equal to its generation. Only then is the generation
+ * known to identify a spec: for a kind without a status subresource, each status write increments it too.
+ */
 function tracksGeneration({ metadata, status }: Unstructured): boolean {
   return isObject(status) &&
     [status, status.conditions].flat().some((part) =>
@@ -180,7 +183,11 @@ async function loadStorageClass(object: Unstructured, classes: StorageClasses, s
   await classes.load(typeof storageClassName === "string" ? storageClassName : undefined, signal);
 }
 
-/** Marks objects that are excluded from the apply as healthy. Reads the Render only for missing or unlabeled ones. */
+/**
+ * Marks objects as healthy if an annotation or label in their manifest excludes them from the apply, because Convoy
+ * does not create them. Such an object is missing or lacks the owner label, so the Render is read only for objects that
+ * are not in the watch cache.
+ */
 export async function markExcluded(
   client: KubeClient,
   release: Release,

@@ -11,13 +11,19 @@ interface EntryCache {
   awaitedSince?: number;
   /** The object from a consistent list, which is used until the watch cache catches up. */
   listed?: Unstructured;
-  /** Whether `listed` has not been assessed yet. Only then does it prove that the object exists. */
+  /**
+   * Whether `listed` has not been assessed yet. Later, it no longer proves that the object exists, because a watch that
+   * has no such object may have seen its deletion.
+   */
   justListed?: boolean;
   /** The monotonic time at which a GET request confirmed that the object does not exist. */
   absentAt?: number;
   /** The version of the object that was last Healthy. */
   lastHealthy?: InventoryEntry["lastHealthy"];
-  /** The last version of a custom object whose operator reports no `observedGeneration`. */
+  /**
+   * The last generation and status of a custom object whose operator reports no `observedGeneration`. They show whether
+   * the operator has reacted to a spec change.
+   */
   version?: ObservedVersion | undefined;
 }
 
@@ -27,7 +33,10 @@ export class HealthCache extends ReleaseCache {
   readonly finished = new Map<string, Unstructured>();
   /** The monotonic time at which an object of the Release was first assessed as Progressing. */
   progressingSince: number | undefined;
-  /** Whether a Render or its predecessor had Secret inputs, by Render. */
+  /**
+   * Whether a Render or the one before it used values from a Secret, by `renderRef`. If so, the messages of custom
+   * health rules must not quote the object.
+   */
   readonly hasSecretInputs = new Map<string, boolean>();
 
   entry(id: string): EntryCache {

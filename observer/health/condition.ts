@@ -60,7 +60,11 @@ export function computeHealthyCondition(release: Release, entries: readonly Entr
   return { status: "True", reason: "Healthy", message: describeHealthyEntries(entries) };
 }
 
-/** Returns the Render that `Healthy` describes. That is an earlier one while its status rests on earlier results. */
+/**
+ * Returns the Render that `Healthy` describes, or undefined if the condition is Unknown. True describes the current
+ * Render only if every object was assessed for it, and False only if a degraded or missing object was. Otherwise the
+ * condition describes the earlier Render that those results belong to.
+ */
 export function findAssessedRender(
   release: Release,
   entries: readonly (EntryHealth & { assessedRenderRef: string | undefined })[],

@@ -1,4 +1,8 @@
-/** Recognizes watched objects that already reflect their Render, which saves the list after an apply. @module */
+/**
+ * Recognizes objects in the watch cache that already reflect the apply of their Render, so that the health loop does
+ * not have to list them from the cluster.
+ * @module
+ */
 import type { Release } from "../../shared/api/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import {
@@ -22,7 +26,10 @@ interface ConfirmContext {
   now: number;
 }
 
-/** Confirms the entries whose watched object is what the apply leaves behind. Returns the other entries. */
+/**
+ * Confirms each entry whose object in the watch cache would not be changed by applying the entry's Render, so that this
+ * object can be assessed for the Render. Returns the other entries, which need a consistent read.
+ */
 export async function confirmWatched(
   ctx: ConfirmContext,
   resource: Resource,
@@ -45,7 +52,8 @@ async function reflectsRender(
   resource: Resource,
   entry: ManagedEntry,
 ): Promise<boolean> {
-  // If a rollout went unassessed, a lagging watch could show the object from before it, which a revert would match.
+  // Require that the object was assessed for the previous rollout. Otherwise, after rollouts of A, B and A again, a
+  // lagging watch could still show the object of the first A, which also matches the last manifest.
   const last = release.status?.history?.at(-1);
   const before = release.status?.history?.at(-2)?.renderRef;
   if (!before || before !== entry.assessedRenderRef) return false;

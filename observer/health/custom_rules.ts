@@ -7,7 +7,10 @@ import { hasSecretInputs, loadRenderFacts } from "../../shared/render/pipeline/m
 import type { ManagedEntry } from "../../shared/status/inventory/mod.ts";
 import type { HealthCache } from "./cache.ts";
 
-/** Returns the rules for a Release. Their messages cannot read manifest values that may have come from a Secret. */
+/**
+ * Returns the custom health rules for a Release. If its manifests may contain values from a Secret, the rules are
+ * compiled so that their messages cannot quote manifest values.
+ */
 export async function loadRules(
   client: KubeClient,
   healthRules: Informer<HealthRuleObject>,

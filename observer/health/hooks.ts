@@ -66,7 +66,8 @@ export function assessHook(hook: StartedHook, observed: Observation, now: number
     const message = "was deleted before it finished";
     return { ...record, state: "Failed", finishedAt: rfc3339(now), message };
   }
-  // The cache is stale, or another client has replaced the object.
+  // Without an object of this hook run, there is nothing to record. The watch cache is stale, or another client has
+  // replaced the object.
   if (observed.kind !== "object" || !belongsToHookRun(observed.object, hook)) return undefined;
   const { state, message } = assess(observed.object, { now });
   const detail = message ? { message } : {};

@@ -24,7 +24,8 @@ async function run(ctx: RoleContext): Promise<void> {
     createObserver: (deps) => observer = new HealthObserver({ ...deps, healthRules }),
     onChange({ release, entry, object, old }, cache: HealthCache | undefined) {
       if (object) observer?.causes.observe(release, entry, object);
-      // Under a Grant, an observed object is read with GET requests, and may have been missing.
+      // Forget a cached NotFound, because the object exists now. A lookup would not always notice: under a Grant, the
+      // objects of an observe-only Release are read with GET requests instead of from the watch cache.
       if (object) delete cache?.entries.get(entry)?.absentAt;
       // ttlSecondsAfterFinished can delete a Job before the next reconcile, so cache its final state.
       if (!object && old && isFinishedJobOrHook(old)) {

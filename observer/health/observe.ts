@@ -23,7 +23,12 @@ const WATCH_EVENT_TIMEOUT_MS = 2_000;
 /** How long a NotFound response is cached. */
 const NOT_FOUND_TTL_MS = 300_000;
 
-/** Returns the applied or unchanged entries whose objects have not been read for their Render, grouped by resource. `now` is monotonic. */
+/**
+ * Returns the entries that are ready to be assessed for their Render, but whose objects are not known to have been read
+ * after its apply, grouped by resource. In a first rollout, this function itself confirms the watched objects that have
+ * the owner label.
+ * @param now The monotonic time.
+ */
 export function findUnconfirmedEntries(
   release: Release,
   entries: readonly ManagedEntry[],
@@ -68,8 +73,11 @@ function hasOwnerLabel(object: Unstructured, release: Release): boolean {
 
 /**
  * Lists the Release's objects of one kind with a consistent read and caches them. Unlike the watch cache, the result is
- * guaranteed to include the apply that the Release's status reports. A denied list is repeated for each namespace,
- * and then replaced with GET requests. Objects that cannot be read stay unconfirmed.
+ * guaranteed to include the apply that the Release's status reports. A denied list is repeated for each namespace, and
+ * then replaced with GET requests. Objects that cannot be read stay unconfirmed.
+ *
+ * The alternatives cost more. A label that names the Render would modify every object in every rollout, a watch
+ * bookmark can take a minute, and a GET per object needs more requests than a list per kind.
  */
 export async function confirmEntries(
   release: Release,
@@ -134,7 +142,10 @@ async function listOwned(
   return listed;
 }
 
-/** Gets an entry's object. An API error becomes a result, because a failed reconcile would leave the old condition. */
+/**
+ * Gets an entry's object from the cluster. An API error is returned as `unwatchable` instead of thrown, because a
+ * failed reconcile would leave the old `Healthy` condition in place.
+ */
 async function readEntry(entry: ManagedEntry, view: ClusterView, signal: AbortSignal): Promise<Observation> {
   const resource = view.findResource(entry)!;
   const key = { name: entry.name, ...(resource.namespaced ? { namespace: entry.namespace } : {}) };

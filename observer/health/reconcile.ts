@@ -107,7 +107,7 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
     };
   }
 
-  /** Each entry retains its `assessedRenderRef`. */
+  /** Resets the entries and `Healthy` to Unknown. Each entry retains its `assessedRenderRef`. */
   reportUnknown(release: Release, entries: readonly ManagedEntry[], condition: ConditionResult): ReportWriter {
     const { writer, clock } = this.#deps;
     const results = entries.map((entry) => toUnknownResult(entry, condition.message));

@@ -8,9 +8,10 @@ import { hookId, recordedHooks } from "../../shared/status/inventory/mod.ts";
 import type { InventoryHealth } from "./assess_entries.ts";
 import type { HookHealth } from "./hooks.ts";
 
-/** Redacts text about an object of the Render. */
+/** Removes Secret data from text about an object. `renderRef` names the Render that contains the object. */
 export type RedactFor = (renderRef: string, text: string) => Promise<string>;
 
+/** Redacts without knowing the Render, by assuming that it has Secret inputs. */
 const redactBlindly: Redact = createRedactor({ hasSecretInputs: true });
 
 /** Returns the redactor for one reconcile. It reads each Render at most once. */
@@ -20,7 +21,8 @@ export function createHealthRedactor(
 ): RedactFor {
   const redactors = new Map<string, Redact>();
   return async (renderRef, text) => {
-    // Text from the object follows a colon. A count such as "1 of 3 available" needs no Render.
+    // Avoid reading the Render for a message such as "1 of 3 available". Health messages quote text from the object
+    // after a colon, so a message is safe if it has no colon and `redactBlindly` leaves it unchanged.
     if (!text.includes(":") && redactBlindly(text) === text) return text;
     if (!redactors.has(renderRef)) {
       const publicTexts = Array.from(healthRules.list(), ({ spec }) => stringifyJson(spec));
@@ -42,7 +44,7 @@ export async function redactResults(
     ...hooks.map((result) => ({ result, renderRef: hookRenders.get(hookId(result)) ?? "" })),
   ];
   for (const { result, renderRef } of subjects) {
-    // A healthy fleet should not have to read its Renders.
+    // Skip a healthy result whose message is safe for any Render, so that healthy Releases cause no reads of Renders.
     if (result.state === "Healthy" && redactBlindly(result.message ?? "") === result.message) continue;
     result.message &&= await redact(renderRef, result.message);
     result.cause &&= await redact(renderRef, result.cause);

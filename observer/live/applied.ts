@@ -5,20 +5,25 @@ import { isObserved, type ManagedEntry, monitoredEntries, toRenderName } from ".
 import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 
-/** Returns the Render of the current or latest rollout. `status.renderRef` changes only once that is fully applied. */
+/**
+ * Returns the Render of the running or latest rollout. `status.renderRef` alone would lag, because it changes only once
+ * that Render is fully applied.
+ */
 function currentRender(release: Release): string | undefined {
   return activeRender(release.status)?.renderRef ?? release.status?.renderRef;
 }
 
 /**
- * Reports whether the entry's Render, or its wave of that Render, is fully applied. The controller records both after
- * the apply, so a stale cache can only cause a false negative. An observed entry has no apply to wait for.
+ * Reports whether the entry's Render, or its wave of that Render, is fully applied. The Release controller records both
+ * after the apply, so a stale cached Release can only cause a false negative. An entry of an observe-only Release
+ * counts as applied, because no apply will follow.
  */
 export function isApplied(release: Release, entry: ManagedEntry): boolean {
   const status = release.status;
   if (!status || !isStarted(release, entry)) return false;
   if (isObserved(entry)) return true;
-  // A correction that fails makes Applied False but keeps appliedGeneration, and must not stop the other checks.
+  // A failed drift correction makes Applied False, but leaves appliedGeneration set. The Render then still counts as
+  // applied, so that the loops continue to check its objects.
   const isComplete = status.appliedGeneration !== undefined ||
     findCondition(status.conditions, "Applied")?.status === "True";
   if (status.renderRef === entry.renderRef && isComplete) return true;
@@ -34,9 +39,12 @@ function isStarted(release: Release, entry: ManagedEntry): boolean {
 }
 
 /**
- * Returns the entries that may be assessed before they are applied: the healthy ones in waves without a changed manifest. The
- * controller can then pass any number of such waves in one reconcile. If an apply modifies one of these objects after all, the
- * controller ignores its health until the live object confirms it.
+ * Returns the entries that the health loop may assess before they are applied: the healthy or suspended ones in waves
+ * in which no manifest has changed. The results of all such waves then take one write at the start of the rollout, and
+ * the Release controller can pass any number of these waves in one reconcile.
+ *
+ * The controller counts such a result only after the wave's apply. If that apply modifies the object after all, for
+ * example to undo drift, the controller reads the live object until it agrees with the inventory.
  */
 export function findUnchangedWaveEntries(release: Release, entries: readonly ManagedEntry[]): Set<ManagedEntry> {
   const waves = [...Map.groupBy(entries, ({ wave = 0 }) => wave).values()];
@@ -49,8 +57,9 @@ export function findUnchangedWaveEntries(release: Release, entries: readonly Man
 }
 
 /**
- * Returns a check of whether the controller has reported more of its apply since `release` was cached. A loop polls it while
- * an entry waits to be applied, because status writes do not trigger a reconcile.
+ * Returns a function that reports whether the Release controller has recorded more of its apply than `release` shows.
+ * Status writes trigger no reconcile, so a loop polls this function while it waits for an apply. The function reads
+ * only the informer cache, so a poll costs neither a request nor a reconcile.
  */
 export function checkApplyProgress(releases: Informer<Release>, release: Release): () => boolean {
   const key = keyOf(release);
@@ -64,7 +73,7 @@ export function checkApplyProgress(releases: Informer<Release>, release: Release
   };
 }
 
-/** Covers the status fields that the functions of this module read. */
+/** Serializes the status fields that decide whether an entry is applied, so that two versions can be compared. */
 function summarizeApply(release: Release): string {
   const { observedGeneration, appliedGeneration, renderRef, waves, conditions } = release.status ?? {};
   const { status, reason } = findCondition(conditions, "Applied") ?? {};
@@ -80,21 +89,28 @@ function summarizeApply(release: Release): string {
   ]);
 }
 
-/** Returns the entries that do not await deletion. A retired Release has no such entries. */
+/**
+ * Returns the entries that do not await deletion, for example by pruning. All objects of a retired Release await
+ * deletion.
+ */
 export function activeEntries(release: Release, entries: readonly ManagedEntry[]): ManagedEntry[] {
   if (release.spec.desiredState === "Retired") return [];
   if (describeEmptyRender(release) && entries.every(({ stale }) => stale)) return [];
   const current = currentRender(release);
   if (current === undefined || !entries.some((entry) => entry.renderRef === current)) return [...entries];
-  // The inventory can be newer than the cached status, so also keep entries whose Render has not been observed yet.
+  // An entry of another Render is either left over from an earlier one, or belongs to a later one that the cached
+  // status does not show yet. It is left over if it is marked stale, or if a loop has a result for it at that Render.
   return entries.filter((entry) => entry.renderRef === current || !(entry.stale || wasObserved(entry)));
 }
 
-/** Returns the name of the Render that the entries belong to. The inventory can be older or newer than the status. */
+/**
+ * Returns the name of the Render that the entries belong to. That is not always the Render in the Release's status,
+ * because the cached inventory can be older or newer than the cached Release.
+ */
 export function findMonitoredRender(release: Release, entries: readonly ManagedEntry[]): string | undefined {
   const current = currentRender(release);
   const listed = entries.filter(({ stale }) => !stale);
-  // Earlier versions did not mark stale entries, so the entries can belong to several Renders.
+  // Earlier versions of Convoy did not mark stale entries, so `listed` can contain entries of several Renders.
   if (entries.length === 0 || listed.some(({ renderRef }) => renderRef === current)) return current;
   return toRenderName((listed[0] ?? entries[0]!).renderRef);
 }
@@ -137,7 +153,10 @@ export function describeEmptyRender(release: Release): string | undefined {
     : "The Render has no objects";
 }
 
-/** Reports whether a Render without objects to monitor is rolling out. Only the Release's status shows when it is applied. */
+/**
+ * Reports whether the Release has no objects to monitor, and its status does not show an applied empty Render yet.
+ * Applying such a Render causes no event for an object or entry, so the loops must poll the status.
+ */
 export function awaitsEmptyRender(release: Release, inventory: ReleaseInventory | undefined): boolean {
   return selectMode(release) === "Manage" && inventory !== undefined &&
     monitoredEntries(inventory).every(({ stale }) => stale) &&

@@ -1,11 +1,14 @@
-/** Connects a loop to its heartbeat. @module */
+/** Starts the heartbeat with which the drift or health loop shows that its stored results are current. @module */
 import { type Release, RELEASE_INVENTORIES, RELEASES, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
 import { HeartbeatSender, LOOP_CONDITIONS, type LoopName } from "../../shared/status/heartbeat/mod.ts";
 
-/** Sends heartbeats until `stop` is called. Results that an earlier run stored are overdue until they are reassessed. */
+/**
+ * Sends heartbeats until `stop` is called. Results that were stored before this loop started are of unknown age, so the
+ * heartbeat lists their Releases as overdue until the loop has reassessed them.
+ */
 export function startHeartbeat(
   ctx: RoleContext,
   loop: LoopName,

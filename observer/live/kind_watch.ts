@@ -6,7 +6,7 @@ import type { EntryKey } from "../../shared/status/inventory/mod.ts";
 
 /** The result of looking up the live object of an inventory entry. */
 export type Observation =
-  /** `isPolled`: the credentials may not watch the object, so a change is seen late. */
+  /** `isPolled` is set if the credentials may not watch the object. It is then polled, so changes are seen late. */
   | { kind: "object"; object: Unstructured; isPolled?: true }
   | { kind: "absent"; isPolled?: true }
   /** The watch has not synced yet. */
@@ -32,8 +32,9 @@ interface Subscription {
 const SYNC_GRACE_MS = 20_000;
 
 /**
- * Uses a cluster-wide watch. While that is denied it watches each namespace, and while that is denied too it polls each
- * object. Denied scopes stay subscribed, so that a wider one takes over when it is granted. Releases share all scopes.
+ * Follows one kind with a cluster-wide watch. While the cluster denies that watch, it watches each namespace, and while
+ * that is denied too, it polls each object. A denied scope stays subscribed, so that it takes over again as soon as the
+ * permission is granted. Releases that need the same scope share its subscription.
  */
 export class KindWatch {
   readonly #subscriptions = new Map<string, Subscription>();
@@ -48,7 +49,10 @@ export class KindWatch {
     private readonly unlabeled = false,
   ) {}
 
-  /** Sets the objects that a Release follows. Call it again after each `onWatchStateChange`. */
+  /**
+   * Sets the objects that a Release follows. Call it again after each `onWatchStateChange`, because only this method
+   * subscribes to a narrower scope after a wider one was denied.
+   */
   follow(release: string, entries: readonly EntryKey[]): void {
     const ids = new Set<string>();
     for (const entry of entries) {
@@ -142,7 +146,10 @@ export class KindWatch {
   }
 }
 
-/** The API server responded, so the cause is specific to the request, such as RBAC or a failing conversion webhook. */
+/**
+ * Reports whether a watch error is a response of the API server. The cluster is then reachable, and the cause is
+ * specific to the request, such as RBAC or a failing conversion webhook.
+ */
 function affectsOnlyItsObjects(error: Error | undefined): error is StatusError {
   return error instanceof StatusError;
 }

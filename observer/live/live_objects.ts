@@ -1,7 +1,8 @@
 /**
- * Watches the live objects of all Releases. Releases share the watches of a cluster and kind, which stop when none needs
- * them. Each event is mapped to its Release through the owner annotation. Observed objects have none, so they have separate
- * watches and an index.
+ * Watches the live objects of all Releases. Releases share the watches of a cluster and kind, which stop when no
+ * Release needs them. Each event is mapped to its Release through the object's owner annotation. The objects of an
+ * observe-only Release need not have Convoy's owner label or annotation, so they have separate watches, and an index
+ * maps them to their Releases.
  * @module
  */
 import type { InventoryEntry } from "../../shared/api/mod.ts";
@@ -43,13 +44,16 @@ export interface ClusterView {
   findResource(entry: VersionedKey): Resource | undefined;
 }
 
-/** The interval at which discovery is retried for an unserved kind. The eager interval applies during a rollout. */
+/**
+ * The interval at which discovery is retried for a kind that the cluster does not serve. The eager interval applies
+ * during a rollout, which may be creating the kind's CRD.
+ */
 const DISCOVERY_RETRY_MS = 60_000;
 const EAGER_DISCOVERY_RETRY_MS = 1_000;
 
 interface KindState {
   releases: Set<string>;
-  /** Set if the objects are observed. */
+  /** Set if the watch is for the objects of observe-only Releases. */
   observers: ObserverIndex | undefined;
   /** Unset until discovery has found the kind. */
   watch?: KindWatch;
@@ -210,11 +214,14 @@ export class LiveObjects {
       },
       onWatchStateChange: (release) => this.handler.onWatchStateChange(release),
     }, observers !== undefined);
-    // These Releases attached while the kind was not served.
+    // The other Releases attached before the watch existed. Enqueue them, so that they start to follow their objects.
     for (const other of kind.releases) if (other !== release) this.handler.onWatchStateChange(other);
   }
 
-  /** Enqueues the Releases of an undiscovered kind with backoff, because no event announces that it is served. */
+  /**
+   * Enqueues the Releases of a kind that discovery did not find, with backoff. No event announces that a cluster has
+   * started to serve a kind, so their reconciles must repeat the discovery.
+   */
   #retryDiscovery(kind: KindState): void {
     if (kind.isRetryScheduled) return;
     kind.isRetryScheduled = true;

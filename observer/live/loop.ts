@@ -24,7 +24,7 @@ import { startHeartbeat } from "./heartbeat.ts";
 import { membershipChanged } from "./predicates.ts";
 import { type Observer, type ObserverDeps, ObserverReconciler } from "./reconcile.ts";
 
-/** The loops cache their results, so they need a Render only while its Release is changing. */
+/** The loops cache their results and need a Render only while its Release is changing, so a small cache suffices. */
 const MAX_CACHED_RENDERS = 64;
 
 interface ObserverLoop<Cache, Results> {

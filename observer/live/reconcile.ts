@@ -46,7 +46,7 @@ export interface ObserverContext<Cache> {
 
 /** Stores results through the loop's own writers. */
 export interface ReportWriter {
-  /** Writes the results, and resets those of the entries that await deletion. */
+  /** Writes the results to the inventory, and resets those of the `unmonitored` entries, which await deletion. */
   writeInventory(inventory: ReleaseInventory, unmonitored: readonly ManagedEntry[]): Promise<WriteResult>;
   writeCondition(): Promise<WriteResult>;
 }
@@ -56,11 +56,14 @@ export interface Report extends ReportWriter {
   condition: ConditionResult;
   /** The delay in milliseconds after which a result can change without an event. */
   after: number;
-  /** Whether an entry has no result until the controller has applied it. */
+  /** Whether an entry can get its result only after the Release controller has applied it. */
   awaitsApply?: boolean;
   /** Whether an entry has its first result for a Render, so that the inventory is certain to be written. */
   hasNewResults?: boolean;
-  /** Whether a result of an earlier process has not been confirmed yet. */
+  /**
+   * Whether the report repeats a result that an earlier process stored and this one has not checked yet. The Release
+   * then does not count as assessed in the heartbeat.
+   */
   hasInheritedResults?: boolean;
 }
 
@@ -74,7 +77,10 @@ export interface Observer<Cache, Results> {
   followsDeletion?(inventory: ReleaseInventory | undefined): boolean;
   /** Reads the target cluster. Returns undefined if a watch has not synced. */
   observe(ctx: ObserverContext<Cache>): Promise<Results | undefined>;
-  /** Returns what to write, or the milliseconds to wait for better results. */
+  /**
+   * Returns what to write, or a delay in milliseconds if the results are likely to change soon, so that a write would
+   * be wasted.
+   */
   report(ctx: ObserverContext<Cache>, results: Results): Report | Promise<Report | number>;
   /** Returns a writer that sets the condition and the results of these entries to Unknown. */
   reportUnknown(release: Release, entries: readonly ManagedEntry[], condition: ConditionResult): ReportWriter;
@@ -87,7 +93,7 @@ export class ObserverReconciler<Cache extends ReleaseCache, Results> {
   readonly caches: KeyedCache<Cache>;
   readonly #throttle = new WriteThrottle();
 
-  /** @param markAssessed Records that the stored results of a Release are current, even if they are Unknown. */
+  /** @param markAssessed Records for the heartbeat that a Release's stored results are current, even if Unknown. */
   constructor(
     private readonly deps: ObserverDeps,
     private readonly observer: Observer<Cache, Results>,
@@ -175,7 +181,8 @@ export class ObserverReconciler<Cache extends ReleaseCache, Results> {
   }
 
   /**
-   * Sets the condition to Unknown if a deletion is slow. The inventory is not written, because it may be deleted already.
+   * Sets the condition of a terminating Release to Unknown, because its objects are no longer monitored. The write is
+   * delayed, so that a quick deletion needs none. The inventory is not written, because it may be deleted already.
    * Returns the requeue delay in ms.
    */
   async #resetCondition(key: string, release: Release, inventory: ReleaseInventory | undefined): Promise<number> {
@@ -207,7 +214,9 @@ function toAction(after: number): Action {
 }
 
 /**
- * Returns the entries outside `active` whose results must become Unknown now, and the requeue delay in ms.
+ * Returns the entries that await deletion and whose results must become Unknown now, and the requeue delay in ms. Most
+ * such entries are pruned soon, so their reset is delayed unless it can join another write.
+ * @param active The entries that are still monitored.
  * @param isWriting Whether the loop writes the inventory anyway.
  * @param now The monotonic time.
  */

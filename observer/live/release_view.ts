@@ -19,7 +19,8 @@ import { keyOf } from "../../shared/kube/client/mod.ts";
 import type { ClusterView, LiveObjects } from "./live_objects.ts";
 
 /**
- * Watches the entries of a Release, on its cluster and in the hub.
+ * Watches the objects of a Release on its target cluster. With `spec.hub`, the objects of Convoy's own API group are
+ * watched on Convoy's API server (the hub) instead.
  * @throws TargetError if the cluster is not granted, does not exist, is suspended or is unreachable
  */
 export const attachRelease: typeof attachToCluster = async (deps, release, entries, eager) => {
@@ -42,8 +43,9 @@ export const attachRelease: typeof attachToCluster = async (deps, release, entri
 };
 
 /**
- * Watches entries on the Release's cluster. The watches use the Cluster's credentials, so under a Grant the view contains only
- * the Release's own objects. The loops read any other object from the cluster, with the Grant's permissions.
+ * Watches entries on the Release's cluster. The shared watches use the Cluster's credentials, which may see more than a
+ * Grant allows. Under a Grant, the view therefore reports an object that the Release does not own as absent, and the
+ * loops read that object from the cluster with the Grant's permissions.
  * @throws TargetError if the cluster is not granted, does not exist, is suspended or is unreachable
  */
 async function attachToCluster(

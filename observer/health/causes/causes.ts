@@ -1,4 +1,8 @@
-/** Adds causes to the health results of workloads and hooks. @module */
+/**
+ * Adds causes to the health results of workloads and hooks. A cause is the underlying failure that Pods and Events
+ * show, such as an image that cannot be pulled.
+ * @module
+ */
 import type { Release, ReleaseInventory } from "../../../shared/api/mod.ts";
 import { Semaphore } from "../../../shared/base/runtime/mod.ts";
 import { type Target, unconfined } from "../../../shared/cluster/target/mod.ts";
@@ -19,13 +23,16 @@ import type { RedactFor } from "../redact_results.ts";
 import { isWorkload } from "./finder.ts";
 import { CausePoller, type PollerDeps } from "./poller.ts";
 
-/** Periodic searches per second, in total and per cluster. */
+/** The limits on periodic searches for causes, per second, in total and per cluster. */
 const TOTAL_RATE = 25;
 const CLUSTER_RATE = 5;
 const BURST = 50;
 /** Concurrent searches per cluster. The cluster's other request slots stay free for assessments. */
 const CLUSTER_CONCURRENCY = 3;
-/** How long a result that fails a rollout waits for its cause. That failure is reported only once. */
+/**
+ * How long a reconcile waits for the cause of a result that will fail the rollout. The rollout's failure is reported
+ * only once, so a cause that is found later would be missing from that report.
+ */
 const FAILURE_WAIT_MS = 500;
 
 interface Result {
@@ -65,7 +72,10 @@ export class Causes {
     this.#limiter = new RateLimiter(TOTAL_RATE, BURST, deps.clock);
   }
 
-  /** Adds the known causes to `results`, and starts and stops pollers. A poller enqueues the Release on a change. */
+  /**
+   * Adds the known causes to `results`, and starts and stops pollers. A poller enqueues the Release when its cause
+   * changes.
+   */
   async explain(
     release: Release,
     inventory: ReleaseInventory | undefined,
@@ -102,7 +112,8 @@ export class Causes {
       const poller = pollers.get(id);
       const cause = (poller ?? recorded)?.cause;
       const isSearching = poller?.urgentSearch !== undefined;
-      // The stored cause is redacted, so the texts can be compared only in that form.
+      // `addCause` checks whether the message already contains the cause. A cause from the inventory is already
+      // redacted, so both texts are redacted before that comparison.
       result.message &&= await redact(renderRef, result.message);
       if (cause) addCause(result, await redact(renderRef, cause));
       if (!result.object && !isSearching) {
@@ -112,7 +123,10 @@ export class Causes {
     }
   }
 
-  /** Passes on a watch event. The Pods of a failing Job may no longer exist at the next reconcile. */
+  /**
+   * Passes a watch event to the workload's poller, so that it searches as soon as a Job fails. The Job's Pods may no
+   * longer exist at the next reconcile.
+   */
   observe(key: string, id: string, object: Unstructured): void {
     const poller = this.#pollers.get(key)?.get(id);
     if (poller && isWorkload(object) && poller.follows(object)) poller.update(object, false);
@@ -171,13 +185,17 @@ function* selectEntries(release: Release, { entries }: Results): Generator<Subje
   }
 }
 
-/** Also adds a result for each hook whose failure was recorded before the search for its cause had finished. */
+/**
+ * Yields the hooks that have not succeeded. A hook's failure can be recorded before the search for its cause has
+ * finished. Such a hook is no longer assessed, so its stored result is appended to `hooks` to receive the cause.
+ */
 function* selectHooks(
   inventory: ReleaseInventory | undefined,
   { hooks }: Results,
   pollers: ReadonlyMap<string, CausePoller> | undefined,
 ): Generator<Subject> {
-  // One object can be the hook of several phases.
+  // Pollers are kept per object, and one object can be the hook of several phases. While it runs for one phase, its
+  // poller must not explain the failure of another.
   const running = new Set(runningHooks(inventory).map((hook) => entryId(hookObject(hook))));
   for (const record of recordedHooks(inventory)) {
     const id = entryId(hookObject(record));
@@ -197,6 +215,6 @@ function addCause(result: Result, cause: string): void {
   result.cause = cause;
   // A Pod's own message describes the same failure, but changes with every retry.
   if (!message || object?.kind === "Pod" && !object.metadata.deletionTimestamp) result.message = cause;
-  // The rules for Deployments and ReplicaSets quote a rejection themselves.
+  // The health rules for Deployments and ReplicaSets already quote a rejected Pod creation (FailedCreate).
   else if (!message.includes(cause) && !message.includes("FailedCreate")) result.message = `${message}; ${cause}`;
 }

@@ -83,7 +83,8 @@ function describeContainer(container: Container, now: number): string | undefine
   }
   if (reason === "CreateContainerConfigError") return `cannot start (${reason}): ${message.replace(/ \(pod: .*/s, "")}`;
   const runningMs = now - Date.parse(getString(status, "state", "running", "startedAt"));
-  // A Job's container is ready during each attempt, and its Pod is deleted as soon as the last attempt starts.
+  // Report the last exit of a Job's container even though it is ready. The container is ready during each retry, and
+  // its Pod is deleted as soon as the last retry starts, so there may be no later chance.
   if (status.ready) return container.mayComplete && runningMs < RECENT_RESTART_MS ? describeExit(container) : undefined;
   const probe = getField(status, "state", "running") ? describeProbe(container, runningMs) : undefined;
   if (probe && runningMs > RECENT_RESTART_MS) return probe;
@@ -112,7 +113,8 @@ function describeProbe({ spec, status, messages }: Container, runningMs: number)
   const type = status.started === false && spec.startupProbe ? "startup" : "readiness";
   const probe = spec[`${type}Probe`];
   const isReported = messages.some((text) => text.toLowerCase().startsWith(`${type} probe `));
-  // Events expire, and the credentials may not allow reading them.
+  // Events expire, and the credentials may not allow reading them. Without one, infer the failure from a container that
+  // has been running for longer than its probe allows.
   const allowedSeconds = (getNumber(probe, "initialDelaySeconds") ?? 0) +
     (getNumber(probe, "periodSeconds") ?? 10) * (getNumber(probe, "failureThreshold") ?? 3);
   return isReported || probe && runningMs > allowedSeconds * 1000 ? `is failing its ${type} probe` : undefined;
@@ -123,7 +125,7 @@ function describeSetup(pod: JsonObject, events: readonly JsonObject[]): string |
   if (getString(pod, "status", "phase") !== "Pending" || matchCondition(pod, "PodReadyToStartContainers", "True")) {
     return undefined;
   }
-  // The sandbox is created after the volumes are mounted.
+  // The kubelet creates the sandbox after it has mounted the volumes, so any mount failures are already resolved.
   if (events.some((event) => event.reason === "FailedCreatePodSandBox")) {
     return "pod sandbox cannot be created (FailedCreatePodSandBox)";
   }
@@ -138,7 +140,10 @@ function describeSetup(pod: JsonObject, events: readonly JsonObject[]): string |
   return causes.sort().find((cause) => MISSING_VOLUME_SOURCE.test(cause)) ?? causes[0];
 }
 
-/** Describes a rejected Pod creation without the Pod's generated name and the current quota usage. */
+/**
+ * Describes a rejected Pod creation. The Pod's generated name and the current quota usage are omitted, so that the
+ * description stays the same across retries.
+ */
 export function describeRejection(message: string): string {
   const detail = message
     .replace(/^.*?(Error creating|create .*? failed error): /i, "")

@@ -65,7 +65,7 @@ export class CauseFinder {
     return this.#position?.page !== undefined;
   }
 
-  /** Returns the current cause. If there are several, prefers `previous`. */
+  /** Returns the current cause. If there are several, prefers `previous`, so that the status does not alternate. */
   async find(workload: LiveObject, previous: string | undefined, now: number): Promise<string | undefined> {
     if (workload.kind === "Pod") return await this.#inspect(workload, now);
     const owner = await this.#findPodOwner(workload);
@@ -91,7 +91,8 @@ export class CauseFinder {
     const cause = pod && await this.#inspect(pod, now);
     if (cause) {
       if (next || position) this.#position = { owner: uid, pod: pod.metadata.name };
-      // The advice comes first, because the poller retains the end of a cause while its start stays the same.
+      // The advice comes first. The poller ignores a new cause that is a prefix of the old one, so advice at the end
+      // would remain after it has stopped applying.
       const advice = describeOutdatedPod(owner, pod);
       return advice ? `${advice}; ${cause}` : cause;
     }
@@ -141,7 +142,10 @@ export class CauseFinder {
     return last?.reason === "FailedCreate" ? describeRejection(getString(last, "message")) : undefined;
   }
 
-  /** Returns an object's Events, newest first. Timestamps have whole seconds, and names end with a finer one. */
+  /**
+   * Returns an object's Events, newest first. `lastTimestamp` has only whole seconds, so ties are broken by the name,
+   * which ends with a more precise timestamp.
+   */
   async #listEvents({ metadata }: LiveObject): Promise<LiveObject[]> {
     const fieldSelector = `involvedObject.uid=${metadata.uid}`;
     const list = await this.#list(EVENTS, { fieldSelector }).catch(ignoreUnreadable);
@@ -165,7 +169,7 @@ function selectSuspects(owner: LiveObject, pods: readonly LiveObject[]): LiveObj
     getString(pod, "status", "phase") !== "Succeeded" &&
     (isFailingJob(owner) || isRetrying(pod) || !matchCondition(pod, "Ready", "True") && !pod.metadata.deletionTimestamp)
   ).sort((a, b) => created(b).localeCompare(created(a)));
-  // Evicted Pods remain after they have been replaced.
+  // Prefer Pods that have not failed, because an evicted Pod remains after it has been replaced.
   const active = unready.filter((pod) => owner.kind === "Job" || getString(pod, "status", "phase") !== "Failed");
   const newest = active.find((pod) => revision(pod) === getString(owner, "status", "updateRevision")) ?? active[0];
   return newest ? active.filter((pod) => revision(pod) === revision(newest)) : unready;

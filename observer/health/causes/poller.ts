@@ -4,7 +4,10 @@ import { type KubeClient, type RateLimiter, StatusError } from "../../../shared/
 import { hasFinished } from "../hooks.ts";
 import { CauseFinder, isFailingJob, type LiveObject } from "./finder.ts";
 
-/** The interval grows while the cause stays the same. A workload that recovers within the minimum costs no request. */
+/**
+ * The polling interval grows while the cause stays the same. The first periodic search waits for the minimum interval,
+ * so a workload that recovers sooner costs no request.
+ */
 const MIN_INTERVAL_MS = 2_000;
 const MAX_INTERVAL_MS = 10_000;
 const INTERVAL_STEP_MS = 500;
@@ -19,7 +22,7 @@ export interface PollerDeps {
   /** Returns the time on the target's clock, in milliseconds since the epoch. */
   getTargetTime(): number;
   logger: Logger;
-  /** Each periodic search takes a token from all of them. */
+  /** Each periodic search takes a token from every one of these limiters. */
   limiters: readonly RateLimiter[];
   /** Limits the concurrent searches on the cluster. */
   slots: Semaphore;
@@ -27,7 +30,7 @@ export interface PollerDeps {
 }
 
 export class CausePoller {
-  /** The search that a failure started, until it has finished. */
+  /** The immediate search that the workload's failure started. It is undefined once that search has finished. */
   urgentSearch: Promise<void> | undefined;
   readonly #deps: PollerDeps;
   readonly #abort = new AbortController();
@@ -42,11 +45,14 @@ export class CausePoller {
     this.#deps = deps;
     this.#workload = workload;
     this.#finder = new CauseFinder(deps.client, workload.metadata.namespace ?? "", this.#abort.signal);
-    // It rejects only when it is stopped.
+    // The polling loop rejects only when the poller is stopped, which is not an error.
     this.#poll().catch(() => {});
   }
 
-  /** Reports whether this is the same object with the same spec. Deleting an object also increments its generation. */
+  /**
+   * Reports whether this is the workload that the poller was started for, with the same spec. A Job's generation is
+   * ignored, because deleting the Job increments it too, and the Job's cause must outlast that deletion.
+   */
   follows({ metadata }: LiveObject): boolean {
     const { uid, generation } = this.#workload.metadata;
     return metadata.uid === uid && (metadata.generation === generation || this.#workload.kind === "Job");
@@ -101,7 +107,8 @@ export class CausePoller {
 
   #setCause(found: string | undefined): void {
     const cause = found && redactText(found).replace(/\s+/g, " ").slice(0, MAX_CAUSE_LENGTH);
-    // Keep trailing details that are visible only during part of a retry cycle.
+    // Keep the old cause if the new one is only a prefix of it. Some trailing details are visible only during part of a
+    // retry cycle, and the status would otherwise change with every retry.
     if (cause === this.cause || cause && this.cause?.startsWith(cause)) return;
     this.cause = cause;
     this.#intervalMs = MIN_INTERVAL_MS;
