@@ -1,4 +1,4 @@
-/** Sends range queries to the HTTP API of Prometheus, and validates the responses. @module */
+/** Sends queries to the HTTP API of Prometheus, and validates the responses. @module */
 import * as z from "zod";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { CheckError } from "./probe.ts";
@@ -30,6 +30,19 @@ const responseSchema = z.object({
   warnings: z.array(z.string()).nullish(),
   isPartial: z.boolean().optional(),
 });
+
+const instantSchema = z.object({
+  data: z.object({ result: z.tuple([z.object({ value: z.tuple([z.number().positive(), z.string()]) })]) }),
+});
+
+/** Returns the current time of Prometheus in ms since the epoch. It evaluates a query without `time` at that time. */
+export async function queryTime(get: PrometheusGet, signal: AbortSignal): Promise<number> {
+  const { data: response } = instantSchema.safeParse(
+    await get("/api/v1/query", new URLSearchParams({ query: "vector(1)" }), signal),
+  );
+  if (!response) throw new CheckError("The response is not a Prometheus result: check the address");
+  return Math.round(response.data.result[0].value[0] * 1000);
+}
 
 /** Returns the values of each series by time. Samples at other times than the requested ones are dropped. */
 export async function queryRange(

@@ -1,4 +1,8 @@
-/** Evaluates a Prometheus check with range queries, so that no sample has to be stored. @module */
+/**
+ * Evaluates a Prometheus check with range queries, so that no sample has to be stored. All times in queries are on the
+ * clock of Prometheus. If Convoy's clock is behind, its own times would select data from before the rollout.
+ * @module
+ */
 import { GAP_INTERVALS, listSelectors, type ValueRule } from "../../../shared/api/checks/mod.ts";
 import {
   COLLECTING,
@@ -9,7 +13,7 @@ import {
   type Probe,
   type ProbeSettings,
 } from "./probe.ts";
-import { type PrometheusGet, queryRange, type Range } from "./prometheus_api.ts";
+import { type PrometheusGet, queryRange, queryTime, type Range } from "./prometheus_api.ts";
 
 /** The number of samples per series in one request. It bounds the size of a response. */
 const MAX_STEPS = 240;
@@ -27,6 +31,8 @@ export class PrometheusProbe implements Probe {
   readonly #failures = new Map<string, FailureCounter>();
   /** The time of the last sample that was searched for failures. */
   #scannedUntil = -Infinity;
+  /** `settings.start` on the clock of Prometheus. */
+  #start: number | undefined;
   #worstValue: number | undefined;
 
   constructor(
@@ -38,16 +44,20 @@ export class PrometheusProbe implements Probe {
 
   async poll(isOver: boolean, signal: AbortSignal): Promise<Outcome> {
     const { clock, start, intervalMs } = this.settings;
-    if (start === undefined) return await this.#pollOnce(signal);
-    const now = clock.now();
-    const outcome = await this.#pollSoak(start, now, isOver, signal);
-    const nextPollMs = Math.min(intervalMs, Math.max(0, now - now % intervalMs + intervalMs - clock.now()));
+    const requestedAt = clock.now();
+    const now = await queryTime(this.get, signal);
+    if (start === undefined) return await this.#pollOnce(now, signal);
+    const receivedAt = clock.monotonic();
+    // The latency of the request can only move the start to a later time.
+    this.#start ??= start + now - requestedAt;
+    const outcome = await this.#pollSoak(this.#start, now, isOver, signal);
+    const nextPollMs = Math.max(0, intervalMs - now % intervalMs - (clock.monotonic() - receivedAt));
     return { ...outcome, worstValue: this.#worstValue, nextPollMs };
   }
 
-  async #pollOnce(signal: AbortSignal): Promise<Outcome> {
-    const { check, clock } = this.settings;
-    const time = Math.floor(clock.now() / 1000) * 1000;
+  async #pollOnce(now: number, signal: AbortSignal): Promise<Outcome> {
+    const { check } = this.settings;
+    const time = Math.floor(now / 1000) * 1000;
     const series = await this.#read({ from: time, to: time, stepMs: 1000 }, signal);
     const values = [...series.values()].map((samples) => samples.get(time) ?? NaN);
     this.#worstValue = undefined;

@@ -32,6 +32,7 @@ function start(check: object, soakSeconds = 120) {
   const clock = new RequestClock();
   const origin = clock.now();
   const endpoint = new CheckEndpoint();
+  endpoint.now = () => clock.now();
   const h = new CheckHarness(clock, endpoint.url, check, soakSeconds * 1000);
   async function advance(ms: number): Promise<void> {
     await clock.advance(ms);
@@ -118,6 +119,22 @@ Deno.test("a check runs for two revisions at the same time", async () => {
   await h.runUntil(0);
   h.revision = "r1";
   assert.equal(h.read().state, "Passed");
+});
+
+Deno.test("a query judges the time of the soak, even if the clocks of Convoy and Prometheus differ", async () => {
+  for (const when of ["Soak", "Before"]) {
+    for (const skew of [3600, -3600]) {
+      for (const isFaulty of [true, false]) {
+        await using h = start({ ...ERRORS, when, onNoData: "Pass" });
+        h.endpoint.now = () => h.fakeClock.now() + skew * 1000;
+        // The revision reverses the result, and Prometheus has no data for its future.
+        h.endpoint.values = (_, time) =>
+          time > h.endpoint.now() ? {} : { a: Number((h.seconds(time) >= skew) === isFaulty) };
+        const { state } = await h.runUntil(when === "Soak" ? 120 : 0);
+        assert.equal(state, isFaulty ? "Failed" : "Passed", `${when} with a skew of ${skew}s`);
+      }
+    }
+  }
 });
 
 Deno.test("a tolerated failure must not be the last sample", async () => {
@@ -241,6 +258,7 @@ Deno.test("a response that is no sample is an Error that reveals nothing from th
     [ERRORS, matrix([{ metric: { a: secret }, histograms: [] }]), /not a Prometheus result with numbers/],
     [ERRORS, matrix(Array(1001).fill({ metric: {}, values: [] })), /more than 1000 series/],
     [ERRORS, new Response(null, { status: 302, headers: { location: `/${secret}` } }), /redirects are not followed/],
+    [PER_CLUSTER, new Response(secret), /not a Prometheus result: check the address/],
     [HTTP, new Response(secret), /body is not JSON/],
     [HTTP, new Response("x".repeat(2 ** 20 + 1)), /exceeds 1 MiB/],
     [{ ...HTTP, pass: "body[body.key]" }, Response.json({ key: secret }), /field of the body is missing/],
@@ -259,13 +277,17 @@ Deno.test("a response that is no sample is an Error that reveals nothing from th
       token: secret,
       ...input instanceof Response ? {} : input,
     });
-    if (input instanceof Response) h.endpoint.respond = () => input;
+    // A range query is the second request, after the one for the time.
+    const isRange = input instanceof Response && check === ERRORS;
+    if (input instanceof Response) {
+      h.endpoint.respond = ({ pathname }) => isRange && pathname.endsWith("/query") ? undefined : input;
+    }
     const { state, message } = await h.runUntil(0);
     assert.match(`${state}: ${message}`, new RegExp(`^Error: .*${expected.source}`));
     assert.doesNotMatch(JSON.stringify([h.writes, h.events]), /hunter2|127\.0\.0\.1/);
-    assert.equal(h.endpoint.requests.length, input instanceof Response ? 1 : 0);
+    assert.equal(h.endpoint.requests.length, isRange ? 2 : input instanceof Response ? 1 : 0);
     for (const { url, headers } of h.endpoint.requests) {
-      assert.match(url.pathname + url.search, /^\/hunter2(\/api\/v1\/query_range)?\?a=1/);
+      assert.match(url.pathname + url.search, /^\/hunter2(\/api\/v1\/query(_range)?)?\?a=1/);
       assert.equal(headers.get("authorization"), `Bearer ${secret}`);
     }
   }
@@ -303,7 +325,7 @@ Deno.test("the service proxy is used with the Release's identity and within its 
   const getUser = () => h.endpoint.requests.at(-1)!.headers.get("impersonate-user");
   assert.equal((await h.runUntil(0)).state, "Passed");
   assert.equal(
-    h.endpoint.requests[0]!.url.pathname,
+    h.endpoint.requests[1]!.url.pathname,
     "/api/v1/namespaces/mon/services/prom:9090/proxy/api/v1/query_range",
   );
   assert.equal(getUser(), "system:serviceaccount:shop:deployer");

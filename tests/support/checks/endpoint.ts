@@ -6,18 +6,26 @@ export class CheckEndpoint implements AsyncDisposable {
   values: (query: string, time: number) => Record<string, number> = () => ({ a: 0 });
   /** Whether Prometheus had scraped shortly before a time. The result of `values` does not depend on it. */
   hasData: (time: number) => boolean = () => true;
+  /** The clock of Prometheus, in ms since the epoch. */
+  now: () => number = () => Date.now();
   /** Answers a request first. An HTTP check needs it. */
   respond: (url: URL) => Response | undefined | Promise<Response | undefined> = () => undefined;
 
   readonly #server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, async (request) => {
     const url = new URL(request.url);
     this.requests.push({ url, headers: request.headers });
-    return await this.respond(url) ?? this.#queryRange(url);
+    const response = await this.respond(url);
+    return response ?? (url.pathname.endsWith("/api/v1/query") ? this.#queryInstant() : this.#queryRange(url));
   });
   readonly url: string = `http://127.0.0.1:${this.#server.addr.port}`;
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#server.shutdown();
+  }
+
+  #queryInstant(): Response {
+    const result = [{ metric: {}, value: [this.now() / 1000, "1"] }];
+    return Response.json({ status: "success", data: { resultType: "vector", result } });
   }
 
   #queryRange({ pathname, searchParams }: URL): Response {

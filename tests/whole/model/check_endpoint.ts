@@ -15,11 +15,16 @@ const STALE_MS = { errors: 3 * CHECK_INTERVAL_MS, open: 90_000 };
  * @param cluster the cluster whose Prometheus has received the request
  */
 export function respondToCheck(world: World, url: URL, cluster?: string): Response | undefined {
-  const [, name, check, api] = /^\/checks\/(\w+)\/(errors|open)(\/api\/v1\/query_range)?$/.exec(url.pathname) ?? [];
+  const [, name, check, api] = /^\/checks\/(\w+)\/(errors|open)(\/api\/v1\/query(?:_range)?)?$/.exec(url.pathname) ??
+    [];
   const app = world.apps.find((app) => app.name === name);
   if (!app) return undefined;
   if (world.faults.has("endpoint")) return new Response("unavailable", { status: 503 });
   world.platform.noteActivity();
+  if (api === "/api/v1/query") {
+    const result = [{ metric: {}, value: [world.platform.clock.now() / 1000, "1"] }];
+    return Response.json({ status: "success", data: { resultType: "vector", result } });
+  }
   return Response.json(
     api ? queryRange(world, app, check as Check, url.searchParams, cluster) : probe(world, app, check as Check),
   );
