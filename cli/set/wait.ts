@@ -12,6 +12,7 @@ import {
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import {
+  activePin,
   describeRevision,
   describeStep,
   findReleaseStep,
@@ -174,7 +175,7 @@ async function findNewest(
 /** Whether the Release deploys what its set gives it. A set does not wait for the others. */
 function isReached(release: Release): boolean {
   const state = readReleaseState(release);
-  const isManual = release.spec.syncPolicy === "Manual" && state.mode === "Manage" && !release.spec.pin &&
+  const isManual = release.spec.syncPolicy === "Manual" && state.mode === "Manage" && !activePin(release) &&
     !release.spec.suspend;
   const reason = state.conditions.Applied.current?.reason ?? "";
   return (followsSource(state) || isManual) && !["ClusterUnreachable", "Suspended"].includes(reason);

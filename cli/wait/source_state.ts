@@ -11,7 +11,7 @@ import {
   type ReleaseSet,
   requestedArtifact,
 } from "../../shared/api/mod.ts";
-import { isCurrent } from "../../shared/api/state/mod.ts";
+import { activePin, isCurrent } from "../../shared/api/state/mod.ts";
 import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
 
 export interface SourceState {
@@ -77,13 +77,14 @@ async function readState(
 /** A set keeps a Release at an older commit while its files are unchanged. Returns the commit that the set checked. */
 async function readSetRevision(
   client: KubeClient,
-  { metadata: { namespace = "", labels }, spec }: Release,
+  release: Release,
   repository: string,
   signal: AbortSignal,
 ): Promise<string | undefined> {
+  const { metadata: { namespace = "", labels }, spec } = release;
   const name = labels?.[RELEASE_SET];
   // A pinned Render of the same files can predate the template that the commit brought.
-  if (spec.pin) return undefined;
+  if (activePin(release)) return undefined;
   // A set does not compare values files outside the Release's path.
   if (!name || spec.render.helm?.valuesFiles?.some((file) => file.includes(".."))) return undefined;
   const { status } = await ifReadable(client.get<ReleaseSet>(RELEASE_SETS, { namespace, name }, { signal })) ?? {};

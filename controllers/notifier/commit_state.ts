@@ -14,7 +14,7 @@ import {
   type ReleaseSet,
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
-import { findReleaseStep, findRevisions, isCurrent, listSteps } from "../../shared/api/state/mod.ts";
+import { activePin, findReleaseStep, findRevisions, isCurrent, listSteps } from "../../shared/api/state/mod.ts";
 import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { sha256 } from "../common/mod.ts";
@@ -142,7 +142,7 @@ function readStepVerdict(release: Release, set: ReleaseSet, sha: string): "Faile
 function hasSameFiles(release: Release, set: ReleaseSet | undefined, sha: string): boolean {
   const { sources, clusters, conditions } = set?.status ?? {};
   return clusters !== undefined && clusters.updated === clusters.total && !set!.status!.unmatched &&
-    isCurrent(set!.status, set!) && !release.spec.pin && !release.spec.suspend &&
+    isCurrent(set!.status, set!) && !activePin(release) && !release.spec.suspend &&
     findCondition(conditions, "RolloutSucceeded")?.status === "True" &&
     (sources ?? []).some(({ revision }) => parseCommit(revision) === sha);
 }

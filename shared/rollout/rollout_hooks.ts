@@ -1,6 +1,6 @@
 /** Decides which hook phases a rollout has, and whether it installs, upgrades or rolls back the application. @module */
 import { activeRender, type Release, type ReleaseInventory, type ReleaseStatus } from "../api/mod.ts";
-import { hasExpired } from "../api/state/mod.ts";
+import { activePin } from "../api/state/mod.ts";
 import { applyOverrides, MutationError } from "../cluster/apply/mod.ts";
 import type { PlannedHook } from "../cluster/diff/mod.ts";
 import type { Unstructured } from "../kube/client/mod.ts";
@@ -75,7 +75,7 @@ export function previewHooks(
   const { renderRef } = target;
   if (renderRef === activeRender(status)?.renderRef) return [];
   const row = status.renders?.find((row) => row.renderRef === renderRef);
-  const pin = hasExpired(release, release.spec.pin, now) ? undefined : release.spec.pin;
+  const pin = activePin(release, now);
   const isSelected = row && (pin?.renderRef === renderRef || pin?.revision === row.revision);
   const isPinned = target.isPinned ?? (isSelected || (row !== undefined && renderRef !== status.next?.renderRef));
   const action = selectAction(status, { ...target, isPinned });

@@ -2,6 +2,7 @@
 import type { ReleaseSet } from "../../../shared/api/mod.ts";
 import { describeUnshownRevision } from "../../../shared/api/preview/mod.ts";
 import {
+  activePin,
   describeRevision,
   describeStep,
   findReleaseStep,
@@ -225,7 +226,7 @@ async function warnIfNotDeployed(
     const names = formatNames(releases.map(({ metadata }) => metadata.name), MAX_NAMES);
     if (names) report(`warning: these Releases are ${state}, so they do not change ${end}: ${names}`);
   };
-  warn(pinned.filter(({ spec }) => spec.suspend || spec.pin), "paused or pinned", "until that ends");
+  warn(pinned.filter((release) => release.spec.suspend || activePin(release)), "paused or pinned", "until that ends");
   if (!pins[0]!.overrideFreeze) {
     warn(pinned.filter(({ status }) => status?.freeze), "on frozen Clusters", "without --override-freeze");
   }

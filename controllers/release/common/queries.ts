@@ -1,7 +1,9 @@
 /** Read-only queries on a Release's spec and status. @module */
 import type { HealthState, Release, ReleaseStatus } from "../../../shared/api/mod.ts";
-import { hasExpired, selectMode } from "../../../shared/api/state/mod.ts";
+import { selectMode } from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
+
+export { activePin } from "../../../shared/api/state/mod.ts";
 
 /** The conditions that the Release controller owns. */
 export type ControllerCondition = "Applied" | "RolloutSucceeded" | "LifecycleSucceeded";
@@ -36,12 +38,6 @@ export function isSyncRequested(
   { syncRequest, status }: { syncRequest: string | undefined; status: ReleaseStatus },
 ): boolean {
   return Boolean(syncRequest) && syncRequest !== status.handledSyncRequest;
-}
-
-/** Returns the pin unless it has expired. @param wallTime ms */
-export function activePin(release: Pick<Release, "spec" | "status">, wallTime: number): Release["spec"]["pin"] {
-  const { pin } = release.spec;
-  return hasExpired(release, pin, wallTime) ? undefined : pin;
 }
 
 export function isDeletedOrRetired({ metadata, spec }: Pick<Release, "metadata" | "spec">): boolean {

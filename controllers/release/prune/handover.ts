@@ -23,7 +23,7 @@ import {
 } from "../../../shared/status/inventory/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { isDeletedOrRetired } from "../common/queries.ts";
+import { activePin, isDeletedOrRetired } from "../common/queries.ts";
 import type { TargetDeps, Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
 import type { Peer, PeerDelayReason } from "../peers/peers.ts";
@@ -195,13 +195,16 @@ function mayAwaitParent(release: Release): boolean {
 }
 
 /** Whether a pin, a suspension or a failure may keep the Release from reading a new revision. */
-function isStuck({ spec, status }: Release): boolean {
-  return spec.pin !== undefined || spec.suspend || findCondition(status?.conditions, "Applied")?.status === "False";
+function isStuck(release: Release): boolean {
+  const { spec, status } = release;
+  return activePin(release) !== undefined || spec.suspend ||
+    findCondition(status?.conditions, "Applied")?.status === "False";
 }
 
 /** Determines from its spec and status why a Release has not read the revision. */
-function getDelayReason({ metadata, spec, status }: Release): PeerDelayReason {
-  if (spec.pin) return "Pinned";
+function getDelayReason(release: Release): PeerDelayReason {
+  const { metadata, spec, status } = release;
+  if (activePin(release)) return "Pinned";
   if (spec.suspend) return "Suspended";
   const applied = findCondition(status?.conditions, "Applied");
   return applied?.status === "False" && isCurrent(applied, { metadata })

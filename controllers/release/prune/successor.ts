@@ -7,7 +7,7 @@ import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
-import { conditionStatus } from "../common/queries.ts";
+import { activePin, conditionStatus } from "../common/queries.ts";
 import type { Uses } from "../context.ts";
 import type { Peer } from "../peers/peers.ts";
 import { createManifestFinder, loadStoredObjects } from "../../common/mod.ts";
@@ -83,7 +83,7 @@ export function findPendingPeers({ release, peers, wallTime }: Uses<"release" | 
   return peers.list(release).filter((peer) => {
     const other = peer.release;
     const { metadata, spec, status } = other;
-    if (spec.pin || !peers.sourceOverlap(release, other) || peers.isUpToDate(peer)) return false;
+    if (activePin(other, wallTime) || !peers.sourceOverlap(release, other) || peers.isUpToDate(peer)) return false;
     const applied = findCondition(status?.conditions, "Applied");
     if (!applied || !isCurrent(applied, { metadata })) return true;
     if (applied.reason === "SourceFailed" || applied.reason === "RenderFailed") return false;

@@ -1,5 +1,6 @@
 /** The questions that readers ask about a Release. Every intended difference between their answers is in this file. @module */
 import { reasonHas } from "./applied_reasons.ts";
+import { activePin } from "./expiry.ts";
 import { isCurrent } from "./is_current.ts";
 import { findPendingRevision, type ReleaseState, type StoredCondition } from "./release_state.ts";
 
@@ -95,8 +96,10 @@ export function hasSucceeded(state: ReleaseState): boolean {
 }
 
 /** Whether a ReleaseSet leaves the Release alone. It reads the spec, so a request counts before it is reconciled. */
-export function isHeldFromSet({ release: { spec }, mode }: ReleaseState): boolean {
-  return mode === "Delete" || spec.suspend || spec.pin !== undefined || (spec.desiredState ?? "Running") !== "Running";
+export function isHeldFromSet({ release, mode }: ReleaseState): boolean {
+  const { spec } = release;
+  return mode === "Delete" || spec.suspend || activePin(release) !== undefined ||
+    (spec.desiredState ?? "Running") !== "Running";
 }
 
 /** For `convoy wait` on a parent: whether the child deploys a new commit without a further request. */
