@@ -81,6 +81,6 @@ export class Fleet {
 
   #findRemovedItems(clusters: readonly ObservedCluster[], unmatched: readonly Release[]): RemovedItems {
     const selected = this.input.clusters.map(({ object }) => object);
-    return new RemovedItems(this.input.set, clusters, unmatched, selected, this.repositories);
+    return new RemovedItems(this.input.set, clusters, unmatched, selected, this.repositories, this.input.now);
   }
 }

@@ -552,3 +552,104 @@ Deno.test("ReleaseSet: with Queue, a final soak does not keep a fix from staging
   await set.wait(2);
   await set.assertState("True Succeeded", "a:v3 p:v3 q:v3");
 });
+
+Deno.test("ReleaseSet: a step does not return to a revision that it skipped without its approval", async () => {
+  for (const cause of ["unpin", "rollback", "approved"]) {
+    await using set = await Pipeline.start({ onFailure: "Rollback" }, {}, APPROVAL);
+    const revision = await set.commit("v2");
+    await set.patch({ spec: { approvals: { skips: [{ step: 2, revision, by: "ann" }] } } });
+    await set.settle();
+    assert.equal(await set.paths(), "a:v2 p:v1 q:v1");
+    if (cause === "approved") await set.approve(revision);
+    await set.settle();
+    const v3 = await set.commit("v3");
+    if (cause === "unpin") {
+      await set.patch({ spec: { pins: [{ step: 2, revision: v3 }] } });
+      await set.patch({ spec: { pins: null } });
+    } else {
+      await set.settle();
+      await set.approve(v3);
+      await set.fail("p");
+    }
+    await set.settle(["p", "q"]);
+    assert.equal(await set.paths(), cause === "approved" ? "a:v3 p:v2 q:v2" : "a:v3 p:v1 q:v1", cause);
+  }
+});
+
+Deno.test("ReleaseSet: with Queue, a step that keeps its revision for a user says how to deploy a fix", async () => {
+  for (const cause of ["sync", "approval"]) {
+    await using set = await Pipeline.start({ onChange: "Queue" }, {}, cause === "approval" ? APPROVAL : {});
+    const edit = (path: string) => set.patch({ spec: { template: { spec: { source: { git: { path } } } } } });
+    if (cause === "approval") {
+      const steps = [...(await set.read()).spec.strategy.steps!, { clusters: selector("staging"), soak: "1m" }];
+      await set.patch({ spec: { strategy: { steps } } });
+      await set.settle();
+      await set.wait(2);
+    }
+    await edit("bad");
+    await (cause === "sync" ? set.leaveUnapplied("WaitingForSync", ["a"]) : set.settle());
+    await edit("fix");
+    assert.equal(await set.paths(), "a:bad p:v1 q:v1");
+    const { revision, steps, conditions } = (await set.read()).status!;
+    const hint = new RegExp(`convoy pin releaseset/NAME --step 1 --revision ${revision}`);
+    assert.match(steps![0]!.message ?? "", hint);
+    assert.match(conditions!.find(({ type }) => type === "RolloutSucceeded")!.message, hint);
+    await set.patch({ spec: { pins: [{ step: 1, revision }] } });
+    await set.patch({ spec: { pins: null } });
+    await set.settle();
+    await set.approve(revision!);
+    await set.settle();
+    assert.equal(await set.paths(), "a:fix p:fix q:fix");
+  }
+});
+
+Deno.test("ReleaseSet: a soak starts again when its Cluster is recreated", async () => {
+  await using set = await Pipeline.start({}, { soak: "10m" });
+  await set.commit("v2");
+  await set.settle();
+  await set.wait(8);
+  await set.client.delete(CLUSTERS, { namespace: NS, name: "a" });
+  await set.runReconciles();
+  await set.applyClusters(["a"], { env: "staging" });
+  await set.runReconciles();
+  await set.wait(8);
+  await set.assertState("Unknown Soaking", "a:v2 p:v1 q:v1");
+});
+
+Deno.test("ReleaseSet: a Release is no evidence for a cluster other than the one that it was applied to", async () => {
+  await using set = await Pipeline.start({}, { soak: "10m" });
+  await set.commit("v2");
+  await set.settle();
+  const report = (resource: typeof CLUSTERS, name: string, status: object) =>
+    set.client.patch(resource, { namespace: NS, name }, { type: "merge", body: { status } }, { subresource: "status" });
+  await report(RELEASES, "web-a", { clusterIdentity: "old" });
+  await report(CLUSTERS, "a", { clusterID: "new" });
+  await set.wait(11);
+  await set.assertState("Unknown Progressing", "a:v2 p:v1 q:v1");
+  await report(RELEASES, "web-a", { clusterIdentity: "new" });
+  await set.runReconciles();
+  await set.wait(11);
+  assert.equal(await set.paths(), "a:v2 p:v2 q:v2");
+});
+
+Deno.test("ReleaseSet: the namespace of its Clusters cannot be set, changed or removed", async () => {
+  for (const [before, after] of [[undefined, "fleet"], ["fleet", "other"], ["fleet", undefined]]) {
+    await using set = new Pipeline();
+    const apply = (namespace: string | undefined, names: string[]) => set.set({ clusters: { names, namespace } });
+    await apply(before, ["a"]);
+    await apply(before, ["b"]);
+    await assert.rejects(apply(after, ["b"]), /spec.clusters.namespace.*cannot change/);
+  }
+});
+
+Deno.test("ReleaseSet: another namespace of Clusters, which a CRD does not reject, starts the steps again", async () => {
+  await using set = await Pipeline.start();
+  const refreshCache = set.refreshCache.bind(set);
+  set.refreshCache = async () => {
+    await refreshCache();
+    set.sets.list()[0]!.spec.clusters.namespace = NS;
+  };
+  await set.applyClusters(["r"], { env: "prod" });
+  await set.settle();
+  await set.assertState("False Failed", "a:v1 p:v1 q:v1");
+});

@@ -52,6 +52,8 @@ const IDLE_MS = 7_000;
 /** State cached for one set between reconciles. Losing it costs extra requests, and soak time since its last record. */
 interface SetCache {
   uid: string;
+  /** `spec.clusters.namespace`, from which the cached revisions build their Releases. */
+  clusterNamespace: string | undefined;
   inputs: InputReader;
   store: RevisionStore;
   writer: ReleaseWriter;
@@ -339,11 +341,13 @@ export class ReleaseSetReconciler {
   #getCache(key: string, set: ReleaseSet): SetCache {
     const { uid = "" } = set.metadata;
     const known = this.#caches.get(key);
-    if (known?.uid === uid) return known;
+    const clusterNamespace = set.spec.clusters.namespace;
+    if (known?.uid === uid && known.clusterNamespace === clusterNamespace) return known;
     known?.previews.close();
     const store = new RevisionStore(this.deps);
     const cache = {
       uid,
+      clusterNamespace,
       store,
       inputs: new InputReader(set),
       writer: new ReleaseWriter(this.deps),

@@ -164,6 +164,11 @@ function observeMember(
     const conflict = describeNameConflict(input, member);
     if (conflict) return block(member, "NameTaken", conflict);
   }
+  if (live && !live.spec.observeOnly && isClusterReplaced(live, object)) {
+    const stallCause = `Cluster ${member.cluster} now points to another cluster, where the Release is not applied yet`;
+    const unapplied = { health: "Progressing", isFailureFinal: false, rolledOutAt: undefined, steadySince: undefined };
+    Object.assign(member, unapplied, { stall: "HeldBack", stallCause });
+  }
   if (isCacheStale) {
     const pending = { health: "Progressing", rolledOutAt: undefined, steadySince: undefined, awaitsSync: false };
     Object.assign(member, pending, { current: written.digest === content.digest, lastUpdate: written.update });
@@ -216,6 +221,12 @@ function observeRelease(
   else if (member.current && cause && (state.health === "Failed" || live.spec.observeOnly)) {
     report(member, cause.reason, cause.message);
   }
+}
+
+/** Whether the Release's status describes a cluster that its Cluster no longer points to. */
+function isClusterReplaced({ status }: Release, cluster: Cluster): boolean {
+  const id = cluster.status?.clusterID;
+  return id !== undefined && (status?.clusterIdentity ?? id) !== id;
 }
 
 function describeOrder({ clusterWave = 0, dependsOn = [] }: Partial<Release["spec"]>): string {

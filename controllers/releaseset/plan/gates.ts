@@ -45,7 +45,7 @@ function listGuarded({ input, index }: StepContext, later: readonly ClusterState
 }
 
 /** A held Release counts, because it gets the revision when its hold ends. */
-function isOutdated({ current, members }: ClusterState): boolean {
+export function isOutdated({ current, members }: ClusterState): boolean {
   return !current || members.some((member) => !member.current);
 }
 

@@ -58,15 +58,20 @@ export class StepRecord {
   }
 
   /**
-   * Records that the step's revision has passed.
-   * @param hasChanged whether it changed any cluster of the step. Otherwise the target of a rollback stays the same.
+   * Makes the step's revision the one that it returns to if a later revision fails or a pin ends.
+   * @param hasChanged whether it changed any cluster of the step. Otherwise `previousRevision` stays the same.
    */
-  pass(hasChanged: boolean, skips: readonly StepSkip[]): void {
+  setRollbackTarget(hasChanged: boolean): void {
     const { status } = this;
     if (status.passedRevision !== status.revision && (hasChanged || status.previousRevision === undefined)) {
       status.previousRevision = status.passedRevision;
     }
     status.passedRevision = status.revision;
+  }
+
+  /** Records that the step's revision has passed. */
+  pass(skips: readonly StepSkip[]): void {
+    const { status } = this;
     status.passed = true;
     delete status.failedClusters;
     const notes = skips.map(({ check, by, reason }) =>
@@ -78,9 +83,10 @@ export class StepRecord {
   /** Takes a pass back, because the evidence for it no longer holds. */
   withdraw(): void {
     this.status.passed = false;
+    delete this.status.soak;
+    if (this.status.passedRevision !== this.status.revision) return;
     this.status.passedRevision = this.status.previousRevision;
     delete this.status.previousRevision;
-    delete this.status.soak;
   }
 
   /** Lets the later steps have the step's revision, or keeps it from them. */

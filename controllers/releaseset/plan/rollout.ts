@@ -1,5 +1,5 @@
 /** Advances the revision that a step has started: it updates the clusters, collects the evidence and passes. @module */
-import { findSkip, type StepSkip } from "../../../shared/api/state/mod.ts";
+import { findApproval, findSkip, type StepSkip } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import {
   finishedEarlier,
@@ -12,7 +12,7 @@ import {
 } from "./context.ts";
 import { checkItems, deployNothing, describeNoClusters, guardsNothing } from "./evidence.ts";
 import { findFailure, hasFailed } from "./failures.ts";
-import { checkPromotion, checkUpdate } from "./gates.ts";
+import { checkPromotion, checkUpdate, isOutdated } from "./gates.ts";
 import { checkSoak, findLateCheckFailure } from "./soak.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
@@ -55,8 +55,15 @@ function evaluateStep(context: StepContext, clusters: StepClusters): Verdict {
   const active = group.filter((state) => participates(context, state));
   const healthy = active.filter((state) => isHealthy(context, state));
   const skip = findSkip(input.spec, status.step, revision);
-  if (!status.passed && (skip || wasFinishedBeforeUpgrade(context, clusters))) pass(context, clusters, skip);
-  if (skip) return catchUp(context, clusters, active);
+  if (skip) {
+    // A rollback or the end of a pin deploys `passedRevision` without an approval, so that must not be an unapproved one.
+    const isUnapproved = step.approval === "Required" && status.approvedRevision !== revision &&
+      !findApproval(input.spec, status.step, revision) && clusters.own.some(isOutdated);
+    if (!status.passed) pass(context, clusters, skip, !isUnapproved);
+    else if (!isUnapproved) record.setRollbackTarget(true);
+    return catchUp(context, clusters, active);
+  }
+  if (!status.passed && wasFinishedBeforeUpgrade(context, clusters)) pass(context, clusters);
 
   let failure = findFailure(context, clusters, group);
   if (status.passed && finishedAt === undefined) {
@@ -97,7 +104,12 @@ function selectsAny({ index, isFinal }: StepContext, { shared, later }: StepClus
   return isFinal || shared.length > 0 || later.some((state) => state.steps[index] && state.excluded !== "Absent");
 }
 
-function pass({ input, step, record }: StepContext, { own }: StepClusters, skip?: StepSkip): void {
+function pass(
+  { input, step, record }: StepContext,
+  { own }: StepClusters,
+  skip?: StepSkip,
+  isRollbackTarget = true,
+): void {
   const { revision, step: number } = record.status;
   const waivers = (step.checks ?? []).flatMap(({ name }) => findSkip(input.spec, number, revision!, name) ?? []);
   const hasChanged = own.some(({ members }) => members.some(({ lastUpdate }) => lastUpdate?.revision === revision));
@@ -105,7 +117,8 @@ function pass({ input, step, record }: StepContext, { own }: StepClusters, skip?
     state.members.some(({ excluded }) => excluded === "Blocked") ||
     (!state.excluded && state.unreachableSince === undefined && !hasRolledOut(state, record.revision!.finishedAt));
   if (own.some(isMissed)) record.revision!.incomplete = true;
-  record.pass(hasChanged || own.length === 0, skip ? [skip] : waivers);
+  if (isRollbackTarget) record.setRollbackTarget(hasChanged || own.length === 0);
+  record.pass(skip ? [skip] : waivers);
 }
 
 /**

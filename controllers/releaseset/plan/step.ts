@@ -17,6 +17,8 @@ export interface StepResult {
   isPinned?: boolean;
   /** The next revision, if it waits at one of the step's gates. */
   waiting?: { revision: string; verdict: Verdict; clusters: StepClusters };
+  /** How to deploy a queued revision, if the step keeps its own for a wait that has no timeout. */
+  queueHint?: string | undefined;
 }
 
 export function planStep(context: StepContext): StepResult {
@@ -41,7 +43,10 @@ export function planStep(context: StepContext): StepResult {
     result = advance(context);
   }
   const next = selectNext(context);
-  if (!next || !(isFree(context, result.running) || mayEndWait(result, next))) return result;
+  if (!next) return result;
+  if (!isFree(context, result.running) && !mayEndWait(result, next)) {
+    return { ...result, queueHint: describeQueue(result, next) };
+  }
 
   const { revision } = next;
   const clusters = assignClusters(context, revision);
@@ -137,6 +142,19 @@ function isFree(context: StepContext, running: Verdict | undefined): boolean {
   return listSoakOnlySteps(context).every(({ step }) =>
     passedSteps >= step || (awaitsApproval && !input.spec.strategy.steps![step - 1]!.clusters)
   );
+}
+
+/** Explains a wait that `isFree` causes, unless the step's revision is progressing without a user. */
+function describeQueue({ context, running }: StepResult, next: SetRevisionStatus): string | undefined {
+  const { input, record, index } = context;
+  if (input.spec.strategy.onChange !== "Queue") return undefined;
+  const { revision, passedSteps } = record.revision!;
+  const state = input.progress.steps[passedSteps]?.state;
+  const isSoakedLater = passedSteps > index && (state === "WaitingForApproval" || state === "Waiting");
+  if (!isSoakedLater && running?.reason !== "WaitingForSync") return undefined;
+  const until = isSoakedLater ? "a later step has soaked it on these clusters" : "it has passed";
+  return `Step ${index + 1} keeps revision ${revision} until ${until} (onChange: Queue). To replace it now, run ` +
+    `convoy pin releaseset/NAME --step ${index + 1} --revision ${next.revision}, and then convoy unpin`;
 }
 
 /**

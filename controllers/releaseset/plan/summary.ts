@@ -62,7 +62,7 @@ export function describeStep(result: StepResult): void {
       clusterNames: own.length > 0 ? own.slice(0, MAX_CLUSTER_NAMES).map(({ cluster }) => cluster) : undefined,
       state,
       reason: verdict?.reason,
-      message: verdict?.message.slice(0, MAX_MESSAGE_LENGTH) || undefined,
+      message: joinMessages(verdict?.message, result.queueHint).slice(0, MAX_MESSAGE_LENGTH) || undefined,
       nextRevision: waiting || state === "WaitingForApproval" ? revision : undefined,
       checks: status.checks?.filter(({ name }) => step.checks?.some((check) => check.name === name)),
       soakEndsAt: state === "Soaking" ? status.soakEndsAt : undefined,
@@ -89,7 +89,11 @@ export function summarize(results: readonly StepResult[], unavailable: number): 
   if (headline.context.input.spec.suspend && reason !== "Pinned") {
     return { reason: "Suspended", message: `The rollout is suspended by spec.suspend; ${progress}` };
   }
-  return { reason, message: message ? `${message}; ${progress}` : progress };
+  return { reason, message: joinMessages(message, progress, results.find(({ queueHint }) => queueHint)?.queueHint) };
+}
+
+function joinMessages(...messages: (string | undefined)[]): string {
+  return messages.filter(Boolean).join("; ");
 }
 
 function formatProgress({ context, clusters }: StepResult, unavailable: number): string {

@@ -12,6 +12,7 @@ import {
   SET_UPDATED_AT,
 } from "../../../shared/api/mod.ts";
 import { selectsCluster } from "../../../shared/api/releaseset/mod.ts";
+import { activePin, readFreeze } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { Informer } from "../../../shared/kube/client/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
@@ -63,6 +64,7 @@ export class RemovedItems {
     unmatched: readonly Release[],
     usable: readonly Cluster[],
     private readonly repositories: Pick<Informer<GitRepository>, "get">,
+    private readonly now: number,
   ) {
     const { spec } = set;
     const names = new Set(observed.map(({ cluster }) => cluster));
@@ -74,7 +76,7 @@ export class RemovedItems {
     const emptied = (spec.items ? usable : []).filter((cluster) => {
       const { name, deletionTimestamp } = cluster.metadata;
       return byCluster.has(name) && !names.has(name) && !deletionTimestamp && selectsCluster(spec.clusters, cluster);
-    }).map((cluster) => observeEmptied(set, cluster, byCluster.get(cluster.metadata.name)!));
+    }).map((cluster) => observeEmptied(set, cluster, byCluster.get(cluster.metadata.name)!, now));
     this.clusters = [...observed, ...emptied].sort((a, b) => a.cluster < b.cluster ? -1 : 1);
     this.#byCluster = new Map(this.clusters.map(({ cluster }) => [cluster, byCluster.get(cluster) ?? []]));
   }
@@ -135,7 +137,7 @@ export class RemovedItems {
   /** Returns the wait for a user's hold on a removed Release, or for a Release that might take over its objects. */
   #checkReleases({ cluster, members }: ObservedCluster): Wait | undefined {
     const releases = this.#byCluster.get(cluster)!.filter(({ metadata }) => !metadata.deletionTimestamp);
-    const held = releases.find(({ spec }) => spec.suspend || spec.pin);
+    const held = releases.find((release) => release.spec.suspend || activePin(release, this.now));
     if (held) {
       const message = `waits because ${held.metadata.name} is suspended or pinned: resume or unpin it`;
       return { reason: "ReleaseHeld", message, needsUser: true };
@@ -181,7 +183,12 @@ function needsMark(release: Release): boolean {
 }
 
 /** Describes a selected cluster without desired Releases. Its update is complete when its Releases are marked. */
-function observeEmptied({ spec }: ReleaseSet, cluster: Cluster, releases: readonly Release[]): ObservedCluster {
+function observeEmptied(
+  { spec }: ReleaseSet,
+  cluster: Cluster,
+  releases: readonly Release[],
+  now: number,
+): ObservedCluster {
   const { unreachableSince, isSuspended } = readReachability(cluster);
   const markedAt = Math.max(...releases.map((r) => Date.parse(r.metadata.annotations?.[SET_UPDATED_AT] ?? "") || 0));
   return {
@@ -193,6 +200,7 @@ function observeEmptied({ spec }: ReleaseSet, cluster: Cluster, releases: readon
     rolledOutAt: markedAt,
     steadySince: markedAt,
     unreachableSince,
+    isFrozen: readFreeze(cluster, now) !== undefined,
     excluded: isSuspended ? "ClusterSuspended" : undefined,
   };
 }

@@ -1,7 +1,16 @@
 import assert from "node:assert/strict";
-import { API_VERSION, type Release, RELEASE_INVENTORIES, RELEASE_SETS, RELEASES } from "../../../shared/api/mod.ts";
+import {
+  API_VERSION,
+  CLUSTERS,
+  type Release,
+  RELEASE_INVENTORIES,
+  RELEASE_SETS,
+  RELEASES,
+} from "../../../shared/api/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { ReleaseSetFixture } from "../../../tests/support/release/release_set_fixture.ts";
+import { ResolvedReleaseSet } from "../../common/release_set/mod.ts";
+import { checkUninstalls } from "./uninstalls.ts";
 
 const NS = "default";
 const APPROVAL = { steps: [{ upTo: 1 }, { approval: "Required" }] };
@@ -217,4 +226,46 @@ Deno.test("ReleaseSet: deletionDelay is skipped only if every object is handed o
   assert.match(blocked?.message ?? "", /web-y-a may have been renamed to web-z-a/);
   await claim("z-a", ["one", "two"]);
   await set.expect("y-b z-a", /^WaitingForStep/);
+});
+
+Deno.test("ReleaseSet: a pin holds the deletion of a removed item only until it expires", async () => {
+  await using set = new ItemSet();
+  await set.start("xy");
+  const body = { spec: { pin: { revision: "v1", expiresAt: new Date(set.clock.now() + 60_000).toISOString() } } };
+  await set.client.patch(RELEASES, { namespace: NS, name: "web-y-a" }, { type: "merge", body });
+  await set.setItems("x");
+  await set.settle();
+  await set.expect("x-a x-b y-a", /ReleaseHeld/);
+  await set.clock.advance(60_000);
+  await set.settle();
+  await set.expect("x-a x-b");
+});
+
+Deno.test("ReleaseSet: a frozen cluster keeps its last item until the freeze ends", async () => {
+  await using set = new ItemSet();
+  await set.start("x");
+  const body = { spec: { freeze: { reason: "sale", expiresAt: new Date(set.clock.now() + 60_000).toISOString() } } };
+  await set.client.patch(CLUSTERS, { namespace: NS, name: "b" }, { type: "merge", body });
+  await set.setItems("x", { where: "${{ cluster.name == 'a' }}" });
+  await set.settle();
+  await set.expect("x-a x-b", /WaitingForStep/);
+  assert.equal((await set.read()).outcome, "Unknown Frozen");
+  await set.clock.advance(60_000);
+  await set.settle();
+  await set.expect("x-a");
+});
+
+Deno.test("ReleaseSet: a set that is recreated for another namespace of Clusters needs an approval to delete", async () => {
+  await using set = new ItemSet();
+  await set.start("x");
+  const unmatched = [await set.release("x-a")];
+  const stored = await set.read();
+  const findDoubt = async (namespace: string | undefined): Promise<string | undefined> => {
+    const spec = { ...stored.spec, clusters: { ...stored.spec.clusters, namespace } };
+    const resolved = new ResolvedReleaseSet({ ...stored, spec }, new Map());
+    const input = { resolved, revisions: [], selected: [], members: [], unmatched, addedSince: 0 };
+    return (await checkUninstalls(set, input, new AbortController().signal)).doubt;
+  };
+  assert.equal(await findDoubt(undefined), undefined);
+  assert.match(await findDoubt("fleet") ?? "", /web-x-a is on Cluster default\/a.*namespace fleet/);
 });

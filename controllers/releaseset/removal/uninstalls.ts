@@ -49,6 +49,11 @@ export async function checkUninstalls(
     if (deletionTimestamp || !annotations?.[SET_REVISION] || spec.observeOnly || spec.deletionPolicy === "Orphan") {
       continue;
     }
+    const namespace = resolved.set.spec.clusters.namespace ?? resolved.set.metadata.namespace;
+    if (clusterKey(release) !== `${namespace}/${spec.cluster.name}`) {
+      doubt ??= `${name} is on Cluster ${clusterKey(release)}, but the set now selects from namespace ${namespace}`;
+      continue;
+    }
     const cluster = clusters.get(clusterKey(release));
     const protection = findMissedProtection(resolved, release, cluster);
     if (protection) {

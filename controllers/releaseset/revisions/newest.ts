@@ -15,7 +15,10 @@ const MAX_EQUAL_REVISIONS = 10;
 
 /** Identifies which clusters the steps have. Their names, soak periods, approvals and checks can change at any time. */
 export function digestLayout({ spec }: ReleaseSet): string {
-  return sha256(canonicalJson((spec.strategy.steps ?? []).map(({ clusters, upTo }) => [clusters, upTo]))).slice(0, 12);
+  const steps = (spec.strategy.steps ?? []).map(({ clusters, upTo }) => [clusters, upTo]);
+  // Convoy's API server rejects a change of the namespace, but a kube-apiserver with Convoy's CRDs does not.
+  const { namespace } = spec.clusters;
+  return sha256(canonicalJson(namespace === undefined ? steps : [namespace, steps])).slice(0, 12);
 }
 
 /** Whether both revisions yield the same Releases on these Clusters. So a Cluster that joins starts no rollout. */
