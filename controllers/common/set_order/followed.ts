@@ -1,4 +1,8 @@
-/** Names the branches and tags that Releases and sets follow, regardless of the snapshots through which they read them. @module */
+/**
+ * Identifies the sources that Releases and sets follow. A set's Release reads Git through a snapshot, which is a copy
+ * of the GitRepository fixed at one commit, so snapshots are mapped back to their original.
+ * @module
+ */
 import {
   findArtifactEntry,
   followedArtifact,

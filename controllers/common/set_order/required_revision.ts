@@ -1,4 +1,9 @@
-/** Finds the revision of one set that a revision of another set builds on. @module */
+/**
+ * Finds the revision that a dependency's set must have deployed before a dependent Release rolls out. Each set has its
+ * own revision IDs, so they are matched by the commits that they share, and otherwise by creation time.
+ * `status.revisions` is sorted newest first, so a lower index is a newer revision.
+ * @module
+ */
 import type { ReleaseSet } from "../../../shared/api/mod.ts";
 import { hasUnrecordedInputs, isCurrent } from "../../../shared/api/state/mod.ts";
 import type { SourceDeps } from "../source_use/mod.ts";
@@ -48,7 +53,8 @@ export function findRequiredRevision(sources: SourceDeps, set: ReleaseSet, own?:
     !shared.some((a) => current.some((b) => isSameSource(a, b) && a.revision === b.revision));
   if (!hasMovedOn && !hasReadInputs(sources, set)) return undefined;
 
-  // If the set has passed over a commit, the next revision that it recorded has that commit's changes.
+  // The set may have recorded no revision for a commit. The first revision that it recorded afterwards then contains
+  // its changes.
   const next = Math.max(
     0,
     times.findLastIndex((other, i) => times.slice(0, i + 1).every((t) => t >= other) && other > time + PRECISION_MS),

@@ -1,4 +1,9 @@
-/** Compares the Releases of sets with the revision that another Release rolls out. @module */
+/**
+ * Lets `dependsOn` and cluster waves order upgrades between ReleaseSets. A set updates its Releases step by step, so a
+ * dependency can be healthy and still lack the change that its dependent needs, or not exist yet. This module tells the
+ * Release controller when that is so.
+ * @module
+ */
 import { LRUCache } from "lru-cache";
 import {
   type Cluster,
@@ -40,7 +45,7 @@ export interface FutureRelease {
 }
 
 export class SetOrder {
-  /** The keys of the Releases that have asked about a set since it last changed, by the set's key. */
+  /** For each set, the keys of the Releases to enqueue when it next changes. */
   #readers: Map<string, Set<string>> | undefined;
   readonly #revisions = new LRUCache<string, Promise<SetRevision | undefined>>({ max: MAX_CACHED_REVISIONS });
 
@@ -49,7 +54,10 @@ export class SetOrder {
     deps.sets.addIndex(BY_NAMESPACE, ({ metadata }) => [metadata.namespace ?? ""]);
   }
 
-  /** Enqueues the Releases whose answer may have changed with a set. Returns a function that ends that. */
+  /**
+   * Watches the sets, and enqueues the Releases that depend on the progress of a changed one. Returns a function that
+   * stops watching.
+   */
   follow(enqueue: (key: string) => void): () => void {
     const readers = this.#readers = new Map<string, Set<string>>();
     const notify = (set: ReleaseSet): void => {
@@ -84,7 +92,8 @@ export class SetOrder {
     const set = this.findSet(release, release);
     const update = getLastUpdate(release);
     const step = set && update && listSteps(set)[update.step - 1];
-    // With `commits: Follow`, a later rollout comes from a commit.
+    // With `commits: Follow`, the Release also rolls out new commits. Once it has applied the spec, a rollout no longer
+    // comes from the pin or the rollback.
     if (set?.spec.strategy.commits === "Follow" && release.status?.appliedGeneration === release.metadata.generation) {
       return false;
     }
@@ -92,9 +101,9 @@ export class SetOrder {
   }
 
   /**
-   * Returns why `other` lacks a change of its set that precedes the revision of `release`. A change that does not affect
-   * `other` does not count. `release` is enqueued when that may have changed.
-   *
+   * Returns why `release` must wait for `other`, or undefined if it need not. It must wait while the set of `other` has
+   * not yet given it a change that was made before, or together with, the revision of `release`. Changes that do not
+   * affect `other` are ignored. `release` is enqueued when the result may have changed.
    * @param needsNewest also requires the changes that came after that revision
    */
   async describeBehind(other: Release, release: Release, needsNewest = false): Promise<string | undefined> {

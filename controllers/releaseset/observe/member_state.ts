@@ -40,7 +40,11 @@ export interface MemberState extends Rollout, Pick<ReleaseEvidence, "doubt" | "i
   cause?: Cause;
 }
 
-/** @param now in ms since the epoch. An expired pin stays in the spec, but ends once the controller has dropped it. */
+/**
+ * Reads the state from the Release's spec and conditions. An expired pin counts as a hold until the Release controller
+ * has removed `status.pin`, because the conditions describe the pinned Render until then.
+ * @param now in ms since the epoch
+ */
 export function readMemberState(stored: Release, now = 0): MemberState {
   const isUnpinned = hasExpired(stored, stored.spec.pin, now) && !stored.status?.pin;
   const release = isUnpinned ? { ...stored, spec: { ...stored.spec, pin: undefined } } : stored;
@@ -100,7 +104,10 @@ function hasRetriesLeft({ release: { spec, status }, conditions }: ReleaseState)
   return status?.remediation?.nextRetryAt !== undefined || (isRunning && (spec.remediation?.retries ?? 0) !== 0);
 }
 
-/** Whether the revision is the cause. A missing source or cluster, or an object that is being handed over, is not. */
+/**
+ * Whether the set's revision caused the Release's failure, so that a rollback can help. A missing source, a missing
+ * cluster or a pending handover of an object is not caused by the revision.
+ */
 function isAboutRevision(applied: Cause, hasRolloutFailed: boolean): boolean {
   const reason = applied?.reason ?? "";
   if (["RenderFailed", "EmptyRender"].includes(reason) || isRollbackReason(reason)) return true;

@@ -1,4 +1,8 @@
-/** Compares each Release of a set with one revision, as input for the rollout planner. @module */
+/**
+ * Compares each Release of a set with one revision, as input for the rollout planner. A member is the place of one
+ * Release in the set: a cluster, or a cluster and an item. Its Release may not exist yet.
+ * @module
+ */
 import {
   type Cluster,
   type Release,
@@ -55,7 +59,9 @@ export interface SelectedCluster {
   steps: readonly boolean[];
 }
 
-/** What is the same for all revisions. `written` and `rejected` are keyed by `memberKey`. */
+/**
+ * The inputs of `observeMembers` that do not depend on the revision. `written` and `rejected` are keyed by `memberKey`.
+ */
 export interface ObserveInput {
   set: ReleaseSet;
   clusters: readonly SelectedCluster[];
@@ -257,7 +263,10 @@ function isCurrent(release: Release, content: ReleaseContent): boolean {
   return compared.get(release)!;
 }
 
-/** Whether a Release has rolled out its spec, and holds back a newer commit of the source that it follows. */
+/**
+ * Whether a Release has rolled out its spec, and is holding back a newer commit until the set updates its spec to
+ * match. This occurs with `strategy.commits: Follow`.
+ */
 function awaitsTemplate(release: Release): boolean {
   const { Applied, RolloutSucceeded } = readReleaseState(release).conditions;
   return release.status?.appliedGeneration === release.metadata.generation &&

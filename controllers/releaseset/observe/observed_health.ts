@@ -1,4 +1,8 @@
-/** Keeps a ReleaseSet from advancing on health that no running health loop stands behind. @module */
+/**
+ * Keeps a ReleaseSet from advancing on stale health. The health loop writes each Release's Healthy condition. If the
+ * loop stops, the condition stays True, so it counts only while the loop sends heartbeats.
+ * @module
+ */
 import type { ReleaseSet, ReleaseSetStatus } from "../../../shared/api/mod.ts";
 import { listSteps } from "../../../shared/api/state/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
@@ -41,8 +45,9 @@ export function recordOutage(
 }
 
 /**
- * Whether the plan must be postponed until the next heartbeat. The end of a soak period, an approval or a window can come
- * just after the health loop has died.
+ * Whether the plan must wait for the health loop's next heartbeat, because it promotes a revision or resumes updates.
+ * The loop may have stopped just before a soak period ended, an approval arrived or a window opened, and its last
+ * heartbeat would still look recent.
  */
 export function awaitsHeartbeat(
   heartbeats: HeartbeatMonitor,

@@ -1,6 +1,7 @@
 /**
- * Finds waits that no Release can detect, because they lead through the steps of a set: a Release waits for one that its
- * set updates only after another waiting Release.
+ * Finds deadlocks between `dependsOn` or cluster waves and the steps of sets. For example, web-a waits for db-a, but
+ * the set db updates cluster a only after db-b, which waits for web-b, which the set web updates only after web-a. No
+ * single Release can detect such a cycle.
  * @module
  */
 import { type Release, type ReleaseSet, tenantKey } from "../../../shared/api/mod.ts";

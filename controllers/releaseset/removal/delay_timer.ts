@@ -1,6 +1,7 @@
 /**
- * Measures `deletionDelay` before and after a removal. Only time during which a running Convoy could have seen the other
- * half of a rename counts, so neither a clock change nor an outage shortens the delay.
+ * Measures `deletionDelay`. A rename appears as one removed and one added Release, in either order, so the delay
+ * applies both before and after a removal. Only time during which Convoy was running and had current inputs counts.
+ * Neither a clock change nor an outage shortens the delay.
  * @module
  */
 import { durationMs, type ReleaseSet } from "../../../shared/api/mod.ts";
@@ -9,12 +10,12 @@ import { durationMs, type ReleaseSet } from "../../../shared/api/mod.ts";
 const MAX_GAP_MS = 10_000;
 
 export class DelayTimer {
-  /** The observed time in ms. The two start times are on this scale. */
+  /** The time that has counted so far, in ms. `#removedAt` and `#addedAt` are earlier values of it. */
   #observed = 0;
   #removedAt: number | undefined;
   #addedAt = 0;
   #lastTick: number | undefined;
-  /** `status.addedSince`, whose first write can be late because a step waits for a heartbeat. */
+  /** The next `status.addedSince`. It is kept here because a reconcile that waits for a heartbeat writes no status. */
   #addedSince: number | undefined;
 
   /** Starts a reconcile. Time does not count while the set's inputs may be outdated. */

@@ -1,4 +1,8 @@
-/** Undoes the rename of an item when a step returns to a revision from before it. @module */
+/**
+ * Undoes the rename of an item when a step returns to a revision from before the rename. The Release with the new name
+ * still owns the objects, and must be deleted so that the Release with the old name can take them back.
+ * @module
+ */
 import type { GitRepository, ReleaseSet } from "../../../shared/api/mod.ts";
 import type { Informer } from "../../../shared/kube/client/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";

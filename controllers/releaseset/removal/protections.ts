@@ -1,4 +1,8 @@
-/** Finds the protections that a set specifies for a Release which has left it, and which therefore never got them. @module */
+/**
+ * Finds protections, such as `deletionPolicy: Orphan`, that a Release missed. If one edit adds a protection and removes
+ * a cluster, the set never updates that cluster's Release, and deleting it would uninstall the application.
+ * @module
+ */
 import { type Cluster, type Release, SET_ITEM } from "../../../shared/api/mod.ts";
 import { selectsCluster } from "../../../shared/api/releaseset/mod.ts";
 import type { ResolvedReleaseSet } from "../../common/release_set/mod.ts";

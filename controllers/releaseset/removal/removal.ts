@@ -33,7 +33,10 @@ export interface RemovalInput {
   /** Names the limit of the Release that manages the set, if the deletion exceeds it. */
   parentLimit?: string | undefined;
   uninstalls?: Uninstalls | undefined;
-  /** Returns the ms of the delay that have passed. The checkpoint is undefined if the delay starts again. */
+  /**
+   * Returns how much of `deletionDelay` has passed, in ms.
+   * @param checkpointMs the progress that the status records, or undefined to restart the delay
+   */
   measure(checkpointMs: number | undefined): number;
   /** The current time in ms since the epoch. */
   now: number;
@@ -45,9 +48,12 @@ export interface Removal {
   status?: NonNullable<ReleaseSetStatus["unmatched"]>;
   /** The Releases whose deletion requires approval, and why. */
   blocked?: { message: string; releases: readonly Release[] };
-  /** Only a limit blocks the deletion. It does not apply to a Release whose objects are all taken over. */
+  /**
+   * Only `maxDelete` of the set or of its parent blocks the deletion. A Release whose objects are all taken over by
+   * other Releases can still be deleted, because that deletes no object.
+   */
   isOnlyLimited?: boolean;
-  /** The Releases that may have been renamed, and wait until that is known. */
+  /** The Releases that a new one may replace under another name. They are not deleted until that is known. */
   undecided?: ReadonlySet<Release> | undefined;
   /** When `deletionDelay` ends, in ms since the epoch. */
   requeueAt?: number;
@@ -66,7 +72,8 @@ export function planRemoval(input: RemovalInput): Removal {
       : before.id === computeApprovalId(before.since, matched));
   const since = isSame ? before.since : rfc3339(now);
   const id = computeApprovalId(since, matched);
-  // The labels, the selector and any approval in a backup may have been corrected after it was taken.
+  // After a restore, a deletion needs a new approval. Users may have corrected the labels or the selector, or withdrawn
+  // an approval, after the backup was taken.
   const afterRestore = restored || before?.afterRestore;
   const waitedSeconds = isSame ? before.waitedSeconds ?? 0 : undefined;
   const status: Removal["status"] = {

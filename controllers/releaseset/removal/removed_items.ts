@@ -1,6 +1,7 @@
 /**
- * Rolls the removal of items out like any other change. In its step, a cluster's unmatched Releases are marked. They are
- * deleted once the cluster's other Releases can take over their objects, and the step waits for that.
+ * Rolls the removal of an item out through the steps, like any other change. When a step updates a cluster, it marks
+ * the Releases of the removed items with an annotation. A marked Release is deleted once the cluster's other Releases
+ * have rendered, so that they can take over objects that moved to them. The step waits for the deletion.
  * @module
  */
 import {
@@ -43,7 +44,10 @@ export interface ItemRemovalPlan {
   /** The deletions, by cluster. */
   delete: {
     releases: Release[];
-    /** A Release that stays on the cluster. Its soak time restarts first. */
+    /**
+     * A Release that stays on the cluster. Its update time is renewed before the deletion, which restarts the cluster's
+     * soak period.
+     */
     remaining?: Release | undefined;
     /** If set, a Release is deleted only if these Releases take over all of its objects. */
     claimants?: Release[];
@@ -89,7 +93,8 @@ export class RemovedItems {
         return { ...state, current: false, excluded: state.excluded === "Observing" ? undefined : state.excluded };
       }
       if (!releases.some(isMarked) || !state.current || state.members.length === 0 || removal.blocked) return state;
-      // The possible successor may belong to a later revision, which the step takes only when it has finished this one.
+      // The step does not wait for a deletion that needs a user, or that waits for a possible new name of the Release.
+      // That new Release may belong to a later revision, which the step starts only after it has finished this one.
       if (this.#checkReleases(state)?.needsUser || releases.some((r) => removal.undecided?.has(r))) return state;
       return { ...state, health: state.health === "Failed" ? "Failed" : "Progressing", rolledOutAt: undefined };
     });

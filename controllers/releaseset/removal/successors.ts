@@ -1,4 +1,8 @@
-/** Decides whether a Release of the set can take over the objects of a removed item on its cluster. @module */
+/**
+ * Decides whether a successor, which is another Release of the set on the same cluster, can take over the objects of a
+ * removed item. A successor claims an object if its newest Render contains it.
+ * @module
+ */
 import {
   activeRender,
   type GitRepository,

@@ -27,7 +27,11 @@ export interface Uninstalls {
   undecided: ReadonlySet<Release>;
 }
 
-/** A rename cannot be told from the replacement of one application by another, so that needs an approval too. */
+/**
+ * Checks whether deleting an unmatched Release may uninstall an application that the user meant to keep: the Release
+ * missed a protection such as `deletionPolicy: Orphan`, its Cluster is in another namespace, or its Cluster or item may
+ * have been renamed. A rename looks the same as replacing one application with another, so both need an approval.
+ */
 export async function checkUninstalls(
   { client, clusters }: { client: KubeClient; clusters: Pick<Informer<Cluster>, "get"> },
   input: UninstallInput,
@@ -85,7 +89,10 @@ export async function checkUninstalls(
   return { doubt, undecided };
 }
 
-/** Whether the member may have joined the set after the Release. An earlier timestamp is no proof, because clocks are set back. */
+/**
+ * Whether the member may have joined the set after the unmatched Release, and so may be its new name. An earlier
+ * creation time does not rule that out, because the clock may have been set back. The retained revisions then decide.
+ */
 function isYounger(
   { revisions }: UninstallInput,
   { live, item }: ObservedMember,

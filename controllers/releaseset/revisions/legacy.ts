@@ -7,7 +7,10 @@ import { type DesiredRelease, findPin, pinMovingSources, type SourcePins } from 
 import { memberKey } from "../names.ts";
 import type { CurrentInputs } from "./current_inputs.ts";
 
-/** Whether the status is from such a version, and describes the current inputs. Its ID and approvals then stay valid. */
+/**
+ * Whether a version of Convoy without stored revisions wrote the status, and did so for the current inputs. The rollout
+ * then keeps its revision ID, so that existing approvals stay valid.
+ */
 export function continuesLegacyRollout({ spec, status }: ReleaseSet, inputs: CurrentInputs): boolean {
   if (status?.revision === undefined || status.revisions !== undefined) return false;
   if (!usesExpressions(spec)) return [inputs.sources.revision, inputs.sources.legacyRevision].includes(status.revision);
@@ -26,7 +29,7 @@ export function digestInputs({ desired, sources }: CurrentInputs): string {
   return sha256(JSON.stringify(digests)).slice(0, 12);
 }
 
-/** Returns the digest that those versions gave the Release, or undefined if it cannot be built. */
+/** Returns the digest that versions without stored revisions gave the Release, or undefined if it cannot be built. */
 function digestContent(content: DesiredRelease["content"], pins: SourcePins): string | undefined {
   if (!("digest" in content)) return undefined;
   const pin = findPin(pins, content);

@@ -13,7 +13,10 @@ type Sources = NonNullable<ReleaseSetStatus["sources"]>;
 const MAX_SOURCES = 5;
 const MAX_EQUAL_REVISIONS = 10;
 
-/** Identifies which clusters the steps have. Their names, soak periods, approvals and checks can change at any time. */
+/**
+ * Returns a digest of the layout, which is the part of the spec that assigns clusters to steps. A change restarts the
+ * rollout at step 1. The names, soak periods, approvals and checks of steps are not part of it.
+ */
 export function digestLayout({ spec }: ReleaseSet): string {
   const steps = (spec.strategy.steps ?? []).map(({ clusters, upTo }) => [clusters, upTo]);
   // Convoy's API server rejects a change of the namespace, but a kube-apiserver with Convoy's CRDs does not.
@@ -21,7 +24,10 @@ export function digestLayout({ spec }: ReleaseSet): string {
   return sha256(canonicalJson(namespace === undefined ? steps : [namespace, steps])).slice(0, 12);
 }
 
-/** Whether both revisions yield the same Releases on these Clusters. So a Cluster that joins starts no rollout. */
+/**
+ * Whether both revisions yield the same Releases on these Clusters. A Cluster that joins is resolved with both, so it
+ * causes no new revision by itself.
+ */
 export function yieldsSameReleases(stored: SetRevision, candidate: SetRevision, clusters: readonly Cluster[]): boolean {
   return stored.inputs.deletesItems === candidate.inputs.deletesItems &&
     clusters.every((cluster) =>
@@ -70,7 +76,10 @@ export function addRevision(
   progress.revisions = [added, ...progress.revisions.filter((other) => other !== before)];
 }
 
-/** Records the source revisions that changed none of the revision's inputs, so that users can name it by them. */
+/**
+ * Records commits and versions that changed none of the revision's Releases, so that users can also refer to the
+ * revision by them.
+ */
 export function noteSources(revision: SetRevisionStatus, sources: Sources): void {
   const known = [...revision.sources?.map((source) => source.revision) ?? [], ...revision.equalSourceRevisions ?? []];
   const added = sources.slice(0, MAX_SOURCES).flatMap((source) => source.revision ?? []).filter((r) =>

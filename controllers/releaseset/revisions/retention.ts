@@ -11,7 +11,10 @@ const WAITING = 10;
 const DESCRIBED = 20;
 const MAX_HISTORY = 60;
 
-/** Drops old history and revisions. A revision that is only described loses its `renderRef`. */
+/**
+ * Drops old history entries and revisions. A retained revision keeps its `renderRef`, so it can still be deployed.
+ * Other recent revisions stay in the status without it, so that the history can show their commits.
+ */
 export function applyRetention(spec: ReleaseSetSpec, { revisions, steps, history }: Progress): Progress {
   const ids = revisions.map(({ revision }) => revision);
   const waitingFor = (index: number, current: string | undefined) =>
@@ -35,7 +38,8 @@ export function applyRetention(spec: ReleaseSetSpec, { revisions, steps, history
   const perStep = Math.max(2, Math.floor(MAX_HISTORY / new Set(history.map(({ step }) => step)).size));
   const recent = new Set([...Map.groupBy(history, ({ step }) => step).values()].flatMap((own) => own.slice(-perStep)));
   const keptHistory = history.filter((entry) => recent.has(entry));
-  // Without the last change, the next commit would be attributed to its user again.
+  // Keep the revision that records the last spec change. `addRevision` would otherwise attribute the next commit to
+  // that change's user.
   const changed = revisions.find(({ change }) => change)?.revision;
   const described = new Set([changed, ...ids.slice(0, DESCRIBED), ...keptHistory.map(({ revision }) => revision)]);
   return {

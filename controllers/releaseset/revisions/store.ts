@@ -79,7 +79,11 @@ export class RevisionStore {
     noteSources(progress.revisions[0]!, inputs.sources.sources);
   }
 
-  /** Adds the labels of new Clusters to the revisions in use, so that a later change of them goes through the steps. */
+  /**
+   * Records the labels and annotations of newly selected Clusters in the revisions that are in use. Overrides and
+   * expressions read the recorded values, so relabeling a Cluster creates a new revision instead of changing its
+   * Releases immediately.
+   */
   async include({ progress, loaded }: Revisions, clusters: readonly Cluster[]): Promise<void> {
     const used = new Set(progress.steps.flatMap(({ revision, nextRevision }) => [revision, nextRevision]));
     for (const [i, entry] of progress.revisions.entries()) {

@@ -1,4 +1,8 @@
-/** Deletes a deleted set's snapshots in other namespaces, which the set's owner may not delete. @module */
+/**
+ * Deletes the Git snapshots that a deleted set has left in other namespaces, where the set's user may lack the
+ * permission to delete them.
+ * @module
+ */
 import {
   GIT_REPOSITORIES,
   type GitRepository,

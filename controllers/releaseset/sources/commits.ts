@@ -34,14 +34,17 @@ import type { PinDeps } from "./types.ts";
 import { sha256, sortByKey } from "../../common/mod.ts";
 
 /**
- * Annotation of a snapshot: the followed commit when this annotation was first written. Version 0.1.0 skipped commits that
- * changed only values files. Such a commit is rolled out with the next one, so that upgrading Convoy starts no rollout.
+ * Annotation of a snapshot: the commit of the followed GitRepository when the annotation was first written. Version
+ * 0.1.0 ignored commits that changed only values files. While the repository is still at this commit, values files are
+ * therefore not compared, so that upgrading Convoy starts no rollout.
  */
 const BASELINE = "convoy.kumodo.io/baseline-commit";
 
 /**
- * Selects the snapshots for the Git sources among `contents`, which has one of `all` for each `pinKey`, and for the
- * repositories in `values`. Creates those that are missing.
+ * Pins each Git source to a snapshot that has the files of the followed commit, and creates missing snapshots.
+ * @param contents one Release for each `pinKey`
+ * @param values one Release for each repository of Helm values files, from `listValuesContents`
+ * @param all every Release, because those with the same `pinKey` can read different files
  */
 export async function resolveCommits(
   { client, artifacts, repositories, listGrants, sourceCache }: PinDeps,
@@ -102,7 +105,7 @@ export async function resolveCommits(
       continue;
     }
     const revision = source.status?.artifact?.revision ?? "";
-    // The snapshot of another set never changes.
+    // The Release names a snapshot of another set. It is already fixed at a commit, so it needs no copy.
     if (source.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) {
       pins.set(key, { value: git.repository, revision });
       continue;
@@ -252,7 +255,10 @@ export function verifiesTag({ spec }: GitRepository): boolean {
   return spec.verify?.mode === "Tag" || spec.verify?.mode === "TagAndHEAD";
 }
 
-/** The artifact may predate `spec.verify` or a change of keys. A suspended repository keeps its last result. */
+/**
+ * Whether the repository must verify its tag and has not done so for its current spec. Its artifact may be older than
+ * `spec.verify` or than a change of keys. A suspended repository keeps its last result.
+ */
 function isTagUnverified(source: GitRepository): boolean {
   const ready = findReadyCondition(source);
   const isCurrent = source.spec.suspend || ready?.observedGeneration === source.metadata.generation;

@@ -1,7 +1,7 @@
 /**
- * Pins chart dependencies and remote bases. The set lists their directories in `status.pinnedArtifacts`, so that they are
- * resolved for all steps at the same time and kept until the last one.
- *
+ * Pins Helm chart dependencies and remote Kustomize bases. The set lists the directories that declare them in
+ * `status.pinnedArtifacts`. The source controllers fetch what is listed there and retain it, so the last step gets the
+ * same dependencies as the first.
  * @module
  */
 import {
@@ -47,7 +47,10 @@ interface DependencyPins extends Pick<ResolvedSources, "pins" | "waiting"> {
 
 const caches = new WeakMap<InputStore, MissingDependencyCache>();
 
-/** @param sourcePins the pins of the sources that contain the charts and kustomizations */
+/**
+ * Pins the dependencies of each Release to a digest of their fetched content.
+ * @param sourcePins the pins of the sources that contain the charts and kustomizations
+ */
 export async function pinDependencies(
   deps: PinDeps,
   set: ReleaseSet,

@@ -1,4 +1,8 @@
-/** Keeps a set from starting the rollout of a commit before the Release that manages it has applied that commit's spec. @module */
+/**
+ * Describes a set that another Release, its parent, applies from Git. One commit can change both the set's spec and the
+ * files that its Releases render, so the set must not roll that commit out before the parent has applied it.
+ * @module
+ */
 import { listSourceUses, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";

@@ -1,7 +1,7 @@
 /**
- * Pins a Release that is outdated or held to the inputs that it follows now. Until its step updates it, it would otherwise
- * get every change immediately. Released versions and `strategy.commits: Follow` leave such Releases.
- *
+ * Pins a Release "in place": to the commit, versions and data that it follows now, without updating it to a new
+ * revision of the set. This applies to an outdated or held Release that an earlier version of Convoy or
+ * `strategy.commits: Follow` left without pins. It would otherwise deploy every new commit before its step allows that.
  * @module
  */
 import {
@@ -26,7 +26,10 @@ import { groupReferences, pinReferences } from "./references.ts";
 import type { PinDeps } from "./types.ts";
 import { resolveVersions } from "./versions.ts";
 
-/** @param members compared with the revisions of their steps, without those that were just written */
+/**
+ * Pins the members that still follow an input. It waits for a later reconcile while a source is being fetched.
+ * @param members compared with the revisions of their steps, without those that this reconcile has written
+ */
 export async function pinInPlace(
   deps: PinDeps,
   set: ReleaseSet,

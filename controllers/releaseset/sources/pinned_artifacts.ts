@@ -1,4 +1,8 @@
-/** Computes `status.pinnedArtifacts`. @module */
+/**
+ * Computes `status.pinnedArtifacts`, the charts, OCI artifacts and dependencies that the source controllers must retain
+ * for the set.
+ * @module
+ */
 import type { PinnedArtifact } from "../../../shared/api/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { sortByKey } from "../../common/mod.ts";

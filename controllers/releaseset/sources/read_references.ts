@@ -1,4 +1,9 @@
-/** Reads the ConfigMaps and Secrets that belong to the commits that a set is about to pin. @module */
+/**
+ * Reads the ConfigMaps and Secrets that the Releases of a set reference. Another Release may apply them from the same
+ * Git repository. The set then waits for that Release, so that a revision never combines the files of one commit with
+ * the data of another.
+ * @module
+ */
 import { NAMESPACES, type ReleaseSet, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
@@ -36,7 +41,7 @@ export async function readReferences(
   if (getOwner(set) || objects.values().some((object) => object && getOwner(object))) {
     const before = await findWait(deps, set, contents, objects, signal);
     if (before) return before;
-    // Only data that is read between two successful checks is known to be that of the commit.
+    // Check, read, and check again. The applying Release could otherwise move to another commit during the read.
     objects = await read(true);
     const after = await findWait(deps, set, contents, objects, signal);
     if (after) return after;
@@ -44,7 +49,8 @@ export async function readReferences(
       return { message: "Waiting for the ConfigMaps and Secrets of a new commit", isBrief: true };
     }
   }
-  // Deleting a namespace can remove an optional object before the set, which must not roll out without it.
+  // When a namespace is deleted, an optional ConfigMap or Secret can disappear before the set does. That must not start
+  // a rollout without its values.
   if (objects.values().some((object) => !object)) {
     const live = await ignoreNotFound(client.get(NAMESPACES, { name: namespace }, { signal }));
     if (live?.metadata.deletionTimestamp) return { message: `Namespace ${namespace} is being deleted`, isBrief: false };

@@ -21,7 +21,11 @@ interface StoreDeps {
   clock: Clock;
 }
 
-/** The Renders of one set. Equal data has the same name, because they all have the same salt. */
+/**
+ * The Renders that hold one set's ConfigMap and Secret data. A Render is named after the digest of its content, which
+ * includes a random salt so that the name reveals nothing about a Secret. All Renders of a set share the salt, so
+ * unchanged data keeps its name and starts no rollout.
+ */
 export class ReferenceStore {
   /** The names of the chunks of each Render. */
   #stored = new Map<string, string[]>();

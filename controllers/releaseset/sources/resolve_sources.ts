@@ -1,4 +1,9 @@
-/** Resolves all inputs of a ReleaseSet's renders to the revisions that it rolls out. @module */
+/**
+ * Resolves everything that the Releases of a set read to fixed values, called pins: Git commits, chart versions, OCI
+ * digests, chart dependencies, and ConfigMap and Secret data. A later step then renders exactly what an earlier one
+ * ran.
+ * @module
+ */
 import { type ReleaseSet, sourceObjectKey, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import {
@@ -38,7 +43,7 @@ export async function resolveSources(
   const all = releases.flatMap(({ content }) => "digest" in content ? content : []);
   const groups = groupReferences(all);
   const reads = groups.size > 0 ? listReads(deps, set, all) : [];
-  // The order must not depend on the cache.
+  // Sorted, so that the result does not depend on the order of the informer cache.
   const contents = new Map(sortByKey(new Map(all.map((content) => [pinKey(content), content]))));
   const git = await resolveCommits(deps, set, contents, signal, listValuesContents(all), all);
   const versions = resolveVersions(deps, set, contents);
@@ -61,7 +66,8 @@ export async function resolveSources(
     } else if (
       objects.isBrief && !isSyncPending(set) && cache.last?.desired === desired && keys.isSubsetOf(cache.last.keys)
     ) {
-      // The set has not seen the commit yet, as far as its status tells.
+      // The wait is short, so return the previous result. The status then does not show the new commit yet, and does
+      // not switch to WaitingForSource and back.
       return cache.last.result;
     } else waiting = objects.message;
   }
@@ -79,7 +85,10 @@ function isSyncPending({ metadata, status }: ReleaseSet): boolean {
   return request !== undefined && request !== status?.lastSyncRequest;
 }
 
-/** Computes the revisions from the pins that released versions had, because they identify a rollout across an upgrade. */
+/**
+ * Computes the revision IDs that earlier versions of Convoy gave these inputs. After an upgrade, they show whether the
+ * rollout in the status is still the current one.
+ */
 function computeRevisions(
   { repositories }: PinDeps,
   set: ReleaseSet,

@@ -2,7 +2,10 @@
 import type { GitRepository, ReleaseSet } from "../../../shared/api/mod.ts";
 import { haveRelisted } from "../../common/mod.ts";
 
-/** Whether the set has to wait. A snapshot that is not fetched yet would be replaced, which starts a rollout. */
+/**
+ * Whether a set that was restored from a backup must wait for the informers to relist and for its Git snapshots to be
+ * fetched. The set would otherwise replace a snapshot that has no artifact yet, which starts a rollout.
+ */
 export function awaitsRestore(
   { status }: ReleaseSet,
   informers: Parameters<typeof haveRelisted>[0],

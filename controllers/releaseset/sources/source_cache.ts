@@ -7,13 +7,18 @@ import { type DataObjects, ReferencedObjects } from "./referenced_objects.ts";
 export class SourceCache {
   readonly references: ReferenceStore;
   readonly objects: ReferencedObjects = new ReferencedObjects();
-  /** The objects that are known to belong to the generation and source revisions in `basis`. */
+  /**
+   * The ConfigMaps and Secrets that `readReferences` last accepted. `basis` identifies the generation of the set, the
+   * sync request and the source revisions that they were checked against.
+   */
   verified: { basis: string; objects: DataObjects } | undefined;
   /** The last complete result, and the pin keys that it was resolved for. */
   last: { desired: ResolvedReleaseSet; keys: ReadonlySet<string>; result: ResolvedRevision } | undefined;
   /** For each pin key, the name of the Git snapshot that was found to have its files, and the digest of those files. */
   readonly snapshots: Map<string, { digest: string; name: string }> = new Map();
-  /** What the Releases that are being pinned in place need. */
+  /**
+   * The pins and artifacts that `pinInPlace` is preparing. They must not be deleted before a Release refers to them.
+   */
   inPlace: { pins: SourcePins; artifacts: readonly PinnedArtifact[] } | undefined;
   readonly inPlaceObjects: ReferencedObjects = new ReferencedObjects();
 
