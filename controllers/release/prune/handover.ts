@@ -1,4 +1,11 @@
-/** Transfers objects between Releases by changing their owner label. @module */
+/**
+ * Transfers objects between Releases by changing their owner label.
+ *
+ * Only the old owner hands an object over, and it does so independently of its own apply and of cluster waves.
+ * `waits_test.ts` shows that Releases therefore cannot wait for each other in a cycle.
+ *
+ * @module
+ */
 import type { Release, ReleaseSet } from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { formatOwner, getLive, impersonation, releaseObject } from "../../../shared/cluster/apply/mod.ts";
@@ -137,11 +144,13 @@ export async function decideHandovers(
     const overlap = waits ? peers.sourceOverlap(release, other) : undefined;
     const isRead = isSameRevision(lastRendered, rendered) ||
       (overlap !== undefined && overlap !== "object" && await peers.hasCaughtUp(peer, release));
-    // A peer that is about to read the revision delays all objects. A slower one delays only those it might render.
+    // A peer that is about to read the revision delays the pruning of all stale objects, because the wait is short. A
+    // peer that may take longer delays only the objects that it might render.
     const awaitsParent = (overlap === "object" || overlap === "ref") && !isRead && mayAwaitParent(other);
     const behind = overlap === "object" && !isRead && !isStuck(other) && !awaitsParent;
     let next: PeerClaims["next"];
-    // Its next spec is unknown, so it may claim anything. The rollout goes on, because the parent may be waiting for it.
+    // The peer waits for its parent to update its spec, so it may claim any object. The objects are held, but this
+    // rollout does not wait for them, because that parent may be waiting for this rollout.
     if (awaitsParent) next = { ids: new Set(stale.map(entryId)), reason: "WaitingForDependency" };
     else if (overlap && isRead && lastRendered?.next) {
       const ids = await findInRender(other, lastRendered.next.renderRef, stale, client);
@@ -269,7 +278,7 @@ export async function awaitPendingHandovers(
       : await hasLeftOwner(ctx, item, owner);
     if (!isTemporary) return;
     results.set(item.id, { state: "waiting", detail: `waits for Release ${owner} to hand it over` });
-    // The owner may be idle, waiting for its own objects to become healthy.
+    // Enqueue the owner so that it hands the object over. It may be idle while it waits for its own objects' health.
     if (other) peers.enqueue(owner);
     else peers.retry(keyOf(release));
   });

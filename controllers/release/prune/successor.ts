@@ -39,7 +39,8 @@ export function waitForSuccessors(
   const isCopy = (other: Release) => equalJson([spec.source, spec.render], [other.spec.source, other.spec.render]);
   const certain = unrendered.filter((other) => isSameHelmRelease(release, other) || isCopy(other)).map(keyOf);
   const possible = unrendered.filter(({ status = {} }) => conditionStatus(status, "Applied") !== "False").map(keyOf);
-  // These peers may be unrelated. Their timeout counts from the first check, so that downtime cannot use it up.
+  // The peers in `possible` may be unrelated to this Release, so the wait for them times out. The timeout counts from
+  // the first check, so that downtime of the controller cannot use it up.
   if (!hookCache.successorWait || hookCache.successorWait.generation !== generation) {
     hookCache.successorWait = { generation, since: now };
   }
@@ -74,8 +75,9 @@ export async function findClaims(
 /**
  * Returns the peers that an uninstall waits for, because they may be about to claim its objects.
  *
- * A peer that the controller has yet to reconcile has no deadline, so downtime cannot use up its time. For the others the
- * deadline follows from stored timestamps. A peer that is pinned or has failed to render is not awaited.
+ * The wait for a peer that the controller has not reconciled yet has no deadline, so that it cannot expire while the
+ * controller is down. For other peers, the deadline follows from stored timestamps. A peer that is pinned or has failed
+ * to render is not awaited.
  */
 export function findPendingPeers({ release, peers, wallTime }: Uses<"release" | "peers" | "wallTime">): string[] {
   if (release.spec.pruneHandover !== "Wait") return [];
