@@ -1,4 +1,4 @@
-/** Checks that the troubleshooting page explains the condition and event reasons that the loops report. */
+/** Checks that the manual explains the condition and event reasons that the loops report. */
 import assert from "node:assert/strict";
 import { findFiles } from "../../scripts/repository.ts";
 import { REASONS } from "../../controllers/releaseset/plan/types.ts";
@@ -33,17 +33,17 @@ function findUndocumented(source: string, page: string): string[] {
     .filter((reason) => !EXEMPT.includes(reason) && !firstColumns.includes(`\`${reason}\``));
 }
 
-Deno.test("troubleshooting: every reason in the code has a table row", () => {
+Deno.test("reasons: every reason in the code has a table row", () => {
   const applied = `type AppliedReason = ${JSON.stringify(Object.keys({ ...APPLIED_REASONS, ...REASONS }))};`;
-  assert.deepEqual(findUndocumented(SOURCE + applied, readPage("docs/troubleshooting.md")), []);
+  assert.deepEqual(findUndocumented(SOURCE + applied, readPage("docs/reference/reasons.md")), []);
 });
 
-Deno.test("troubleshooting: every pattern finds reasons in the code", () => {
+Deno.test("reasons: every pattern finds reasons in the code", () => {
   for (const [example, pattern] of PATTERNS) {
     assert.ok(SOURCE.match(pattern)?.join().includes(`"${example}"`), `${pattern} no longer finds ${example}`);
   }
 });
 
-Deno.test("troubleshooting: a reason that is only mentioned in another row is reported", () => {
+Deno.test("reasons: a reason that is only mentioned in another row is reported", () => {
   assert.deepEqual(findUndocumented('type TestReason =\n  | "Old"\n  | "New";', "| `Old` | See `New` |"), ["New"]);
 });
