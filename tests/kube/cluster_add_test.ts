@@ -178,7 +178,9 @@ Deno.test("convoy cluster add", async (t) => {
       createKubeClient(kubeconfigTransport(await stored("prod"), { label: "prod" })),
       (c) => c.close(),
     );
-    const command = codeBlocks(readPage("docs/clusters.md"), "sh").find((block) => block.includes("--selector"))!;
+    const command = codeBlocks(readPage("docs/reference/clusters.md"), "sh").find((block) =>
+      block.includes("--selector")
+    )!;
     await onTarget(command.replace("kubectl --context prod", "").replace(/[\s\\]+/g, " ").trim());
     await eventually(
       async () => (await assert.rejects(revoked.list(CONFIG_MAPS, { namespace: "apps" }), /forbidden|Unauthorized/),

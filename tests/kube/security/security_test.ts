@@ -1,4 +1,4 @@
-/** Checks each row of the tables in docs/security.md, in standalone and aggregated mode, with a real target cluster. */
+/** Checks each row of the tables in docs/operations/security.md, in standalone and aggregated mode, with a real target cluster. */
 import assert from "node:assert/strict";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { readPage } from "../../support/docs/markdown.ts";
@@ -12,7 +12,7 @@ import { World } from "./world.ts";
 
 /** Returns the header and the rows of the table whose first column has this title. */
 function readTable(title: string): string[][] {
-  const [table] = new RegExp(`^\\| ${title} \\|(.+\\n)+`, "m").exec(readPage("docs/security.md"))!;
+  const [table] = new RegExp(`^\\| ${title} \\|(.+\\n)+`, "m").exec(readPage("docs/operations/security.md"))!;
   return table.trim().split("\n").toSpliced(1, 1).map((row) => row.slice(2, -2).replaceAll("`", "").split(" | "));
 }
 
