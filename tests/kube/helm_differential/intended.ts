@@ -1,4 +1,4 @@
-/** The intended differences from Helm that the sequences reach. docs/helm.md explains each of them. @module */
+/** The intended differences from Helm that the sequences reach. docs/reference/helm.md explains each of them. @module */
 import type { Difference } from "./compare.ts";
 import type { Step } from "./sequence.ts";
 
