@@ -42,8 +42,8 @@ Deno.test("chart: the manual's EKS, GKE and AKS values install the plugins and a
     "https://203.0.113.10",
     "https://a.hcp.azmk8s.io:443",
   ];
-  const values = examples("docs/credentials.md", "values.yaml");
-  const kubeconfigs = examples("docs/credentials.md", "kubeconfig");
+  const values = examples("docs/operations/credentials.md", "values.yaml");
+const kubeconfigs = examples("docs/operations/credentials.md", "kubeconfig");
   const checksums = new Set<string>();
   for (const [i, server] of servers.entries()) {
     const find = await render(values[i]!);
@@ -66,11 +66,13 @@ Deno.test("chart: the manual's EKS, GKE and AKS values install the plugins and a
     assert.equal(find("StatefulSet", "apiserver").spec.template.spec.initContainers, undefined);
   }
   assert.equal(checksums.size, 3, "a changed allowlist must restart the pods");
-  for (const text of examples("docs/credentials.md", "credential-plugins.yaml")) PluginAllowlist.parse(text);
+  for (const text of examples("docs/operations/credentials.md", "credential-plugins.yaml")) PluginAllowlist.parse(text);
 });
 
 Deno.test("chart: every process gets the proxy and the CA bundle", async () => {
-  const find = await render(examples("docs/installation.md", "values.yaml").find((text) => text.includes("caBundle"))!);
+  const find = await render(
+    examples("docs/operations/networking.md", "values.yaml").find((text) => text.includes("caBundle"))!,
+  );
   for (
     const object of [
       find("StatefulSet", "apiserver"),

@@ -181,7 +181,7 @@ Deno.test("the chart's alerts", { ignore: !hasMicromamba || !hasPromtool }, asyn
       // Each rule gets its own file, because promtool evaluates all loaded rules for every case.
       const files = rules.map(async (rule) => {
         const { firing, quiet, labels, summary } = CASES[rule.alert]!;
-        const delay = Math.ceil(durationMs(rule.for) / 60_000);
+const delay = Math.ceil(durationMs(rule.for) / 60_000);
         const alert = { exp_labels: { ...TARGET_LABELS, ...rule.labels, ...labels }, exp_annotations: { summary } };
         const test = (expected: object[]) => (input: Series[]) => ({
           interval: "1m",
@@ -192,7 +192,7 @@ Deno.test("the chart's alerts", { ignore: !hasMicromamba || !hasPromtool }, asyn
           ],
         });
         const tests = [...firing.map(test([alert])), ...quiet.map(test([]))];
-        const file = join(dir, rule.alert);
+const file = join(dir, rule.alert);
         await Deno.writeTextFile(`${file}.rules`, JSON.stringify({ groups: [{ name: "convoy", rules: [rule] }] }));
         await Deno.writeTextFile(file, JSON.stringify({ rule_files: [`${file}.rules`], tests }));
         return file;
@@ -202,9 +202,9 @@ Deno.test("the chart's alerts", { ignore: !hasMicromamba || !hasPromtool }, asyn
 
   await t.step("each alert is documented and selects only metrics and labels that Convoy declares", () => {
     const reference = metricsReference().join("\n").split("\n");
-    const page = readPage("docs/monitoring.md");
+    const page = readPage("docs/operations/monitoring.md");
     for (const { alert, expr, for: delay, labels } of rules) {
-      assert.ok(page.includes(`| \`${alert}\` | ${labels.severity}, ${delay} |`), `${alert} is not documented`);
+      assert.ok(page.includes(`**\`${alert}\`** (${labels.severity}, ${delay})`), `${alert} is not documented`);
       for (const [, name, selector] of expr.matchAll(/(\w+)\{(.*?)\}/g).filter(([, name]) => name !== "up")) {
         const row = reference.find((line) => line.startsWith(`| \`${name}\``));
         assert.ok(row, `${alert}: ${name} does not exist`);
