@@ -51,7 +51,7 @@ export const QUICK_FILES: readonly string[] = [
 
 const inFolder = (name: string) => (file: string): boolean => file.startsWith(`tests/${name}/`);
 const needsNoService = (file: string): boolean =>
-  !/^tests\/(services|clients|kube|corpus|dist|e2e|faults|ui)\//.test(file);
+  !/^tests\/(services|guides|clients|kube|corpus|dist|e2e|faults|ui)\//.test(file);
 const isLong = (file: string): boolean =>
   LONG_FILES.includes(file) || LONG_FOLDERS.some((name) => inFolder(name)(file)) && !QUICK_FILES.includes(file);
 const readSource = (file: string): string => readFileSync(join(ROOT, file), "utf8");
@@ -69,7 +69,7 @@ export const SUITES: Record<string, Suite> = {
     parallel: true,
     environments: [{ CONVOY_RESTART: "before" }, { CONVOY_RESTART: "down" }],
   },
-  services: { includes: inFolder("services"), jobs: 3 },
+  services: { includes: (file) => inFolder("services")(file) || inFolder("guides")(file), jobs: 3 },
   clients: { includes: inFolder("clients") },
   kube: { includes: inFolder("kube"), jobs: Deno.env.get("KUBECONFIG") ? 1 : 3 },
   ui: { includes: inFolder("ui") },

@@ -7,10 +7,28 @@ export function readPage(path: string): string {
   return Deno.readTextFileSync(join(ROOT, path));
 }
 
-/** Returns the fenced code blocks of one language, without the indentation of their fences. */
+export interface FencedBlock {
+  language: string;
+  /** The content, without the indentation of the fence. */
+  text: string;
+  /** The line of the opening fence, from 1. */
+  line: number;
+}
+
+/** Returns all fenced code blocks in order. */
+export function fencedBlocks(markdown: string): FencedBlock[] {
+  return [...markdown.matchAll(/^( *)```([^\n]*)\n(.*?)^ *```$/gms)].map((
+    { 1: indent, 2: language, 3: text, index },
+  ) => ({
+    language: language!,
+    text: text!.replace(new RegExp(`^${indent}`, "gm"), ""),
+    line: markdown.slice(0, index).split("\n").length,
+  }));
+}
+
+/** Returns the contents of the fenced code blocks of one language. */
 export function codeBlocks(markdown: string, language: string): string[] {
-  return [...markdown.matchAll(/^( *)```(\w*)\n(.*?)^ *```$/gms)].filter((match) => match[2] === language)
-    .map(([, indent, , text]) => text!.replace(new RegExp(`^${indent}`, "gm"), ""));
+  return fencedBlocks(markdown).filter((block) => block.language === language).map((block) => block.text);
 }
 
 /** Returns the YAML blocks, and the manifests in here-documents of shell blocks. */
