@@ -1,4 +1,4 @@
-/** Runs every shell block of docs/getting-started.md in a copy of the checkout, against a real control plane. */
+/** Runs every shell block of docs/tutorial/first-release.md in a copy of the checkout, against a real control plane. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -16,7 +16,7 @@ Deno.test("the getting-started guide works as written and prints the documented 
   withTempDir(async (cwd) => {
     await using cluster = await realCluster();
     for (const file of findFiles(/./)) await cp(join(ROOT, file), join(cwd, file));
-    const page = readPage("docs/getting-started.md");
+    const page = readPage("docs/tutorial/first-release.md");
     const [firstTerminal, ...secondTerminal] = codeBlocks(page, "sh");
     const env = {
       ...process.env,

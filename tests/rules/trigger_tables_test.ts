@@ -1,9 +1,9 @@
-/** Keeps the trigger tables of docs/status-ownership.md in agreement with the code. */
+/** Keeps the trigger tables of docs/development/status-ownership.md in agreement with the code. */
 import assert from "node:assert/strict";
 import { TRIGGERS } from "../../controllers/release/triggers/mod.ts";
 import { walkSource } from "./source_files.ts";
 
-const PAGE = await Deno.readTextFile(new URL("../../docs/status-ownership.md", import.meta.url));
+const PAGE = await Deno.readTextFile(new URL("../../docs/development/status-ownership.md", import.meta.url));
 const SECTION = PAGE.slice(PAGE.indexOf("## Reconcile triggers"));
 const NAMED_FILES = new Set(SECTION.match(/(?<=`)(controllers|observer)\/[\w/]+\.ts(?=`)/g));
 const TRIGGER_FOLDER = "controllers/release/triggers/";
@@ -32,7 +32,11 @@ Deno.test("every row of the trigger tables is complete, so each trigger has a re
 Deno.test("every other file that subscribes to changes is on the page, and every file on the page exists", async () => {
   const subscribers = (await findFiles(SUBSCRIPTION)).filter((path) => !path.startsWith(TRIGGER_FOLDER));
   assert.ok(subscribers.length > 0);
-  assert.deepEqual(subscribers.filter((path) => !NAMED_FILES.has(path)), [], "add these to docs/status-ownership.md");
+  assert.deepEqual(
+    subscribers.filter((path) => !NAMED_FILES.has(path)),
+    [],
+    "add these to docs/development/status-ownership.md",
+  );
   assert.deepEqual([...NAMED_FILES.difference(new Set(await findFiles(/^/)))], []);
 });
 
