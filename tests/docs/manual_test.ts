@@ -1,13 +1,13 @@
 /** Checks the manual against the code: YAML examples, commands, links and paths. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { servedKinds } from "../../apiserver/mod.ts";
 import { parseDocuments } from "../../shared/base/yaml/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { API_VERSION } from "../../shared/api/mod.ts";
 import { createProgram } from "../../cli/program.ts";
-import { findFiles, ROOT } from "../../scripts/repository.ts";
+import { findFiles, isProductSource, ROOT } from "../../scripts/repository.ts";
 import { release, withServer } from "../support/apiserver/server.ts";
 import { codeBlocks, readPage, yamlExamples } from "../support/docs/markdown.ts";
 
@@ -22,6 +22,13 @@ const REQUIRED_SPEC: Record<string, JsonObject> = {
   HelmRegistry: { url: "https://charts.example.com" },
   OCIRegistry: { url: "oci://registry.example.com" },
 };
+
+const readProse = (page: string): string => readPage(page).replace(/^ *```.*?^ *```$/gms, "");
+
+function listAnchors(page: string): string[] {
+  return [...readProse(page).matchAll(/^#+ (.*)/gm)]
+    .map(([, title]) => title!.toLowerCase().replace(/[^\w -]/g, "").replaceAll(" ", "-"));
+}
 
 function completeExample(text: string, value: JsonObject): JsonObject {
   if (value["apiVersion"]) return value;
@@ -90,13 +97,10 @@ Deno.test("manual: shell examples use existing commands and flags", () => {
 });
 
 Deno.test("manual: links point to existing pages and headings", () => {
-  const anchors = (page: string) =>
-    [...readPage(page).matchAll(/^#+ (.*)/gm)]
-      .map(([, title]) => title!.toLowerCase().replace(/[^\w -]/g, "").replaceAll(" ", "-"));
   const broken = PAGES.flatMap((page) =>
     [...readPage(page).matchAll(/\]\(([\w./-]*)(?:#([\w-]+))?\)/g)].filter(([, path, anchor]) => {
       const target = path ? join(dirname(page), path) : page;
-      return !existsSync(join(ROOT, target)) || anchor && !anchors(target).includes(anchor);
+      return !existsSync(join(ROOT, target)) || anchor && !listAnchors(target).includes(anchor);
     }).map(([link]) => `${page}: ${link}`)
   );
   assert.deepEqual(broken, []);
@@ -111,4 +115,44 @@ Deno.test("manual and comments name only files that exist", () => {
       .map((path) => `${file}: ${path}`)
   );
   assert.deepEqual(missing, []);
+});
+
+Deno.test("the chart, the Dockerfile, the examples and messages name only pages and headings that exist", () => {
+  const isShipped = (file: string): boolean =>
+    /^(deploy\/|examples\/|Dockerfile$)/.test(file) || /\.tsx?$/.test(file) && isProductSource(file);
+  const references = findFiles(/./).filter((file) => isShipped(file) && !file.includes("/gen/")).flatMap((file) =>
+    [...readPage(file).matchAll(/(?<![\w/])(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)]
+      .map(([text, page, anchor]) => ({ text: `${file}: ${text}`, page: page!, anchor }))
+  );
+  assert.ok(references.some(({ text }) => text.startsWith("deploy/")));
+  const broken = references.filter(({ page, anchor }) =>
+    !existsSync(join(ROOT, page)) || anchor && !listAnchors(page).includes(anchor)
+  );
+  assert.deepEqual(broken.map(({ text }) => text), []);
+});
+
+Deno.test("manual: the index links to every page", () => {
+  const linked = new Set(readPage("docs/README.md").match(/(?<=\]\()[\w./-]+/g)).add("README.md");
+  assert.deepEqual(findFiles(/\.md$/, "docs/").filter((page) => !linked.has(relative("docs", page))), []);
+});
+
+Deno.test("manual: each guide has under 900 words outside its code blocks", () => {
+  const lengths = findFiles(/\.md$/, "docs/guides/")
+    .map((page) => ({ page, words: readProse(page).split(/\s+/).filter((word) => /\w/.test(word)).length }));
+  assert.ok(lengths.length > 0);
+  assert.deepEqual(lengths.filter(({ words }) => words >= 900), []);
+});
+
+Deno.test("manual: each guide and tutorial has a test that runs it", () => {
+  function isTested(page: string): boolean {
+    // This page needs a real cluster.
+    if (page === "docs/tutorial/first-release.md") {
+      return readPage("tests/kube/getting_started_test.ts").includes(`"${page}"`);
+    }
+    const test = `tests/guides/${basename(page, ".md").replaceAll("-", "_")}_test.ts`;
+    const source = existsSync(join(ROOT, test)) ? readPage(test) : "";
+    return [`"${page}"`, "startGuide(", ".run()"].every((text) => source.includes(text));
+  }
+  const pages = ["docs/guides/", "docs/tutorial/"].flatMap((folder) => findFiles(/\.md$/, folder));
+  assert.deepEqual(pages.filter((page) => !isTested(page)), []);
 });
