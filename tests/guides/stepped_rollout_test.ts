@@ -5,6 +5,7 @@ Deno.test("tutorial: a stepped rollout reaches production only with an approval,
   // The tutorial starts its own Convoy and clusters.
   await using guide = await startGuide("docs/tutorial/stepped-rollout.md", { clusters: [] });
   guide.background("convoy run");
+  guide.expectExit("convoy diff", 1);
   guide.expectExit("convoy sync releaseset/web --wait", 1);
   await guide.run();
 
