@@ -59,7 +59,7 @@ localCluster:
   clusterRole: cluster-admin
 
 rbac:
-  # Adds Convoy's kinds to the hosting cluster's view, edit and admin roles. Writing Clusters is never included.
+  # Adds Convoy's kinds to the hosting cluster's view, edit and admin roles. Setting spec.inCluster is never included.
   aggregateToDefaultRoles: true
 
 # Exec plugins and Docker credential helpers for the controller manager and the observer. See docs/credentials.md.

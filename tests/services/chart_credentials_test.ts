@@ -43,7 +43,7 @@ Deno.test("chart: the manual's EKS, GKE and AKS values install the plugins and a
     "https://a.hcp.azmk8s.io:443",
   ];
   const values = examples("docs/operations/credentials.md", "values.yaml");
-const kubeconfigs = examples("docs/operations/credentials.md", "kubeconfig");
+  const kubeconfigs = examples("docs/operations/credentials.md", "kubeconfig");
   const checksums = new Set<string>();
   for (const [i, server] of servers.entries()) {
     const find = await render(values[i]!);
