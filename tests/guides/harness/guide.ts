@@ -1,6 +1,6 @@
 /** Runs the commands of a page of the manual against simulated clusters. See tests/guides/README.md. @module */
 import assert from "node:assert/strict";
-import { mkdir, writeFile } from "node:fs/promises";
+import { appendFile, mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type SimCluster, type SimClusters, startSimClusters } from "../../../apiserver/simcluster/mod.ts";
 import { bundleCommand } from "../../../cli/self.ts";
@@ -208,7 +208,8 @@ export class Guide {
       }
       if (block.language === "sh") transcript += `$ ${block.text}${output}\n`;
     }
-    if (Deno.env.get("CONVOY_TRANSCRIPT")) console.log(transcript);
+    // `deno test --quiet` discards the console's output.
+    if (Deno.env.get("CONVOY_TRANSCRIPT")) await appendFile("/dev/stderr", transcript);
   }
 
   async #runCommands(block: Block): Promise<string> {
