@@ -1,0 +1,39 @@
+/** Runs the guide to onboarding a team. tests/kube/security checks the target's RBAC, which is not simulated. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { type Release, RELEASES } from "../../shared/api/mod.ts";
+import { eventually } from "../support/base/mod.ts";
+import { deployment } from "../support/system/manifests.ts";
+import { DEPLOYMENTS, hasCondition } from "../support/system/system.ts";
+import { startGuide } from "./harness/guide.ts";
+
+Deno.test("guide: give a team access", async () => {
+  await using guide = await startGuide("docs/guides/give-a-team-access.md", { clusters: [], unregistered: ["prod"] });
+  const { system } = guide;
+  await system.repository.commit({ "web/web.yaml": deployment("web").replace(", namespace: apps", "") });
+  const canMemberDeploy = (namespace: string): Promise<string> =>
+    guide.sh(`kubectl auth can-i create releases -n ${namespace} --as=ada --as-group=shop || true`);
+  guide.expectExit("get secrets", 1);
+  const untilDenied = (name: string): Promise<unknown> =>
+    eventually(async () => {
+      const release = await system.client.get<Release>(RELEASES, { namespace: "team-shop", name });
+      return hasCondition(release, "Applied", "False", "NotGranted");
+    }, { timeout: 60_000, on: `the denial of ${name}` });
+  guide.after("create release outside", async () => {
+    await untilDenied("outside");
+    assert.equal(await guide.read("prod", DEPLOYMENTS, "default", "web"), undefined);
+  });
+  guide.before("delete grant", async () => {
+    assert.match(await canMemberDeploy("team-shop"), /^yes/);
+    assert.match(await canMemberDeploy("platform"), /^no/);
+  });
+  await guide.run();
+
+  const kubeconfig = await Deno.readTextFile(join(guide.home, "shop.kubeconfig"));
+  assert.doesNotMatch(kubeconfig, /client-key|client-certificate/);
+  assert.equal(kubeconfig.match(/token:/g)?.length, 1);
+  assert.match(await canMemberDeploy("team-shop"), /^no/);
+  assert.match(await guide.sh("kubectl --kubeconfig ~/shop.kubeconfig get releases || true"), /Forbidden/);
+  await untilDenied("web");
+  assert.ok(await guide.read("prod", DEPLOYMENTS, "shop", "web"));
+});
