@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { EVENTS } from "../../shared/kube/controller/resources.ts";
+import { eventually } from "../support/base/mod.ts";
 import { deployment, namespace } from "../support/system/manifests.ts";
 import { DEPLOYMENTS } from "../support/system/system.ts";
 import { startGuide } from "./harness/guide.ts";
@@ -18,6 +20,9 @@ Deno.test("guide: correct drift", async () => {
 
   guide.expectExit(["convoy diff web", 1], 1);
   guide.before(["convoy sync web", 1], async () => assert.equal((await readLive()).spec.replicas, 5, "only reported"));
+  const isRecorded = async (): Promise<boolean> =>
+    JSON.stringify(await system.client.list(EVENTS)).includes('"Corrected"');
+  guide.before("convoy events web", () => eventually(isRecorded, { timeout: 60_000, every: 50, on: "the event" }));
   guide.before("--patch-file", async () => {
     await system.untilRolledOut("web");
     const { metadata, spec } = await readLive();

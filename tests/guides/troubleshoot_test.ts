@@ -46,7 +46,7 @@ Deno.test("guide: find out why a rollout is stuck", async () => {
         },
       },
     });
-    await eventually(() => system.release("api-staging").catch(() => undefined));
+    await eventually(() => system.release("api-staging"), { timeout: 60_000, every: 50, on: "the set's Release" });
     await untilReported("api-staging", "CrashLoopBackOff");
   });
   guide.before("Fix the crash", async () => {
