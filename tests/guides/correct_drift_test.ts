@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { EVENTS } from "../../shared/kube/controller/resources.ts";
+import { EVENTS } from "../../shared/kube/controller/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import { deployment, namespace } from "../support/system/manifests.ts";
 import { DEPLOYMENTS } from "../support/system/system.ts";
