@@ -1,4 +1,4 @@
-# Builds the same image as `deno task image`. See docs/image.md.
+# Builds the same image as `deno task image`. See docs/development/building.md.
 FROM docker.io/denoland/deno:bin-2.9.6 AS deno
 
 # This stage runs on the target architecture, because the image receives its programs and libraries.

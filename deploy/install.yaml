@@ -1,4 +1,4 @@
-# Generated from deploy/chart by "deno task generate". Do not edit. See docs/installation.md.
+# Generated from deploy/chart by "deno task generate". Do not edit. See docs/operations/installation.md.
 #
 #   kubectl create namespace convoy-system
 #   sed 's|localhost/convoy:dev|YOUR-IMAGE|' deploy/install.yaml | kubectl apply -f -

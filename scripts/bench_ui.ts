@@ -1,4 +1,4 @@
-/** Benchmarks the web UI in Chromium with a large fleet. See docs/performance.md. @module */
+/** Benchmarks the web UI in Chromium with a large fleet. See docs/development/benchmarks.md. @module */
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { Option } from "commander";

@@ -1,6 +1,6 @@
 /**
  * Checks import directions and rejects file and folder cycles, including type-only ones.
- * The rules are described in docs/architecture.md. Prints each violation and exits with 1 if there is any.
+ * The rules are described in docs/development/architecture.md. Prints each violation and exits with 1 if there is any.
  *
  * @module
  */

@@ -1,4 +1,4 @@
-/** Backup and restore of the store, through the API or directly. See docs/backup.md. @module */
+/** Backup and restore of the store, through the API or directly. See docs/operations/backup.md. @module */
 export { readBackupFile, writeBackupFile } from "./file.ts";
 export { BackupChecksum, backupHeader } from "./format.ts";
 export { openRestoreGate } from "./gate.ts";

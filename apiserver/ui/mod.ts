@@ -1,4 +1,4 @@
-/** The servers of the web UI. The browser's code is in app/, and uses only the public API. See docs/ui.md. @module */
+/** The servers of the web UI. The browser's code is in app/, and uses only the public API. See docs/reference/ui.md. @module */
 export { bundleUi, UI_ASSET } from "./bundle.ts";
 export { withUi } from "./handler.ts";
 export { type LoopbackUi, startLoopbackUi } from "./loopback.ts";

@@ -1,6 +1,6 @@
 /**
  * Renders the revision that a Release's ReleaseSet will roll out next, for `status.setPreview`. That Render is only a
- * preview, and is never applied. See docs/diff.md.
+ * preview, and is never applied. See docs/reference/diff.md.
  *
  * @module
  */

@@ -62,16 +62,16 @@ rbac:
   # Adds Convoy's kinds to the hosting cluster's view, edit and admin roles. Setting spec.inCluster is never included.
   aggregateToDefaultRoles: true
 
-# Exec plugins and Docker credential helpers for the controller manager and the observer. See docs/credentials.md.
+# Exec plugins and Docker credential helpers for the controller manager and the observer. See docs/operations/credentials.md.
 credentialPlugins:
   # The allowlist. Each entry has command, namespaces and servers, and optionally args, env and inheritEnv.
-  # An entry for sops has keys instead of servers. See docs/sops.md.
+  # An entry for sops has keys instead of servers. See docs/reference/sops.md.
   allow: []
   # An image with cp, whose /plugins directory is copied to /plugins in the pods.
   image: ""
 
 notifications:
-  # The hosts that Notifications and checks may call: HOST, *.DOMAIN, HOST:PORT or http://HOST:PORT. See docs/notifications.md.
+  # The hosts that Notifications and checks may call: HOST, *.DOMAIN, HOST:PORT or http://HOST:PORT. See docs/reference/notifications.md.
   allowedHosts:
     - hooks.slack.com
     - "*.environment.api.powerplatform.com"

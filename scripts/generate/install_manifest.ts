@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { goProgram } from "../../tests/kube/binaries.ts";
 import { ROOT } from "../repository.ts";
 
-const HEADER = `# Generated from deploy/chart by "deno task generate". Do not edit. See docs/installation.md.
+const HEADER = `# Generated from deploy/chart by "deno task generate". Do not edit. See docs/operations/installation.md.
 #
 #   kubectl create namespace convoy-system
 #   sed 's|localhost/convoy:dev|YOUR-IMAGE|' deploy/install.yaml | kubectl apply -f -

@@ -1,4 +1,4 @@
-/** Tests the inventory rules of docs/status-ownership.md with the real writers and API server. */
+/** Tests the inventory rules of docs/development/status-ownership.md with the real writers and API server. */
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
 import { RELEASE_INVENTORIES, type ReleaseInventory } from "../../shared/api/mod.ts";

@@ -1,5 +1,5 @@
 /**
- * Reads field ownership from `managedFields`, and defines the expected owners from docs/status-ownership.md.
+ * Reads field ownership from `managedFields`, and defines the expected owners from docs/development/status-ownership.md.
  * @module
  */
 import { isObject } from "../../shared/base/json/mod.ts";

@@ -1,4 +1,4 @@
-/** Tests the Release status rules of docs/status-ownership.md with the real writers and API server. */
+/** Tests the Release status rules of docs/development/status-ownership.md with the real writers and API server. */
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
 import { type Release, RELEASES, type ReleaseStatus } from "../../shared/api/mod.ts";

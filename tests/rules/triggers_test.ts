@@ -1,4 +1,4 @@
-/** Tests the rules of docs/status-ownership.md for reconcile triggers and for writes without server-side apply. */
+/** Tests the rules of docs/development/status-ownership.md for reconcile triggers and for writes without server-side apply. */
 import assert from "node:assert/strict";
 import {
   CLUSTERS,

@@ -1,4 +1,4 @@
-/** Holds changes back while the Cluster is frozen. See docs/freezes.md. @module */
+/** Holds changes back while the Cluster is frozen. See docs/reference/freezes.md. @module */
 import { activeRender, type ReleaseStatus } from "../../../shared/api/mod.ts";
 import { describeFreeze } from "../../../shared/api/state/mod.ts";
 import { managedEntries, recordedHooks } from "../../../shared/status/inventory/mod.ts";

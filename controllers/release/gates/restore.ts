@@ -1,4 +1,4 @@
-/** Keeps a restored Release from changing its cluster until its state is known to be current. See docs/backup.md. @module */
+/** Keeps a restored Release from changing its cluster until its state is known to be current. See docs/operations/backup.md. @module */
 import {
   getRestoreState,
   type Release,

@@ -1,6 +1,6 @@
 /**
  * Mode Observe: stores the Render in `status.next` and lists its objects for the drift and health loops, without
- * applying them. See docs/migrating.md.
+ * applying them. See docs/migration/observe-and-switch.md.
  *
  * The Render is recorded only in `status.next`, and its inventory entries have `observedRenderRef` instead of
  * `renderRef`. No other step can therefore mistake these objects for applied ones, or prune them.

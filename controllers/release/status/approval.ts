@@ -1,4 +1,4 @@
-/** Tracks which Render a sync request approves under `spec.syncPolicy: Manual`. See docs/manual-sync.md. @module */
+/** Tracks which Render a sync request approves under `spec.syncPolicy: Manual`. See docs/reference/manual-sync.md. @module */
 import {
   findNewApproval,
   getRestoreState,

@@ -1,4 +1,4 @@
-/** Maintains `status.freeze`, which includes what an override covers. See docs/freezes.md. @module */
+/** Maintains `status.freeze`, which includes what an override covers. See docs/reference/freezes.md. @module */
 import {
   activeRender,
   clusterKey,

@@ -6,7 +6,7 @@ import { onSetPreview } from "./set_preview.ts";
 import { onArtifactChange, onFetchFinished, onReferenceChange, onRemoteDependencyChange } from "./sources.ts";
 import type { Trigger } from "./types.ts";
 
-/** One entry for each row of the Release controller's table in docs/status-ownership.md, which gives the reasons. */
+/** One entry for each row of the Release controller's table in docs/development/status-ownership.md, which gives the reasons. */
 export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   clusterWave: onClusterWaveChange,
   health: onHealthChange,

@@ -1,4 +1,4 @@
-# Prometheus alert rules, explained in docs/monitoring.md. The chart replaces the job selector with its own.
+# Prometheus alert rules, explained in docs/operations/monitoring.md. The chart replaces the job selector with its own.
 # The rules on conditions drop the instance and look back two minutes, so that a change of leader or shard does not reset them.
 groups:
   - name: convoy-objects

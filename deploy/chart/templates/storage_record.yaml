@@ -26,7 +26,7 @@ stored, and the name prefix selects the encryption key.
   {{- /* The confirmation is specific to one change, so that it is harmless if it stays in the values. */}}
   {{- $confirmation := printf "change-%s" (list $previous $record | toJson | sha256sum | trunc 8) }}
   {{- $remedies := dict
-    "mode" `Secrets and ConfigMaps are not copied: follow "Switching modes" in docs/aggregated.md`
+    "mode" `Secrets and ConfigMaps are not copied: follow "Switching modes" in docs/operations/aggregated-mode.md`
     "keysSecret" "Copy that Secret to the new name first"
     "store" `To move the data, run "convoy backup", uninstall, install with the new store and run "convoy restore"`
     "endpoints" "Check that this is the same etcd cluster"

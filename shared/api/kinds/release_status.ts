@@ -53,7 +53,7 @@ const healthSummary = z.object({
   unverified: count("among the healthy ones whose status no health rule recognizes").optional(),
 }).describe("Object counts by health state.");
 
-/** Each status field has exactly one writer. See docs/status-ownership.md. */
+/** Each status field has exactly one writer. See docs/development/status-ownership.md. */
 export const releaseStatus = z.object({
   conditions: conditions().optional(),
   observedGeneration: observedGeneration(),

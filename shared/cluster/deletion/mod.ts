@@ -1,6 +1,6 @@
 /**
  * Decides whether an object on a target cluster may be deleted, and deletes it. Pruning, recreation, hooks and finalization
- * all use {@link DeletionGuard}; no other code sends a delete request to a target. The rules are in docs/pruning.md.
+ * all use {@link DeletionGuard}; no other code sends a delete request to a target. The rules are in docs/reference/pruning.md.
  *
  * @module
  */

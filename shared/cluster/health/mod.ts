@@ -1,4 +1,4 @@
-/** Built-in and user-defined health rules. See docs/health.md. @module */
+/** Built-in and user-defined health rules. See docs/reference/health.md. @module */
 export { assess } from "./assess.ts";
 export { compileHealthRules, type HealthRule, healthRuleError, type NamedHealthRule } from "./cel_rules.ts";
 export type { Assessment, CompiledHealthRules, HealthContext, StorageClassInfo } from "./types.ts";

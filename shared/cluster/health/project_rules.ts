@@ -367,7 +367,7 @@ export const PROJECT_RULES: readonly ProjectRule[] = [
     waitsWhile: [{ field: "status.replicas", differsFrom: "status.availableReplicas" }],
   },
 
-  // docs/status-ownership.md
+  // docs/development/status-ownership.md
   {
     name: "Convoy",
     kinds: ["convoy.kumodo.io/Release"],

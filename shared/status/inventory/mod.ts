@@ -1,7 +1,7 @@
 /**
  * The four writers of a ReleaseInventory. Each exports `run(ctx)`, which its owning loop calls and awaits. The writers
  * have no queue: the inventory must be stored before objects are applied, or a crash would leave untracked objects.
- * See docs/status-ownership.md.
+ * See docs/development/status-ownership.md.
  *
  * @example Record the drift of one object. The other entries, and the fields of other writers, are preserved.
  * ```ts

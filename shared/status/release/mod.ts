@@ -1,6 +1,6 @@
 /**
  * The three writers of a Release's status, for the Release controller, the drift loop and the health loop. Each applies
- * only its own fields with its own field manager, so the loops never overwrite each other. See docs/status-ownership.md.
+ * only its own fields with its own field manager, so the loops never overwrite each other. See docs/development/status-ownership.md.
  *
  * @example Write `InSync`. A write that would change nothing sends no request.
  * ```ts

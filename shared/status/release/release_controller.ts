@@ -1,5 +1,5 @@
 /**
- * The only writer of the Release status fields that the Release controller owns. See docs/status-ownership.md.
+ * The only writer of the Release status fields that the Release controller owns. See docs/development/status-ownership.md.
  * @module
  */
 import { type Release, RELEASES, type ReleaseSpec, type ReleaseStatus } from "../../api/mod.ts";

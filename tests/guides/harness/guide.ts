@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { appendFile, mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type SimCluster, type SimClusters, startSimClusters } from "../../../apiserver/simcluster/mod.ts";
-import { bundleCommand } from "../../../cli/self.ts";
+import { bundleCommand } from "../../../cli/common/self.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import type { KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import { kubectl } from "../../kube/binaries.ts";

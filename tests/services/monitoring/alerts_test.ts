@@ -181,7 +181,7 @@ Deno.test("the chart's alerts", { ignore: !hasMicromamba || !hasPromtool }, asyn
       // Each rule gets its own file, because promtool evaluates all loaded rules for every case.
       const files = rules.map(async (rule) => {
         const { firing, quiet, labels, summary } = CASES[rule.alert]!;
-const delay = Math.ceil(durationMs(rule.for) / 60_000);
+        const delay = Math.ceil(durationMs(rule.for) / 60_000);
         const alert = { exp_labels: { ...TARGET_LABELS, ...rule.labels, ...labels }, exp_annotations: { summary } };
         const test = (expected: object[]) => (input: Series[]) => ({
           interval: "1m",
@@ -192,7 +192,7 @@ const delay = Math.ceil(durationMs(rule.for) / 60_000);
           ],
         });
         const tests = [...firing.map(test([alert])), ...quiet.map(test([]))];
-const file = join(dir, rule.alert);
+        const file = join(dir, rule.alert);
         await Deno.writeTextFile(`${file}.rules`, JSON.stringify({ groups: [{ name: "convoy", rules: [rule] }] }));
         await Deno.writeTextFile(file, JSON.stringify({ rule_files: [`${file}.rules`], tests }));
         return file;

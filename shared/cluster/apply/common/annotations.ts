@@ -1,4 +1,4 @@
-/** The annotations and labels of Helm, Flux and Argo CD that affect applies and drift. See docs/annotations.md. @module */
+/** The annotations and labels of Helm, Flux and Argo CD that affect applies and drift. See docs/reference/annotations.md. @module */
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import type { Redact } from "../../redaction/mod.ts";
 import { ownFields } from "./manager.ts";

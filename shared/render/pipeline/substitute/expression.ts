@@ -1,6 +1,6 @@
 /**
  * Parses shell-style `${NAME}` expressions as Flux's post-build substitution does. The syntax is described in
- * docs/rendering.md. Tests compare the results with recorded Flux output in `testdata/flux_results.jsonl`.
+ * docs/reference/rendering.md. Tests compare the results with recorded Flux output in `testdata/flux_results.jsonl`.
  *
  * @module
  */
