@@ -379,6 +379,11 @@ const TABLE: Record<string, Case> = {
     strategy: { steps: [step({ upTo: 1 }), step({ clusters: { names: ["b1"] }, approval: "Required" })] },
     reason: "WaitingForClusters",
   },
+  "does not replace a held canary with a cluster that a later step with a check selects": {
+    members: "ah b",
+    strategy: { steps: [step({ upTo: 1 }), step({ clusters: { names: ["b1"] }, checks: [{ when: "Before" }] })] },
+    reason: "WaitingForClusters",
+  },
   "needs one success to pass a step with onFailure: Continue": {
     members: "Af b c",
     strategy: { onFailure: "Continue", steps: [step({ upTo: 1 })] },

@@ -48,9 +48,9 @@ function chooseClusters(
   const sharing = shared.filter(isAvailable).length;
   const goal = resolveCount(step.upTo, sharing + candidates.filter(isAvailable).length);
 
-  // A cluster that a later step with an approval selects is never a replacement, because it would skip that approval.
-  const guarded = (input.spec.strategy.steps ?? []).flatMap(({ clusters, approval }, i) =>
-    i > index && clusters && approval === "Required" ? i : []
+  // A cluster that a later step with an approval or a Before check selects is no replacement, because it would skip that gate.
+  const guarded = (input.spec.strategy.steps ?? []).flatMap(({ clusters, approval, checks }, i) =>
+    i > index && clusters && (approval === "Required" || checks?.some((check) => check.when === "Before")) ? i : []
   );
   const open = candidates.filter((state, position) =>
     updatingStep(state) !== index && (position < room || !guarded.some((i) => state.steps[i]))
