@@ -1,5 +1,6 @@
 /** The pipeline that `convoy status` shows for a ReleaseSet: each step's version, state, checks and pin. @module */
 import type { ReleaseSet, StepStatus } from "../../shared/api/mod.ts";
+import { formatCount } from "../../shared/base/format/mod.ts";
 import {
   describeRevision,
   describeStep,
@@ -89,7 +90,10 @@ function formatDetails(set: ReleaseSet, status: PipelineStep): string {
   const { step, state, message, nextRevision, approvedBy, pin, checks = [], updated, clusters } = status;
   const downgrade = pin?.expiresAt && findUnpinDowngrade(set, step);
   const rows = [
-    ["Status:", message ?? (state === "Progressing" ? `${updated} of ${clusters} clusters updated` : "")],
+    [
+      "Status:",
+      message ?? (state === "Progressing" ? `${updated} of ${formatCount(clusters, "cluster")} updated` : ""),
+    ],
     ["Next:", nextRevision && describeRevision(set, nextRevision)],
     ["Approved:", state !== "Done" && approvedBy && `by ${approvedBy}`],
     ["Pin:", pin && describePin(set, pin)],

@@ -1,5 +1,6 @@
 /** Decides from the status of a ReleaseSet whether a revision has passed a step, has failed, or is on its way. @module */
 import { type ReleaseSet, type SetRevisionStatus, SYNC_REQUESTED_AT } from "../../shared/api/mod.ts";
+import { formatCount } from "../../shared/base/format/mod.ts";
 import {
   canReachStep,
   describeRevision,
@@ -173,5 +174,7 @@ function confirmPass(set: ReleaseSet, id: string, step: number | undefined): Pro
 function describeWait(set: ReleaseSet, step: number): string {
   const { state, reason, message, updated, clusters } = listSteps(set)[step - 1] ?? {};
   if (!reason || hasUnrecordedInputs(set)) return describeRollout(set);
-  return `${describeStep(set, step)} is ${state}: ${message ?? `${updated} of ${clusters} clusters updated`}`;
+  return `${describeStep(set, step)} is ${state}: ${
+    message ?? `${updated} of ${formatCount(clusters ?? 0, "cluster")} updated`
+  }`;
 }
