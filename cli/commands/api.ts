@@ -30,7 +30,7 @@ const VERSION_HELP: CommandHelp = {
 export function addApi(program: Command, print: Print): void {
   const api = addCommand(program, "api", API_HELP).description("Inspect Convoy's API definitions.");
   addCommand(api, "crds", CRDS_HELP)
-    .description("Print Convoy's kinds as CustomResourceDefinitions to install in a Kubernetes cluster.")
+    .description("Print Convoy's kinds as CustomResourceDefinitions.")
     .argument("[plural]", "plural name of the resource to print, such as releases (default: all resources)")
     .option("-o, --output <format>", "output format: yaml|json|name", "yaml")
     .action((plural: string | undefined, options: { output: string }) => {

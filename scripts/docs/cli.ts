@@ -14,7 +14,7 @@ export function cliReference(): string[] {
     codeBlock("sh", "deno task convoy sync web --wait\ndeno task convoy sync --help"),
     "Unless a command states otherwise, the exit code is 0 on success, 1 on failure and 2 for invalid usage.",
     "Commands with the argument `name` take `NAME...`, `KIND NAME...`, `KIND/NAME...` or `-l SELECTOR`. " +
-    "See [Selecting Releases](../pipelines.md#selecting-releases).",
+    "See [Selecting Releases](commands.md#selecting-releases).",
     table(
       ["Group", "Commands"],
       [...Map.groupBy(commands, (command) => command.helpGroup())].map(([group, members]) => [
