@@ -381,7 +381,12 @@ const TABLE: Record<string, Case> = {
   },
   "does not replace a held canary with a cluster that a later step with a check selects": {
     members: "ah b",
-    strategy: { steps: [step({ upTo: 1 }), step({ clusters: { names: ["b1"] }, checks: [{ when: "Before" }] })] },
+    strategy: {
+      steps: [
+        step({ upTo: 1 }),
+        step({ clusters: { names: ["b1"] }, checks: [{ name: "open", when: "Before", pass: "true" }] }),
+      ],
+    },
     reason: "WaitingForClusters",
   },
   "needs one success to pass a step with onFailure: Continue": {
