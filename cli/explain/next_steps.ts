@@ -87,6 +87,17 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
         step("diff", "show what would be deleted", " --from previous"),
         step("sync", "delete these objects and their data", " --confirm-prune"),
       ];
+    case "RestoreBlocked": {
+      const set = release.metadata.labels?.[RELEASE_SET];
+      if (!set) return [step("events", "show what was attempted")];
+      return [
+        { command: `convoy status releaseset/${set}${flag(namespace)}`, purpose: "show what its step waits for" },
+        {
+          command: `convoy approve ${set} --step STEP --revision REVISION${flag(namespace)}`,
+          purpose: "repeat an approval that was given after the backup",
+        },
+      ];
+    }
     case "ClusterNotFound":
       return [{
         command: `convoy cluster add CONTEXT --name ${cluster.name}${flag(cluster.namespace)}`,

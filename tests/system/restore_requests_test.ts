@@ -1,7 +1,9 @@
 /** A restored Release tells the requests in its backup from later ones, and checks what its backup reports as applied. */
 import assert from "node:assert/strict";
 import { markRestored } from "../../apiserver/backup/objects.ts";
-import { RELEASES, RESTORE_CONFIRMED } from "../../shared/api/mod.ts";
+import { suggestNextSteps } from "../../cli/explain/next_steps.ts";
+import { RELEASE_SET, RELEASES, RESTORE_CONFIRMED } from "../../shared/api/mod.ts";
+import { listConditions } from "../../shared/api/state/mod.ts";
 import { ignoreNotFound, type Unstructured } from "../../shared/kube/client/mod.ts";
 import type { Simulation } from "../crash/simulation.ts";
 import { configMap, deployment } from "../support/system/manifests.ts";
@@ -112,4 +114,21 @@ Deno.test("a hotfix after a restore does not undo another field that Convoy appl
   const applied = await restore(simulation, () => simulation.request("PUT", "mutations", hotfix({ b: "2" })));
   assert.match(applied, /^False RestoreBlocked.*apps\/config \(\.data\.a\)/);
   assert.deepEqual(await readData(simulation), { a: "2", b: "1" });
+});
+
+Deno.test("a restored Release of a set advises repeating the approvals that the backup lacks", async () => {
+  await using simulation = await startWithRelease(manifests());
+  const applied = await restore(simulation, async () => {
+    const body = { metadata: { labels: { [RELEASE_SET]: "web" } } };
+    await simulation.client.patch(RELEASES, { namespace: "default", name: "shop" }, { type: "merge", body });
+    await simulation.targetClient.delete(CONFIG_MAPS, key("extra"));
+  });
+  const approve = "convoy approve web --step STEP --revision REVISION";
+  assert.match(applied, new RegExp(`^False RestoreBlocked.*ReleaseSet web.*${approve}`));
+  const release = await getRelease(simulation);
+  const condition = listConditions(release).find(({ type }) => type === "Applied")!;
+  assert.deepEqual(suggestNextSteps(release, condition, () => "").map(({ command }) => command), [
+    "convoy status releaseset/web",
+    approve,
+  ]);
 });

@@ -2,6 +2,7 @@
 import {
   getRestoreState,
   type Release,
+  RELEASE_SET,
   RELEASES,
   RESTORE_CONFIRMED,
   RESTORED,
@@ -28,6 +29,8 @@ import { type ConnectedCluster, getTarget } from "../preconditions.ts";
 import { findUntracked, type Recovery } from "../prune/recover.ts";
 import type { Outcome } from "../status/outcome.ts";
 import { describeReverts, type Risk } from "./reverts.ts";
+
+const APPLY_SPEC = "Apply the current spec";
 
 /** Whether the Release was restored and has not been compared with its cluster yet. */
 export function isUnchecked(release: Release): boolean {
@@ -73,7 +76,7 @@ export async function checkRollout(reconcile: ReconcileContext, desired: Desired
     const isNewAction = requests !== undefined && requests.lifecycle?.id !== status.lifecycle?.id &&
       status.lifecycle?.id === release.spec.lifecycle?.id;
     const risk: Risk | undefined = isActionRunning(status) && !isNewAction
-      ? { effect: `run the unfinished ${status.lifecycle?.action} action` }
+      ? { effect: `run the unfinished ${status.lifecycle?.action} action`, remedy: APPLY_SPEC }
       : await describeReverts(ctx, desired);
     if (risk) return needsConfirmation(release, risk.effect, risk.remedy);
   }
@@ -117,7 +120,7 @@ export async function checkRetirement(
   const count = untracked.entries.length + managedEntries(ctx.inventory()).length;
   const isFromBackup = (getRestoreState(ctx.release)?.requests?.desiredState ?? "Retired") === "Retired";
   if (count > 0 && isFromBackup && !isConfirmed(ctx.release)) {
-    return needsConfirmation(ctx.release, "uninstall the retired application");
+    return needsConfirmation(ctx.release, "uninstall the retired application", APPLY_SPEC);
   }
   await accept(ctx, untracked);
 }
@@ -180,11 +183,16 @@ function isConfirmed({ metadata }: Release): boolean {
   return metadata.annotations?.[RESTORE_CONFIRMED] === "true";
 }
 
-function needsConfirmation(
-  { metadata: { namespace, name } }: Release,
-  effect: string,
-  remedy = "Apply the current spec",
-): Blocked {
+/** The Release of a set gets its spec from its step, which may wait for an approval that the backup lacks. */
+function describeSpecRemedy({ metadata }: Release): string {
+  const set = metadata.labels?.[RELEASE_SET];
+  if (!set) return APPLY_SPEC;
+  return `${APPLY_SPEC} of ReleaseSet ${set} and repeat the approvals, pins and mutations made after the backup ` +
+    `(convoy approve ${set} --step STEP --revision REVISION)`;
+}
+
+function needsConfirmation(release: Release, effect: string, remedy: string = describeSpecRemedy(release)): Blocked {
+  const { namespace, name } = release.metadata;
   return new Blocked(
     "RestoreBlocked",
     `Restored from a backup that may be outdated; continuing would ${effect}. ${remedy}, or confirm with: ` +
