@@ -144,9 +144,10 @@ async function approveStep(
   const outcome = `${subject} ${skip ? "skipped" : waive ? "waived" : "approved"} by ${by}${
     dryRun ? " (dry run)" : ""
   }`;
+  const timeoutNote = `The ${skip ? "skip" : waive ? "waiver" : "approval"} is stored and still applies`;
   return {
     set,
-    wait: (wait) => waitForSet(context.client, set, { ...wait, step, revision }),
+    wait: (wait) => waitForSet(context.client, set, { ...wait, step, revision, timeoutNote }),
     describe: (title, waited) => `${title}: ${outcome}${waited ? `\n${title} ${waited}` : ""}`,
   };
 }

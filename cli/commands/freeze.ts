@@ -1,7 +1,8 @@
 /** The flags with which `convoy pause` freezes Clusters, and with which other commands override a freeze. @module */
 import { type Command, InvalidArgumentError } from "commander";
 import type { Cluster } from "../../shared/api/mod.ts";
-import { describeFreeze, OVERRIDE_FREEZE } from "../../shared/api/state/mod.ts";
+import { describeFreeze, OVERRIDE_FREEZE, readFreeze } from "../../shared/api/state/mod.ts";
+import { keyOf } from "../../shared/kube/client/mod.ts";
 import { type ConnectOptions, withConnection } from "../common/connect.ts";
 import { UsageError } from "../common/output.ts";
 import { runTargetAction, type TargetAction } from "../common/target_action.ts";
@@ -70,19 +71,27 @@ export async function changeFreeze(
     );
   }
   const patch = { type: "merge", body: { spec: { freeze: isStart ? parseFreeze(options) : null } } } as const;
+  const wasFrozen = new Set<string>();
   await withConnection(options, (api) =>
     runTargetAction<Cluster>(api, selection, {
       ...output,
       async request(target) {
+        // Only the output depends on this read, so its failure must not prevent the request.
+        const before = isStart
+          ? undefined
+          : await api.client.get<Cluster>(target.resource, target).catch(() => undefined);
+        if (before && readFreeze(before, Date.now())) wasFrozen.add(keyOf(before));
         const cluster = await api.client.patch<Cluster>(target.resource, target, patch);
         // An earlier version drops the field.
         if (isStart && !cluster.spec.freeze) throw new Error("Cannot freeze: the API server is too old; upgrade it");
         return cluster;
       },
-      describe: ({ metadata, spec }, title) =>
-        spec.freeze
-          ? describeFreeze(metadata.name, spec.freeze)
-          : `${title} is not frozen${spec.suspend ? ", but still paused" : ""}`,
+      describe(cluster, title) {
+        const { metadata, spec } = cluster;
+        if (spec.freeze) return describeFreeze(metadata.name, spec.freeze);
+        const outcome = wasFrozen.has(keyOf(cluster)) ? `the freeze of ${title} has ended` : `${title} is not frozen`;
+        return `${outcome}${spec.suspend ? ", but it is still paused" : ""}`;
+      },
     }));
 }
 

@@ -41,7 +41,7 @@ import { formatSet } from "./selection.ts";
 const SOURCES = { GitRepository: GIT_REPOSITORIES, HelmRegistry: HELM_REGISTRIES, OCIRegistry: OCI_REGISTRIES };
 const MAX_NAMES = 5;
 
-export interface SetWaitOptions extends WaitContext, Pick<PollOptions, "timeoutMs" | "onProgress"> {
+export interface SetWaitOptions extends WaitContext, Pick<PollOptions, "timeoutMs" | "timeoutNote" | "onProgress"> {
   step?: number | undefined;
   /** An ID, a commit or a version. By default, the revision with what the sources have fetched last. */
   revision?: string | undefined;

@@ -15,6 +15,8 @@ export interface PollOptions {
   timeoutMs: number;
   /** Start of the timeout error, such as `Release "web" was not synced`. */
   timeoutMessage: string;
+  /** A sentence that ends the timeout error. */
+  timeoutNote?: string;
   /** When the time limit began, from `performance.now()`. The first check runs even if the limit has passed. */
   startedAt?: number;
   /** Called whenever the reason for waiting changes. */
@@ -48,7 +50,8 @@ export async function poll<T>(check: (signal: AbortSignal) => Promise<Progress<T
     if (isLate) break;
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
-  throw new Error(`${options.timeoutMessage} within ${options.timeoutMs / 1000} s: ${pending}`);
+  const note = options.timeoutNote ? `. ${options.timeoutNote}` : "";
+  throw new Error(`${options.timeoutMessage} within ${options.timeoutMs / 1000} s: ${pending}${note}`);
 }
 
 function isTemporary(error: unknown): error is Error {

@@ -63,6 +63,7 @@ Deno.test("U15: commands fail on a frozen Cluster without an override, and the o
   await untilOutput(/overrode the freeze of Cluster c1: worse/, "events", "web");
 
   assert.equal((await convoy("unpin", "web")).code, 1);
+  assert.equal((await convoy("unpause", "cluster/c1", "--freeze")).out, 'the freeze of cluster "c1" has ended');
   assert.equal((await convoy("unpause", "cluster/c1", "--freeze")).out, 'cluster "c1" is not frozen');
   await system.until("web", ({ status }) => !status?.freeze, "the end of the freeze");
   assert.equal((await convoy("unpin", "web", "--wait")).code, 0);

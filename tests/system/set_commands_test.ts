@@ -294,6 +294,14 @@ test("a failed check ends the wait and the commit's status, and only a sync with
   assert.match(await system.run(`wait releaseset/web --revision ${commit}`, 1), /failed in step 1/);
 });
 
+test("an approval whose wait times out says that it is stored", async () => {
+  await using system = await startDeployed({ steps: [step("staging", { approval: "Required", soak: "1h" })] });
+  await system.push("2");
+  await system.run("sync releaseset/web");
+  await system.advance(10);
+  assert.match(await system.run("approve web --wait --timeout 5", 1), /within 5 s: .*\. The approval is stored/);
+});
+
 test("a check is waived and a step is skipped for one revision, with a reason", async () => {
   await using system = await startDeployed({ steps: [checked(200), step("prod")] });
   await system.push("2");
