@@ -1,5 +1,5 @@
 /** Decides from the status of a ReleaseSet whether a revision has passed a step, has failed, or is on its way. @module */
-import { type ReleaseSet, type SetRevisionStatus, SYNC_REQUESTED_AT } from "../../shared/api/mod.ts";
+import { isRetryPending, type ReleaseSet, type SetRevisionStatus, SYNC_REQUESTED_AT } from "../../shared/api/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
 import {
   canReachStep,
@@ -41,7 +41,11 @@ export function checkStatus(set: ReleaseSet): Progress<never> | undefined {
   }
   const request = metadata.annotations?.[SYNC_REQUESTED_AT];
   if (request && request !== status?.lastSyncRequest) {
-    return { pending: `the requested fetch and sync have not finished; last status: ${describeRollout(set)}` };
+    const pending = isRetryPending(set)
+      ? "the requested fetch and sync have not finished"
+      : "the fetch of the sources has not finished";
+    // A success describes the time before the request.
+    return { pending: condition!.status === "True" ? pending : `${pending}; last status: ${describeRollout(set)}` };
   }
   return undefined;
 }

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import {
   type CheckStatus,
   CLUSTERS,
+  FETCH_ONLY_REQUEST,
   RELEASE_SETS,
   RELEASES,
   RENDERS,
@@ -10,7 +11,7 @@ import {
   SYNC_REQUESTED_AT,
 } from "../../shared/api/mod.ts";
 import { failure } from "../../shared/kube/client/mod.ts";
-import { RevisionTracker } from "../../cli/set/progress.ts";
+import { checkStatus, RevisionTracker } from "../../cli/set/progress.ts";
 import { getRevision, listSteps } from "../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { ReleaseSetFixture } from "../../tests/support/release/release_set_fixture.ts";
@@ -77,6 +78,10 @@ class Pipeline extends ReleaseSetFixture {
 
   approve = (revision: string) => this.patch({ spec: { approvals: { steps: [{ step: 2, revision, by: "ann" }] } } });
   hold = (cluster: string, spec: object) => this.patch({ spec }, RELEASES, `web-${cluster}`);
+
+  async message(step: number): Promise<string> {
+    return listSteps(await this.read())[step - 1]!.message ?? "";
+  }
 
   async history(step: number): Promise<string[]> {
     const { history = [] } = (await this.read()).status!;
@@ -379,6 +384,59 @@ Deno.test("ReleaseSet: a hotfix pin skips the earlier steps, promotes nothing, a
   assert.deepEqual(await set.history(2), ["Promotion Passed", "Pin Deployed bob", "Unpin Deployed"]);
 });
 
+Deno.test("ReleaseSet: a step reports the freeze that delays its return from an expired pin", async () => {
+  await using set = await Pipeline.start({}, {}, APPROVAL);
+  const v1 = (await set.read()).status!.revision;
+  const revision = await set.commit("hotfix");
+  const after = (minutes: number): string => rfc3339(set.clock.now() + minutes * MINUTE);
+  await set.patch({ spec: { pins: [{ step: 2, revision, expiresAt: after(10) }] } });
+  await set.settle(["p", "q"]);
+  await set.patch({ spec: { freeze: { reason: "sale", expiresAt: after(60) } } }, CLUSTERS, "q");
+  await set.wait(10);
+  const prefix = `The pin expired, so the step returns to revision ${v1}, which is not yet on`;
+  const frozen = "q (waiting for the end of the freeze)";
+  assert.equal(await set.message(2), `${prefix} p (in progress), ${frozen}`);
+  await set.settle();
+  await set.assertState("Unknown WaitingForApproval", "a:hotfix p:v1 q:hotfix");
+  assert.equal(
+    await set.message(2),
+    `Waiting for approval: run convoy approve, or POST …/approve. ${prefix} ${frozen}`,
+  );
+  await set.wait(50);
+  await set.settle();
+  assert.equal(await set.paths(), "a:hotfix p:v1 q:v1");
+  assert.doesNotMatch(await set.message(2), /pin|not yet/);
+});
+
+Deno.test("ReleaseSet: a step reports what else delays its return from a removed pin", async () => {
+  await using set = await Pipeline.start({ onChange: "Queue", maxUnavailable: 1 }, {}, APPROVAL);
+  const revision = await set.commit("hotfix");
+  await set.patch({ spec: { pins: [{ step: 2, revision }] } });
+  await set.settle(["p", "q"]);
+  await set.hold("q", { suspend: true });
+  await set.patch({ spec: { pins: null } });
+  assert.equal(await set.paths(), "a:hotfix p:hotfix q:hotfix");
+  assert.match(
+    await set.message(2),
+    /^The pin was removed, .* not yet on p \(waiting for maxUnavailable, which is used up by a\), q \(held\)$/,
+  );
+});
+
+Deno.test("ReleaseSet: a pin that is being deployed is reported as in progress", async () => {
+  await using set = await Pipeline.start();
+  await set.patch({ spec: { pins: [{ step: 2, revision: await set.commit("v2") }] } });
+  assert.match(await set.message(2), /not yet on p, q \(in progress\)/);
+});
+
+Deno.test("ReleaseSet: a wait for a fetch reports neither a sync nor the previous success", async () => {
+  await using pipeline = await Pipeline.start();
+  const set = await pipeline.read();
+  set.metadata.annotations = { [SYNC_REQUESTED_AT]: "1", [FETCH_ONLY_REQUEST]: "1" };
+  assert.deepEqual(checkStatus(set), { pending: "the fetch of the sources has not finished" });
+  set.metadata.annotations[SYNC_REQUESTED_AT] = "2";
+  assert.deepEqual(checkStatus(set), { pending: "the requested fetch and sync have not finished" });
+});
+
 Deno.test("ReleaseSet: rolling staging back withdraws its revision from production", async () => {
   await using set = await Pipeline.start({}, {}, APPROVAL);
   const v1 = (await set.read()).status!.revision;
@@ -576,8 +634,8 @@ Deno.test("ReleaseSet: a step does not return to a revision that it skipped with
   }
 });
 
-Deno.test("ReleaseSet: with Queue, a step that keeps its revision for a user says how to deploy a fix", async () => {
-  for (const cause of ["sync", "approval"]) {
+Deno.test("ReleaseSet: with Queue, a step that keeps its revision says how to deploy a fix", async () => {
+  for (const cause of ["rollout", "sync", "approval"]) {
     await using set = await Pipeline.start({ onChange: "Queue" }, {}, cause === "approval" ? APPROVAL : {});
     const edit = (path: string) => set.patch({ spec: { template: { spec: { source: { git: { path } } } } } });
     if (cause === "approval") {
@@ -587,11 +645,12 @@ Deno.test("ReleaseSet: with Queue, a step that keeps its revision for a user say
       await set.wait(2);
     }
     await edit("bad");
-    await (cause === "sync" ? set.leaveUnapplied("WaitingForSync", ["a"]) : set.settle());
+    if (cause === "sync") await set.leaveUnapplied("WaitingForSync", ["a"]);
+    if (cause === "approval") await set.settle();
     await edit("fix");
     assert.equal(await set.paths(), "a:bad p:v1 q:v1");
     const { revision, steps, conditions } = (await set.read()).status!;
-    const hint = new RegExp(`convoy pin releaseset/NAME --step 1 --revision ${revision}`);
+    const hint = new RegExp(`${revision} is queued.*convoy pin releaseset/web --step 1 --revision ${revision}`);
     assert.match(steps![0]!.message ?? "", hint);
     assert.match(conditions!.find(({ type }) => type === "RolloutSucceeded")!.message, hint);
     await set.patch({ spec: { pins: [{ step: 1, revision }] } });

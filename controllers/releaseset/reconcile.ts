@@ -280,6 +280,7 @@ export class ReleaseSetReconciler {
     const pins = set.spec.pins?.map((pin) => hasExpired(set, pin, now) ? { ...pin, expiresAt: rfc3339(0) } : pin);
     const spec = { ...set.spec, pins };
     return planRollout({
+      name: set.metadata.name,
       spec: restarts ? { ...spec, strategy: { ...spec.strategy, onChange: "Restart" } } : spec,
       changes: readChanges(set),
       progress,

@@ -10,11 +10,18 @@ interface Unavailable {
   state: ClusterState;
 }
 
-/** Returns the clusters to update, and how many were unavailable before. */
+export interface Updates {
+  /** The names of the clusters to update. */
+  chosen: string[];
+  /** The names of the clusters that were unavailable before. */
+  unavailable: string[];
+}
+
+/** Selects as many of the updates that the steps want as the budget allows. */
 export function selectUpdates(
   input: PlanInput,
   results: readonly StepResult[],
-): { chosen: string[]; unavailable: number } {
+): Updates {
   const total = results.flatMap(({ context, clusters }) =>
     clusters.own.filter((state) => participates(context, state))
   );
@@ -45,7 +52,7 @@ export function selectUpdates(
       chosen.push(state.cluster);
     }
   }
-  return { chosen: chosen.sort(), unavailable: unavailable.length };
+  return { chosen: chosen.sort(), unavailable: unavailable.map(({ state }) => state.cluster) };
 }
 
 function mayBeAvailable({ health, stall, members }: ClusterState): boolean {

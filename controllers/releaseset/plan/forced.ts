@@ -56,6 +56,10 @@ function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: bo
   const describeCause = (): string => {
     if (input.spec.suspend && outdated.length > 0) return "the set is suspended";
     if (!overridesFreeze && checkFreeze(outdated)) return "frozen";
+    const isMoving = (state: ClusterState): boolean =>
+      participates(context, state) &&
+      (state.current ? !hasRolledOut(state) && !state.stall && !state.awaitsSync : overridesFreeze || !state.isFrozen);
+    if (missing.every(isMoving)) return "in progress";
     return missing.some((state) => participates(context, state)) ? "convoy status shows why" : "held or unreachable";
   };
   return { wanted, hasFailed: false, detail: `, not yet on ${formatClusters(missing)} (${describeCause()})` };

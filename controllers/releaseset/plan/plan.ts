@@ -23,13 +23,13 @@ export function planRollout(stored: PlanInput): Plan {
     for (const { cluster } of [...result.clusters.own, ...result.clusters.reserved]) taken.add(cluster);
     return result;
   });
-  results.forEach(describeStep);
-  const { chosen, unavailable } = selectUpdates(input, results);
-  const { reason, message } = summarize(results, unavailable);
+  const updates = selectUpdates(input, results);
+  for (const result of results) describeStep(result, updates);
+  const { reason, message } = summarize(results, updates.unavailable.length);
   const times = results.flatMap(({ running, waiting }) => [running?.requeueAt, waiting?.verdict.requeueAt])
     .filter((time) => time !== undefined);
   return {
-    toUpdate: chosen,
+    toUpdate: updates.chosen,
     assignments: new Map(results.flatMap(listAssignments)),
     // Fields are cleared by setting them to undefined, which the stored form omits.
     progress: JSON.parse(JSON.stringify(progress)),

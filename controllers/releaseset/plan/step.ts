@@ -17,7 +17,7 @@ export interface StepResult {
   isPinned?: boolean;
   /** The next revision, if it waits at one of the step's gates. */
   waiting?: { revision: string; verdict: Verdict; clusters: StepClusters };
-  /** How to deploy a queued revision, if the step keeps its own for a wait that has no timeout. */
+  /** How to deploy a queued revision, if the step keeps its own for a rollout or for a wait that has no timeout. */
   queueHint?: string | undefined;
 }
 
@@ -144,17 +144,20 @@ function isFree(context: StepContext, running: Verdict | undefined): boolean {
   );
 }
 
-/** Explains a wait that `isFree` causes, unless the step's revision is progressing without a user. */
+/** Explains a wait that `isFree` causes, if it can be long: a broken rollout lasts until it times out. */
 function describeQueue({ context, running }: StepResult, next: SetRevisionStatus): string | undefined {
   const { input, record, index } = context;
   if (input.spec.strategy.onChange !== "Queue") return undefined;
   const { revision, passedSteps } = record.revision!;
   const state = input.progress.steps[passedSteps]?.state;
   const isSoakedLater = passedSteps > index && (state === "WaitingForApproval" || state === "Waiting");
-  if (!isSoakedLater && running?.reason !== "WaitingForSync") return undefined;
+  const isRollingOut = passedSteps === index && running?.reason === "Progressing";
+  if (!isSoakedLater && !isRollingOut && running?.reason !== "WaitingForSync") return undefined;
   const until = isSoakedLater ? "a later step has soaked it on these clusters" : "it has passed";
-  return `Step ${index + 1} keeps revision ${revision} until ${until} (onChange: Queue). To replace it now, run ` +
-    `convoy pin releaseset/NAME --step ${index + 1} --revision ${next.revision}, and then convoy unpin`;
+  const target = `releaseset/${input.name} --step ${index + 1}`;
+  return `Revision ${next.revision} is queued behind ${revision}, which step ${index + 1} keeps until ${until} ` +
+    `(onChange: Queue). To deploy it now, run convoy pin ${target} --revision ${next.revision}, ` +
+    `and then convoy unpin ${target}`;
 }
 
 /**

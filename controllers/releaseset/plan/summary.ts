@@ -2,8 +2,10 @@
 import type { StepStatus } from "../../../shared/api/mod.ts";
 import { findApproval } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
+import type { Updates } from "./budget.ts";
 import { formatClusters, hasRolledOut, participates } from "./context.ts";
 import { hasFailed } from "./failures.ts";
+import { describeLagging } from "./lagging.ts";
 import { mayUpdate } from "./rollout.ts";
 import type { StepResult } from "./step.ts";
 import { type ClusterState, type Reason, REASONS, type Verdict } from "./types.ts";
@@ -38,7 +40,7 @@ function selectVerdict({ context, running, waiting, isPinned }: StepResult): Ver
 }
 
 /** Sets the fields of the step's status that only describe it. */
-export function describeStep(result: StepResult): void {
+export function describeStep(result: StepResult, updates: Updates): void {
   const { context, waiting } = result;
   const { input, record, step } = context;
   const { status, entry } = record;
@@ -53,6 +55,9 @@ export function describeStep(result: StepResult): void {
   const state = verdict
     ? STATES[verdict.reason] ?? (REASONS[verdict.reason] === "False" ? "Failed" : "Waiting")
     : "Pending";
+  // A verdict about a newer revision would hide that the step still has to deploy its own.
+  const lagging = verdict === result.running ? undefined : describeLagging(result, updates);
+  const message = [verdict?.message, lagging, result.queueHint].filter(Boolean).join(". ");
   Object.assign(
     status,
     {
@@ -62,7 +67,7 @@ export function describeStep(result: StepResult): void {
       clusterNames: own.length > 0 ? own.slice(0, MAX_CLUSTER_NAMES).map(({ cluster }) => cluster) : undefined,
       state,
       reason: verdict?.reason,
-      message: joinMessages(verdict?.message, result.queueHint).slice(0, MAX_MESSAGE_LENGTH) || undefined,
+      message: message.slice(0, MAX_MESSAGE_LENGTH) || undefined,
       nextRevision: waiting || state === "WaitingForApproval" ? revision : undefined,
       checks: status.checks?.filter(({ name }) => step.checks?.some((check) => check.name === name)),
       soakEndsAt: state === "Soaking" ? status.soakEndsAt : undefined,

@@ -75,6 +75,8 @@ export interface Progress {
 }
 
 export interface PlanInput {
+  /** The name of the set, for the commands in messages. */
+  name: string;
   spec: Pick<ReleaseSetSpec, "strategy" | "approvals" | "pins" | "suspend">;
   /** Who has changed the set. */
   changes?: readonly Change[];

@@ -1,0 +1,69 @@
+/** Describes the clusters that do not run their step's revision yet. It has no effect on the plan. @module */
+import { formatNames } from "../../../shared/base/format/mod.ts";
+import type { Updates } from "./budget.ts";
+import { formatClusters, hasRolledOut, participates } from "./context.ts";
+import { isOutdated } from "./gates.ts";
+import { mayUpdate } from "./rollout.ts";
+import type { StepResult } from "./step.ts";
+import type { ClusterState, Reason } from "./types.ts";
+
+const GATES: Partial<Record<Reason, string>> = {
+  WaitingForApproval: "waiting for approval",
+  WaitingForChecks: "waiting for checks",
+  WaitingForObserver: "waiting for current health results",
+  WaitingForWindow: "waiting for a rollout window",
+};
+
+/** Names these clusters, what delays each, and why the step has this revision. Returns undefined if there are none. */
+export function describeLagging(result: StepResult, updates: Updates): string | undefined {
+  const { context: { record }, clusters, running } = result;
+  if (!running) return undefined;
+  const lagging = clusters.own.filter((state) =>
+    state.excluded !== "Observing" &&
+    (isOutdated(state) || (!state.excluded && !hasRolledOut(state, record.revision?.finishedAt)))
+  );
+  if (lagging.length === 0) return undefined;
+  const chosen = new Set(updates.chosen);
+  const wanted = new Set(running.wanted);
+  const users = formatNames([...new Set([...updates.unavailable, ...chosen])]);
+  const groups = Map.groupBy(lagging, (state) => {
+    if (chosen.has(state.cluster)) return "in progress";
+    return wanted.has(state)
+      ? `waiting for maxUnavailable, which is used up by ${users}`
+      : describeDelay(result, state);
+  });
+  const delays = [...groups].map(([delay, states]) => `${formatClusters(states)} (${delay})`);
+  return `${describeCause(result, lagging)} is not yet on ${delays.join(", ")}`;
+}
+
+function describeCause({ context: { record } }: StepResult, lagging: readonly ClusterState[]): string {
+  const { status: { trigger, revision, failedRevision }, entry } = record;
+  const effect = `so the step returns to revision ${revision}, which`;
+  if (trigger === "Rollback") return `Revision ${failedRevision} failed, ${effect}`;
+  // The trigger stays after the return has finished, and a cluster that joins later was never pinned.
+  const isReturning = trigger === "Unpin" &&
+    (entry?.result === "Progressing" ||
+      lagging.some(({ lastUpdate }) => record.isNewer(lastUpdate?.revision, revision)));
+  if (!isReturning) return `The step's revision ${revision}`;
+  // Only the entry of an expiry has a message.
+  return `${!entry ? "The pin has ended" : entry.message ?? "The pin was removed"}, ${effect}`;
+}
+
+/** Returns what delays a cluster that the step does not want to update in this pass. */
+function describeDelay({ context, running }: StepResult, state: ClusterState): string {
+  const { input, record } = context;
+  if (state.excluded === "Blocked") return "see status.problems";
+  if (state.unreachableSince !== undefined) return "unreachable";
+  if (!participates(context, state) || (state.current && isOutdated(state))) return "held";
+  if (state.current) {
+    if (state.awaitsSync) return "waiting for convoy sync";
+    return state.health === "Failed" ? "failed" : state.stallCause ?? "in progress";
+  }
+  if (input.spec.suspend) return "the set is suspended";
+  if (record.status.trigger !== "Rollback" && !mayUpdate(context)) {
+    return input.isNewestUncertain ? "waiting for the set's inputs" : "the revision was superseded or withdrawn";
+  }
+  if (state.isFrozen) return "waiting for the end of the freeze";
+  if (running!.reason === "Succeeded") return "it has a newer revision from an earlier step";
+  return GATES[running!.reason] ?? `stopped with the reason ${running!.reason}`;
+}
