@@ -36,7 +36,7 @@ Deno.test("guide: roll out to a fleet", async () => {
     const file = join(guide.cwd, "apps/web/web.yaml");
     await Deno.writeTextFile(file, (await Deno.readTextFile(file)).replace("nginx:1.27", "nginx:1.28"));
   });
-  guide.expectExit("convoy sync", 1);
+  guide.expectExit(["convoy wait", 2], 1);
   guide.before("convoy status", async () => {
     await eventually(() => expectDeployed().then(() => true), { timeout: 60_000, on: "the canary's rollback" });
     // Only the canary was changed, and changed back.

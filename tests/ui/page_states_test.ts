@@ -10,6 +10,7 @@ import {
 } from "../../shared/api/mod.ts";
 import type { KubeObject, Resource } from "../../shared/kube/client/mod.ts";
 import { release, withServer } from "../support/apiserver/server.ts";
+import { eventually } from "../support/base/mod.ts";
 import { checkAccessibility, startBrowser } from "../support/ui/browser.ts";
 import { preview, see } from "../support/ui/pages.ts";
 
@@ -55,8 +56,11 @@ Deno.test("a user of one namespace gets only the permitted actions, and a page f
     const page = await browser.open(await server.kubeconfigFor("ann", []), "/ui/releases/default/shop?tab=objects");
     await page.getByText("5,000 of 5,000 objects").waitFor();
     assert.ok(await page.getByRole("row").count() < 50);
-    await page.getByRole("region", { name: "Objects" }).press("End");
-    await page.getByRole("button", { name: "c4999" }).waitFor();
+    // Chromium animates the scroll, and a busy browser can drop or interrupt the animation.
+    await eventually(async () => {
+      await page.getByRole("region", { name: "Objects" }).press("End");
+      return await page.getByRole("button", { name: "c4999" }).isVisible();
+    }, { timeout: 30_000, every: 500, on: "the last row" });
     await page.getByRole("button", { name: "Sync" }).waitFor();
     assert.deepEqual(await page.locator(".page-header").getByRole("button").allTextContents(), ["Sync"]);
     assert.equal(await page.locator(".page-header").getByRole("link").count(), 0);

@@ -27,8 +27,9 @@ export const SYSTEM = "delivery";
 export const PROXY_NAME = "front-proxy";
 export const API_SERVICE = `${VERSION}.${GROUP}`;
 
+/** The limit only guards against hangs. Twenty concurrent checks share two cores with other test files. */
 export function until<T>(on: string, condition: () => T | Promise<T>): Promise<NonNullable<T>> {
-  return eventually(condition, { on, timeout: 60_000, every: 100 });
+  return eventually(condition, { on, timeout: 180_000, every: 100 });
 }
 
 export type Host = Awaited<ReturnType<typeof startHost>>;
