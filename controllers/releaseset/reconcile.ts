@@ -2,9 +2,8 @@
 import { type Cluster, isRetryPending, type Release, RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
 import { readChanges } from "../../shared/api/history/mod.ts";
 import { nextOpening, selectsCluster, usesExpressions, validateWindow } from "../../shared/api/releaseset/mod.ts";
-import { hasExpired, listActivePins } from "../../shared/api/state/mod.ts";
+import { listActivePins } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
-import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { getOwner } from "../../shared/cluster/target/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
 import { RELIST_POLL_MS, updateStatus } from "../common/mod.ts";
@@ -276,12 +275,11 @@ export class ReleaseSetReconciler {
     // Releases that follow their source wait for the newest template, so a queued step could not finish an older one.
     const restarts = set.spec.strategy.commits === "Follow" &&
       (getOwner(set) ?? set.spec.items?.git?.files) !== undefined;
-    // The planner only compares times, and the clock may have been set back since a pin expired.
-    const pins = set.spec.pins?.map((pin) => hasExpired(set, pin, now) ? { ...pin, expiresAt: rfc3339(0) } : pin);
-    const spec = { ...set.spec, pins };
+    const { spec, status } = set;
     return planRollout({
       name: set.metadata.name,
       spec: restarts ? { ...spec, strategy: { ...spec.strategy, onChange: "Restart" } } : spec,
+      status,
       changes: readChanges(set),
       progress,
       observe: (revision) => fleet.observe(revision),

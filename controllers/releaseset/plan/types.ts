@@ -1,5 +1,11 @@
 /** The input and the result of the planner. All times are in ms since the epoch. @module */
-import type { ReleaseSetSpec, SetHistoryEntry, SetRevisionStatus, StepStatus } from "../../../shared/api/mod.ts";
+import type {
+  ReleaseSetSpec,
+  ReleaseSetStatus,
+  SetHistoryEntry,
+  SetRevisionStatus,
+  StepStatus,
+} from "../../../shared/api/mod.ts";
 import type { Change } from "../../../shared/api/history/mod.ts";
 import type { StepRevision } from "../../../shared/api/state/mod.ts";
 import type { CheckReader } from "./check_reader.ts";
@@ -78,6 +84,8 @@ export interface PlanInput {
   /** The name of the set, for the commands in messages. */
   name: string;
   spec: Pick<ReleaseSetSpec, "strategy" | "approvals" | "pins" | "suspend">;
+  /** The expiries that stay in effect if the clock is set back. */
+  status?: Pick<ReleaseSetStatus, "expired"> | undefined;
   /** Who has changed the set. */
   changes?: readonly Change[];
   /** Has at least one revision. */

@@ -5,7 +5,8 @@ interface Expiring {
   expiresAt?: string | undefined;
 }
 
-interface Holder {
+/** An object whose spec has requests that expire. */
+export interface Holder {
   status?: { expired?: readonly string[] | undefined } | undefined;
 }
 

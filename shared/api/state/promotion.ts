@@ -2,7 +2,7 @@
 import type { SetRevisionStatus, StepStatus } from "../kinds/release_set_status.ts";
 import { matchesRevision } from "../queries/revision.ts";
 import type { ReleaseSet } from "../kinds/types.ts";
-import { hasExpired } from "./expiry.ts";
+import { hasExpired, type Holder } from "./expiry.ts";
 
 type Approvals = NonNullable<ReleaseSet["spec"]["approvals"]>;
 export type StepApproval = NonNullable<Approvals["steps"]>[number];
@@ -45,7 +45,7 @@ export function findSkip(
   return approvals?.skips?.find((skip) => skip.step === step && skip.revision === revision && skip.check === check);
 }
 
-type PinHolder = { spec: Pick<ReleaseSet["spec"], "pins">; status?: ReleaseSet["status"] };
+type PinHolder = Holder & { spec: Pick<ReleaseSet["spec"], "pins"> };
 
 /** Returns the pins that have not expired. `now` is in ms since the epoch. */
 export function listActivePins(set: PinHolder, now: number): StepPin[] {
