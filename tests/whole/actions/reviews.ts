@@ -1,5 +1,6 @@
 /** A preview, followed by the request that it describes. @module */
-import { checkPreview, runPreview } from "../checks/previews.ts";
+import { SET_ROLLOUT } from "../../../shared/api/mod.ts";
+import { checkPreview, ROLLOUT_MS, runPreview } from "../checks/previews.ts";
 import type { ReleaseModel } from "../model/release.ts";
 import { listMembers, listSteps } from "../model/steps.ts";
 import { readAppliedReason } from "../reporters.ts";
@@ -12,6 +13,22 @@ import { approve, awaitsApproval, onSet } from "./sets.ts";
 function findPending(world: World, release: ReleaseModel): string | undefined {
   const { next, setPreview } = world.readRelease(release)!.status ?? {};
   return (next ?? setPreview)?.renderRef;
+}
+
+/** Runs `convoy diff` for a step that has yet to create the Release, and then approves the step. */
+async function reviewInstall(world: World, release: ReleaseModel, step: number, isAlone: boolean): Promise<void> {
+  const { app } = release;
+  const { revision } = world.readSet(app)?.status?.steps?.[step - 1]?.pending ?? {};
+  // The diff shows every object as added, also one that an earlier Release has left on the cluster.
+  const isComparable = isAlone && release.deploying.length === 0 && !release.hasOrphans;
+  const preview = await runPreview(world, release, ["diff", "--step", String(step)], `releaseset/${app.name}`);
+  await approve(world, app);
+  const readRenderRef = (): string | undefined => {
+    const { metadata, status } = world.readRelease(release) ?? {};
+    return metadata?.annotations?.[SET_ROLLOUT] === `${revision}/${step}` ? status?.renderRef : undefined;
+  };
+  if (!isComparable || !preview || !await world.runUntil(() => readRenderRef() !== undefined, ROLLOUT_MS)) return;
+  await checkPreview(world, release, preview, readRenderRef());
 }
 
 export const REVIEWS: Record<string, Action> = {
@@ -38,7 +55,8 @@ export const REVIEWS: Record<string, Action> = {
     async run(world, app) {
       const step = listSteps(app).find(({ needsApproval }) => needsApproval);
       const [release, ...others] = step ? listMembers(world, app, step, world.step) : [];
-      if (!release || !world.readRelease(release)) return;
+      if (!release) return;
+      if (!world.readRelease(release)) return await reviewInstall(world, release, step!.number, others.length === 0);
       const renderRef = world.readRelease(release)!.status?.setPreview?.renderRef;
       // The command compares Renders, so it shows neither drift nor the rest of an unfinished rollout.
       const isComparable = others.length === 0 && !release.isHeld && release.lastMutatedStep < 0 &&

@@ -8,7 +8,7 @@ import { listTrueConditions } from "../reporters.ts";
 import type { World } from "../world.ts";
 
 const OBJECTS = { config: CONFIG_MAPS, extra: CONFIG_MAPS, web: DEPLOYMENTS };
-const ROLLOUT_MS = 15_000;
+export const ROLLOUT_MS = 15_000;
 
 /** The lines `OBJECT KEY: VALUE` that a rollout must leave, for all values that end in a token. */
 export type Preview = { command: string; lines: string[]; expiries: number } | undefined;
