@@ -1,12 +1,11 @@
 /** Stores the Render that a suspended, pinned or waiting Release would apply, for `status.next`. @module */
 import { activeRender, nextRender, type ReleaseStatus } from "../../shared/api/mod.ts";
-import { reasonHas } from "../../shared/api/state/mod.ts";
+import { activePin, reasonHas } from "../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
 import { deleteRender, putRender } from "../../shared/render/pipeline/mod.ts";
 import { Blocked, catchTargetErrors } from "./common/blocked.ts";
-import { activePin } from "./common/queries.ts";
 import type { Uses } from "./context.ts";
 import { type CandidateContext, preferredCandidate, sourceCandidate } from "./desired/candidates.ts";
 import { handOverEarly } from "./prune/handover.ts";

@@ -17,7 +17,7 @@ import {
   isRollingOut,
   unknownCondition,
 } from "../live/mod.ts";
-import { formatList } from "../../shared/base/format/mod.ts";
+import { formatCount, formatList } from "../../shared/base/format/mod.ts";
 import type { DriftResult, StoredDrift } from "./cache.ts";
 import { describeDrift } from "./events.ts";
 
@@ -106,7 +106,7 @@ function describeMutations(release: Release, entries: readonly EntryDrift[], now
   const describe = (mutations: readonly { name: string }[], label: string) =>
     mutations.length === 0
       ? ""
-      : `, with ${mutations.length} mutation${mutations.length === 1 ? "" : "s"} ${label}: ${
+      : `, with ${formatCount(mutations.length, "mutation")} ${label}: ${
         formatList(mutations.map((item) => item.name))
       }`;
   return describe(matching, "active") +

@@ -3,8 +3,6 @@ import type { HealthState, Release, ReleaseStatus } from "../../../shared/api/mo
 import { selectMode } from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 
-export { activePin } from "../../../shared/api/state/mod.ts";
-
 /** The conditions that the Release controller owns. */
 export type ControllerCondition = "Applied" | "RolloutSucceeded" | "LifecycleSucceeded";
 

@@ -1,7 +1,7 @@
 /** Requeue delays, in milliseconds. @module */
 import { backoffDelay } from "../../../shared/base/runtime/mod.ts";
 
-/** Delay for polling state that no watch reports. */
+/** The poll interval for a change that no watch reports, such as a permission that is granted on the target. */
 export const POLL_MS = 30_000;
 /**
  * The poll interval while waiting for another Release whose status change should enqueue this one. It is a safety net.

@@ -10,8 +10,8 @@ import {
 } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { activePin, conditionStatus } from "../common/queries.ts";
-import { reasonHas } from "../../../shared/api/state/mod.ts";
+import { conditionStatus } from "../common/queries.ts";
+import { activePin, reasonHas } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
 import { checkGrants, type ClusterChange, getTarget } from "../preconditions.ts";
 import { isMovingRemote } from "../../../shared/render/pipeline/mod.ts";

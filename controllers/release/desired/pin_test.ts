@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Release, ReleaseStatus } from "../../../shared/api/mod.ts";
 import { activeMutations, msUntilExpiry } from "../../../shared/cluster/apply/mod.ts";
 import { assertBlocked, unblocked } from "../../../tests/support/release/blocked.ts";
-import { activePin } from "../common/queries.ts";
+import { activePin } from "../../../shared/api/state/mod.ts";
 import { findPinnedRender } from "./pin.ts";
 
 const NOW = Date.UTC(2026, 0, 1);

@@ -1,13 +1,13 @@
 /** Selects the Render to apply and prepares its objects. @module */
 import type { Release, ReleaseInventory, ReleaseStatus } from "../../../shared/api/mod.ts";
-import { type AppliedReason, isCurrent } from "../../../shared/api/state/mod.ts";
+import { activePin, type AppliedReason, isCurrent } from "../../../shared/api/state/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
 import { isPrerequisite, type RolloutAction, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { activePin, conditionStatus, isSyncRequested } from "../common/queries.ts";
+import { conditionStatus, isSyncRequested } from "../common/queries.ts";
 import type { ConnectedCluster } from "../preconditions.ts";
 import type { Rendered } from "../render/renderer.ts";
 import { rolloutAction } from "./action.ts";

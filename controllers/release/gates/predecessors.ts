@@ -1,6 +1,6 @@
 /** Holds a rollout back until its lower cluster waves and its dependencies are ready. @module */
 import { GROUP, type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../../shared/api/mod.ts";
-import { describeNotReady, readReleaseState } from "../../../shared/api/state/mod.ts";
+import { activePin, describeNotReady, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
@@ -10,7 +10,6 @@ import { Blocked } from "../common/blocked.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
 import { dependencyKeys, releasesOfTenant } from "../common/indexes.ts";
 import { toObjectKey } from "../common/object_key.ts";
-import { activePin } from "../common/queries.ts";
 import { FAST_POLL_MS } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import { isRollbackTarget } from "../desired/rollback.ts";

@@ -17,7 +17,7 @@ import { Blocked } from "../common/blocked.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
-import { activePin } from "../common/queries.ts";
+import { activePin } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
 import { applyOverrides } from "../desired/overrides.ts";

@@ -29,8 +29,8 @@ import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { managedEntries, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import type { WriteThroughCache } from "../../../shared/status/release/mod.ts";
 import { releasesOfTenant } from "../common/indexes.ts";
-import { activePin, isDeletedOrRetired } from "../common/queries.ts";
-import { type AppliedReason, isCurrent } from "../../../shared/api/state/mod.ts";
+import { isDeletedOrRetired } from "../common/queries.ts";
+import { activePin, type AppliedReason, isCurrent } from "../../../shared/api/state/mod.ts";
 import { hasOtherValuesCommit } from "./shared_values.ts";
 
 /** The reason why a peer has not rolled out a revision. Only `NotReadYet` is expected to resolve within moments. */

@@ -7,7 +7,7 @@
  * @module
  */
 import type { Release, ReleaseSet } from "../../../shared/api/mod.ts";
-import { isCurrent } from "../../../shared/api/state/mod.ts";
+import { activePin, isCurrent } from "../../../shared/api/state/mod.ts";
 import { formatOwner, getLive, impersonation, releaseObject } from "../../../shared/cluster/apply/mod.ts";
 import {
   DiscoveryError,
@@ -30,7 +30,7 @@ import {
 } from "../../../shared/status/inventory/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { activePin, isDeletedOrRetired } from "../common/queries.ts";
+import { isDeletedOrRetired } from "../common/queries.ts";
 import type { TargetDeps, Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
 import type { Peer, PeerDelayReason } from "../peers/peers.ts";

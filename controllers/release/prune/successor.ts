@@ -1,13 +1,13 @@
 /** Finds the Releases that take over from one that is deleted or retired. @module */
 import type { Release } from "../../../shared/api/mod.ts";
-import { isCurrent } from "../../../shared/api/state/mod.ts";
+import { activePin, isCurrent } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
-import { activePin, conditionStatus } from "../common/queries.ts";
+import { conditionStatus } from "../common/queries.ts";
 import type { Uses } from "../context.ts";
 import type { Peer } from "../peers/peers.ts";
 import { createManifestFinder, loadStoredObjects } from "../../common/mod.ts";

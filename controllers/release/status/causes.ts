@@ -6,8 +6,7 @@
  */
 import { type Cause, type Change, readChanges, type Trigger } from "../../../shared/api/history/mod.ts";
 import { type ReleaseStatus, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
-import { hasExpired } from "../../../shared/api/state/mod.ts";
-import { activePin } from "../common/queries.ts";
+import { activePin, hasExpired } from "../../../shared/api/state/mod.ts";
 import { overridesDigest } from "../desired/overrides.ts";
 import { settingsDigest } from "../desired/plan_apply.ts";
 import { isRollbackTarget } from "../desired/rollback.ts";

@@ -12,11 +12,11 @@ import {
   type ReleaseStatus,
   SYNC_REQUESTED_AT,
 } from "../../../shared/api/mod.ts";
-import { readFreeze, reasonHas } from "../../../shared/api/state/mod.ts";
+import { activePin, readFreeze, reasonHas } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { isFrozen } from "../common/freeze.ts";
-import { activePin, isSyncRequested, rolloutStatus } from "../common/queries.ts";
+import { isSyncRequested, rolloutStatus } from "../common/queries.ts";
 import type { Uses } from "../context.ts";
 import { findPinnedRender } from "../desired/pin.ts";
 import type { FoundSource } from "../render/source.ts";

@@ -16,8 +16,8 @@ import {
   type Remediation,
 } from "../../../shared/api/mod.ts";
 import { backoffDelay, rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { activePin, isActionRunning, isHealthUnreachable, isSyncRequested, rolloutStatus } from "../common/queries.ts";
-import { isRollbackReason, reasonHas } from "../../../shared/api/state/mod.ts";
+import { isActionRunning, isHealthUnreachable, isSyncRequested, rolloutStatus } from "../common/queries.ts";
+import { activePin, isRollbackReason, reasonHas } from "../../../shared/api/state/mod.ts";
 import { POLL_MS } from "../common/requeue.ts";
 import { overridesDigest } from "../desired/overrides.ts";
 import { inputsDigest, rolloutSettingsDigest } from "../desired/rollback.ts";

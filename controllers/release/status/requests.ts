@@ -1,10 +1,9 @@
 /** Records the requests in a Release's spec and annotations in its status, before anything acts on them. @module */
 import type { ReleaseStatus } from "../../../shared/api/mod.ts";
-import { listExpired } from "../../../shared/api/state/mod.ts";
+import { activePin, listExpired } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { overlayIgnoredGeneration } from "../../../shared/render/pipeline/mod.ts";
 import { resolveRetention } from "../../../shared/status/release/mod.ts";
-import { activePin } from "../common/queries.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
 import { migrateStatus } from "./migrate.ts";
 import { recordAttemptRequest } from "./remediation.ts";

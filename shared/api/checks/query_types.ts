@@ -6,6 +6,7 @@
 import { getType } from "@prometheus-io/codemirror-promql/dist/cjs/parser/type.js";
 import { getFunction } from "@prometheus-io/codemirror-promql/dist/cjs/types/function.js";
 import type { parser } from "@prometheus-io/lezer-promql";
+import { formatCount } from "../../base/format/mod.ts";
 
 export type SyntaxNode = ReturnType<typeof parser.parse>["topNode"];
 
@@ -65,8 +66,8 @@ function* checkCall(call: SyntaxNode, name: string, types: readonly string[], va
     const count = args.length < min ? min : max;
     const bound = min === max ? "" : args.length < min ? "at least " : "at most ";
     const expected = types.map((type) => TYPES[type]).join(", ") || "nothing";
-    return yield `${name}() at character ${call.from + 1} takes ${bound}${count} argument${
-      count === 1 ? "" : "s"
+    return yield `${name}() at character ${call.from + 1} takes ${bound}${
+      formatCount(count, "argument")
     }, but has ${args.length}: pass ${expected}`;
   }
   for (const [i, arg] of args.entries()) {

@@ -17,7 +17,7 @@ export interface DifferenceContext {
 const onlyUnder = (tool: "helm" | "convoy", difference: Difference): boolean =>
   difference.path === "exists" && difference[tool] === "true";
 
-/** Each rule accepts one kind of difference. */
+/** The ways in which Convoy differs from Helm on purpose, each with a function that recognizes such a difference. */
 const INTENDED: Record<string, (difference: Difference, context: DifferenceContext) => boolean> = {
   "Each tool sets its own ownership labels and annotations": ({ object, path, convoy }) =>
     /^metadata\.(labels|annotations)\.(convoy\.kumodo\.io|meta\.helm\.sh)\//.test(path) ||

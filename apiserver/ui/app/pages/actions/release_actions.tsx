@@ -5,7 +5,8 @@ import { GROUP, RELEASES } from "../../api/resources.ts";
 import { findCondition } from "../common/conditions.tsx";
 import type { DiffRequest } from "../common/diff.tsx";
 import { formatObject } from "../common/format.ts";
-import { activePin, describeRender } from "../common/renders.ts";
+import { describeRender } from "../common/renders.ts";
+import { activePin } from "../../../../../shared/api/state/mod.ts";
 import type { Action, Form } from "./action_bar.tsx";
 import { ExpirySelect, readExpiry } from "./expiry.tsx";
 import { withFreezeOverride } from "./freeze_override.tsx";
@@ -26,7 +27,7 @@ export function releaseActions(release: Release, entries: InventoryEntry[] | und
     release.spec.desiredState !== "Running" && resume(release),
     syncPending(release) ?? sync(release),
     pause(release),
-    active && (activePin(release) ? unpin(release, active) : pin(release, active)),
+    active && (activePin(release, Date.now()) ? unpin(release, active) : pin(release, active)),
     target && rollBack(release, target),
     active && release.spec.desiredState === "Running" && restart(release, active, entries),
   ].filter((action) => !!action)
@@ -118,7 +119,7 @@ function sync(release: Release): Action {
 function syncPending(release: Release): Action | undefined {
   const { metadata: { namespace = "", name }, spec, status } = release;
   const next = status?.next;
-  if (!next || spec.syncPolicy !== "Manual" || activePin(release)) return undefined;
+  if (!next || spec.syncPolicy !== "Manual" || activePin(release, Date.now())) return undefined;
   return {
     ...sync(release),
     basis: next.renderRef,
@@ -168,7 +169,7 @@ function pause(release: Release): Action {
         <>
           {next ? `Rolls out ${describeRender(release, next)}. ` : "Resumes applying. "}
           {hasUnhandledSync(release) && "A sync was requested, and runs when you unpause. "}
-          {activePin(release) ? "The Release stays pinned." : <SourceRevision release={release} />}
+          {activePin(release, Date.now()) ? "The Release stays pinned." : <SourceRevision release={release} />}
         </>
       ),
       diff: diffTo(release, next?.renderRef),
@@ -269,7 +270,7 @@ function resume(release: Release): Action {
         ? (
           <>
             Installs the Release on {cluster.name} again. Deleted data is not restored.{" "}
-            {activePin(release) ? "The Release stays pinned." : <SourceRevision release={release} />}
+            {activePin(release, Date.now()) ? "The Release stays pinned." : <SourceRevision release={release} />}
           </>
         )
         : `Starts the workloads on ${cluster.name} again, and resumes the CronJobs.`,

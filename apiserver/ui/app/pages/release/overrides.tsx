@@ -1,17 +1,17 @@
 /** Shows a Release's active pin and mutations. Patch values are omitted, because they can be Secret data. @module */
 import type { JSX } from "preact";
 import type { Release } from "../../../../../shared/api/mod.ts";
-import { hasExpired } from "../../../../../shared/api/state/mod.ts";
+import { activePin, hasExpired } from "../../../../../shared/api/state/mod.ts";
 import { formatCount, formatObject, formatRevision } from "../common/format.ts";
 import { Section } from "../common/layout.tsx";
-import { activePin, describeRender } from "../common/renders.ts";
+import { describeRender } from "../common/renders.ts";
 import { Time, useNow } from "../common/time.tsx";
 
 type Request = Pick<NonNullable<Release["spec"]["pin"]>, "by" | "at" | "reason" | "expiresAt">;
 
 export function Overrides({ release }: { release: Release }): JSX.Element | null {
   useNow();
-  const pin = activePin(release);
+  const pin = activePin(release, Date.now());
   // An applied mutation outlasts its expiry while the Cluster is frozen.
   const mutations = (release.spec.mutations ?? []).filter((mutation) =>
     !hasExpired(release, mutation, Date.now()) || release.status?.mutations?.some(({ name }) => name === mutation.name)
