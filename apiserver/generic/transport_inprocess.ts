@@ -61,6 +61,14 @@ function toTransportResponse(response: ServerResponse, abort: AbortController, d
   const { body } = response;
   const stream = typeof body === "string" || body instanceof Uint8Array ? undefined : body;
   if (!stream) done();
+  async function* chunks(): AsyncIterable<string> {
+    try {
+      if (stream) yield* abortable(stream, abort);
+      else yield typeof body === "string" ? body : new TextDecoder().decode(body as Uint8Array);
+    } finally {
+      done();
+    }
+  }
   return {
     status: response.status,
     headers: response.headers,
@@ -75,13 +83,8 @@ function toTransportResponse(response: ServerResponse, abort: AbortController, d
       }
       return text;
     },
-    async *lines() {
-      try {
-        yield* splitLines(stream ? abortable(stream, abort) : [await this.text()]);
-      } finally {
-        done();
-      }
-    },
+    chunks,
+    lines: (_limit, options) => splitLines(chunks(), undefined, options),
   };
 }
 

@@ -110,6 +110,7 @@ export function confineClient(client: KubeClient, release: Release, getGrant: ()
     patch: async (r, key, patch, options = {}) => client.patch(r, key, patch, confine(r, key, options)),
     apply: async (r, object, options) => client.apply(r, object, confine(r, object.metadata, options)),
     delete: async (r, key, options = {}) => client.delete(r, key, confine(r, key, options)),
+    stream: async (r, key, options) => client.stream!(r, key, confine(r, key, options)),
     async raw(request) {
       if (request.method === "GET" && PUBLIC_PATH.test(request.path)) return client.raw(request);
       throw failure(403, "Forbidden", `A Grant does not allow ${request.method} ${request.path}`);
@@ -143,6 +144,7 @@ function readOnlyClient(client: KubeClient): KubeClient {
     get: (r, key, options) => client.get(r, key, options),
     list: (r, options) => client.list(r, options),
     watch: (r, options) => client.watch(r, options),
+    stream: (r, key, options) => client.stream!(r, key, options),
     create: async (r, object, options = {}) => client.create(r, object, check(options)),
     update: async (r, object, options = {}) => client.update(r, object, check(options)),
     patch: async (r, key, patch, options = {}) => client.patch(r, key, patch, check(options)),

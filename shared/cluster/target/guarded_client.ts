@@ -103,6 +103,11 @@ export function guardedClient(guard: GuardOptions): KubeClient {
     apply: (r, object, options) => guarded((c) => c.apply(r, object, options), options.signal, "apply", r),
     delete: (r, key, options) => guarded((c) => c.delete(r, key, options), options?.signal, "delete", r),
     raw: (request) => guarded((c) => c.raw(request), request.signal, "raw"),
+    // A log comes from a kubelet, so its timeouts and 401 responses say nothing about the cluster or its credentials.
+    async stream(r, key, options) {
+      throwIfOpen(guard);
+      return await (await guard.current()).stream!(r, key, options);
+    },
     close() {},
   };
 }

@@ -169,6 +169,20 @@ export function createKubeClient(transport: Transport, options: KubeClientOption
         return size ? limitInitialEvents(events, size) : events;
       }, true);
     },
+    async stream(resource, key, options) {
+      const operation = `read the ${options.subresource} of ${formatObjectRef(resource, key)}`;
+      const request = {
+        method: "GET" as const,
+        path: objectPath(resource, key, options.subresource) + formatQuery(options.query ?? {}),
+        headers: { accept: "application/json, */*", ...impersonationHeaders(options) },
+        isolated: true,
+        ...pickSignal(options),
+      };
+      return await send(request, async (response, release) => {
+        if (response.status === 200) return readChunks(response, operation, options.signal, release);
+        throw parseErrorResponse(response.status, await readErrorBody(limited(response)), operation, response.headers);
+      }, true);
+    },
     async create(resource, object, options = {}) {
       const { namespace, name } = object.metadata;
       // A subresource such as pods/x/eviction is created below its object.
@@ -316,6 +330,23 @@ function startTimeout(clock: Clock, ms: number, signal: AbortSignal | undefined,
       signal?.removeEventListener("abort", onAbort);
     },
   };
+}
+
+async function* readChunks(
+  response: TransportResponse,
+  operation: string,
+  signal: AbortSignal | undefined,
+  release: () => void,
+): AsyncIterable<string> {
+  try {
+    if (response.chunks) yield* response.chunks();
+    else for await (const line of response.lines(undefined, { keepEmpty: true })) yield `${line}\n`;
+  } catch (error) {
+    if (signal?.aborted) throw signal.reason;
+    throw new TransportError(`Cannot ${operation}: the connection was lost before the end`, { cause: error });
+  } finally {
+    release();
+  }
 }
 
 async function* watchEvents<T extends KubeObject>(

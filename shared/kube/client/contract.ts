@@ -16,6 +16,8 @@ export interface TransportRequest {
   signal?: AbortSignal;
   /** Called after waiting for credentials and a connection. If it aborts `signal`, the request is not sent. */
   beforeSend?(): void;
+  /** Uses a connection of its own, so that a large or slowly read response cannot delay other requests. */
+  isolated?: boolean;
 }
 
 /** A size limit that is checked while a body is received. */
@@ -25,13 +27,15 @@ export interface ByteLimit {
   error(): Error;
 }
 
-/** An HTTP response. Read the body with either `text()` or `lines()`, but not both. */
+/** An HTTP response. Read the body with only one of its methods. */
 export interface TransportResponse {
   status: number;
   headers: Record<string, string>;
   text(limit?: ByteLimit): Promise<string>;
   /** Yields the lines of a streaming response, such as a watch. Throws if the connection is lost before the end. */
   lines(limit?: ByteLimit, options?: { keepEmpty?: boolean }): AsyncIterable<string>;
+  /** Yields the text as it arrives. Throws if the connection is lost before the end. */
+  chunks?(): AsyncIterable<string>;
 }
 
 /** The validity period of a credential, in milliseconds since the epoch. */
@@ -111,6 +115,11 @@ export type Patch =
   | { type: "json"; body: { op: string; path: string; value?: JsonValue; from?: string }[] }
   | { type: "strategic"; body: unknown };
 
+interface StreamOptions extends Pick<WriteOptions, "signal" | "impersonate"> {
+  subresource: string;
+  query?: Record<string, string | number | boolean | undefined>;
+}
+
 interface DeleteOptions extends Pick<WriteOptions, "dryRun" | "signal" | "impersonate"> {
   preconditions?: { uid?: string; resourceVersion?: string };
   propagationPolicy?: "Background" | "Foreground" | "Orphan";
@@ -155,6 +164,11 @@ export interface KubeClient {
       signal?: AbortSignal;
     } & Pick<WriteOptions, "impersonate">,
   ): Promise<T>;
+  /**
+   * Opens a subresource that is text, such as `pods/log`, and yields it only as fast as the caller reads it. The timeout
+   * covers only the response headers. The caller must read to the end, stop reading or abort the signal.
+   */
+  stream?(resource: Resource, key: ObjectKey, options: StreamOptions): Promise<AsyncIterable<string>>;
   /** Whether requests are waiting for a limit on concurrent requests. */
   isSaturated?(): boolean;
   close(): void;

@@ -79,6 +79,7 @@ function toTransportResponse(incoming: http.IncomingMessage, signal: AbortSignal
     status: incoming.statusCode ?? 0,
     headers: Object.fromEntries(Object.entries(incoming.headers).map(([k, v]) => [k, String(v)])),
     text: (limit) => joinChunks(readChunks(), limit),
+    chunks: readChunks,
     lines: (limit, options) => splitLines(readChunks(), limit, options),
   };
 }

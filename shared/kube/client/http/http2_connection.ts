@@ -156,6 +156,7 @@ export class Http2Connection {
       status: Number(headers[":status"]),
       headers: plain,
       text: (limit) => joinChunks(readChunks(), limit),
+      chunks: readChunks,
       lines: (limit, options) => splitLines(readChunks(), limit, options),
     };
   }
