@@ -18,7 +18,7 @@ import { seedCluster } from "./seed.ts";
 import { Engine } from "./engine.ts";
 import { FaultState } from "./faults.ts";
 import { checkAccess } from "./impersonation.ts";
-import { servePodLog } from "./pod_log.ts";
+import { type LogSource, servePodLog } from "./pod_log.ts";
 import { createSimStore } from "./store.ts";
 import type { Delays, ImpersonationRule } from "./types.ts";
 
@@ -62,6 +62,8 @@ interface Components {
 export class SimCluster implements ApiHandler {
   readonly name: string;
   readonly faults = new FaultState();
+  /** Replaces the logs of the containers for which it returns a stream. */
+  logSource: LogSource | undefined;
   readonly #options: SimClusterOptions;
   readonly #interrupts = new Set<() => void>();
   #opened: Promise<Components> | undefined;
@@ -125,7 +127,9 @@ export class SimCluster implements ApiHandler {
     }
     const { handler } = await this.#open();
     const isLog = info?.verb === "get" && info.group === "" && info.resource === "pods" && info.subresource === "log";
-    const response = await this.#failWhenDown(isLog ? servePodLog(handler, request) : handler.handle(request));
+    const response = await this.#failWhenDown(
+      isLog ? servePodLog(handler, request, this.#options.clock, this.logSource) : handler.handle(request),
+    );
     const { body } = response;
     return typeof body === "string" || body instanceof Uint8Array
       ? response

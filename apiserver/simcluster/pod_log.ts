@@ -1,10 +1,32 @@
 /** Serves `pods/log`. No container runs, so a log describes the container's simulated state. @module */
 import { type JsonObject, parseJson } from "../../shared/base/json/mod.ts";
+import { type Clock, sleep } from "../../shared/base/runtime/mod.ts";
 import { type ApiHandler, badRequest, type ServerRequest, type ServerResponse } from "../generic/mod.ts";
-import { getItems, getName, getNumber, getObject, getString } from "./controllers/fields.ts";
+import { getItems, getName, getNamespace, getNumber, getObject, getString } from "./controllers/fields.ts";
 
-/** A followed log ends after its existing lines. @throws StatusError */
-export async function servePodLog(handler: ApiHandler, request: ServerRequest): Promise<ServerResponse> {
+/** A Pod's annotation with the number of lines per second that its running containers write to a followed log. */
+const LOG_RATE = "convoy.kumodo.io/simulated-log-rate";
+const MIN_INTERVAL_MS = 20;
+const MAX_RATE = 100_000;
+
+/** Returns the text of a container's log, or undefined for the default. `signal` aborts when the client disconnects. */
+export type LogSource = (
+  request: {
+    namespace: string;
+    pod: string;
+    container: string;
+    query: URLSearchParams;
+    signal: AbortSignal | undefined;
+  },
+) => AsyncIterable<string> | undefined;
+
+/** A followed log ends after its existing lines, unless the Pod has a log rate. @throws StatusError */
+export async function servePodLog(
+  handler: ApiHandler,
+  request: ServerRequest,
+  clock: Clock,
+  source: LogSource | undefined,
+): Promise<ServerResponse> {
   const { pathname, searchParams: query } = new URL(request.path, "https://sim");
   const headers = { accept: "application/json" };
   const found = await handler.handle({ ...request, headers, path: pathname.replace(/\/log$/, "") });
@@ -22,6 +44,10 @@ export async function servePodLog(handler: ApiHandler, request: ServerRequest): 
   const subject = `container "${name}" in pod "${getName(pod)}"`;
   if (previous && !hasCrashed) throw badRequest(`previous terminated ${subject} not found`);
   if (waiting && !hasCrashed) throw badRequest(`${subject} is waiting to start: ${waiting}`);
+  const { signal } = request;
+  const response = { status: 200, headers: { "content-type": "text/plain" } };
+  const custom = source?.({ namespace: getNamespace(pod), pod: getName(pod), container: name, query, signal });
+  if (custom) return { ...response, body: custom };
   const lines = [
     `Starting ${getString(container, "image")} in a simulated cluster`,
     previous || waiting ? "Error: simulated crash" : "terminated" in state ? "Finished" : "Ready",
@@ -30,5 +56,18 @@ export async function servePodLog(handler: ApiHandler, request: ServerRequest): 
   const tail = Number(query.get("tailLines") ?? lines.length);
   const body = lines.slice(Math.max(0, lines.length - tail))
     .map((line) => `${query.get("timestamps") === "true" ? `${time} ` : ""}${line}\n`).join("");
-  return { status: 200, headers: { "content-type": "text/plain" }, body };
+  const rate = Math.min(MAX_RATE, Number(getString(getObject(pod, "metadata", "annotations"), LOG_RATE)));
+  if (query.get("follow") !== "true" || previous || !("running" in state) || !(rate > 0)) return { ...response, body };
+  async function* follow(): AsyncIterable<string> {
+    if (body) yield body;
+    const intervalMs = Math.max(MIN_INTERVAL_MS, 1000 / rate);
+    for (let count = 0;;) {
+      await sleep(clock, intervalMs, signal).catch(() => {});
+      if (signal?.aborted) return;
+      const prefix = query.get("timestamps") === "true" ? `${new Date(clock.now()).toISOString()} ` : "";
+      const length = Math.round(rate * intervalMs / 1000);
+      yield Array.from({ length }, () => `${prefix}Handled request ${++count}\n`).join("");
+    }
+  }
+  return { ...response, body: follow() };
 }

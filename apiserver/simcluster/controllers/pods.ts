@@ -46,6 +46,7 @@ export const pods: SimController = {
     if (crash) {
       await writeState(hasBrokenImage({ spec }) ? "pull" : "crash");
       await enqueueBudgets(object, ctx);
+      await recordBackOff(object, ctx);
       return undefined;
     }
     if (owner?.kind === "Job") {
@@ -59,6 +60,7 @@ export const pods: SimController = {
     return ctx.now >= readyAt ? undefined : readyAt - ctx.now;
   },
   async onDelete(object, ctx) {
+    await ctx.store.remove(RESOURCES.Event, getNamespace(object), getEventName(object));
     for (const claim of getClaimNames(object)) {
       ctx.enqueue(RESOURCES.PersistentVolumeClaim, getNamespace(object), claim);
     }
@@ -70,6 +72,30 @@ export const pods: SimController = {
 
 export const isReady = (pod: JsonObject) =>
   getItems(getObject(pod, "status"), "conditions").some((c) => c["type"] === "Ready" && c["status"] === "True");
+
+const getEventName = (pod: JsonObject): string => `backoff.${getUid(pod)}`;
+
+async function recordBackOff(pod: JsonObject, ctx: SimContext): Promise<void> {
+  const namespace = getNamespace(pod);
+  const name = getEventName(pod);
+  if (await ctx.store.get(RESOURCES.Event, namespace, name)) return;
+  const spec = getObject(pod, "spec");
+  const container = getItems(spec, "containers")[0] ?? {};
+  await ctx.store.create(RESOURCES.Event, {
+    apiVersion: "v1",
+    kind: "Event",
+    metadata: { namespace, name },
+    involvedObject: { apiVersion: "v1", kind: "Pod", namespace, name: getName(pod), uid: getUid(pod) },
+    type: "Warning",
+    reason: "BackOff",
+    message: hasBrokenImage({ spec })
+      ? `Back-off pulling image "${getString(container, "image")}"`
+      : `Back-off restarting failed container ${getString(container, "name")}`,
+    source: { component: "kubelet" },
+    count: 3,
+    lastTimestamp: rfc3339(ctx.now),
+  });
+}
 
 async function enqueueBudgets(pod: JsonObject, ctx: SimContext): Promise<void> {
   for (const budget of await ctx.store.list(RESOURCES.PodDisruptionBudget, getNamespace(pod))) {

@@ -9,6 +9,7 @@ export const RESOURCES = {
   Namespace: resource("", "namespaces", "Namespace", false),
   Node: resource("", "nodes", "Node", false),
   Pod: resource("", "pods", "Pod"),
+  Event: resource("", "events", "Event"),
   Service: resource("", "services", "Service"),
   Secret: resource("", "secrets", "Secret"),
   ServiceAccount: resource("", "serviceaccounts", "ServiceAccount"),
