@@ -68,8 +68,14 @@ Deno.test("errors of kube-apiserver", async (t) => {
       () => client.apply(WIDGETS, { apiVersion: "x.test/v1", kind: "Widget", metadata: KEY }, options),
       WAIT,
     );
-    await client.apply(CRDS, widgetDefinition("v2"), options);
-    await untilError((error) => error.message.includes("served in version v2"), isNotFound);
+    await Promise.all([
+      client.apply(CRDS, widgetDefinition("v2"), options),
+      // Several readers make it likely that one of them sees discovery between the two versions.
+      ...Array.from(
+        { length: 4 },
+        () => untilError((error) => error.message.includes("served in version v2"), isNotFound),
+      ),
+    ]);
     await client.delete(CRDS, { name: "widgets.x.test" });
     await untilError(isNotFound, () => false);
   });

@@ -12,11 +12,12 @@ import { isObject, type JsonObject } from "../../../base/json/mod.ts";
 import { type TransportRequest, type TransportResponse, UnexpectedResponseError } from "../contract.ts";
 import { type ApiPath, parseApiPath } from "../paths.ts";
 import { AUDIT_ID_HEADER, discardBody, findUnexpectedBody } from "./response.ts";
-import { failure, ignoreNotFound, isAuthenticationError, StatusError } from "../status.ts";
+import { failure, hasReason, ignoreNotFound, isAuthenticationError, StatusError } from "../status.ts";
 
 /** The cause of the 503 for a resource that discovery no longer describes as the caller knew it. */
 export const DISCOVERY_CHANGED = "DiscoveryChanged";
 
+const CRD_GROUP = "apiextensions.k8s.io";
 /** Codes that mean the same from a proxy: the request is too large, or must be sent again later. */
 const SAME_FROM_PROXY: readonly number[] = [413, 429];
 /** The plain-text responses of kube-apiserver for an unavailable extension server. */
@@ -104,13 +105,43 @@ export class OriginVerifier {
     if (versions.includes(path.version!) && await this.#serves(path, signal)) {
       return hasAuditId ? changed("the API server lists the kind, but does not serve it at the moment") : fromProxy;
     }
+    if (!path.name || !["GET", "DELETE"].includes(method)) return error;
     // An object outlives the version in which it was requested.
-    for (const version of path.name && ["GET", "DELETE"].includes(method) ? versions : []) {
+    for (const version of versions) {
       if (version !== path.version && await this.#serves({ ...path, version }, signal)) {
         return changed(`the kind is served in version ${version} instead of ${path.version}`);
       }
     }
-    return error;
+    return await this.#isDiscoveryBehind(path, versions, signal)
+      ? changed("the versions of the kind are changing")
+      : error;
+  }
+
+  /**
+   * Whether a kind that discovery lacks still exists. When one update of a CRD replaces its served version, discovery
+   * briefly has neither. The CRD decides. Without the permission to read it, the discovery documents must agree.
+   */
+  async #isDiscoveryBehind(path: ApiPath, versions: string[], signal: AbortSignal | undefined): Promise<boolean> {
+    type Definition = {
+      spec?: { scope?: string; versions?: { served?: boolean }[] };
+      status?: { conditions?: { type: string; status: string }[] | null };
+    };
+    if (!path.group.includes(".") || path.group === CRD_GROUP || path.subresource) return false;
+    const group = encodeURIComponent(path.group);
+    const read = <T>(path: string): Promise<T | undefined> => ignoreNotFound(this.get<T>(`/apis/${path}`, signal));
+    try {
+      const name = `${encodeURIComponent(path.plural!)}.${group}`;
+      const { spec, status } = await read<Definition>(`${CRD_GROUP}/v1/customresourcedefinitions/${name}`) ?? {};
+      const isEstablished = status?.conditions?.some((c) => c.type === "Established" && c.status === "True") ?? false;
+      const hasScope = spec?.scope === (path.namespace === undefined ? "Cluster" : "Namespaced");
+      return isEstablished && hasScope && spec.versions?.some(({ served }) => served) === true;
+    } catch (error) {
+      if (!hasReason(error, "Forbidden")) throw error;
+    }
+    const listed = (await read<{ versions: { version: string }[] | null }>(group))?.versions ?? [];
+    if (listed.some(({ version }) => !versions.includes(version))) return true;
+    const lists = await Promise.all(versions.map((version) => read(`${group}/${encodeURIComponent(version)}`)));
+    return lists.includes(undefined);
   }
 
   async #listVersions(group: string | undefined, signal: AbortSignal | undefined): Promise<string[]> {

@@ -113,6 +113,31 @@ Deno.test("A1 a kind is unserved only if discovery lacks it, and its objects onl
   await assert.rejects(connect({ ...NO_ROUTE, headers: AUDITED }, discovery("v1")).get(WIDGETS, KEY), { code: 503 });
 });
 
+Deno.test("A1 an object is not absent while discovery lacks both the old and the new version of its CRD", async () => {
+  const crd = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/widgets.x.test";
+  const get = (routes: Record<string, ProxyResponse>) =>
+    connect({ ...NO_ROUTE, headers: AUDITED }, routes).get(WIDGETS, KEY);
+  const define = (scope: string, served: boolean, established: string) => ({
+    ...discovery(),
+    [crd]: json(200, {
+      metadata: { name: "widgets.x.test" },
+      spec: { scope, versions: [{ name: "v2", served }] },
+      status: { conditions: [{ type: "Established", status: established }] },
+    }),
+  });
+  await assert.rejects(get(define("Namespaced", true, "True")), { code: 503 });
+  await assert.rejects(get(define("Namespaced", true, "False")), { reason: "NotFound" });
+  await assert.rejects(get(define("Namespaced", false, "True")), { reason: "NotFound" });
+  await assert.rejects(get(define("Cluster", true, "True")), { reason: "NotFound" });
+
+  const forbidden = { ...discovery(), [crd]: status(403, "Forbidden", "forbidden") };
+  await assert.rejects(get(forbidden), { reason: "NotFound" });
+  await assert.rejects(get({ ...forbidden, "/apis": discovery("v1")["/apis"]! }), { code: 503 });
+  await assert.rejects(get({ ...forbidden, "/apis/x.test": json(200, { versions: [{ version: "v2" }] }) }), {
+    code: 503,
+  });
+});
+
 Deno.test("A1 a 404 with which admission rejects a write does not mean that the object is absent", async () => {
   const denial = status(404, "NotFound", 'admission webhook "policy.test" denied the request: no such team');
   await assert.rejects(connect(denial).delete(MAPS, KEY), { code: 400, message: /no such team/ });
