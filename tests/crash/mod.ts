@@ -3,6 +3,7 @@
  * Every run must converge to the same state.
  * @module
  */
+import { createHash } from "node:crypto";
 import { type Outcome, recordReference, type Reference } from "./runner.ts";
 import { detectBug, INJECTED_BUGS } from "./injected_bugs.ts";
 import { type ScriptName, SCRIPTS } from "./rollout.ts";
@@ -21,6 +22,7 @@ export interface CrashOptions {
   print(line: string): void;
 }
 
+const GOLDEN_RATIO = 0.6180339887;
 const PROGRESS_INTERVAL_MS = 60_000;
 /** A race can make a run skip its selected write. Such a run is retried. */
 const MAX_ATTEMPTS = 6;
@@ -83,11 +85,17 @@ function selectFaultKinds(script: ScriptName, write: string, writes: readonly st
   return isRollingOut ? [...FAULT_KINDS, "away"] : FAULT_KINDS;
 }
 
-/** Returns `count` evenly spread items. Consecutive values of `part` eventually cover all items. */
-function sample<T>(all: readonly T[], count: number, part: number): T[] {
-  // Sorting by multiples of the golden ratio moves adjacent items far apart.
-  const order = all.map((item, i) => ({ item, at: i * 0.6180339887 % 1 })).sort((a, b) => a.at - b.at);
-  return Array.from({ length: Math.min(count, all.length) }, (_, i) => order[(part * count + i) % all.length]!.item);
+/**
+ * Returns `count` tasks. Each task has a position that depends only on its name, so a write that a race adds or
+ * removes does not change the rest of the sample. Successive values of `part` spread evenly over the positions.
+ */
+function sample(all: readonly Task[], count: number, part: number): Task[] {
+  const start = part * GOLDEN_RATIO % 1;
+  const ordered = all.map((task) => {
+    const position = createHash("sha256").update(JSON.stringify(task)).digest().readUInt32BE() / 2 ** 32;
+    return { task, distance: (position - start + 1) % 1 };
+  }).sort((a, b) => a.distance - b.distance);
+  return ordered.slice(0, count).map(({ task }) => task);
 }
 
 async function runInWorkers(

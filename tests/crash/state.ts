@@ -12,8 +12,9 @@ const REPLICA_SET = /(ReplicaSet [^ ]+)-[a-z0-9]+/g;
 
 /** Events are checked separately as invariants, because a crash may duplicate or drop one. */
 const IGNORED_KEYS = /^\/(core\/events|coordination\.k8s\.io\/leases)\//;
-/** A crash right after a correction leaves it uncounted in `status.corrections`. */
+/** A correction is recorded once it has changed an object, so a crash in between leaves it out of the status. */
 const IGNORED_FIELDS = /^(f:)?corrections$/;
+const IGNORED_TRIGGER = "DriftCorrection";
 
 export async function readState({ convoy, target }: { convoy: StoreRecorder; target: StoreRecorder }): Promise<State> {
   const sides = { convoy, target };
@@ -46,6 +47,11 @@ function normalizeValue(value: JsonValue): JsonValue {
     return all.every((v) => isObject(v) && ("manager" in v || "lastTransitionTime" in v)) ? all.sort(compareJson) : all;
   }
   if (!isObject(value)) return typeof value === "bigint" ? String(value) : value;
+  const { operations, ...others } = value;
+  if (Array.isArray(operations)) {
+    const remaining = operations.filter((operation) => !isObject(operation) || operation.trigger !== IGNORED_TRIGGER);
+    value = remaining.length > 0 ? { ...others, operations: remaining } : others;
+  }
   const entries = Object.entries(value).filter(([k]) => !IGNORED_FIELDS.test(k)).map((
     [k, v],
   ): [string, JsonValue] => [k, normalizeValue(v)]);
