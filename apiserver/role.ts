@@ -1,7 +1,7 @@
 /** Runs the API server as a role and writes kubeconfigs for its clients. @module */
 import type { StartApiServerOptions } from "./startup/contract.ts";
 import { whenAborted } from "../shared/kube/controller/mod.ts";
-import type { ServerRole } from "../shared/role/mod.ts";
+import type { LocalInspector, ServerRole } from "../shared/role/mod.ts";
 import { inProcessTransport } from "./generic/mod.ts";
 import { startApiServer } from "./start.ts";
 
@@ -19,6 +19,7 @@ export const TOKEN_IDENTITIES: readonly string[] = ["controller-manager", "obser
 export interface ApiServerRoleOptions {
   dataDir: string;
   apiServer: StartApiServerOptions;
+  localInspector?: LocalInspector;
   /** Path to write the administrator's kubeconfig to. */
   kubeconfigOut?: string;
   /** Additional kubeconfigs to write, each with its own client certificate. */
@@ -35,6 +36,7 @@ export const apiServerRole: ServerRole<ApiServerRoleOptions> = {
     const server = await startApiServer({
       ...options.apiServer,
       monitorObserver: true,
+      localInspector: options.localInspector,
       dataDir,
       clock,
       logger,

@@ -2,7 +2,7 @@
 import { listCertificateHosts, toClientHost } from "./startup/listen_hosts.ts";
 import { instrumentAuthenticator, openInstrumentedStorage } from "./middleware/instrumentation.ts";
 import type { RunningApiServer, StartApiServerOptions } from "./startup/contract.ts";
-import { releaseSourceRead } from "./convoy/mod.ts";
+import { releaseSourceRead, withLiveReads } from "./convoy/mod.ts";
 import { hostname } from "node:os";
 import { createMetrics, parseListenAddress, silentLogger, systemClock } from "../shared/base/runtime/mod.ts";
 import { type ApiServer, type ApiServerOptions, type Authorizer, createApiHandler } from "./generic/mod.ts";
@@ -162,10 +162,17 @@ async function start(
   heartbeats?.run(monitoring.signal);
   cleanups.push(async () => monitoring.abort());
   const reads = {
-    Release: {
+    Release: withLiveReads({
       ...releaseReads(() => api, (release) => heartbeats && describeStale(heartbeats, "drift", release)),
       source: releaseSourceRead(() => api),
-    },
+    }, {
+      api: () => loopback,
+      localInspector: options.localInspector,
+      listLeases,
+      systemNamespace,
+      isAggregated: aggregation !== undefined,
+      clock,
+    }),
     ReleaseSet: releaseSetReads(() => api),
   };
   const kinds = [

@@ -1,4 +1,5 @@
 /** Limits concurrent requests in total and per user. Queued requests are served round-robin across users. @module */
+import { GROUP } from "../../shared/api/mod.ts";
 import { failure } from "../../shared/kube/client/mod.ts";
 import { LEASES } from "../../shared/kube/controller/mod.ts";
 import { type Clock, type Metrics, systemClock } from "../../shared/base/runtime/mod.ts";
@@ -16,6 +17,10 @@ export interface LimitOptions {
   watches?: number;
   /** Maximum number of open watches per user. @default 5_000 */
   watchesPerUser?: number;
+  /** Maximum number of open container logs. @default 250 */
+  logs?: number;
+  /** Maximum number of open container logs per user. @default 50 */
+  logsPerUser?: number;
   /** Maximum time that a request is queued before it receives 429. @default 10_000 */
   waitMs?: number;
 }
@@ -26,13 +31,15 @@ const DEFAULTS: Required<LimitOptions> = {
   queuePerUser: 200,
   watches: 20_000,
   watchesPerUser: 5_000,
+  logs: 250,
+  logsPerUser: 50,
   waitMs: 10_000,
 };
 
 /** Admits a queued request. */
 type Waiter = () => void;
 
-/** Creates the request limiter. Health checks, `/version` and members of `system:masters` are exempt. */
+/** Creates the request limiter. Health checks and `/version` are exempt, as is `system:masters` except for logs. */
 export function createRequestLimiter(
   options: LimitOptions,
   metrics: Metrics,
@@ -49,6 +56,8 @@ class FairLimiter implements RequestLimiter {
   #waiting = 0;
   #watches = 0;
   readonly #watchesByUser = new Map<string, number>();
+  #logs = 0;
+  readonly #logsByUser = new Map<string, number>();
   readonly #rejected;
   readonly #gauge;
 
@@ -65,6 +74,7 @@ class FairLimiter implements RequestLimiter {
 
   async acquire(user: UserInfo, method: string, path: string, signal: AbortSignal): Promise<() => void> {
     const info = parseRequest(method, path);
+    if (info?.group === GROUP && info.subresource === "log") return this.#admitLog(user.name);
     if (user.groups.includes("system:masters") || !info || isHealthOrVersion(info.path)) return () => {};
     if (info.verb === "watch") return this.#admitWatch(user.name);
     // A renewal must not wait behind the other requests of the process that holds the Lease.
@@ -81,6 +91,28 @@ class FairLimiter implements RequestLimiter {
     return once(() => {
       this.#watches--;
       decrement(this.#watchesByUser, user);
+    });
+  }
+
+  /** A log can stay open indefinitely, so it takes no slot of other requests and is not queued. */
+  #admitLog(user: string): () => void {
+    const { logs, logsPerUser } = this.limits;
+    const userLogs = this.#logsByUser.get(user) ?? 0;
+    const reject = (why: string, cause: string, flag: string) => {
+      this.#rejected.inc({ kind: "log", why });
+      return failure(429, "TooManyRequests", `Cannot open the log: ${cause}; close one, or raise ${flag}`);
+    };
+    if (userLogs >= logsPerUser) {
+      throw reject("user", `user "${user}" has reached the limit of ${logsPerUser} open logs`, "--max-logs-per-user");
+    }
+    if (this.#logs >= logs) {
+      throw reject("total", `the API server has reached its limit of ${logs} open logs`, "--max-logs");
+    }
+    this.#logs++;
+    this.#logsByUser.set(user, userLogs + 1);
+    return once(() => {
+      this.#logs--;
+      decrement(this.#logsByUser, user);
     });
   }
 

@@ -20,7 +20,7 @@ const MAX_RECORDED_MUTATIONS_BYTES = 64 * 1024;
 
 /** Whether running processes authenticate with this object, so that an existing one must be preserved. */
 export function isProcessCredential(key: string): boolean {
-  return /^\/core\/(secrets\/[^/]+\/convoy-artifacts|serviceaccounts\/[^/]+\/convoy-(controller-manager|observer))$/
+  return /^\/core\/(secrets\/[^/]+\/convoy-(artifacts|inspect)|serviceaccounts\/[^/]+\/convoy-(controller-manager|observer))$/
     .test(key);
 }
 

@@ -1,3 +1,4 @@
 /** The API definitions of Convoy's kinds. @module */
 export { customResourceDefinitions, kindDefinitions } from "./kinds.ts";
+export { withLiveReads } from "./live/mod.ts";
 export { releaseSourceRead } from "./release_source.ts";

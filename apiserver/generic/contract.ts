@@ -29,6 +29,8 @@ export interface ServerRequest {
   impersonator?: UserInfo;
   /** The client's IP address. Unset for in-process requests. */
   sourceIp?: string;
+  /** Verifies the request's credentials again. Unset for in-process requests. @throws StatusError 401 or 403 */
+  reauthenticate?(): Promise<UserInfo>;
 }
 
 /** An API response. A streaming body, such as a watch, is read until it ends or the request is aborted. */
@@ -38,6 +40,13 @@ export interface ServerResponse {
   body: string | Uint8Array | AsyncIterable<string>;
   /** Marks a stream that is useless if truncated. Unlike a watch, it is not ended early during shutdown. */
   finite?: boolean;
+  /** Marks a stream whose end has a meaning, such as a log. Shutdown aborts it instead of ending it. */
+  abortsOnShutdown?: boolean;
+}
+
+/** A streaming body throws this to abort its response for an expected reason, which is not logged. */
+export class StreamInterrupted extends Error {
+  override readonly name = "StreamInterrupted";
 }
 
 /** Handles API requests. `handle` never rejects, because errors are returned as Status responses. */
@@ -314,6 +323,10 @@ export interface ReadContext {
   query: URLSearchParams;
   /** The value of the Accept header. */
   accept: string | undefined;
+  /** Aborts when the response is no longer needed. */
+  signal?: AbortSignal | undefined;
+  /** Checks that the credentials are still valid and may get this subresource of the object. @throws StatusError */
+  authorize(subresource: string): Promise<void>;
 }
 
 /** Handles GET requests for a computed subresource. `run` may throw a StatusError. */

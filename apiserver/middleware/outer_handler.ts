@@ -147,7 +147,18 @@ function measureRequests(metrics: Metrics, kinds: readonly KindDefinition[]) {
 }
 
 const VERBS = new Set(["get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"]);
-const SUBRESOURCES = new Set(["status", "sync", "pin", "mutations", "lifecycle", "render", "diff", "finalize"]);
+const SUBRESOURCES = new Set([
+  "status",
+  "sync",
+  "pin",
+  "mutations",
+  "lifecycle",
+  "render",
+  "diff",
+  "objects",
+  "log",
+  "finalize",
+]);
 
 /** Counts a watch as open while its stream is read. An async generator would add overhead to every event. */
 function trackOpenWatch(

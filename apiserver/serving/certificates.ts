@@ -58,6 +58,20 @@ export async function issueCertificates(ca: KeyPair, hosts: readonly string[], c
   };
 }
 
+/** Generates the certificates for mutual TLS between two roles. They need no renewal, and their CA signs no others. */
+export async function generatePeerCertificates(
+  serverName: string,
+  clientName: string,
+): Promise<{ caPem: string; server: KeyPair; client: KeyPair }> {
+  const validity = { now: Date.now() - DAY, ms: 36_500 * DAY };
+  const ca = await createCa(`${serverName}-ca`, validity);
+  return {
+    caPem: ca.certPem,
+    server: await issueServer(ca, [serverName], validity),
+    client: await issueClient(ca, clientName, [], validity),
+  };
+}
+
 export function generateCa(now: number): Promise<KeyPair> {
   // The time in the name distinguishes the old CA from the new one while both are trusted.
   return createCa(`convoy-ca-${rfc3339(now)}`, { now, ms: CA_VALID });

@@ -8,7 +8,7 @@ import { createGzip } from "node:zlib";
 import { type ApiStatus, failure, type StatusError } from "../../shared/kube/client/mod.ts";
 import { stringifyJson } from "../../shared/base/json/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
-import { badRequest, type ServerResponse } from "../generic/mod.ts";
+import { badRequest, type ServerResponse, StreamInterrupted } from "../generic/mod.ts";
 
 export type Incoming = IncomingMessage | Http2ServerRequest;
 /** The destination of a response. HTTP/2 uses the stream directly, because `Http2ServerResponse` sends an extra frame. */
@@ -234,7 +234,7 @@ function acceptsGzip(header: string | undefined): boolean {
  */
 export async function writeStream(
   response: Outgoing,
-  result: { status: number; headers: Record<string, string>; body: AsyncIterable<string | Uint8Array> },
+  result: Omit<ServerResponse, "body"> & { body: AsyncIterable<string | Uint8Array> },
   options: { stop: AbortSignal } & WriteTimeouts,
 ): Promise<void> {
   writeHead(response, result.status, result.headers);
@@ -264,6 +264,7 @@ export async function writeStream(
     // Do not await this, because a generator that is waiting for an event returns only after the request is aborted.
     chunks.return?.(undefined)?.then(undefined, () => {});
   }
+  if (wasStopped && result.abortsOnShutdown) throw new StreamInterrupted("The server is shutting down");
   if (!isClosed(response)) response.end();
 }
 

@@ -8,7 +8,14 @@ import {
   silentLogger,
   systemClock,
 } from "../../shared/base/runtime/mod.ts";
-import { type Authorizer, badRequest, isTrue, type ServerResponse, type UserInfo } from "../generic/mod.ts";
+import {
+  type Authorizer,
+  badRequest,
+  isTrue,
+  type ServerResponse,
+  StreamInterrupted,
+  type UserInfo,
+} from "../generic/mod.ts";
 import { ANONYMOUS } from "./authenticate.ts";
 import { Connections, getPeer } from "./connections.ts";
 import {
@@ -185,10 +192,11 @@ class RequestPipeline {
           clock: this.clock,
         });
       } else {
-        await this.#streamResponse(response, { ...result, body }, abort, result.finite);
+        await this.#streamResponse(response, { ...result, body }, abort);
       }
     } catch (error) {
-      if (!(error instanceof ClientDisconnected)) this.logger.error("Cannot write an HTTP response", error);
+      const isExpected = error instanceof ClientDisconnected || error instanceof StreamInterrupted;
+      if (!isExpected) this.logger.error("Cannot write an HTTP response", error);
       abort.abort();
       response.destroy(error instanceof Error ? error : new Error(String(error)));
     } finally {
@@ -200,10 +208,10 @@ class RequestPipeline {
 
   async #streamResponse(
     response: Outgoing,
-    result: { status: number; headers: Record<string, string>; body: AsyncIterable<string | Uint8Array> },
+    result: Omit<ServerResponse, "body"> & { body: AsyncIterable<string | Uint8Array> },
     abort: AbortController,
-    finite = false,
   ): Promise<void> {
+    const { finite } = result;
     const stop = new AbortController();
     const onAbort = () => stop.abort();
     abort.signal.addEventListener("abort", onAbort, { once: true });
@@ -273,6 +281,8 @@ class RequestPipeline {
         if (name === "authorization" || name.startsWith("impersonate-")) delete headers[name];
       }
       pending = undefined;
+      const reauthenticate = async () =>
+        (await this.#authenticate(request, readHeaders(request), path, { method, path, headers })).user;
       return await this.#runWithTimeout(timeoutMs, abort, () =>
         this.options.handler.handle({
           method,
@@ -281,6 +291,7 @@ class RequestPipeline {
           ...(body ? { body: asJson ?? body } : {}),
           user,
           signal: abort.signal,
+          reauthenticate,
           ...(impersonator ? { impersonator } : {}),
           ...(sourceIp ? { sourceIp } : {}),
         }));

@@ -1,5 +1,6 @@
 /** The options of an API server, and the handle of a running one. @module */
 import type { Clock, Logger, Metrics } from "../../shared/base/runtime/mod.ts";
+import type { LocalInspector } from "../../shared/role/mod.ts";
 import type { AuditOptions, LimitOptions, TlsOptions, TokenOptions } from "../auth/mod.ts";
 import type { KeyOptions } from "./credentials.ts";
 import type { ApiHandler } from "../generic/mod.ts";
@@ -27,6 +28,8 @@ export interface StartApiServerOptions {
   aggregated?: boolean;
   /** Follows the observer's heartbeats, and shows stale results in tables and warnings. @default false */
   monitorObserver?: boolean;
+  /** The `inspect` role of this process. Other replicas are found through their Leases. */
+  localInspector?: LocalInspector | undefined;
   /** Name of a Cluster for the host, which is created in the system namespace if it is missing. */
   localCluster?: string;
   /** Path of a CSV file with static bearer tokens. */

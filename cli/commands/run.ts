@@ -43,8 +43,12 @@ export function addRun(program: Command, print: Print): void {
       "127.0.0.1:0",
     )
     .option(
+      "--inspect-listen <host:port>",
+      "listen address of the inspect role for API servers in other processes (default: a free port on the host of --metrics-listen)",
+    )
+    .option(
       "--advertise-address <host>",
-      "IP address or host name at which other processes download artifacts (default: the host of --metrics-listen)",
+      "IP address or host name at which other processes reach this one for artifacts, live objects and logs (default: the listen host)",
     )
     .option("--system-namespace <name>", "namespace of the Leases and of Convoy's own Secrets (default: convoy-system)")
     .option(

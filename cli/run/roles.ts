@@ -63,7 +63,7 @@ export function selectRoles(values: readonly string[]): AnyRole[] {
 /** The shardable roles of a group share one shard, so a process must run all of them or none. @throws UsageError */
 export function checkShardable(selected: readonly AnyRole[]): void {
   const sets = [
-    ...Map.groupBy(ROLES.filter(isLoopRole).filter((role) => role.shardable), (role) => role.group).values(),
+    ...Map.groupBy(ROLES.filter(isLoopRole).filter((role) => role.shardable === true), (role) => role.group).values(),
   ];
   const used = sets.filter((set) => set.some((role) => selected.includes(role)));
   if (used.length > 0 && used.flat().every((role) => selected.includes(role))) return;

@@ -33,6 +33,7 @@ export interface RunFlags extends AccessFlags, EtcdFlags, KeyFlags {
   issueToken?: string[];
   dataDir: string;
   metricsListen: string;
+  inspectListen?: string;
   advertiseAddress?: string;
   systemNamespace?: string;
   shutdownDelay?: string;
@@ -57,8 +58,6 @@ export interface RunOptions extends ApiServerRoleOptions, SimClusterRoleOptions,
   kubeconfig?: string;
   /** `HOST:PORT` of the metrics and health endpoints. They are disabled when this is unset. */
   metricsListen?: string;
-  /** Host in artifact URLs, with brackets if it is an IPv6 address. Defaults to the host of `metricsListen`. */
-  advertiseAddress?: string;
   systemNamespace: string;
   /** Time for which the servers keep serving after the stop signal, while the process reports that it is not ready. */
   shutdownDelayMs: number;
@@ -120,6 +119,12 @@ export function completeRunOptions(flags: RunFlags): RunOptions {
   }
   const etcd = completeEtcdOptions(flags, storage);
   const systemNamespace = parseNamespace(flags.systemNamespace ?? SYSTEM_NAMESPACE);
+  const metricsListen = flags.metricsListen === "none"
+    ? undefined
+    : parseAddress("--metrics-listen", flags.metricsListen);
+  const inspectListen = flags.inspectListen === undefined
+    ? (metricsListen ?? "127.0.0.1:0").replace(/\d+$/, "0")
+    : parseAddress("--inspect-listen", flags.inspectListen);
   return {
     systemNamespace,
     roles: roles.map((role) => role.name),
@@ -145,7 +150,10 @@ export function completeRunOptions(flags: RunFlags): RunOptions {
     issue: flags.issue.map((text) => parseIssue("--issue", text, Object.keys(IDENTITIES))),
     issueToken: (flags.issueToken ?? []).map((text) => parseIssue("--issue-token", text, TOKEN_IDENTITIES)),
     dataDir,
-    ...(flags.metricsListen === "none" ? {} : { metricsListen: parseAddress("--metrics-listen", flags.metricsListen) }),
+    ...(metricsListen ? { metricsListen } : {}),
+    // Only etcd lets API servers in other processes share the storage.
+    ...(!withServer || storage.startsWith("etcd:") ? { inspectListen } : {}),
+    localInspector: {},
     ...(flags.advertiseAddress === undefined ? {} : { advertiseAddress: parseHost(flags.advertiseAddress) }),
     shutdownDelayMs: parseInteger("--shutdown-delay", flags.shutdownDelay ?? "0", 0, 600) * 1000,
     leaderElect: flags.leaderElect === true || flags.sharded === true,

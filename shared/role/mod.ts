@@ -5,3 +5,6 @@ export { API_CONNECTION, API_MAX_IN_FLIGHT, API_TIMEOUT_MS, createApiClient, sep
 export { Readiness } from "./readiness.ts";
 export { listShards } from "./shard/assignment.ts";
 export { ShardCaches } from "./shard/caches.ts";
+export * from "./inspect/contract.ts";
+export * from "./inspect/keys.ts";
+export * from "./inspect/lease.ts";

@@ -8,6 +8,7 @@ import type { Targets } from "../cluster/target/mod.ts";
 import type { ArtifactStore } from "../render/artifact/mod.ts";
 import type { EventRecorder } from "../kube/controller/mod.ts";
 import type { HeartbeatMonitor } from "../status/heartbeat/mod.ts";
+import type { LocalInspector } from "./inspect/contract.ts";
 
 /** Process options that apply to every loop role. */
 export interface RoleOptions {
@@ -35,6 +36,12 @@ export interface RoleOptions {
   notificationHosts?: HostAllowlist;
   /** Base URL at which other processes can fetch `/artifacts/`, such as `http://10.0.0.7:9090`. Unset if not served. */
   artifactUrl?: string;
+  /** The host at which other processes reach this one, with brackets if it is an IPv6 address. */
+  advertiseAddress?: string;
+  /** `HOST:PORT` on which the `inspect` role serves the API servers of other processes. Unset if there are none. */
+  inspectListen?: string;
+  /** Connects the `inspect` role to the API server of this process. */
+  localInspector?: LocalInspector;
   /** Whether a GitRepository may use a `file://` URL, as the demo and tests do. @default false */
   allowFileProtocol?: boolean;
 }
@@ -79,8 +86,11 @@ export interface Role {
   name: string;
   /** The roles of a group share one API identity and, with leader election, one Lease. */
   group: "controller-manager" | "observer";
-  /** Whether the role's work on a Cluster is independent of other Clusters, so that `--sharded` can divide it. */
-  shardable?: boolean;
+  /**
+   * Whether the role's work on a Cluster is independent of other Clusters, so that `--sharded` can divide it. A shard may
+   * omit an `optional` role, which can then run unsharded in another process.
+   */
+  shardable?: boolean | "optional";
   /** Resolves after `ctx.signal` has aborted and all work has finished. */
   run(ctx: RoleContext): Promise<void>;
 }

@@ -88,14 +88,15 @@ export async function runRoles(roles: readonly Role[], ctx: RoleContext, options
     await Promise.race([allowed.promise, monitoring]);
     const sharded = members.filter((role) => shard && role.shardable);
     const elected = members.filter((role) => !sharded.includes(role));
-    const candidate = shard && new ShardCandidate(shard, sharded.map((role) => role.name), ctx.logger);
+    const exclusive = sharded.filter((role) => role.shardable === true).map((role) => role.name);
+    const candidate = shard && new ShardCandidate(shard, exclusive, ctx.logger);
     await runLeaderElection({
       ...ctx,
       ...leaderElect,
       ...lease,
       roles: elected.map((role) => role.name),
       choose(others) {
-        const free = elected.filter((role) => !role.shardable || listShards(others).size === 0);
+        const free = elected.filter((role) => role.shardable !== true || listShards(others).size === 0);
         const claims = candidate?.choose(others, free.some(({ name }) => !others.has(name)));
         return new Map([...free.map(({ name }) => [name, undefined] as const), ...claims ?? []]);
       },

@@ -33,6 +33,8 @@ const SENSITIVE_RESOURCES = new Set([
   "convoy.kumodo.io/clusters/kubeconfig",
   "convoy.kumodo.io/releases/render",
   "convoy.kumodo.io/releases/diff",
+  "convoy.kumodo.io/releases/objects",
+  "convoy.kumodo.io/releases/log",
   "convoy.kumodo.io/releasesets/diff",
 ]);
 

@@ -193,6 +193,7 @@ export const CLUSTER_ROLES: readonly JsonObject[] = [
     convoy(WITH_STATUS, WRITE),
     convoy(["renders"], READ),
     convoy(["releases/render", "releases/diff", "releasesets/diff"], ["get"]),
+    convoy(["releases/objects", "releases/log"], ["get"]),
     ...ACTION_RULES,
     // A user who may edit a Cluster could also end its freeze.
     OVERRIDE_FREEZE,

@@ -145,7 +145,7 @@ class ResourceRequest {
       return await runAction(host, req, subresource, info, this.request, this.#readBody());
     }
     if (subresource !== "" && served.kind.def.reads && Object.hasOwn(served.kind.def.reads, subresource)) {
-      return await readComputedSubresource(host.storage, served, this.#namespace, info, this.request);
+      return await readComputedSubresource(host, served, this.#namespace, info, this.request);
     }
     const known = subresource === "" || (subresource === "status" && def.statusSubresource) ||
       (subresource === "scale" && def.scale) ||

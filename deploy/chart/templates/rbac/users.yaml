@@ -32,6 +32,9 @@ rules:
   - apiGroups: [convoy.kumodo.io]
     resources: [releases/render, releases/diff, releasesets/diff]
     verbs: [get]
+  - apiGroups: [convoy.kumodo.io]
+    resources: [releases/objects, releases/log]
+    verbs: [get]
   # Renders, inventories and status are omitted, because they determine what Convoy applies and deletes.
   - apiGroups: [convoy.kumodo.io]
     resources: [releases, releasesets, clusters, gitrepositories, helmregistries, ociregistries, notifications]
