@@ -1,27 +1,36 @@
-/** Compares any two Renders of a Release. @module */
+/** Compares a Render of a Release with another one, or with the live objects. @module */
 import type { JSX } from "preact";
-import type { Release } from "../../../../../shared/api/mod.ts";
+import { activeRender } from "../../../../../shared/api/browser/mod.ts";
+import type { InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
 import { Await, Empty } from "../../components/states.tsx";
 import { useQuery } from "../../router.ts";
 import { DiffView, useDiff } from "../common/diff.tsx";
 import { describeRender } from "../common/renders.ts";
+import { isDrifted } from "./entry_state.tsx";
+import { ReleaseDifference } from "./live_difference.tsx";
 
-export function CompareRenders({ release }: { release: Release }): JSX.Element {
-  const { metadata: { namespace = "", name }, status: { renders = [], next } = {} } = release;
+const LIVE = "live";
+
+export function CompareRenders(
+  { release, entries }: { release: Release; entries: InventoryEntry[] | undefined },
+): JSX.Element {
+  const { metadata: { namespace = "", name }, status: { renders = [], next, observedSince } = {} } = release;
   const all = [...renders.filter((row) => row.renderRef !== next?.renderRef), ...next ? [next] : []].reverse();
   const [fromQuery, setFrom] = useQuery("from");
   const [toQuery, setTo] = useQuery("to");
-  const from = fromQuery || (all[1]?.renderRef ?? (next && "none"));
-  const to = toQuery || all[0]?.renderRef;
-  const diff = useDiff(from && to ? { namespace, name, from, to } : undefined);
-  if (!from || !to) {
-    return <Empty title="Nothing to compare">A diff needs two Renders. The next change creates another one.</Empty>;
-  }
+  const previous = all[1]?.renderRef ?? (next && "none");
+  const prefersLive = !fromQuery && (entries?.some(isDrifted) || !previous);
+  const to = toQuery || (prefersLive ? LIVE : all[0]?.renderRef);
+  const current = (observedSince ? next : activeRender(release.status)) ?? all[0];
+  const from = fromQuery || (to === LIVE ? current?.renderRef : previous ?? current?.renderRef);
+  const diff = useDiff(from && to && to !== LIVE ? { namespace, name, from, to } : undefined);
+  if (!from || !to) return <Empty title="Nothing to compare">The Release has no Render yet.</Empty>;
   const select = (label: string, value: string, onChange: (value: string) => void) => (
     <label>
       {label}
       <select value={value} onChange={(event) => onChange(event.currentTarget.value)}>
         {value === "none" && <option value="none">Nothing deployed</option>}
+        {label === "To" && <option value={LIVE}>Live objects</option>}
         {all.map((row) => (
           <option key={row.renderRef} value={row.renderRef}>{describeRender(release, row, true)}</option>
         ))}
@@ -31,7 +40,9 @@ export function CompareRenders({ release }: { release: Release }): JSX.Element {
   return (
     <>
       <div class="form-row">{select("From", from, setFrom)}{select("To", to, setTo)}</div>
-      <Await value={diff}>{(data) => <DiffView diff={data} />}</Await>
+      {to === LIVE
+        ? <ReleaseDifference release={release} from={from} entries={entries} />
+        : <Await value={diff}>{(data) => <DiffView diff={data} />}</Await>}
     </>
   );
 }

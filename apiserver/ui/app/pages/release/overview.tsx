@@ -1,7 +1,8 @@
 /** The first tab of a Release: its conditions, the causes of its problems, and its overrides. @module */
 import type { JSX } from "preact";
 import { describeRemediation } from "../../../../../shared/api/browser/mod.ts";
-import type { HookRecord, InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
+import type { LiveKey } from "../../../../../shared/api/live/mod.ts";
+import type { Release } from "../../../../../shared/api/mod.ts";
 import type { Loaded, StaleCauses } from "../../api/hooks.ts";
 import { SIGNALS } from "../../components/badge.tsx";
 import { Failure } from "../../components/states.tsx";
@@ -10,14 +11,10 @@ import { Conditions } from "../common/conditions.tsx";
 import { formatObject, formatRenderRef, formatRevision } from "../common/format.ts";
 import { Fields, Section } from "../common/layout.tsx";
 import { Time } from "../common/time.tsx";
-import { HookBadge, hookState } from "./hooks.tsx";
-import { describeProblem, DriftBadge, HealthBadge, severity, Waves } from "./objects.tsx";
+import { describeProblem, DriftBadge, HealthBadge, isDrifted, severity, Waves } from "./entry_state.tsx";
+import { HookBadge, hookKey, isHookFailing } from "./hook_state.tsx";
 import { Overrides } from "./overrides.tsx";
-
-export interface Inventory {
-  entries: InventoryEntry[];
-  hooks: HookRecord[];
-}
+import { canOwnPods, type Inventory, selectionHref } from "./tree_model.ts";
 
 const MAX_PROBLEMS = 5;
 
@@ -84,9 +81,7 @@ function Problems(
   { inventory: { entries, hooks }, stale }: { inventory: Inventory; stale: StaleCauses },
 ): JSX.Element | null {
   const objects = entries.filter((entry) => severity(entry) > 0).sort((a, b) => severity(b) - severity(a));
-  const failedHooks = hooks.filter((hook) =>
-    hookState(hook) === "Failed" || (hookState(hook) === "Running" && hook.cause)
-  );
+  const failedHooks = hooks.filter(isHookFailing);
   if (objects.length + failedHooks.length === 0) return null;
   return (
     <Section title="Needs attention">
@@ -94,8 +89,9 @@ function Problems(
         {failedHooks.map((hook) => (
           <li key={`${hook.phase} ${hook.name}`}>
             <div class="toolbar">
-              <strong>{hook.phase} hook {formatObject(hook)}</strong>
+              <a class="problem-name" href={selectionHref(hookKey(hook))}>{hook.phase} hook {formatObject(hook)}</a>
               <HookBadge hook={hook} stale={stale.Healthy} />
+              {canOwnPods(hookKey(hook), hook.cause) && <ViewLink object={hookKey(hook)} view="logs" />}
             </div>
             <p class="message">{hook.message}</p>
           </li>
@@ -103,19 +99,30 @@ function Problems(
         {objects.slice(0, MAX_PROBLEMS).map((entry) => (
           <li key={`${entry.group} ${formatObject(entry)}`}>
             <div class="toolbar">
-              <strong>{formatObject(entry)}</strong>
+              <a class="problem-name" href={selectionHref(entry)}>{formatObject(entry)}</a>
               <HealthBadge entry={entry} stale={stale} />
               <DriftBadge entry={entry} stale={stale} />
+              {severity(entry) === 4 && canOwnPods(entry, entry.cause) && <ViewLink object={entry} view="logs" />}
+              {isDrifted(entry) && <ViewLink object={entry} view="difference" />}
             </div>
             <p class="message">{describeProblem(entry)}</p>
           </li>
         ))}
       </ul>
       {objects.length > MAX_PROBLEMS && (
-        <a href={withQuery({ tab: "objects", problems: "true", wave: "", q: "" })}>
+        <a href={withQuery({ tab: "objects", problems: "true", wave: "", q: "", object: "" })}>
           Show all {objects.length} objects with problems
         </a>
       )}
     </Section>
+  );
+}
+
+function ViewLink({ object, view }: { object: LiveKey; view: "logs" | "difference" }): JSX.Element {
+  const label = view === "logs" ? "View log" : "View values";
+  return (
+    <a class="button compact" href={selectionHref(object, view)} aria-label={`${label} of ${formatObject(object)}`}>
+      {label}
+    </a>
   );
 }

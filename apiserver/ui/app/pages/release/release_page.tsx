@@ -22,7 +22,8 @@ import { FieldOwners } from "./field_owners.tsx";
 import { History } from "./history.tsx";
 import { Hooks } from "./hooks.tsx";
 import { Objects } from "./objects.tsx";
-import { type Inventory, Overview } from "./overview.tsx";
+import { Overview } from "./overview.tsx";
+import type { Inventory } from "./tree_model.ts";
 
 /** Watches the inventory, without the entries that the Release no longer manages. It is empty before the first apply. */
 function useInventory({ namespace, name }: ObjectKey): Loaded<Inventory> {
@@ -75,13 +76,13 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
               "Overview": () => <Overview release={withShownConditions(release)} inventory={inventory} stale={stale} />,
               "Objects": () => (
                 <Await value={inventory}>
-                  {({ entries }) => <Objects release={release} entries={entries} stale={stale} />}
+                  {(data) => <Objects release={release} inventory={data} stale={stale} />}
                 </Await>
               ),
               "Hooks": () => (
                 <Await value={inventory}>{({ hooks }) => <Hooks hooks={hooks} stale={stale.Healthy} />}</Await>
               ),
-              "Diff": () => <CompareRenders release={release} />,
+              "Diff": () => <CompareRenders release={release} entries={inventory.data?.entries} />,
               "History": () => <History release={release} />,
               "Events": () => <Events kind="Release" namespace={namespace} name={name} />,
               "Status writers": () => <FieldOwners release={release} stale={stale} />,

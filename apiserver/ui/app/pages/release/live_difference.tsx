@@ -1,0 +1,142 @@
+/** Shows how live objects differ from their desired state. @module */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { LiveDifference, LiveKey, LiveObject } from "../../../../../shared/api/live/mod.ts";
+import type { InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
+import type { JsonValue } from "../../../../../shared/base/json/mod.ts";
+import { toYaml } from "../../../../../shared/base/yaml/mod.ts";
+import { Empty, Loading } from "../../components/states.tsx";
+import { formatCount, formatObject } from "../common/format.ts";
+import { Banner } from "../common/layout.tsx";
+import { Time } from "../common/time.tsx";
+import { isDrifted } from "./entry_state.tsx";
+import { useLive } from "./live_api.ts";
+import { LiveNotices } from "./live_notices.tsx";
+import { formatId, selectionHref } from "./tree_model.ts";
+
+interface LiveDiff {
+  objects: (LiveKey & LiveDifference)[];
+  valuesHidden?: true;
+}
+
+const OBJECTS_PER_PAGE = 25;
+
+/** Returns the result of the last drift check, which has paths but no values. */
+export function recordedDifference(entry: InventoryEntry): LiveDifference | undefined {
+  if (!isDrifted(entry)) return undefined;
+  const { state, fields = [] } = entry.drift!;
+  return state === "Missing" ? { change: "Removed" } : { change: "Changed", fields: fields.map((path) => ({ path })) };
+}
+
+export function ChangedBy({ entry }: { entry: InventoryEntry }): JSX.Element {
+  return (
+    <>
+      {entry.drift?.changedBy?.map(({ manager, time }, index) => (
+        <span key={manager}>
+          {index > 0 && ", "}
+          {manager} <Time at={time} />
+        </span>
+      ))}
+    </>
+  );
+}
+
+export function FieldChanges(
+  { difference: { change, fields = [], message } }: { difference: LiveDifference },
+): JSX.Element {
+  if (change === "Removed") return <Banner tone="warn">The object is missing on the cluster.</Banner>;
+  if (change !== "Changed") return <Banner tone="unknown">Cannot compare the object: {message}</Banner>;
+  const hasValues = fields.some(({ from, to }) => from !== undefined || to !== undefined);
+  const cell = (side: string, value: JsonValue | undefined) =>
+    value === undefined ? <td class="muted">Not set</td> : (
+      <td class={side}>
+        <pre>{toYaml(value).trimEnd()}</pre>
+      </td>
+    );
+  return (
+    <table class="field-changes">
+      <thead>
+        <tr>
+          {(hasValues ? ["Field", "Desired", "Live"] : ["Field"]).map((title) => (
+            <th key={title} scope="col">{title}</th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {fields.map(({ path, from, to }) => (
+          <tr key={path}>
+            <th scope="row">
+              <code>{path}</code>
+            </th>
+            {hasValues && <>{cell("desired", from)}{cell("live", to)}</>}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+export function ObjectDifference(
+  { object: { difference, desired, live }, entry }: { object: LiveObject; entry: InventoryEntry | undefined },
+): JSX.Element {
+  if (difference) return <Difference difference={difference} entry={entry} />;
+  return desired && live && entry
+    ? <Empty icon="ok" title="No differences">The live object matches its desired state.</Empty>
+    : <Empty title="Not compared">A comparison needs a desired manifest and a live object of this Release.</Empty>;
+}
+
+function Difference(
+  { difference, entry }: { difference: LiveDifference; entry: InventoryEntry | undefined },
+): JSX.Element {
+  return (
+    <>
+      <FieldChanges difference={difference} />
+      {entry?.drift?.changedBy && (
+        <p class="muted small">
+          Changed by <ChangedBy entry={entry} />
+        </p>
+      )}
+    </>
+  );
+}
+
+/** Compares a Render with the cluster. If that fails, it shows the result of the last drift check. */
+export function ReleaseDifference(
+  { release, from, entries = [] }: { release: Release; from: string; entries: InventoryEntry[] | undefined },
+): JSX.Element {
+  const [limit, setLimit] = useState(OBJECTS_PER_PAGE);
+  const diff = useLive<LiveDiff>({ release, subresource: "diff", query: { from, to: "live", values: "true" } });
+  if (!diff.data && !diff.error) return <Loading />;
+  const byId = new Map(entries.map((entry) => [formatId(entry), entry]));
+  const objects = diff.data?.objects ??
+    entries.filter(isDrifted).map((entry) => ({ ...entry, ...recordedDifference(entry)! }));
+  return (
+    <>
+      <LiveNotices live={diff} subject="Live values" />
+      {!diff.data && objects.length > 0 && (
+        <p>The last drift check found {formatCount(objects.length, "object")} to differ.</p>
+      )}
+      {diff.data?.valuesHidden && objects.length > 0 && (
+        <Banner tone="unknown">
+          Values that may come from a Secret, or that the Release does not own, are hidden.
+        </Banner>
+      )}
+      {diff.data && !diff.isStale && objects.length === 0 && (
+        <Empty icon="ok" title="No differences">The live objects match this Render.</Empty>
+      )}
+      {objects.slice(0, limit).map((object) => (
+        <section key={formatId(object)} class="card section" aria-label={formatId(object)}>
+          <h2>
+            <a class="problem-name" href={selectionHref(object, "difference")}>{formatObject(object)}</a>
+          </h2>
+          <Difference difference={object} entry={byId.get(formatId(object))} />
+        </section>
+      ))}
+      {limit < objects.length && (
+        <button type="button" onClick={() => setLimit(limit * 2)}>
+          Show more objects ({objects.length - limit} left)
+        </button>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,40 @@
+/** Shows the state of a node of the tree, which comes from the inventory, a hook's record or the live object. @module */
+import type { JSX } from "preact";
+import { activeRender, isObserved } from "../../../../../shared/api/browser/mod.ts";
+import type { LiveTree } from "../../../../../shared/api/live/mod.ts";
+import type { Release } from "../../../../../shared/api/mod.ts";
+import type { StaleCauses } from "../../api/hooks.ts";
+import { Badge } from "../../components/badge.tsx";
+import { describeProblem, HEALTH_TONES, HealthBadge } from "./entry_state.tsx";
+import { HookBadge, hookState } from "./hook_state.tsx";
+import type { Live } from "./live_api.ts";
+import type { TreeNode } from "./tree_model.ts";
+
+export interface TreeContext {
+  release: Release;
+  stale: StaleCauses;
+  live: Live<LiveTree>;
+}
+
+export function NodeHealth({ node, context }: { node: TreeNode; context: TreeContext }): JSX.Element | null {
+  if (node.entry) return <HealthBadge entry={node.entry} stale={context.stale} />;
+  if (node.hook) return <HookBadge hook={node.hook} stale={context.stale.Healthy} />;
+  const { health, status, containers } = node.live ?? {};
+  const text = containers && status || health;
+  if (!text) return null;
+  return context.live.isStale
+    ? <Badge tone="stale" title="The live objects could not be refreshed">Stale, was {text}</Badge>
+    : <Badge tone={HEALTH_TONES[health ?? "Unknown"]} title={text}>{text}</Badge>;
+}
+
+/** Returns the cause of an object's problem, or else its status. */
+export function describeNode({ entry, hook, live }: TreeNode, release: Release): string {
+  if (entry) {
+    const isCurrent = entry.renderRef === activeRender(release.status)?.renderRef || isObserved(entry);
+    return entry.cause || describeProblem(entry) || (isCurrent ? entry.message ?? "" : "From an earlier Render");
+  }
+  if (hook) return hookState(hook) === "Pending" ? "" : hook.message ?? "";
+  if (!live?.containers) return live?.cause ?? live?.status ?? "";
+  const containers = live.containers.filter(({ init }) => !init);
+  return live.cause ?? `${containers.filter(({ ready }) => ready).length}/${containers.length} containers ready`;
+}

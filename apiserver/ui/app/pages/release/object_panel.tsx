@@ -1,0 +1,126 @@
+/** Shows the selected object: its logs, difference, events and manifests. @module */
+import type { ComponentChildren, JSX } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { LiveObject } from "../../../../../shared/api/live/mod.ts";
+import { Icon } from "../../components/icon.tsx";
+import { Empty, Loading } from "../../components/states.tsx";
+import { navigate, useQuery, withQuery } from "../../router.ts";
+import { Banner } from "../common/layout.tsx";
+import { DriftBadge, isDrifted, severity } from "./entry_state.tsx";
+import { useLive } from "./live_api.ts";
+import { FieldChanges, ObjectDifference, recordedDifference } from "./live_difference.tsx";
+import { LiveNotices } from "./live_notices.tsx";
+import { Manifest } from "./manifest.tsx";
+import { describeNode, NodeHealth, type TreeContext } from "./node_state.tsx";
+import { ObjectEvents } from "./object_events.tsx";
+import { ObjectSummary } from "./object_summary.tsx";
+import { PodLogs } from "./pod_logs.tsx";
+import { canOwnPods, listPods, parseId, selectionHref, type TreeNode } from "./tree_model.ts";
+
+interface PanelProps {
+  id: string;
+  /** Unset while the live objects load, and after the object was deleted. */
+  node: TreeNode | undefined;
+  context: TreeContext;
+}
+
+const VIEWS = ["Summary", "Logs", "Difference", "Events", "Live", "Desired"] as const;
+type View = typeof VIEWS[number];
+
+/** Selects the view that explains the object's problem. */
+function selectDefaultView(node: TreeNode | undefined, hasLogs: boolean): View {
+  const { entry } = node ?? {};
+  if (entry && isDrifted(entry) && severity(entry) < 4) return "Difference";
+  if (entry?.state === "Healthy" && node!.severity === 0 && node!.key.kind !== "Pod") return "Summary";
+  return hasLogs ? "Logs" : "Summary";
+}
+
+export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
+  const { release, stale, live } = context;
+  const key = parseId(id);
+  const ref = useRef<HTMLElement>(null);
+  const [query] = useQuery("view");
+  const hasLogs = canOwnPods(key, (node?.entry ?? node?.hook)?.cause) || (node ? listPods(node).length > 0 : false);
+  // The view does not change under the reader when the object's state does.
+  const [defaultView] = useState(() => selectDefaultView(node, hasLogs));
+  const view = VIEWS.find((name) => name.toLowerCase() === query) ?? defaultView;
+  const isRendered = node !== undefined && !node.parent;
+  const offered: Partial<Record<View, boolean>> = { Logs: hasLogs, Difference: !!node?.entry, Desired: isRendered };
+  const needsObject = view !== "Logs" && view !== "Summary";
+  const object = useLive<LiveObject>(needsObject ? { release, subresource: "objects", query: { ...key } } : undefined);
+  // Only in a narrow window, where the panel replaces the tree.
+  useLayoutEffect(() => {
+    if (ref.current!.previousElementSibling?.checkVisibility()) return;
+    ref.current!.focus({ preventScroll: true });
+    ref.current!.scrollIntoView({ block: "end" });
+  }, []);
+
+  function close(): void {
+    const tree = ref.current!.previousElementSibling as HTMLElement;
+    navigate(selectionHref(undefined));
+    requestAnimationFrame(() => tree.focus());
+  }
+
+  function renderObject(data: LiveObject): ComponentChildren {
+    if (view === "Events") return <ObjectEvents object={data} />;
+    if (view === "Difference") return <ObjectDifference object={data} entry={node?.entry} />;
+    const manifest = view === "Live" ? data.live : data.desired;
+    if (manifest) return <Manifest key={view} label={`${view} manifest`} manifest={manifest} />;
+    if (view === "Desired") return <Empty title="No desired manifest">The current Render does not provide one.</Empty>;
+    return <Empty title="No live object">It does not exist, cannot be read, or is not owned by this Release.</Empty>;
+  }
+
+  const recorded = view === "Difference" && node?.entry && recordedDifference(node.entry);
+  return (
+    <section
+      class="card panel"
+      ref={ref}
+      aria-label="Object details"
+      tabIndex={-1}
+      onKeyDown={({ key, target }) =>
+        key === "Escape" && !(target as Element).matches("input[type=search], select") && close()}
+    >
+      <div class="panel-head">
+        <h2>
+          <span class="kind">{key.kind}</span> {key.name}
+        </h2>
+        {node && <NodeHealth node={node} context={context} />}
+        {node?.entry && <DriftBadge entry={node.entry} stale={stale} />}
+        <button type="button" class="close" aria-label="Close the details" onClick={close}>
+          <Icon name="bad" />
+        </button>
+      </div>
+      {node && node.severity > 2 && <p class="panel-cause message">{describeNode(node, release)}</p>}
+      <nav class="page-tabs" aria-label="Object">
+        {VIEWS.filter((name) => name === view || offered[name] !== false).map((name) => (
+          <a
+            key={name}
+            href={withQuery({ view: name.toLowerCase() })}
+            aria-current={name === view ? "page" : undefined}
+          >
+            {name}
+          </a>
+        ))}
+      </nav>
+      <div class="panel-body" role="group" aria-label={view} tabIndex={view === "Logs" ? undefined : 0}>
+        {!node && live.data && <Banner tone="unknown">This object is not among the Release's current objects.</Banner>}
+        {view === "Summary" &&
+          (node ? <ObjectSummary node={node} context={context} /> : !live.data && !live.error && <Loading />)}
+        {view === "Logs" && <PodLogs node={node} context={context} />}
+        {needsObject && (
+          <>
+            <LiveNotices live={object} subject="The object's details" unreadable={object.data?.unreadable} />
+            {object.data?.valuesHidden && view !== "Events" && (
+              <p class="muted small">Text that may come from a Secret or an encrypted file is shown as ***.</p>
+            )}
+            {object.data
+              ? renderObject(object.data)
+              : !object.error
+              ? <Loading />
+              : recorded && <FieldChanges difference={recorded} />}
+          </>
+        )}
+      </div>
+    </section>
+  );
+}

@@ -1,0 +1,165 @@
+/** Shows the tree from a Release to its Pods. Only the rows in the viewport are rendered. @module */
+import type { ComponentChildren, JSX } from "preact";
+import { useLayoutEffect, useState } from "preact/hooks";
+import { useViewport, visibleRange } from "../../components/virtual_list.tsx";
+import { navigate } from "../../router.ts";
+import { StateBadge } from "../common/state_badge.tsx";
+import { DriftBadge } from "./entry_state.tsx";
+import { describeNode, NodeHealth, type TreeContext } from "./node_state.tsx";
+import { selectionHref, type TreeRow } from "./tree_model.ts";
+
+interface TreeProps {
+  rows: TreeRow[];
+  selected: string;
+  context: TreeContext;
+  onExpand(id: string, isExpanded: boolean): void;
+}
+
+const ROW_HEIGHT = 34;
+/** The column titles and the Release. */
+const LEADING_ROWS = 2;
+const COLUMNS = ["Object", "Health", "Drift", "Restarts", "Images", "Details"];
+const ACTIVE_ROW_ID = "active-object";
+
+export function ObjectTree({ rows, selected, context, onExpand }: TreeProps): JSX.Element {
+  const [ref, { top, height }] = useViewport();
+  const [activeId, setActiveId] = useState(selected);
+  const [start, end] = visibleRange(top, height, ROW_HEIGHT, rows.length);
+  const indexOf = (id: string | undefined) => rows.findIndex(({ node }) => node.id === id);
+  const active = Math.max(0, indexOf(activeId));
+
+  function moveTo(index: number): void {
+    const target = Math.max(0, Math.min(rows.length - 1, index));
+    const element = ref.current!;
+    const bottom = (target + LEADING_ROWS + 1) * ROW_HEIGHT - element.clientHeight;
+    element.scrollTop = Math.min(Math.max(element.scrollTop, bottom), target * ROW_HEIGHT);
+    setActiveId(rows[target]!.node.id);
+  }
+  const isSelectedShown = indexOf(selected) >= 0;
+  useLayoutEffect(() => void (isSelectedShown && moveTo(indexOf(selected))), [selected, isSelectedShown]);
+
+  function onKeyDown(event: KeyboardEvent): void {
+    const { node, isExpanded } = rows[active]!;
+    const page = Math.floor(ref.current!.clientHeight / ROW_HEIGHT) - LEADING_ROWS;
+    const actions: Partial<Record<string, () => unknown>> = {
+      ArrowDown: () => moveTo(active + 1),
+      ArrowUp: () => moveTo(active - 1),
+      PageDown: () => moveTo(active + page),
+      PageUp: () => moveTo(active - page),
+      Home: () => moveTo(0),
+      End: () => moveTo(rows.length),
+      ArrowRight: () => isExpanded ? moveTo(active + 1) : isExpanded === false && onExpand(node.id, true),
+      ArrowLeft: () => isExpanded ? onExpand(node.id, false) : node.parent && moveTo(indexOf(node.parent.id)),
+      Enter: () => navigate(selectionHref(node.key)),
+      Escape: () => selected && navigate(selectionHref(undefined)),
+    };
+    const action = event.altKey || event.ctrlKey || event.metaKey ? undefined : actions[event.key];
+    if (!action) return;
+    event.preventDefault();
+    action();
+  }
+
+  const { release, stale, live } = context;
+  const isStale = live.isStale && live.data || stale.Healthy || stale.InSync;
+  return (
+    <div
+      class={isStale ? "scroller tree has-stale" : "scroller tree"}
+      ref={ref}
+      role="treegrid"
+      aria-label="Objects"
+      aria-rowcount={rows.length + LEADING_ROWS}
+      aria-activedescendant={active >= start && active < end ? ACTIVE_ROW_ID : undefined}
+      tabIndex={0}
+      onKeyDown={onKeyDown}
+    >
+      <div role="row" class="tree-row tree-head" aria-rowindex={1}>
+        {COLUMNS.map((title) => <div key={title} role="columnheader">{title}</div>)}
+      </div>
+      <div role="row" class="tree-row" aria-rowindex={2} aria-level={1}>
+        <Cells>
+          <span class="tree-name">
+            <span class="kind">Release</span> <strong class="truncate">{release.metadata.name}</strong>
+          </span>
+          <StateBadge release={release} stale={stale} />
+        </Cells>
+      </div>
+      <div
+        role="rowgroup"
+        style={{ paddingTop: `${start * ROW_HEIGHT}px`, height: `${rows.length * ROW_HEIGHT}px` }}
+      >
+        {rows.slice(start, end).map((row, offset) => (
+          <Row
+            key={row.node.id}
+            row={row}
+            index={start + offset}
+            isActive={start + offset === active}
+            isSelected={row.node.id === selected}
+            context={context}
+            onExpand={onExpand}
+          />
+        ))}
+      </div>
+    </div>
+  );
+}
+
+function Cells({ children }: { children: ComponentChildren[] }): JSX.Element {
+  return <>{COLUMNS.map((title, index) => <div key={title} role="gridcell">{children[index]}</div>)}</>;
+}
+
+interface RowProps extends Pick<TreeProps, "context" | "onExpand"> {
+  row: TreeRow;
+  index: number;
+  isActive: boolean;
+  isSelected: boolean;
+}
+
+function Row(
+  { row: { node, guides, isExpanded }, index, isActive, isSelected, context, onExpand }: RowProps,
+): JSX.Element {
+  const { key, entry, hook, live, restarts } = node;
+  const href = selectionHref(key);
+  const details = describeNode(node, context.release);
+  const images = live?.images ?? [];
+  const liveClass = context.live.isStale ? "stale-value" : "";
+  function onClick({ target }: MouseEvent): void {
+    if ((target as Element).closest(".twisty")) onExpand(node.id, !isExpanded);
+    else if (!(target as Element).closest("a")) navigate(href);
+  }
+  return (
+    <div
+      role="row"
+      id={isActive ? ACTIVE_ROW_ID : undefined}
+      class="tree-row"
+      aria-rowindex={index + LEADING_ROWS + 1}
+      aria-level={guides.length + 1}
+      aria-expanded={isExpanded}
+      aria-selected={isSelected}
+      onClick={onClick}
+    >
+      <Cells>
+        <span class="tree-name" title={node.id}>
+          {guides.map((continues, depth) => (
+            <span
+              key={depth}
+              class={`guide ${continues ? "continues" : ""} ${depth === guides.length - 1 ? "branch" : ""}`}
+            />
+          ))}
+          <span class={isExpanded === undefined ? "leaf" : "twisty"} />
+          <span class="kind">{key.kind}</span> <a class="truncate" href={href} tabIndex={-1}>{key.name}</a>{" "}
+          <span class="tree-note truncate">
+            {hook ? `${hook.phase} hook` : !node.parent && key.namespace}{" "}
+            {isExpanded === false && `+${node.children.length}`}
+          </span>
+        </span>
+        <NodeHealth node={node} context={context} />
+        {entry && <DriftBadge entry={entry} stale={context.stale} />}
+        <span class={`${restarts ? "restarts" : "muted"} ${liveClass}`}>{restarts}</span>
+        <span class={`mono truncate ${liveClass}`} title={images.join("\n")}>
+          {images.map((image) => image.replace(/^.*\//, "").replace(/(@sha256:.{7}).*/, "$1")).join(", ")}
+        </span>
+        <span class={`muted truncate ${node.parent ? liveClass : ""}`} title={details}>{details}</span>
+      </Cells>
+    </div>
+  );
+}
