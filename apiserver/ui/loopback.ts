@@ -101,7 +101,7 @@ export function startLoopbackUi({ transport, port = 0, namespace }: LoopbackUiOp
 }
 
 /** The kubeconfig may be a cluster administrator's, so everything else, including Secrets, stays out of reach. */
-function isUsedByUi(method: string, url: URL): boolean {
+export function isUsedByUi(method: string, url: URL): boolean {
   const info = /%2f|%2e|\/\//i.test(url.pathname) ? undefined : parseRequest(method, url.pathname + url.search);
   if (!info?.isResourceRequest) return false;
   const { group, resource, subresource } = info;
@@ -112,7 +112,7 @@ function isUsedByUi(method: string, url: URL): boolean {
   }
   // Renders and the other readable subresources can contain Secret values.
   if (resource === RENDERS.plural) return false;
-  if (method === "GET") return !subresource || ["diff", "source"].includes(subresource);
+  if (method === "GET") return !subresource || ["diff", "source", "objects", "log"].includes(subresource);
   if (subresource) return ["releases", "releasesets"].includes(resource) && ACTIONS.includes(subresource);
   return method === "PATCH";
 }
