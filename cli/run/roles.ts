@@ -60,13 +60,14 @@ export function selectRoles(values: readonly string[]): AnyRole[] {
   return ROLES.filter((role) => selected.includes(role));
 }
 
-/** The shardable roles of a group share one shard, so a process must run all of them or none. @throws UsageError */
+/** The shardable roles of a group share one shard, so a process must run all required ones or none. @throws UsageError */
 export function checkShardable(selected: readonly AnyRole[]): void {
   const sets = [
-    ...Map.groupBy(ROLES.filter(isLoopRole).filter((role) => role.shardable === true), (role) => role.group).values(),
+    ...Map.groupBy(ROLES.filter(isLoopRole).filter((role) => role.shardable), (role) => role.group).values(),
   ];
   const used = sets.filter((set) => set.some((role) => selected.includes(role)));
-  if (used.length > 0 && used.flat().every((role) => selected.includes(role))) return;
-  const choices = sets.map((set) => set.map(({ name }) => name).join(" and ")).join(", or ");
+  const isRequired = (role: Role) => role.shardable !== "optional";
+  if (used.length > 0 && used.flat().filter(isRequired).every((role) => selected.includes(role))) return;
+  const choices = sets.map((set) => set.filter(isRequired).map(({ name }) => name).join(" and ")).join(", or ");
   throw new UsageError(`Cannot use --sharded with these roles: --role must include both ${choices}`);
 }

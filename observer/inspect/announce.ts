@@ -49,7 +49,7 @@ export async function serveAndAnnounce(ctx: RoleContext, inspector: Inspector, l
   let renewedAt = clock.monotonic();
   while (!signal.aborted) {
     changed = Promise.withResolvers();
-    const [current] = secrets.list().map(parseInspectKeys);
+    const [current] = Array.from(secrets.list(), parseInspectKeys);
     if (JSON.stringify(current) !== JSON.stringify(keys)) {
       await listener?.close();
       listener = undefined;
