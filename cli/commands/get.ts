@@ -16,7 +16,7 @@ import { addCommand, type CommandHelp } from "../common/help.ts";
 import { type Format, FORMATS, formatTable, parseFormat, serialize, type Table, UsageError } from "../common/output.ts";
 import { resolveArguments } from "../common/resolve.ts";
 
-interface GetOptions extends ConnectOptions {
+export interface GetOptions extends ConnectOptions {
   output: string;
   allNamespaces?: boolean;
   selector?: string;
@@ -50,7 +50,7 @@ const HELP: CommandHelp = {
 };
 
 export function addGet(program: Command, print: Print, printError: Print): void {
-  addConnectOptions(addCommand(program, "get", HELP))
+  addGetOptions(addCommand(program, "get", HELP))
     .description("List the objects of a resource, or show one object.")
     .argument(
       "[resource]",
@@ -58,39 +58,48 @@ export function addGet(program: Command, print: Print, printError: Print): void 
       "releases",
     )
     .argument("[name...]", "names of the objects to show (default: all objects)")
+    .action((target: string, names: string[], options: GetOptions) =>
+      runGet([target, ...names], options, print, printError)
+    );
+}
+
+export function addGetOptions(command: Command): Command {
+  return addConnectOptions(command)
     .option("-o, --output <format>", `output format: ${FORMATS.join("|")}`, "table")
     .option("-A, --all-namespaces", "list objects in all namespaces")
     .option("-l, --selector <labels>", "label selector to filter by, such as env=prod")
     .option("--field-selector <fields>", "field selector to filter by, such as spec.cluster.name=prod")
     .option("-w, --watch", "keep running and print each change")
-    .option("--show-managed-fields", "include managedFields in JSON and YAML output")
-    .action(async (target: string, names: string[], options: GetOptions) => {
-      const format = parseFormat(options.output);
-      let warnings: string[] = [];
-      const onWarnings = (latest: string[]) => {
-        for (const text of latest) if (!warnings.includes(text)) printError(`warning: ${text}`);
-        warnings = latest;
-      };
-      await withConnection({ ...options, onWarnings }, async ({ client, namespace }) => {
-        const requests = (await resolveArguments(client, [target, ...names])).map(({ resource, names }) => {
-          const scope = resource.namespaced && !options.allNamespaces ? { namespace } : {};
-          return { client, resource, scope, format, options, print, names };
-        });
-        const ctx = requests[0]!;
-        const { resource, scope, names: [name] } = ctx;
-        if (requests.length > 1 || ctx.names.length > 1) return await printSeveral(requests);
-        // An object's own resourceVersion may be too old to watch from, so the collection's is read first.
-        const before = name && options.watch ? await client.list(resource, { ...scope, limit: 1 }) : undefined;
-        if (name) await printObject(ctx, { ...scope, name });
-        const list = name ? before : await printList(ctx);
-        if (!options.watch) return;
-        const ended = new AbortController();
-        await Promise.all([
-          resource.group === GROUP && followWarnings(ctx, name, () => warnings.join(), ended.signal),
-          printChanges(ctx, list!.metadata.resourceVersion, name).finally(() => ended.abort()),
-        ]);
-      });
+    .option("--show-managed-fields", "include managedFields in JSON and YAML output");
+}
+
+/** @param args a resource followed by names, or arguments of the form KIND/NAME */
+export async function runGet(args: string[], options: GetOptions, print: Print, printError: Print): Promise<void> {
+  const format = parseFormat(options.output);
+  let warnings: string[] = [];
+  const onWarnings = (latest: string[]) => {
+    for (const text of latest) if (!warnings.includes(text)) printError(`warning: ${text}`);
+    warnings = latest;
+  };
+  await withConnection({ ...options, onWarnings }, async ({ client, namespace }) => {
+    const requests = (await resolveArguments(client, args)).map(({ resource, names }) => {
+      const scope = resource.namespaced && !options.allNamespaces ? { namespace } : {};
+      return { client, resource, scope, format, options, print, names };
     });
+    const ctx = requests[0]!;
+    const { resource, scope, names: [name] } = ctx;
+    if (requests.length > 1 || ctx.names.length > 1) return await printSeveral(requests);
+    // An object's own resourceVersion may be too old to watch from, so the collection's is read first.
+    const before = name && options.watch ? await client.list(resource, { ...scope, limit: 1 }) : undefined;
+    if (name) await printObject(ctx, { ...scope, name });
+    const list = name ? before : await printList(ctx);
+    if (!options.watch) return;
+    const ended = new AbortController();
+    await Promise.all([
+      resource.group === GROUP && followWarnings(ctx, name, () => warnings.join(), ended.signal),
+      printChanges(ctx, list!.metadata.resourceVersion, name).finally(() => ended.abort()),
+    ]);
+  });
 }
 
 /** Prints one table for each resource, or a single List. */
