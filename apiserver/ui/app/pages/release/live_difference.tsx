@@ -12,7 +12,7 @@ import { Time } from "../common/time.tsx";
 import { isDrifted } from "./entry_state.tsx";
 import { useLive } from "./live_api.ts";
 import { LiveNotices } from "./live_notices.tsx";
-import { formatId, selectionHref } from "./tree_model.ts";
+import { formatId, parseId, selectionHref } from "./tree_model.ts";
 
 interface LiveDiff {
   objects: (LiveKey & LiveDifference)[];
@@ -109,7 +109,7 @@ export function ReleaseDifference(
   if (!diff.data && !diff.error) return <Loading />;
   const byId = new Map(entries.map((entry) => [formatId(entry), entry]));
   const objects = diff.data?.objects ??
-    entries.filter(isDrifted).map((entry) => ({ ...entry, ...recordedDifference(entry)! }));
+    entries.filter(isDrifted).map((entry) => ({ ...parseId(formatId(entry)), ...recordedDifference(entry)! }));
   return (
     <>
       <LiveNotices live={diff} subject="Live values" />

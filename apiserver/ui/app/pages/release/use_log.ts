@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import { ApiError } from "../../api/client.ts";
-import { session, settings } from "../../api/session.ts";
+import { settings } from "../../api/session.ts";
 import { requestLive, untilVisible } from "./live_api.ts";
 import { LogBuffer, type LogLine, MAX_LINES } from "./log_buffer.ts";
 
@@ -29,7 +29,10 @@ interface Follower {
   publish(log: Log): void;
 }
 
+const FIRST_PUBLISH_MS = 100;
 const PUBLISH_MS = 200;
+/** A stream that is cut again within this time is reported as broken. */
+const STABLE_MS = 5_000;
 const MIN_RETRY_MS = 1_000;
 const MAX_RETRY_MS = 30_000;
 
@@ -73,6 +76,7 @@ export function useLog(
 
 async function follow({ release, source, signal, isRunning, pause, publish }: Follower): Promise<void> {
   const buffer = new LogBuffer();
+  let lastCut = -Infinity;
   let timer: ReturnType<typeof setTimeout> | undefined;
   function report(state: Log["state"], error?: ApiError): void {
     clearTimeout(timer);
@@ -80,7 +84,6 @@ async function follow({ release, source, signal, isRunning, pause, publish }: Fo
     if (!signal.aborted) publish({ lines: buffer.snapshot(), state, error });
   }
   for (let retryMs = MIN_RETRY_MS; !signal.aborted; retryMs = Math.min(2 * retryMs, MAX_RETRY_MS)) {
-    const { token } = session.get();
     const started = performance.now();
     const sinceTime = buffer.resume();
     const { previous, ...names } = source;
@@ -92,27 +95,34 @@ async function follow({ release, source, signal, isRunning, pause, publish }: Fo
     if (settings.loopback) {
       document.addEventListener("visibilitychange", () => document.hidden && hidden.abort(), { signal: ended.signal });
     }
-    let shouldRetry: boolean;
+    let isOpen = false;
+    let delayMs: number | undefined;
     try {
       const stop = AbortSignal.any([signal, hidden.signal]);
       const response = await requestLive({ release, subresource: "log", query }, stop);
-      report("streaming");
+      isOpen = true;
+      timer = setTimeout(() => report("streaming"), FIRST_PUBLISH_MS);
       await readLines(response, (lines) => {
         buffer.append(lines);
         timer ??= setTimeout(() => report("streaming"), PUBLISH_MS);
       });
       report("ended");
-      shouldRetry = !previous && isRunning();
+      if (!previous && isRunning()) delayMs = retryMs;
     } catch (cause) {
       const error = cause instanceof ApiError ? cause : new ApiError(0, "The connection was interrupted");
-      report("broken", error);
-      shouldRetry = ![400, 403, 404].includes(error.code);
+      // Proxies cut quiet streams, and the server cuts one whose token has expired.
+      if (hidden.signal.aborted || isOpen && performance.now() - lastCut > STABLE_MS) {
+        report("connecting");
+        delayMs = 0;
+      } else {
+        report("broken", error);
+        if (![400, 403, 404].includes(error.code)) delayMs = retryMs;
+      }
+      if (isOpen) lastCut = performance.now();
     }
     ended.abort();
     if (performance.now() - started > MAX_RETRY_MS) retryMs = MIN_RETRY_MS;
-    // The server ends a stream when its token expires.
-    const isRefreshed = session.get().token !== token;
-    if (!isRefreshed && !hidden.signal.aborted) await pause(shouldRetry ? retryMs : undefined);
+    await pause(delayMs);
     await untilVisible(signal);
   }
 }
