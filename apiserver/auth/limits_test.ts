@@ -89,3 +89,16 @@ Deno.test("createRequestLimiter: a Lease renewal does not wait for the user's ot
   await enter("a", lease);
   await assert.rejects(enter("a", lease), isTooManyRequests);
 });
+
+Deno.test("createRequestLimiter: limits open logs per user and in total, apart from other requests", async () => {
+  const { enter } = setUp({ inFlight: 1, logs: 3, logsPerUser: 2 });
+  const log = "/apis/convoy.kumodo.io/v1alpha1/namespaces/shop/releases/web/log?follow=true";
+  const leave = await enter("a", log);
+  await enter("a", log);
+  await assert.rejects(enter("a", log), { code: 429, message: /user "a" has reached the limit of 2 open logs/ });
+  await enter("b", log);
+  await assert.rejects(enter("admin", log, undefined, ["system:masters"]), { code: 429, message: /--max-logs$/ });
+  await enter("a");
+  leave();
+  await enter("a", log);
+});

@@ -2,7 +2,7 @@
 import { ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import { BUCKETS, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
 import { findRoleHolder, type Lease, LEASES } from "../../shared/kube/controller/mod.ts";
-import type { Role } from "../../shared/role/mod.ts";
+import { INSPECT_LABEL, parseAnnouncement, type Role } from "../../shared/role/mod.ts";
 import {
   heartbeatLeaseName,
   listCoveredBuckets,
@@ -51,6 +51,7 @@ async function checkRole(api: ApiConnection, role: Role, metrics: string, option
       ? `Start it with "convoy run --role=${role.group}${flags}", or check the log of its process`
       : `Check its pods and their logs: kubectl -n ${namespace} get pods`;
   const local = metrics.match(new RegExp(`^convoy_role_running\\{role="${check}"\\} (\\d)`, "m"))?.[1];
+  if (check === "inspect") return await checkInspect(api, namespace, local === "1", describeFix(""));
   const readGroupLease = () => readLease(`convoy-${role.group}`);
   // The metrics can show a running role to a user who may not read Leases.
   const groupLease = await readGroupLease().catch((error) => local === "1" ? undefined : Promise.reject(error));
@@ -92,6 +93,32 @@ async function checkShards(check: string, listShards: () => Promise<ShardHolder[
   if (uncovered === 0) return passed(check, `${running}, and all Clusters have an owner`);
   const message = `${running}, and ${uncovered} of ${BUCKETS} buckets of Clusters have no running owner`;
   return { check, result: "failed", message, fix };
+}
+
+/** Rollouts do not depend on this role, so its absence is only a warning. */
+async function checkInspect(api: ApiConnection, namespace: string, isLocal: boolean, fix: string): Promise<Finding> {
+  const check = "inspect";
+  const list = async () =>
+    (await api.client.list<Lease>(LEASES, { namespace, labelSelector: `${INSPECT_LABEL}=true` })).items.map((lease) => {
+      const { buckets = new Set(Array(BUCKETS).keys()), problem } = parseAnnouncement(lease);
+      return { identity: lease.spec?.holderIdentity ?? "", renewTime: lease.spec?.renewTime ?? "", buckets, problem };
+    });
+  const warn = (cause: string, fix: string): Finding => ({
+    check,
+    result: "warning",
+    message: `live objects and logs are unavailable, because ${cause}`,
+    fix,
+  });
+  const announced = await list().catch((error) => isLocal ? [] : Promise.reject(error));
+  const problem = announced.find(({ problem, renewTime }) => problem && isRecent(renewTime))?.problem;
+  if (problem) return warn(problem, "Restart the observer with an address that it can listen on");
+  if (isLocal) return passed(check, "running in the API server's process");
+  if (announced.length === 0) {
+    return warn(`there is no Lease in namespace "${namespace}"`, `${fix}. An older observer needs an upgrade`);
+  }
+  const { uncovered } = await observeHolders(list);
+  if (uncovered === 0) return passed(check, "Lease is current");
+  return warn(`${uncovered} of ${BUCKETS} buckets of Clusters have no running owner`, fix);
 }
 
 async function listHeartbeats(api: ApiConnection, namespace: string, loop: LoopName): Promise<ShardHolder[]> {

@@ -17,10 +17,10 @@ import {
 } from "../../shared/role/mod.ts";
 import { type Listener, startListener } from "./listener.ts";
 
-const RENEW_MS = 10_000;
+const RENEW_MS = 5_000;
 const RETRY_MS = 1_000;
 /** API servers wait for a successor until the Lease expires. This covers the failover after a crash. */
-const LEASE_SECONDS = 35;
+const LEASE_SECONDS = 30;
 /** The successor of a role that was stopped needs less time. */
 const HANDOVER_SECONDS = 5;
 

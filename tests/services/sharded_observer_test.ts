@@ -57,6 +57,7 @@ Deno.test("rollouts pass their gates on the heartbeats of two shards, and the CL
     "check",
     /ok roles: 1 shard is running, and all Clusters have an owner \(cluster, release\)/,
     /ok roles: 2 shards are running, and all Clusters have an owner \(drift, health\)/,
+    /ok roles: Lease is current \([a-z, ]*inspect\)/,
   );
   await untilOutput(kubeconfig, "cluster shards", new RegExp(`${NS} c1 ${clusterBucket(`${NS}/c1`)} [^< ]+ [^< ]+ $`));
   await untilOutput(kubeconfig, "cluster shards typo", /"typo" not found/);

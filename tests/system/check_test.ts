@@ -87,6 +87,7 @@ Deno.test("convoy check does not report stopped roles as running", async () => {
   await expectCheck(system.ready.kubeconfig!, 1, [
     /^failed roles: no heartbeat .*\(drift\)/m,
     /^failed roles: heartbeat was last renewed at 2020.*\(health\)/m,
+    /^warning roles: live objects and logs are unavailable, .*\(inspect\)/m,
     /^unknown roles: no Lease .*\(cluster, /m,
     /^unknown clusters: default\/c1: no result/m,
   ]);

@@ -73,6 +73,8 @@ const PERMISSIONS: Record<string, { may: string[]; mayNot: string[] }> = {
       "get convoy/renders",
       "list convoy/renders",
       "get convoy/releases/render",
+      "get convoy/releases/objects",
+      "get convoy/releases/log",
       "create convoy/releases/sync",
       "patch convoy/releases",
       "delete convoy/renders",

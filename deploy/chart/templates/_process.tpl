@@ -146,6 +146,8 @@ template:
           - {name: metrics, containerPort: 8080}
           {{- if eq .component "apiserver" }}
           - {name: https, containerPort: 7443}
+          {{- else if eq .component "observer" }}
+          - {name: inspect, containerPort: 7444}
           {{- end }}
         startupProbe:
           httpGet: {path: /healthz, port: metrics}

@@ -16,7 +16,7 @@ rules:
       {{- end }}
       {{- end }}
 {{- if eq .Values.mode "aggregated" }}
-  # Each observer shard has its own heartbeat Leases, so their names are not known in advance.
+  # Each observer shard has its own Leases for its heartbeats and its address, so their names are not known in advance.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, list]
