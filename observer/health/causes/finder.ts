@@ -1,6 +1,8 @@
 /** Reads a workload's Pods and Events to find out why it is unhealthy. @module */
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import {
+  describePod,
+  describeRejection,
   formatSelector,
   getItems,
   getNumber,
@@ -17,7 +19,6 @@ import {
   type Resource,
   type Unstructured,
 } from "../../../shared/kube/client/mod.ts";
-import { describePod, describeRejection } from "./describe.ts";
 import { describeOutdatedPod } from "./outdated_pod.ts";
 
 /** A live object whose fields can be read as JSON. */

@@ -8,3 +8,4 @@ export { assessOnTarget } from "./assess_on_target.ts";
 export { endWithRule, getRuleSuffix, omitBuiltInRule } from "./rule_name.ts";
 export { applyGracePeriod, AWAITING_OPERATOR, type ObservedVersion, trackSpecChange } from "./spec_change.ts";
 export { formatSelector, PODS } from "./pod_selector.ts";
+export { describePod, describeRejection } from "./pod_causes.ts";

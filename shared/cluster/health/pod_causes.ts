@@ -3,8 +3,8 @@
  * container, probe, registry or volume driver, which could contain secrets.
  * @module
  */
-import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { getField, getItems, getNumber, getString, matchCondition } from "../../../shared/cluster/health/mod.ts";
+import type { JsonObject } from "../../base/json/mod.ts";
+import { getField, getItems, getNumber, getString, matchCondition } from "./helpers.ts";
 
 const PULL_FAILURES: readonly [RegExp, string][] = [
   [/no match for platform|no matching manifest/i, "not built for the node's platform"],

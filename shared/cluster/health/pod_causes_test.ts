@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { describePod, describeRejection } from "./describe.ts";
+import type { JsonObject } from "../../base/json/mod.ts";
+import { describePod, describeRejection } from "./pod_causes.ts";
 
 const NOW = Date.parse("2026-01-01T01:00:00Z");
 const pod = (status: JsonObject, spec: JsonObject = {}): JsonObject => ({
