@@ -11,6 +11,8 @@ import { guardHttp2Sessions } from "../../../base/runtime/mod.ts";
 const STREAM_WINDOW = 2 ** 20;
 const CONNECTION_WINDOW = 4 * 2 ** 20;
 const SESSION_MEMORY_MB = 64;
+/** The identity of the connections that are not shared. Any other identity contains a newline. */
+const ISOLATED = "isolated";
 
 /** A PEM-encoded client certificate and its key. */
 export interface ClientIdentity {
@@ -23,7 +25,7 @@ export class ConnectionPool {
   readonly #options: ConnectOptions;
   readonly #timing: PoolTiming;
   #connections: { identity: string; connection: Http2Connection }[] = [];
-  #opening = new Map<string, Promise<void>>();
+  #opening = new Map<string, Promise<unknown>>();
   #protocol: "h2" | "http/1.1" | undefined;
   #closed = false;
 
@@ -36,17 +38,27 @@ export class ConnectionPool {
   /**
    * Returns a connection with a reserved stream slot, or "http/1.1" if the server does not support HTTP/2. Connections
    * are opened one at a time, and only when all existing ones are full.
+   * @param isIsolated opens a connection that serves one request and then closes
    */
-  async acquire(identity: ClientIdentity, signal?: AbortSignal): Promise<Http2Connection | "http/1.1"> {
+  async acquire(
+    identity: ClientIdentity,
+    signal?: AbortSignal,
+    isIsolated = false,
+  ): Promise<Http2Connection | "http/1.1"> {
     const id = `${identity.cert ?? ""}\n${identity.key ?? ""}`;
     for (;;) {
       if (this.#closed) throw new LostConnectionError("the connection was closed by Convoy");
       if (this.#protocol === "http/1.1") return "http/1.1";
+      if (isIsolated) {
+        const connection = await this.#openIsolated(identity, signal);
+        if (connection) return connection;
+        continue;
+      }
       for (const { identity, connection } of this.#connections) {
         if (identity === id && connection.reserve()) return connection;
       }
       // After a certificate is renewed, drain the connections that use the old one.
-      for (const c of this.#connections) if (c.identity !== id) c.connection.drain();
+      for (const c of this.#connections) if (c.identity !== id && c.identity !== ISOLATED) c.connection.drain();
       let opening = this.#opening.get(id);
       if (!opening) {
         opening = this.#open(identity, id).finally(() => this.#opening.delete(id));
@@ -69,7 +81,19 @@ export class ConnectionPool {
     this.#connections = [];
   }
 
-  async #open({ cert, key }: ClientIdentity, id: string): Promise<void> {
+  async #openIsolated(identity: ClientIdentity, signal: AbortSignal | undefined): Promise<Http2Connection | undefined> {
+    const opening = this.#open(identity, ISOLATED);
+    const connection = await orAbort(opening, signal).catch((error) => {
+      opening.then((unused) => unused?.drain(), () => {});
+      throw error;
+    });
+    if (connection && !connection.reserve()) throw new LostConnectionError("the server closed the connection");
+    connection?.drain();
+    return connection;
+  }
+
+  /** Returns undefined if the server does not support HTTP/2 or the pool was closed. */
+  async #open({ cert, key }: ClientIdentity, id: string): Promise<Http2Connection | undefined> {
     const protocols = ["h2", "http/1.1"];
     const socket = await openSocket(this.#base, { ...this.#options, cert, key, protocols }) as TLSSocket;
     if (socket.alpnProtocol !== "h2") {
@@ -87,9 +111,10 @@ export class ConnectionPool {
     const connection = new Http2Connection(session, this.#base.host, this.#timing, () => {
       this.#connections = this.#connections.filter((c) => c.connection !== connection);
     });
-    if (this.#closed) return connection.destroy(new LostConnectionError("the connection was closed by Convoy"));
+    if (this.#closed) return void connection.destroy(new LostConnectionError("the connection was closed by Convoy"));
     await connection.ready;
     if (!session.destroyed) session.setLocalWindowSize(CONNECTION_WINDOW);
     this.#connections.push({ identity: id, connection });
+    return connection;
   }
 }

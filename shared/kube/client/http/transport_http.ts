@@ -64,8 +64,7 @@ export function httpTransport(options: HttpTransportOptions): Transport {
     };
     const full = { ...request, path, headers };
     if (base.protocol === "http:") return await http1.request(full, {});
-    if (request.isolated) return await http1.request(full, credential);
-    const connection = await pool.acquire(credential, request.signal);
+    const connection = await pool.acquire(credential, request.signal, request.isolated);
     if (connection !== "http/1.1") return await connection.request(full);
     try {
       return await http1.request(full, credential);
