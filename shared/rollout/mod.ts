@@ -10,3 +10,4 @@ export {
 } from "./rollout_hooks.ts";
 export { explainChanges, isDeployedRender } from "./explain_changes.ts";
 export * from "./install_previews.ts";
+export * from "./compare_live.ts";

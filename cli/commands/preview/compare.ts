@@ -1,8 +1,8 @@
 /** Compares a Release's Renders, local files and live objects, and formats the result. @module */
 import { findRender } from "../../../apiserver/mod.ts";
 import { previewRollout } from "../../../controllers/release/mod.ts";
-import { activeRender, type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../../shared/api/mod.ts";
-import { equalJson, parseJson } from "../../../shared/base/json/mod.ts";
+import { type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../../shared/api/mod.ts";
+import { parseJson } from "../../../shared/base/json/mod.ts";
 import {
   compareObjects,
   type DiffRemarks,
@@ -14,12 +14,10 @@ import {
   toReportEntries,
   unifiedDiff,
 } from "../../../shared/cluster/diff/mod.ts";
-import { createRedactor } from "../../../shared/cluster/redaction/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, type KubeClient, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { RenderContent, RolloutAction } from "../../../shared/render/pipeline/mod.ts";
-import { previewHooks } from "../../../shared/rollout/mod.ts";
-import { managedEntries } from "../../../shared/status/inventory/mod.ts";
+import { compareLive } from "../../../shared/rollout/mod.ts";
 import { releasePath } from "../shared.ts";
 import { serialize } from "../../common/output.ts";
 
@@ -79,26 +77,25 @@ export async function compareWithCluster(
   side: Side,
   { format, isDrift = false, isInventoryOnly = isDrift, signal = new AbortController().signal }: LiveOptions,
 ): Promise<DiffResult> {
-  const now = Date.now();
   const inventory = await readInventory(client, release);
-  const active = activeRender(release.status)?.renderRef;
-  const refs = new Set([active, release.status?.renderRef, ...managedEntries(inventory).map((e) => e.renderRef)]);
-  const deployed = await Promise.all(
-    [...refs].map((ref) => ref ? ignoreNotFound(readRender(client, release, ref)) : undefined),
+  const loadRender = (ref: string): Promise<RenderContent | undefined> =>
+    ignoreNotFound(readRender(client, release, ref));
+  const input = {
+    release,
+    inventory,
+    client,
+    target,
+    side,
+    loadRender,
+    isDrift,
+    isInventoryOnly,
+    now: Date.now(),
+    signal,
+  };
+  const { live, desired, unknown, lookedUpSecrets, addedFields, notes, hooks } = await compareLive(
+    previewRollout,
+    input,
   );
-  const current = deployed[0]?.objects;
-  // Local files that give the active Render start no new rollout.
-  const renderRef = side.renderRef ?? (active && equalJson(current, side.objects) ? active : "local");
-  const lookedUpSecrets = [side, ...deployed].flatMap((render) => render?.lookedUpSecrets ?? []);
-  // The diff itself shows what a Secret input becomes in another kind, so only the known values are removed.
-  const mask = createRedactor({ hasSecretInputs: false, secrets: lookedUpSecrets, objects: side.objects });
-  const rendered = { renderRef, revision: side.label, objects: side.objects, inputs: "", rollout: 0, notes: [], mask };
-  const input = { release, inventory, client, target, rendered, deployed: current ?? [], now, signal };
-  const { live, desired, addedFields, ...preview } = await previewRollout({ ...input, isDrift, isInventoryOnly });
-  const unknown = preview.unknown.map((entry) => ({ ...entry, message: mask(entry.message ?? "") }));
-  const notes = preview.notes.map((note) => ({ ...note, message: mask(note.message) }));
-  const rollout = { renderRef, action: side.action };
-  const hooks = isInventoryOnly ? [] : previewHooks(release, inventory, side.objects, rollout, now);
   const { name: cluster } = release.spec.cluster;
   const liveSide = { objects: live, lookedUpSecrets, origin: { live: true, cluster }, label: `live on ${cluster}` };
   const other = { ...side, objects: desired };

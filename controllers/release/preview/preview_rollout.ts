@@ -3,7 +3,7 @@
  * sends only reads and dry runs.
  * @module
  */
-import { goesToHub, type Release, type ReleaseInventory } from "../../../shared/api/mod.ts";
+import { goesToHub } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import {
   type ApplyPreview,
@@ -20,10 +20,8 @@ import {
   previewNamespace,
   resolveIgnoreRules,
 } from "../../../shared/cluster/apply/mod.ts";
-import type { AddedFields, ObjectNote, ReportEntry } from "../../../shared/cluster/diff/mod.ts";
 import { diffPaths, SERVER_METADATA } from "../../../shared/cluster/drift/mod.ts";
-import type { Target } from "../../../shared/cluster/target/mod.ts";
-import { type KubeClient, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
   getGroupVersionKind,
   isPrerequisite,
@@ -31,6 +29,7 @@ import {
   selectManagedObjects,
   unmarkPrerequisite,
 } from "../../../shared/render/pipeline/mod.ts";
+import type { PreviewInput, RolloutPreview } from "../../../shared/rollout/mod.ts";
 import {
   entryId,
   type EntryKey,
@@ -51,40 +50,8 @@ import { applyOverrides } from "../desired/overrides.ts";
 import { checkPruneLimit } from "../prune/prune.ts";
 import { locateEntry, previewRemoval, type RemoveOptions } from "../prune/remove.ts";
 import { findClaims } from "../prune/successor.ts";
-import type { Rendered } from "../render/renderer.ts";
 import { findUnchangedManifests } from "../rollout/unchanged_manifests.ts";
 import { readPeers } from "./peers.ts";
-
-export interface PreviewInput {
-  release: Release;
-  inventory: ReleaseInventory | undefined;
-  /** The client for Convoy's API server. */
-  client: KubeClient;
-  target: Target;
-  /** The objects to preview. If they are not a stored Render, `renderRef` can be any name that no stored Render has. */
-  rendered: Rendered;
-  /** The manifests that were applied last. A skipped object gets a note only if its manifest differs. */
-  deployed: readonly Unstructured[];
-  /**
-   * Whether to preview drift instead of a rollout. The Render is then compared as it is stored, without overrides and
-   * without the rules for pruning.
-   */
-  isDrift: boolean;
-  /** Omits `spec.createNamespace` and the CRDs from `crds/`. */
-  isInventoryOnly: boolean;
-  now: number;
-  signal: AbortSignal;
-}
-
-/** The objects before and after a rollout, without their status and server-managed metadata. */
-export interface RolloutPreview {
-  live: Unstructured[];
-  desired: Unstructured[];
-  /** Objects that the target rejects, or that could not be read. */
-  unknown: ReportEntry[];
-  addedFields: AddedFields[];
-  notes: ObjectNote[];
-}
 
 interface ObjectPreview {
   key: EntryKey;
