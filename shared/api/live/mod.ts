@@ -24,7 +24,7 @@ export interface LiveTree {
   /**
    * The inventory entries and hooks that may own Pods, and the objects below them. An owner precedes its objects, of which
    * the newest comes first. Entries that are missing or that the Release does not own are omitted, as are those that cannot
-   * own Pods, such as ConfigMaps. The ReleaseInventory has the health and drift of all entries.
+   * own Pods, such as ConfigMaps, and custom resources without workloads. The ReleaseInventory has the health and drift of all entries.
    */
   objects: LiveNode[];
   /** What could not be read. If it is not empty, `objects` is incomplete. */
@@ -84,14 +84,14 @@ export interface LiveObject {
   live?: JsonObject;
   /** How the live object differs from the desired one. Unset if they match or there is nothing to compare. */
   difference?: LiveDifference;
-  /** Set if the Release has Secret inputs. Text that may derive from them is then shown as `***`. */
+  /** Set if the object may contain data from Secret inputs. Text that may derive from them is then shown as `***`. */
   valuesHidden?: true;
   /** The events of the live object, newest first. */
   events: LiveEvent[];
   unreadable: Unreadable[];
 }
 
-/** As in a ReleaseDiff to `live`, `from` is the desired side and `Removed` means missing on the cluster. */
+/** As in a ReleaseDiff to `live`, `from` is the desired side. An object that is missing or not owned is `Unknown`. */
 export interface LiveDifference {
   change: "Changed" | "Removed" | "Unknown";
   fields?: { path: string; from?: JsonValue; to?: JsonValue }[];
@@ -125,6 +125,8 @@ export interface LogQuery {
   sinceSeconds?: number;
   sinceTime?: string;
   limitBytes?: number;
+  /** Whether lines are cut off after {@link MAX_LOG_LINE_BYTES}. @default true */
+  truncate?: boolean;
 }
 
 /** The number of bytes after which a log line is cut off. */

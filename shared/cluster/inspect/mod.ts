@@ -1,0 +1,12 @@
+/**
+ * Reads the live objects, events and logs of a Release, for the `inspect` role and for the CLI. `ownership.ts` decides
+ * which objects belong to a Release, and `mask.ts` removes Secret data from them.
+ * @module
+ */
+export { readEvents } from "./events.ts";
+export { listByNamespace } from "./list.ts";
+export { openLog, readLog, truncateLines } from "./log.ts";
+export { createMask, type Mask, type MaskContext } from "./mask.ts";
+export { describeNode } from "./nodes.ts";
+export { findOwnedObject, isOwned, listRoots, mayOwnPods, type OwnedObject, type ReadTarget } from "./ownership.ts";
+export { readTree, type TreeOptions } from "./tree.ts";
