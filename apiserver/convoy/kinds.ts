@@ -3,6 +3,7 @@
  * @module
  */
 import * as z from "zod";
+import { isObject } from "../../shared/base/json/mod.ts";
 import type { OpenApiSchema } from "../../shared/kube/ssa/mod.ts";
 import type { KindDefinition, PrinterColumn } from "../generic/mod.ts";
 import {
@@ -25,11 +26,22 @@ import {
   releaseSpec,
   releaseStatus,
   renderSpec,
+  shortenRevisions,
   sourceStatus,
   toOpenApi,
   VERSION,
 } from "../../shared/api/mod.ts";
-import { findMainCondition, formatState, listConditions, readReleaseState } from "../../shared/api/state/mod.ts";
+import {
+  findMainCondition,
+  formatState,
+  formatVersionChange,
+  listConditions,
+  readChart,
+  readImages,
+  readReleaseState,
+  summarizeVersion,
+  type VersionChange,
+} from "../../shared/api/state/mod.ts";
 import { parseBucketFilter } from "./bucket_filter.ts";
 
 interface KindEntry {
@@ -52,10 +64,23 @@ const conditionStatus = (type: string, name = type) => column(name, `.status.con
 const conditionMessage = (type: string) =>
   column("Message", `.status.conditions[?(@.type=="${type}")].message`, "string", 1);
 const age = column("Age", ".metadata.creationTimestamp", "date");
+
+/** Abbreviates the hash. A CustomResourceDefinition has only the path, so it shows the full revision. */
+function revisionColumn(jsonPath: string): PrinterColumn {
+  const keys = jsonPath.split(".").slice(1);
+  return {
+    ...column("Revision", jsonPath),
+    cell(object) {
+      const revision = keys.reduce<unknown>((value, key) => isObject(value) ? value[key] : undefined, object);
+      return typeof revision === "string" ? shortenRevisions(revision) : null;
+    },
+  };
+}
+
 const sourceColumns = [
   column("URL", ".spec.url"),
   conditionStatus("Ready"),
-  column("Revision", ".status.artifact.revision"),
+  revisionColumn(".status.artifact.revision"),
   conditionMessage("Ready"),
   age,
 ];
@@ -86,6 +111,20 @@ const releaseState: PrinterColumn = {
   cell: (object) => object["spec"] ? formatState(readReleaseState(object as unknown as Release)) : null,
 };
 
+/** Shows a part of `status.versions`, and how an unfinished or failed rollout changes it. */
+function versionColumn(
+  name: string,
+  description: string,
+  read: (release: Release) => VersionChange,
+  priority = 0,
+): PrinterColumn {
+  return {
+    ...column(name, "", "string", priority),
+    description,
+    cell: (object) => formatVersionChange(read(object as unknown as Release)) || null,
+  };
+}
+
 const registryColumns = sourceColumns.filter((c) => c.name !== "Revision");
 
 const entries: KindEntry[] = [
@@ -103,9 +142,12 @@ const entries: KindEntry[] = [
       loopStatus("InSync"),
       loopStatus("Healthy"),
       conditionStatus("RolloutSucceeded", "Rollout"),
-      column("Revision", ".status.source.revision"),
+      revisionColumn(".status.source.revision"),
       age,
       releaseState,
+      versionColumn("Version", "The running chart and the first images, and what a rollout changes.", summarizeVersion),
+      versionColumn("Chart", "The running chart, as NAME-VERSION.", readChart, 1),
+      versionColumn("Images", "The running container images.", readImages, 1),
       releaseMessage,
     ],
   },
@@ -222,7 +264,7 @@ const entries: KindEntry[] = [
     status: false,
     columns: [
       column("Release", ".spec.release"),
-      column("Revision", ".spec.revision"),
+      revisionColumn(".spec.revision"),
       column("Objects", ".spec.objects", "integer"),
       column("Size", ".spec.size", "integer"),
       age,

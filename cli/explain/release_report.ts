@@ -1,11 +1,14 @@
 /** The result of `convoy status NAME`. @module */
-import { describeRemediation, getClusterRef, getSourceRef } from "../../shared/api/mod.ts";
+import { describeRemediation, getClusterRef, getSourceRef, type ReleaseStatus } from "../../shared/api/mod.ts";
 import {
   explainHolds,
   type Flag,
+  formatVersionChange,
   listStateWords,
   listWarnings,
   type OverallState,
+  readChart,
+  readImages,
   type ShownCondition,
   summarizeRelease,
 } from "../../shared/api/state/mod.ts";
@@ -24,6 +27,10 @@ export interface ReleaseReport {
   source: string;
   revision?: string | undefined;
   valuesRevision?: string | undefined;
+  versions?: ReleaseStatus["versions"];
+  /** The chart and the images as text, with what an unfinished or failed rollout changes. */
+  chart?: string | undefined;
+  images?: string | undefined;
   /** Overrides that make the Release differ from its source. */
   notes: string[];
   /** Input that has no effect. */
@@ -73,6 +80,9 @@ export function buildReleaseReport(
     }`,
     revision: status.source?.revision,
     valuesRevision: status.source?.valuesRevision,
+    versions: status.versions,
+    chart: formatVersionChange(readChart(release)) || undefined,
+    images: formatVersionChange(readImages(release), ", ") || undefined,
     notes: [
       ...(sourceState?.pauseWarning ? [sourceState.pauseWarning] : []),
       ...(remediation ? [remediation] : []),
@@ -104,6 +114,8 @@ export function formatReleaseReport(report: ReleaseReport, wide: boolean): strin
       ["Source:", report.source],
       ["Revision:", report.revision ?? "<none>"],
       ...(report.valuesRevision ? [["Values:", report.valuesRevision]] : []),
+      ...(report.chart ? [["Chart:", report.chart]] : []),
+      ...(report.images ? [["Images:", report.images]] : []),
       ...report.notes.map((note) => ["Note:", note]),
       ...report.warnings.map((warning) => ["Warning:", warning]),
       ...(report.unverified > 0 ? [["Unverified:", describeUnverified(report.unverified)]] : []),

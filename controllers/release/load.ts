@@ -22,6 +22,7 @@ import { withoutStaleDrift } from "./stale_results.ts";
 import { bindApproval } from "./status/approval.ts";
 import { computeFreeze } from "./status/freeze.ts";
 import { recordRequests } from "./status/requests.ts";
+import { addMissingVersions } from "./status/versions.ts";
 import { StatusWriter } from "./common/status_writer.ts";
 
 /** Returns the context of the other steps, or undefined while an informer that they need is not up to date. */
@@ -67,6 +68,7 @@ export async function load(
   };
   const ctx = { ...current, status: recordRequests(current) };
   if (release.metadata.deletionTimestamp) return ctx;
+  ctx.status = await addMissingVersions(ctx, ctx.status);
   if (deps.shard) await membershipWriter.recordCluster({ writer, release, inventory: readInventory() });
   const approved = bindApproval({ ...ctx, syncRequest: inputs.syncRequest }, () => {
     const found = findSource();

@@ -16,7 +16,7 @@ Deno.test("get, sync and events support each output format and distinguish succe
   const table = await run(kubeconfig, "get", "releases");
   assert.match(
     table.out,
-    /^NAME +CLUSTER +APPLIED +INSYNC +HEALTHY +ROLLOUT +REVISION +AGE +STATE\nweb +c1 +True +True +True +True /,
+    /^NAME +CLUSTER +APPLIED +INSYNC +HEALTHY +ROLLOUT +REVISION +AGE +STATE +VERSION\nweb +c1 +True +True +True +True /,
   );
   assert.match((await run(kubeconfig, "get", "rel", "web", "-o", "wide")).out, /MESSAGE\n/);
   assert.equal((await run(kubeconfig, "get", "rel", "-o", "name")).out, "releases.convoy.kumodo.io/web");

@@ -41,7 +41,7 @@ Deno.test("U15: commands fail on a frozen Cluster without an override, and the o
   await system.until("web", ({ status }) => status?.freeze !== undefined, "the freeze");
   await commit("2");
   await system.until("web", (release) => hasCondition(release, "Applied", "Unknown", "Frozen"), "the commit to wait");
-  assert.match((await convoy("get", "releases")).out, / Waiting,Frozen,Behind$/);
+  assert.match((await convoy("get", "releases")).out, / Waiting,Frozen,Behind +\S+$/);
   await untilOutput(/FROZEN\nc1 +True .* True$/, "get", "clusters");
   assert.ok((await convoy("status", "web")).out.replaceAll(/\s+/g, " ").includes(frozen));
   for (const command of ["sync", "restart", "suspend"]) {

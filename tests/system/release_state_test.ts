@@ -40,7 +40,7 @@ Deno.test("the state of a Release", async (t) => {
       name: "web",
     });
     assert.equal(web.spec.replicas, 0);
-    await untilOutput("get releases", /AGE +STATE\nshop .* Paused,Stopped$/);
+    await untilOutput("get releases", /AGE +STATE +VERSION\nshop .* Paused,Stopped +img:1 \(stopped\)$/);
     await untilOutput(
       "status --state stopped",
       /^Paused: Release shop on c1 \(Stopped\)\n.*\n {2}Next: convoy resume shop\n/,
@@ -48,7 +48,7 @@ Deno.test("the state of a Release", async (t) => {
     assert.match((await convoy("status --state pinned")).out, /^No Releases with the state Pinned/);
     assert.match((await convoy("status --state ok")).err, /--state takes failing, /);
     assert.equal((await convoy("resume shop --wait")).code, 0);
-    await untilOutput("get releases", / Ready$/);
+    await untilOutput("get releases", / Ready +img:1$/);
   });
 
   await t.step("U5: a pinned Release names the user, the waiting commit and convoy unpin", async () => {

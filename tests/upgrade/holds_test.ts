@@ -1,6 +1,7 @@
 /** Starts this version on data directories whose Releases are pinned, observed, waiting, stopped or rolled back. */
 import assert from "node:assert/strict";
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
+import { formatVersionChange, readImages } from "../../shared/api/state/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import { runConvoy } from "../support/system/run_convoy.ts";
@@ -17,6 +18,18 @@ const RECORDED: Readonly<Record<string, string>> = {
   "c1/stopped": "0 x web:2",
   "c2/stepped": "1 x web:1",
 };
+
+/** The images in the status of each Release, which the released version did not record. */
+const VERSIONS: Readonly<Record<string, string>> = {
+  ...sameFor(["chart", "child", "fleet-c1", "jsonnet", "mutated", "overlay", "stepped-c1"], "web:2"),
+  ...sameFor(["manual", "paused", "pinned", "rolled-back", "stepped-c2"], "web:1"),
+  ...sameFor(["manual-new", "observed", "parent", "retired", "unclaimed"], ""),
+  stopped: "web:2 (stopped)",
+};
+
+function sameFor(names: string[], value: string): Record<string, string> {
+  return Object.fromEntries(names.map((name) => [name, value]));
+}
 
 function describeAll(namespaces: string[], workload: string): Record<string, string> {
   return Object.fromEntries(namespaces.map((namespace) => [`c1/${namespace}`, workload]));
@@ -67,6 +80,11 @@ for (const { name } of Deno.readDirSync(FIXTURES)) {
         for (const key of Object.keys(recorded).filter((key) => key.startsWith("Release "))) {
           assert.deepEqual([key, summarize(releases[key]!)], [key, summarize(recorded[key] as Release)]);
         }
+        const versions = Object.values(releases).map((release) => [
+          release.metadata.name,
+          formatVersionChange(readImages(release)),
+        ]);
+        assert.deepEqual(Object.fromEntries(versions), VERSIONS);
       });
     }
 

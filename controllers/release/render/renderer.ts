@@ -14,6 +14,7 @@ import {
   EngineFailure,
   type Engines,
   evictRender,
+  findPublicImageParts,
   getRender,
   getRenderDefaults,
   ignoresOverlay,
@@ -26,6 +27,7 @@ import {
   mountRemotes,
   nextRevision,
   prepareRender,
+  readChartVersion,
   type ReadLog,
   type RenderContent,
   RenderError,
@@ -59,9 +61,14 @@ const CACHE_BYTES = 32 * 2 ** 20;
 const ENGINE_RETRY_MS = 300_000;
 const EMPTY_RENDER_HINT = "the path in spec.source, or set spec.allowEmpty: true if this is intended";
 
+/** What `status.versions` needs to know about a Render's inputs. `status.renders` records it for stored Renders. */
+type VersionInputs = Pick<RenderRow, "chart" | "publicImageParts">;
+
 /** The objects of one revision. They are shared and must not be modified. */
-export interface Rendered extends ResolvedRender {
+export interface Rendered extends ResolvedRender, VersionInputs {
   renderRef: string;
+  /** Whether the inputs of a stored Render included Secrets or encrypted files, if that is known. */
+  secretInputs?: boolean;
   revision: string;
   /** The revision of the values repository. */
   valuesRevision?: string | undefined;
@@ -80,7 +87,7 @@ interface CachedRender {
   /** The part of the status that the render depended on. */
   basis: string;
   reads: ReadLog;
-  outcome: Blocked | Omit<ResolvedRender, "objects" | "lookedUpSecrets"> & { renderRef: string };
+  outcome: Blocked | Omit<ResolvedRender, "objects" | "lookedUpSecrets"> & VersionInputs & { renderRef: string };
 }
 
 /**
@@ -250,8 +257,13 @@ export class Renderer {
       const renderRef = computeRenderRef({ namespace, name }, objects);
       const content = { objects, lookedUpSecrets, inputs: resolved.inputs, secretInputs: rendersSecrets(release) };
       this.#contents.set(renderRef, content, { size: stringifyJson(objects).length });
-      await cacheOutcome({ ...outcome, renderRef });
-      return await this.#toRendered(release, source, inputs, { ...resolved, renderRef });
+      const hasSecrets = content.secretInputs || lookedUpSecrets !== undefined;
+      const versionInputs: VersionInputs = {
+        chart: readChartVersion(job),
+        publicImageParts: hasSecrets ? findPublicImageParts(objects, job, values.values) : undefined,
+      };
+      await cacheOutcome({ ...outcome, ...versionInputs, renderRef });
+      return await this.#toRendered(release, source, inputs, { ...resolved, ...versionInputs, renderRef });
     } catch (error) {
       if (error instanceof ArtifactError) return sourceFailed(error);
       if (!(error instanceof RenderError)) throw error;
@@ -270,7 +282,7 @@ export class Renderer {
   /** Loads a stored Render. @returns Blocked with RenderFailed if it no longer exists */
   async load(
     release: Release,
-    { renderRef, revision, valuesRevision, rollout = 1, inputs: digests }: RenderRow,
+    { renderRef, revision, valuesRevision, rollout = 1, inputs: digests, chart, publicImageParts }: RenderRow,
     origin: Pick<Rendered, "digest" | "isFallback">,
   ): Promise<Rendered | Blocked> {
     const content = await this.loadContent(release, renderRef);
@@ -289,6 +301,8 @@ export class Renderer {
       valuesRevision,
       rollout,
       digests,
+      chart,
+      publicImageParts,
       notes: undefined,
       inputs: "",
       mask,
@@ -299,7 +313,7 @@ export class Renderer {
     release: Release,
     { path, artifact: { revision, digest }, values }: Source,
     inputs: string,
-    resolved: ResolvedRender & { renderRef: string },
+    resolved: ResolvedRender & VersionInputs & { renderRef: string },
   ): Promise<Rendered | Blocked> {
     const { objects } = resolved;
     const isEmpty = selectManagedObjects(objects).length === 0 &&

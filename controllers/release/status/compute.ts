@@ -28,6 +28,7 @@ import { appendOperations, setRolloutResult } from "./history.ts";
 import type { Outcome } from "./outcome.ts";
 import { endRemediation, recordRemediation } from "./remediation.ts";
 import { deriveRolloutSucceeded } from "./rollout_condition.ts";
+import { recordRunningVersion } from "./versions.ts";
 
 /** Limits the size of `status.warnings`. */
 const MAX_WARNINGS = 20;
@@ -72,6 +73,7 @@ export function computeStatus(
   const verdict = rollout?.verdict ??
     (retirement || isFromBackup ? undefined : evaluateBlockedRollout(builder, outcome, ctx.inventory())) ?? opened;
   if (verdict) recordResult(builder, verdict);
+  recordRunningVersion(builder, outcome);
   const requeueAfter = earliestRequeue(
     outcome.requeueAfter,
     outcome.rereadAfter,

@@ -7,6 +7,7 @@ import { resolveRetention } from "../../../shared/status/release/mod.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
 import { migrateStatus } from "./migrate.ts";
 import { recordAttemptRequest } from "./remediation.ts";
+import { dropUnknownVersions } from "./versions.ts";
 
 /** Returns the stored status with the current requests, and without those that were removed or have expired. */
 export function recordRequests(inputs: StatusInputs): ReleaseStatus {
@@ -18,6 +19,7 @@ export function recordRequests(inputs: StatusInputs): ReleaseStatus {
   status.expired = listExpired(builder.release, [spec.pin, ...spec.mutations ?? []], wallTime);
   if (metadata.deletionTimestamp) return status;
   if (spec.observeOnly) status.observedSince ??= rfc3339(wallTime);
+  dropUnknownVersions(builder);
   if (spec.syncPolicy !== "Manual") delete status.approval;
   status.resolvedRetentionPolicy = resolveRetention(spec);
   const pin = activePin(builder.release, wallTime);

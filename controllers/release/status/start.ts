@@ -16,6 +16,7 @@ import { StatusBuilder, type StatusInputs } from "./builder.ts";
 import { takeCauses } from "./causes.ts";
 import { appendOperations, appendRollout } from "./history.ts";
 import { cancelSchedule, endRemediation } from "./remediation.ts";
+import { recordAppliedVersion } from "./versions.ts";
 
 /** Limits the size of `status.degradedBeforeRollout`. */
 const MAX_DEGRADED = 100;
@@ -51,6 +52,7 @@ export function recordStart(
   if (plan.rollout) openRollout(ctx, builder, desired, causes.shift());
   else if (changesUnfinishedRollout(builder)) continueRollout(builder, causes.shift());
   status.history = appendOperations(status.history, causes, now);
+  recordAppliedVersion(builder, rendered, desired.objects);
   if (plan.scope !== "Drifted") delete status.appliedGeneration;
   if (plan.scope === "All") {
     delete status.applyingGeneration;
@@ -81,8 +83,14 @@ function addRender(
  * Records the Render's inputs, which can change without changing its objects. A restarted controller would otherwise
  * render them again with new lookups.
  */
-function recordInputs(status: ReleaseStatus, { renderRef, rollout, digests }: Rendered): void {
-  const recorded = { rollout, ...(digests ? { inputs: digests } : {}) };
+function recordInputs(status: ReleaseStatus, rendered: Rendered): void {
+  const { renderRef, rollout, digests, chart, publicImageParts } = rendered;
+  const recorded = {
+    rollout,
+    ...digests && { inputs: digests },
+    ...chart && { chart },
+    ...publicImageParts && { publicImageParts },
+  };
   status.renders = status.renders?.map((row) => row.renderRef === renderRef ? { ...row, ...recorded } : row);
 }
 

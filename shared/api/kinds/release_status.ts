@@ -36,6 +36,22 @@ const retainedRender = {
   objects: count("in the Render"),
 };
 
+const chart = z.object({
+  name: z.string().describe("Name of the chart."),
+  version: z.string().describe("Version of the chart."),
+}).optional().describe("The Helm chart that was rendered.");
+
+const version = z.object({
+  renderRef: z.string().describe("Name of the Render that this version describes."),
+  chart,
+  images: atomicList(z.string()).optional().describe(
+    "The first 20 container images, with mutations applied and without those of hooks. A part that may come from a Secret is [redacted].",
+  ),
+  omittedImages: int(1).optional().describe("Number of further images."),
+});
+
+export type ReleaseVersion = z.output<typeof version>;
+
 const cause = {
   trigger: z.enum(TRIGGERS).describe("What caused the change."),
   by: z.string().optional().describe("The user who requested the change, as authenticated by the API server."),
@@ -64,6 +80,16 @@ export const releaseStatus = z.object({
     digest: z.string().optional().describe("Digest of the source files. Omitted while the Release is pinned."),
   }).optional().describe("The source revision that the Release was last rendered from."),
   renderRef: z.string().optional().describe("Name of the Render that is applied."),
+  versions: z.object({
+    running: version.optional().describe(
+      "The version of the last successful rollout. Omitted while the Release is stopped.",
+    ),
+    rollout: version.optional().describe(
+      "The version of the latest rollout, if that is in progress or has failed, or if the Release is stopped. It may have partly replaced the running one.",
+    ),
+  }).optional().describe(
+    "The images and the chart on the cluster. Omitted while the Release is retired or only observes its objects.",
+  ),
   attemptedRevision: z.string().optional().describe(
     "Newest source revision that the controller tried to render. Applied reports the result, including a render error.",
   ),
@@ -205,6 +231,10 @@ export const releaseStatus = z.object({
         offline: z.string().optional().describe("Digest of the chart's output without lookups and generated values."),
         upgrade: z.string().optional().describe("For an install: the same digest for the output of an upgrade."),
       }).optional().describe("The latest inputs of a chart that resulted in this Render. They are not rendered again."),
+      chart,
+      publicImageParts: z.string().optional().describe(
+        "For a Render with Secret inputs, one digit for each distinct part of its images. Versions show only the parts with a 1.",
+      ),
       hooksCompleted: z.boolean().optional().describe(
         "Its rollout succeeded and was reopened by a change of spec.mutations, which runs no hooks.",
       ),

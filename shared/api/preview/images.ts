@@ -1,4 +1,4 @@
-/** Finds the container images that differ between two versions of an object. @module */
+/** Finds the container images of objects, and those that differ between two versions of an object. @module */
 
 export interface ImageChange {
   /** `KIND/NAME` of the object. */
@@ -27,6 +27,21 @@ export function listImageChanges(objects: Iterable<ObjectVersions>): ImageChange
       return from === to ? [] : { object: `${kind}/${name}`, container, ...from && { from }, ...to && { to } };
     });
   });
+}
+
+/** An image reference. The length limit is that of a repository name, a tag and a digest. */
+const IMAGE = /^\w[\w.:/@+-]{0,519}$/;
+
+/**
+ * Returns the distinct images of the objects, in their order, with those of init containers last. The `image` fields of
+ * a schema or of another Release's values describe no workload of these objects.
+ */
+export function listImages(objects: readonly { apiVersion: string; spec?: unknown }[]): string[] {
+  const found = objects.filter(({ apiVersion }) => !/^(apiextensions\.k8s|convoy\.kumodo)\.io\//.test(apiVersion))
+    .flatMap((object) => [...findImages(object)]);
+  const rank = (path: string): number => Number(path.includes(".initContainers."));
+  const images = found.sort(([a], [b]) => rank(a) - rank(b)).map(([, { image }]) => image);
+  return [...new Set(images)].filter((image) => IMAGE.test(image));
 }
 
 /** Returns the images by path. A list item is identified by its name, so that its position does not matter. */

@@ -14,6 +14,11 @@ export function matchesRevision(revision: string | undefined, expected: string):
   return name !== undefined && withoutV(name) === withoutV(expected);
 }
 
+/** Abbreviates each hash in the text as far as {@link matchesRevision} accepts it. */
+export function shortenRevisions(text: string): string {
+  return text.replace(/(?<=\bsha\d+:)[0-9a-f]+/g, (hash) => hash.slice(0, MIN_HASH_LENGTH));
+}
+
 /** Returns the hash at the end of a revision, which for a Git source is the commit. */
 export function parseCommit(revision: string | undefined): string | undefined {
   return /(?:^|@)sha(?:1|256):([0-9a-f]+)$/.exec(revision ?? "")?.[1];

@@ -14,3 +14,4 @@ export * from "./questions.ts";
 export * from "./release_state.ts";
 export * from "./set_actions.ts";
 export * from "./set_approval.ts";
+export * from "./versions.ts";

@@ -257,7 +257,7 @@ function maskAll(job: RenderJob, { reader }: RenderTools, problems: readonly Ren
 }
 
 /** Yields the settings, paths and files of a job. An error may show their words, such as the text of a `fail`. */
-function* listSources(job: RenderJob): Generator<string> {
+export function* listSources(job: RenderJob): Generator<string> {
   yield `${job.namespace} ${job.type === "Helm" ? job.job.releaseName : ""} ${stringifyJson(job.settings)}`;
   const own = job.type === "Manifests" ? [...job.files, ...job.jsonnet?.files ?? []] : job.job.files;
   const files = [...own, ...job.type === "Kustomize" ? [] : job.postRender?.files ?? []];

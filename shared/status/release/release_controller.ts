@@ -22,6 +22,7 @@ const OWNED_FIELDS = [
   "reconciledAt",
   "source",
   "renderRef",
+  "versions",
   "sourceRender",
   "overlayIgnoredGeneration",
   "attemptedRevision",

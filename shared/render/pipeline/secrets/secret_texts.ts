@@ -20,6 +20,7 @@ const MAX_TEXTS = 1_000_000;
 /** A set of strings that must not appear in messages. */
 export class SecretTexts {
   readonly #texts = new Set<string>();
+  readonly #shortTexts = new Set<string>();
 
   static of(texts: Iterable<string> = []): SecretTexts {
     const secrets = new SecretTexts();
@@ -29,6 +30,11 @@ export class SecretTexts {
 
   [Symbol.iterator](): Iterator<string> {
     return this.#texts.values();
+  }
+
+  /** Also returns the strings that are too short to be redacted from messages, such as the image tag `1.2`. */
+  listAll(): string[] {
+    return [...this.#texts, ...this.#shortTexts];
   }
 
   /** The total length of all strings in the set. */
@@ -43,10 +49,9 @@ export class SecretTexts {
     else if (value !== null && typeof value !== "boolean") {
       // A message may quote a single line of a value, possibly with escapes.
       for (const line of String(value).split("\n").map((l) => l.trim())) {
-        if (line.length < MIN_SECRET_LENGTH) continue;
-        this.#texts.add(line);
-        this.#texts.add(JSON.stringify(line).slice(1, -1));
-        if (this.#texts.size <= MAX_TEXTS) continue;
+        if (line.length < MIN_SECRET_LENGTH) this.#shortTexts.add(line);
+        else this.#texts.add(line).add(JSON.stringify(line).slice(1, -1));
+        if (Math.max(this.#texts.size, this.#shortTexts.size) <= MAX_TEXTS) continue;
         const limit = `the limit of ${formatNumber(MAX_TEXTS)} distinct lines`;
         throw createFileError(
           "",

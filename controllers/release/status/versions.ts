@@ -1,0 +1,128 @@
+/**
+ * Maintains `status.versions`. It changes only together with the history or another field, so it causes no status write
+ * of its own during a rollout.
+ * @module
+ */
+import {
+  activeRender,
+  getRestoreState,
+  type Release,
+  type ReleaseStatus,
+  type ReleaseVersion,
+  rendersSecrets,
+} from "../../../shared/api/mod.ts";
+import { listImages } from "../../../shared/api/preview/mod.ts";
+import { parseChart } from "../../../shared/api/state/mod.ts";
+import { stringifyJson } from "../../../shared/base/json/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import { redactImages, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
+import { Blocked } from "../common/blocked.ts";
+import type { Uses } from "../context.ts";
+import { applyOverrides, overridesDigest } from "../desired/overrides.ts";
+import type { Rendered } from "../render/renderer.ts";
+import type { StatusBuilder } from "./builder.ts";
+import type { Outcome } from "./outcome.ts";
+
+/** Limits the size of a version. */
+const MAX_IMAGES = 20;
+
+/**
+ * Records the version that an apply sends. It is the running one only if no rollout has to verify it.
+ * @param objects the Render's objects with overrides applied
+ */
+export function recordAppliedVersion(
+  { release, status }: StatusBuilder,
+  rendered: Rendered,
+  objects: readonly Unstructured[],
+): void {
+  const version = describeVersion(release, rendered, objects);
+  // A replaced cluster runs nothing yet.
+  const running = status.renderRef === undefined ? undefined : status.versions?.running;
+  status.versions = isVerified(status, release)
+    ? { running: version }
+    : { ...running && { running }, rollout: version };
+}
+
+/** Moves the version of the latest rollout to `running` when that rollout succeeds, and back when the Release is stopped. */
+export function recordRunningVersion({ release, status }: StatusBuilder, { rollout, retirement }: Outcome): void {
+  if (retirement) return void delete status.versions;
+  const latest = status.versions?.rollout ?? status.versions?.running;
+  if (!latest || !rollout) return;
+  if (isVerified(status, release)) status.versions = { running: latest };
+  else if (rollout.completed && release.spec.desiredState === "Suspended") status.versions = { rollout: latest };
+}
+
+/**
+ * Removes the versions while the cluster may run something that the status does not know: during an observation, and
+ * after a restore from a backup.
+ */
+export function dropUnknownVersions({ release, status }: StatusBuilder): void {
+  if (isUnknown(release, status)) delete status.versions;
+}
+
+/**
+ * Adds the versions to a status that lacks them, such as one that an earlier version of Convoy wrote. It reads the
+ * stored Render, so it also works for a Release that is paused or whose cluster is unreachable.
+ *
+ * The mutations of earlier rollouts are not recorded. If the latest rollout has not succeeded, `running` stays unset.
+ */
+export async function addMissingVersions(
+  { release, wallTime, renderer }: Uses<"release" | "wallTime" | "renderer">,
+  status: ReleaseStatus,
+): Promise<ReleaseStatus> {
+  const row = activeRender(status);
+  if (status.versions || !row || isUnknown(release, status) || status.interruptedBy === "Retirement") return status;
+  const hasOverrides = status.appliedOverrides !== "none";
+  // The overrides that were applied are no longer in the spec. The next apply records the version.
+  if (hasOverrides && status.appliedOverrides !== overridesDigest(release, wallTime)) return status;
+  const rendered = await renderer.load(release, row, {});
+  if (rendered instanceof Blocked) return status;
+  const overridden = hasOverrides ? applyOverrides(rendered.objects, release, wallTime) : rendered;
+  if (overridden instanceof Blocked) return status;
+  const version = describeVersion(release, rendered, overridden.objects);
+  const isRunning = hasOverrides ? isVerified(status, release) : status.history?.at(-1)?.result === "Succeeded";
+  return { ...status, versions: isRunning ? { running: version } : { rollout: version } };
+}
+
+function isUnknown(release: Release, status: ReleaseStatus): boolean {
+  return status.observedSince !== undefined || getRestoreState(release) !== undefined;
+}
+
+function isVerified(status: ReleaseStatus, { spec }: Release): boolean {
+  return status.history?.at(-1)?.result === "Succeeded" && spec.desiredState !== "Suspended";
+}
+
+function describeVersion(release: Release, rendered: Rendered, objects: readonly Unstructured[]): ReleaseVersion {
+  const { renderRef, secretInputs = rendersSecrets(release), lookedUpSecrets, publicImageParts } = rendered;
+  const hasSecretInputs = secretInputs || lookedUpSecrets !== undefined || publicImageParts !== undefined;
+  const all = listImages(selectManagedObjects(objects));
+  const images = all.length === 0 ? [] : redactImages(all.slice(0, MAX_IMAGES), {
+    objects: rendered.objects,
+    hasSecretInputs,
+    publicImageParts,
+    publicText: stringifyJson(release.spec),
+  });
+  const chart = rendered.chart ?? findUnrecordedChart(release, rendered, hasSecretInputs);
+  return {
+    renderRef,
+    ...chart && { chart },
+    ...images.length > 0 && { images: [...new Set(images)] },
+    ...all.length > MAX_IMAGES && { omittedImages: all.length - MAX_IMAGES },
+  };
+}
+
+/** Finds the chart of a Render that an earlier version of Convoy stored, from its revision or from Helm's usual label. */
+function findUnrecordedChart(
+  release: Release,
+  { revision, digests, objects }: Rendered,
+  hasSecretInputs: boolean,
+): ReleaseVersion["chart"] {
+  const name = release.spec.source.chart?.name.split("/").at(-1);
+  const version = /^(v?\d[\w.+-]{0,99})@sha(256|512):/.exec(revision)?.[1];
+  if (name && version) return { name, version };
+  // Only a chart's Render has digests. Subcharts label their objects too, so several labels identify no chart.
+  const labels = new Set(digests ? objects.flatMap(({ metadata }) => metadata.labels?.["helm.sh/chart"] ?? []) : []);
+  const [label = ""] = labels;
+  const isUsable = labels.size === 1 && /^[\w.-]{1,63}$/.test(label) && !hasSecretInputs;
+  return isUsable ? parseChart(label.replaceAll("_", "+")) : undefined;
+}

@@ -1,0 +1,90 @@
+/** The text in which tables, `convoy status` and the web UI show `status.versions`. @module */
+import type { Release } from "../kinds/types.ts";
+import type { ReleaseVersion } from "../kinds/release_status.ts";
+
+/** Why the version of the latest rollout does not count as running. */
+export type RolloutPhase = "rolling out" | "failed" | "stopped";
+
+/** One aspect of `status.versions`, such as its images. */
+export interface VersionChange {
+  running: string[];
+  rollout?: { items: string[]; phase: RolloutPhase };
+}
+
+/** The number of items in a summary. */
+const MAX_SUMMARY_ITEMS = 3;
+
+/** Returns the images. A last item such as `+3` counts those that the status omits. */
+export function readImages(release: Release): VersionChange {
+  return readChange(
+    release,
+    ({ images = [], omittedImages }) => omittedImages ? [...images, `+${omittedImages}`] : images,
+  );
+}
+
+/** Returns the chart as `NAME-VERSION`. */
+export function readChart(release: Release): VersionChange {
+  return readChange(release, ({ chart }) => chart ? [`${chart.name}-${chart.version}`] : []);
+}
+
+/** Returns the chart and the first images without their registries. During a rollout, it has only those that change. */
+export function summarizeVersion(release: Release): VersionChange {
+  const chart = readChart(release);
+  const images = readImages(release);
+  const running = [...chart.running, ...images.running];
+  const phase = (chart.rollout ?? images.rollout)?.phase;
+  const summarize = (items: string[]): string[] => {
+    const hidden = items.slice(MAX_SUMMARY_ITEMS).reduce((sum, item) => sum + (/^\+/.test(item) ? Number(item) : 1), 0);
+    return [...items.slice(0, MAX_SUMMARY_ITEMS).map(shortenImage), ...hidden > 0 ? [`+${hidden}`] : []];
+  };
+  if (!phase) return { running: summarize(running) };
+  const next = [...chart.rollout?.items ?? chart.running, ...images.rollout?.items ?? images.running];
+  const removed = running.filter((item) => !next.includes(item));
+  const added = next.filter((item) => !running.includes(item));
+  const isReplacement = removed.length > 0 && added.length > 0;
+  return {
+    running: summarize(isReplacement ? removed : running),
+    rollout: { items: summarize(isReplacement ? added : next), phase },
+  };
+}
+
+/** Omits the rollout if it does not change the listed items. */
+function readChange({ status }: Release, list: (version: ReleaseVersion) => string[]): VersionChange {
+  const { running, rollout } = status?.versions ?? {};
+  const current = running ? list(running) : [];
+  const items = rollout ? list(rollout) : current;
+  if (items.toSorted().join() === current.toSorted().join()) return { running: current };
+  const result = status?.history?.at(-1)?.result ?? "Progressing";
+  const phase = result === "Progressing"
+    ? "rolling out"
+    : /^(Succeeded|Suspended)$/.test(result)
+    ? "stopped"
+    : "failed";
+  return { running: current, rollout: { items, phase } };
+}
+
+/** Returns text such as `web:1.1`, `web:1.1 -> web:1.2 (failed)` or `web:1.2 (stopped)`, or "" if there is no version. */
+export function formatVersionChange({ running, rollout }: VersionChange, separator = ","): string {
+  if (!rollout) return running.join(separator);
+  const next = `${rollout.items.join(separator) || "<none>"} (${rollout.phase})`;
+  return running.length > 0 ? `${running.join(separator)} -> ${next}` : next;
+}
+
+/** Reverses {@link formatVersionChange}. The items contain no spaces or commas. */
+export function parseVersionChange(text: string): VersionChange {
+  const split = (list = ""): string[] => list && list !== "<none>" ? list.split(",") : [];
+  const match = /^(?:(\S+) -> )?(\S+) \((.+)\)$/.exec(text);
+  if (!match) return { running: split(text) };
+  return { running: split(match[1]), rollout: { items: split(match[2]), phase: match[3] as RolloutPhase } };
+}
+
+/** Returns `web:1.2` for `registry.example.com/team/web:1.2`. A digest is abbreviated. */
+export function shortenImage(image: string): string {
+  return image.replace(/^.*\//, "").replace(/@sha\d+:([0-9a-f]{7})[0-9a-f]*$/, "@$1");
+}
+
+/** Splits `NAME-VERSION`, which is also the form of the label `helm.sh/chart`. */
+export function parseChart(text: string): ReleaseVersion["chart"] {
+  const [, name, version] = /^(.+?)-(v?\d+(?:\.\d.*)?)$/.exec(text) ?? [];
+  return name && version ? { name, version } : undefined;
+}
