@@ -65,7 +65,9 @@ async function deploy(system: System): Promise<string> {
   await system.addRepository();
   await system.addRelease("web");
   await system.untilRolledOut("web");
-  const { items } = await system.cluster().client().list(targetResource("", "v1", "pods", "Pod"), { namespace: NS });
+  const { items } = await (await system.cluster().client()).list(targetResource("", "v1", "pods", "Pod"), {
+    namespace: NS,
+  });
   return items[0]!.metadata.name;
 }
 
