@@ -1,7 +1,7 @@
 /** Serves the UI on the loopback interface, and forwards its API requests with the user's credentials. @module */
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 import { GROUP, RENDERS } from "../../shared/api/mod.ts";
-import { failure, parseErrorResponse, StatusError, type Transport } from "../../shared/kube/client/mod.ts";
+import { failure, parseErrorResponse, StatusError, type Transport, type TransportResponse } from "../../shared/kube/client/mod.ts";
 import { parseRequest } from "../generic/mod.ts";
 import { isCrossSite } from "./cross_site.ts";
 import { isUiPath, SECURITY_HEADERS, serveStaticFile } from "./static_files.ts";
@@ -61,13 +61,17 @@ export function startLoopbackUi({ transport, port = 0, namespace }: LoopbackUiOp
       throw failure(403, "Forbidden", `${method} ${url.pathname} is not part of the web UI: use kubectl instead`);
     }
     if (isSocket) return forwardWatch(request, path, transport, stop.signal);
+    const closed = new AbortController();
+    const isLog = parseRequest(method, path)?.subresource === "log";
     const response = await transport.request({
       method: method as "GET",
       path,
       headers: pick(headers, ["accept", "content-type"]),
       ...method === "GET" ? {} : { body: await request.text() },
-      signal: AbortSignal.any([stop.signal, AbortSignal.timeout(60_000)]),
+      signal: AbortSignal.any([stop.signal, isLog ? closed.signal : AbortSignal.timeout(60_000)]),
+      isolated: isLog,
     });
+    if (isLog && response.status === 200) return forwardLog(response, closed);
     const body = await response.text();
     // The browser would take a 401 to mean that its own token is wrong.
     if (response.status === 401) {
@@ -115,6 +119,23 @@ export function isUsedByUi(method: string, url: URL): boolean {
   if (method === "GET") return !subresource || ["diff", "source", "objects", "log"].includes(subresource);
   if (subresource) return ["releases", "releasesets"].includes(resource) && ACTIONS.includes(subresource);
   return method === "PATCH";
+}
+
+/** Reads a log only as fast as the browser does. A log that breaks also breaks the response. */
+function forwardLog(response: TransportResponse, closed: AbortController): Response {
+  const chunks = response.chunks!()[Symbol.asyncIterator]();
+  const encoder = new TextEncoder();
+  const body = new ReadableStream<Uint8Array>({
+    async pull(controller) {
+      const { done, value } = await chunks.next();
+      if (done) controller.close();
+      else controller.enqueue(encoder.encode(value));
+    },
+    cancel: () => closed.abort(),
+  });
+  // Compression would hold lines back.
+  const headers = { "content-type": "text/plain; charset=utf-8", "cache-control": "no-store, no-transform" };
+  return new Response(body, { headers: { ...SECURITY_HEADERS, ...headers } });
 }
 
 /** Sends each watch event as one message, like kube-apiserver. WebSockets are exempt from the limit of six connections. */
