@@ -58,8 +58,8 @@ Deno.test("a user of one namespace gets only the permitted actions, and a page f
     assert.ok(await page.getByRole("row").count() < 50);
     // Chromium animates the scroll, and a busy browser can drop or interrupt the animation.
     await eventually(async () => {
-      await page.getByRole("region", { name: "Objects" }).press("End");
-      return await page.getByRole("button", { name: "c4999" }).isVisible();
+      await page.getByRole("treegrid", { name: "Objects" }).press("End");
+      return await page.getByRole("link", { name: "c4999" }).isVisible();
     }, { timeout: 30_000, every: 500, on: "the last row" });
     await page.getByRole("button", { name: "Sync" }).waitFor();
     assert.deepEqual(await page.locator(".page-header").getByRole("button").allTextContents(), ["Sync"]);

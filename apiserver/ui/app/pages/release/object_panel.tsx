@@ -7,6 +7,7 @@ import { Empty, Loading } from "../../components/states.tsx";
 import { navigate, useQuery, withQuery } from "../../router.ts";
 import { Banner } from "../common/layout.tsx";
 import { DriftBadge, isDrifted, severity } from "./entry_state.tsx";
+import { isHookFailing } from "./hook_state.tsx";
 import { useLive } from "./live_api.ts";
 import { FieldChanges, ObjectDifference, recordedDifference } from "./live_difference.tsx";
 import { LiveNotices } from "./live_notices.tsx";
@@ -26,6 +27,9 @@ interface PanelProps {
 
 const VIEWS = ["Summary", "Logs", "Difference", "Events", "Live", "Desired"] as const;
 type View = typeof VIEWS[number];
+
+const isFailing = ({ entry, hook, live }: TreeNode): boolean =>
+  entry ? severity(entry) > 2 : hook ? isHookFailing(hook) : live?.cause !== undefined;
 
 /** Selects the view that explains the object's problem. */
 function selectDefaultView(node: TreeNode | undefined, hasLogs: boolean): View {
@@ -90,7 +94,7 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
           <Icon name="bad" />
         </button>
       </div>
-      {node && node.severity > 2 && <p class="panel-cause message">{describeNode(node, release)}</p>}
+      {node && isFailing(node) && <p class="panel-cause message">{describeNode(node, release)}</p>}
       <nav class="page-tabs" aria-label="Object">
         {VIEWS.filter((name) => name === view || offered[name] !== false).map((name) => (
           <a
