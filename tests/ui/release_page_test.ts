@@ -48,9 +48,9 @@ Deno.test("the Release page explains a failure, and each action previews its cha
     await page.getByRole("row", { name: /ConfigMap settings apps/ }).waitFor();
     await checkAccessibility(page, "release-objects");
     await page.getByRole("link", { name: /Wave 1/ }).click();
-    await see(page, "1 of 4 objects");
-    await preview(page, "web", /ImagePull/);
-    await page.keyboard.press("Escape");
+    await page.getByRole("row", { name: /ConfigMap settings apps/ }).waitFor({ state: "hidden" });
+    await page.getByRole("link", { name: "web", exact: true }).click();
+    await page.getByRole("region", { name: "Object details" }).getByText(/has not started/).waitFor();
     await openTab(page, "History");
     await page.getByRole("row", { name: `${MARKUP}` }).getByRole("cell", { name: "test", exact: true }).waitFor();
     assert.equal(await page.locator("main img").count(), 0);
