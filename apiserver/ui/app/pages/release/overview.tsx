@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { describeRemediation } from "../../../../../shared/api/browser/mod.ts";
 import type { LiveKey } from "../../../../../shared/api/live/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
+import { formatVersionChange, readChart, readImages } from "../../../../../shared/api/state/mod.ts";
 import type { Loaded, StaleCauses } from "../../api/hooks.ts";
 import { SIGNALS } from "../../components/badge.tsx";
 import { Failure } from "../../components/states.tsx";
@@ -40,6 +41,8 @@ export function Overview(
                 ),
                 Commit: rollout.commit?.subject,
                 Author: rollout.commit?.author,
+                Images: formatVersionChange(readImages(release), ", "),
+                Chart: formatVersionChange(readChart(release)),
                 Render: <code title={rollout.renderRef}>{formatRenderRef(rollout.renderRef)}</code>,
                 Started: <Time at={rollout.startedAt} />,
                 "Requested by": rollout.by,
