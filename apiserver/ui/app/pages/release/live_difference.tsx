@@ -46,6 +46,7 @@ export function FieldChanges(
 ): JSX.Element {
   if (change === "Removed") return <Banner tone="warn">The object is missing on the cluster.</Banner>;
   if (change !== "Changed") return <Banner tone="unknown">Cannot compare the object: {message}</Banner>;
+  if (fields.length === 0) return <Banner tone="warn">The object differs from its desired state.</Banner>;
   const hasValues = fields.some(({ from, to }) => from !== undefined || to !== undefined);
   const cell = (side: string, value: JsonValue | undefined) =>
     value === undefined ? <td class="muted">Not set</td> : (
@@ -91,6 +92,7 @@ function Difference(
   return (
     <>
       <FieldChanges difference={difference} />
+      {difference.change === "Changed" && difference.message && <p class="muted">Note: {difference.message}.</p>}
       {entry?.drift?.changedBy && (
         <p class="muted small">
           Changed by <ChangedBy entry={entry} />
