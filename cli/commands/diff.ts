@@ -26,12 +26,13 @@ import {
   readStoredSide,
   type Side,
 } from "./preview/compare.ts";
+import { compareThroughHub } from "./preview/hub_diff.ts";
 import { diffSet, formatSetting } from "./preview/set_diff.ts";
 import { describeUnrendered } from "./preview/unrendered.ts";
 import { renderFolder } from "../local/folder_render.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { connectToLiveCluster, type LiveCluster } from "../target/live_cluster.ts";
-import { ClusterAccessError } from "../target/connection.ts";
+import { addHubError, ClusterAccessError, isAccessError } from "../target/connection.ts";
 import { ExitCodeError, UsageError } from "../common/output.ts";
 import { completeNames, parseName } from "../common/targets.ts";
 import { addConnectOptions, type Print, releasePath } from "./shared.ts";
@@ -69,7 +70,7 @@ const HELP: CommandHelp = {
   summary: "Compare Renders, live objects and local files",
   examples: {
     "Show drift": "convoy diff web",
-    "Show what the last rollout changed": "convoy diff web --from previous --to applied",
+    "Show what the last rollout changed": "convoy diff web --from previous --revision applied",
     "Preview a local change": "convoy diff web -f ./apps/web",
     "Review what a ReleaseSet's step waits for": "convoy diff releaseset/web --step prod",
   },
@@ -83,24 +84,26 @@ export function addDiff(program: Command, print: Print, printError: Print): void
         "With --from live, it shows what a rollout would do to the cluster. " +
         "For a ReleaseSet, it shows the commits, images and diffs that its steps wait for, with equal diffs grouped. " +
         "The command changes nothing and masks the values of Secret objects. " +
-        "If the cluster cannot be read from here, it warns and reports the last observed drift. " +
+        "It reads the live objects through the hub, or else with the Cluster's credentials. " +
+        "If neither is possible, it warns and reports the last observed drift. " +
         "It exits with 0 if there are no differences, 1 if there are, and 2 if the comparison failed or is incomplete.",
     )
     .argument("<name>", "name of a Release, or releaseset/NAME", (text: string) => parseName(text, KINDS))
     .option(
-      "--from <ref>",
+      "--from <revision>",
       "old side: live, applied, latest, previous, next, a Render digest prefix or a revision (default: applied)",
     )
-    .option("--to <ref>", "new side, with the same values as --from (default: live, or applied if --from is set)")
+    .option(
+      "--revision <revision>",
+      "new side, with the same values as --from (default: live, or applied if --from is set); " +
+        "for a ReleaseSet, a commit, version or revision ID (default: whichever each step waits for)",
+    )
+    .addOption(new Option("--to <ref>").hideHelp().conflicts("revision"))
     .option("-f, --folder <dir>", "local directory to render with the Release's settings and use as the new side")
     .option("--values-dir <dir>", "with -f, local checkout of the Release's values repository")
     .option(
       "--step <step>",
       "step of a ReleaseSet: a number, a name, or final for the remaining clusters (default: all steps)",
-    )
-    .option(
-      "--revision <revision>",
-      "commit, version or revision ID of a ReleaseSet (default: whichever each step waits for)",
     )
     .addOption(
       new Option("-o, --output <format>", "output format; text is a unified diff").choices(["text", "json", "yaml"])
@@ -108,7 +111,7 @@ export function addDiff(program: Command, print: Print, printError: Print): void
     )
     .action(async ({ resource, name }: ReturnType<typeof parseName>, options: DiffOptions) => {
       const isSet = resource.kind === RELEASE_SETS.kind;
-      const others = isSet ? ["from", "to", "folder", "valuesDir"] as const : ["step", "revision"] as const;
+      const others = isSet ? ["from", "to", "folder", "valuesDir"] as const : ["step"] as const;
       const unused = others.find((flag) => options[flag] !== undefined)?.replace("Dir", "-dir");
       if (unused) {
         throw new UsageError(
@@ -116,6 +119,7 @@ export function addDiff(program: Command, print: Print, printError: Print): void
         );
       }
       if (isSet) return await diffSet(name, options, { print, printError });
+      if (options.revision !== undefined) options = { ...options, to: options.revision };
       let result: CommandResult;
       try {
         result = await withConnection(options, (convoy) => diff(convoy, name, options, printError));
@@ -137,12 +141,12 @@ async function diff(
   printError: Print,
 ): Promise<CommandResult> {
   if (options.folder !== undefined && options.to !== undefined) {
-    throw new UsageError("Cannot use --folder together with --to: both select the new side of the diff");
+    throw new UsageError("Cannot use --folder together with --revision: both select the new side of the diff");
   }
   if (options.valuesDir !== undefined && options.folder === undefined) {
     throw new UsageError("Cannot use --values-dir without --folder: stored Renders already contain their values");
   }
-  if (options.from === "" || options.to === "") throw new UsageError("Cannot compare: --from or --to is empty");
+  if (options.from === "" || options.to === "") throw new UsageError("Cannot compare: --from or --revision is empty");
   const sides = await selectPreview(convoy, name, await selectSides(convoy, name, options));
   const result = await diffSides(convoy, name, sides, options, printError);
   if (sides.preview) return addPreviewDetails(result, name, sides.preview);
@@ -237,14 +241,25 @@ async function diffSides(
     return { text, changedObjects: /^--- /m.test(text) ? 1 : 0, unknown: 0 };
   }
   if (from === "live" && to === "live" && options.folder === undefined) {
-    throw new UsageError("Cannot compare the live objects with themselves: select a Render with --from or --to");
+    throw new UsageError("Cannot compare the live objects with themselves: select a Render with --from or --revision");
   }
   const release = await client.get<Release>(RELEASES, { namespace, name });
+  const format = options.output;
+  const isDrift = from !== "live";
+  // The default diff of an observing Release explains its InSync condition.
+  const isInventoryOnly = isDrift || (isDefault === true && release.status?.observedSince !== undefined);
+  const hub = options.folder === undefined
+    ? await compareThroughHub(client, path, { from, to, isInventoryOnly, format })
+    : {};
+  // The Cluster's credentials may show what the hub hides or cannot read.
+  if (hub.result && hub.isComplete) return hub.result;
   let cluster: LiveCluster | undefined;
   try {
     cluster = await connectToLiveCluster(convoy, release);
-  } catch (error) {
-    if (!(error instanceof ClusterAccessError)) throw error;
+  } catch (cause) {
+    if (!(cause instanceof ClusterAccessError)) throw cause;
+    if (hub.result) return hub.result;
+    const error = hub.error ? addHubError(cause, hub.error) : cause;
     if (isDefault && from === "live") {
       const { renderRef, observedSince } = release.status ?? {};
       printError(
@@ -274,14 +289,13 @@ async function diffSides(
       for (const note of notes ?? []) printError(`warning: ${note}`);
       return { objects, lookedUpSecrets, action, origin: { folder: dir }, label: dir };
     };
-    const format = options.output;
     const other = options.folder === undefined
       ? await readStoredSide(client, release, from === "live" ? to : from)
       : await renderLocalSide(options.folder);
-    const isDrift = from !== "live";
-    // The default diff of an observing Release explains its InSync condition.
-    const isInventoryOnly = isDrift || (isDefault === true && release.status?.observedSince !== undefined);
-    if (isLive) return await compareWithCluster(client, cluster!, release, other, { format, isDrift, isInventoryOnly });
+    if (isLive) {
+      const direct = await compareWithCluster(client, cluster!, release, other, { format, isDrift, isInventoryOnly });
+      return hub.result && hub.result.unknown < direct.unknown ? hub.result : direct;
+    }
     const stored = await readStoredSide(client, release, from);
     if (!isDeployedRender(release, stored.renderRef!) || equalJson(stored.objects, other.objects)) {
       return compareSides(release, stored, other, format);
@@ -294,6 +308,9 @@ async function diffSides(
       : await readInventory(client, release);
     const hooks = previewHooks(release, inventory, other.objects, { renderRef: "local", action: other.action }, now);
     return compareSides(release, stored, other, format, { notes, hooks });
+  } catch (error) {
+    if (hub.result && isAccessError(error)) return hub.result;
+    throw error;
   } finally {
     cluster?.close();
   }
@@ -319,7 +336,7 @@ async function selectSides(
   return to === "live" ? { from: "next", to } : { from: "live", to: to ?? "next" };
 }
 
-/** Returns the last observed drift from the API server, for when the target cluster cannot be read directly. */
+/** Returns the last observed drift from the API server, for when the live objects cannot be read. */
 async function fetchObservedDrift(
   client: KubeClient,
   path: string,

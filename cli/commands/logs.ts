@@ -1,6 +1,6 @@
 import { type Command, Option } from "commander";
 import { durationMs, parseDuration } from "../../shared/api/mod.ts";
-import { StatusError, type Transport, TransportError } from "../../shared/kube/client/mod.ts";
+import type { LogQuery } from "../../shared/api/live/mod.ts";
 import { formatObjectRef } from "../../shared/status/inventory/mod.ts";
 import type { ConnectOptions } from "../common/connect.ts";
 import { withWarnedConnection } from "../explain/connection.ts";
@@ -17,10 +17,10 @@ import { readReleaseDetails } from "../explain/objects.ts";
 import { parseInteger } from "../common/flags.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { ExitCodeError, UsageError } from "../common/output.ts";
-import { connectToTarget, type TargetOptions } from "../target/connection.ts";
+import { Workloads } from "../explain/workloads.ts";
+import { isAccessError, type TargetOptions } from "../target/connection.ts";
+import { LiveObjects } from "../target/live_objects.ts";
 import { addTargetOptions } from "../target/options.ts";
-import { readPodLog } from "../target/pod_log.ts";
-import { Workloads } from "../target/workloads.ts";
 import { checkSelector, completeNames } from "../common/targets.ts";
 import { addConnectOptions, createNameParser, type Print } from "./shared.ts";
 
@@ -38,6 +38,8 @@ interface LogsOptions extends ConnectOptions, TargetOptions {
   maxPods: string;
 }
 
+type LogOptions = Omit<LogQuery, "namespace" | "pod">;
+
 const HELP: CommandHelp = {
   group: "inspect",
   summary: "Print the logs of a Release's hooks and workloads",
@@ -52,7 +54,9 @@ export function addLogs(program: Command, print: Print, printError: Print): void
   addTargetOptions(addConnectOptions(completeNames(addCommand(program, "logs", HELP))))
     .description(
       "Print container logs from a Release's target cluster. By default these are the logs of its failed or running " +
-        "hooks, or else of its unhealthy workloads, or else of all its workloads. Logs are not masked.",
+        "hooks, or else of its unhealthy workloads, or else of all its workloads. " +
+        "They are read through the hub, which requires get on releases/objects and releases/log, " +
+        "or else with the Cluster's credentials. Logs are not masked.",
     )
     .argument("<release>", "name of the Release", createNameParser("Release"))
     .argument("[object]", "hook, workload or Pod of the Release, as NAME or KIND/NAME")
@@ -88,30 +92,34 @@ export function addLogs(program: Command, print: Print, printError: Print): void
           );
         // The recorded cause is useful even if the cluster cannot be read or the Pods are gone.
         if (!object) printCauses(owners);
-        const target = await connectToTarget(api, release, options);
-        try {
-          const workloads = await Workloads.read(target.client, release, owners, selector);
-          if (object) printCauses(owners = findNamedOwners(object, owners, workloads));
-          const pods = selectPods(owners, workloads);
-          if (pods.length === 0 && selector) throw new Error(`No Pod of Release "${name}" matches "${selector}"`);
-          if (pods.length === 0) {
-            const cause = "They were not created or have been deleted, for example by a hook's delete policy";
-            throw new Error(`${formatObjectRef(owners[0]!)} has no Pods. ${cause}`);
-          }
-          const byPod = selectContainers(pods, options);
-          if (byPod.length > maxPods) {
-            printError(`note: showing ${maxPods} of ${byPod.length} Pods; name an object, or raise --max-pods`);
-          }
-          await printLogs(target.transport, byPod.slice(0, maxPods).flat(), query, print, printError);
-        } finally {
-          target.close();
+        using live = new LiveObjects(api, release, options);
+        const workloads = new Workloads(await live.readTree(details.inventory, selector));
+        for (const problem of workloads.problems) printError(`warning: Pods may be missing. ${problem}`);
+        if (object) printCauses(owners = findNamedOwners(object, owners, workloads));
+        const pods = selectPods(owners, workloads);
+        if (pods.length === 0 && workloads.problems.length > 0) throw new ExitCodeError(1);
+        if (pods.length === 0 && selector) throw new Error(`No Pod of Release "${name}" matches "${selector}"`);
+        if (pods.length === 0) throw new Error(describeMissingPods(owners[0]!, workloads));
+        const byPod = selectContainers(pods, options);
+        if (byPod.length > maxPods) {
+          printError(`note: showing ${maxPods} of ${byPod.length} Pods; name an object, or raise --max-pods`);
         }
+        await printLogs(live, byPod.slice(0, maxPods).flat(), query, print, printError);
+        if (!workloads.hasPods) throw new ExitCodeError(1);
       });
     });
 }
 
+function describeMissingPods(owner: PodOwner, workloads: Workloads): string {
+  const cause = "They were not created or have been deleted, for example by a hook's delete policy";
+  const ownership = workloads.getSubtree(owner).length > 0
+    ? ""
+    : ". If the object exists, it belongs to another Release or is only observed";
+  return `${formatObjectRef(owner)} has no Pods. ${cause}${ownership}`;
+}
+
 /** Converts the flags to PodLogOptions. @throws UsageError */
-function buildQuery({ follow, previous, timestamps, tail, since, sinceTime }: LogsOptions): Record<string, string> {
+function buildQuery({ follow, previous, timestamps, tail, since, sinceTime }: LogsOptions): LogOptions {
   if (since !== undefined && !parseDuration(since)) {
     throw new UsageError(`Cannot use "${since}": --since takes a duration such as 30s, 5m or 3h`);
   }
@@ -120,20 +128,20 @@ function buildQuery({ follow, previous, timestamps, tail, since, sinceTime }: Lo
   }
   const tailLines = parseInteger("--tail", tail, -1);
   return {
-    ...(follow && { follow: "true" }),
-    ...(previous && { previous: "true" }),
-    ...(timestamps && { timestamps: "true" }),
-    ...(tailLines >= 0 && { tailLines: String(tailLines) }),
-    ...(since && { sinceSeconds: String(Math.ceil(durationMs(since) / 1000)) }),
+    ...(follow && { follow }),
+    ...(previous && { previous }),
+    ...(timestamps && { timestamps }),
+    ...(tailLines >= 0 && { tailLines }),
+    ...(since && { sinceSeconds: Math.ceil(durationMs(since) / 1000) }),
     ...(sinceTime && { sinceTime }),
   };
 }
 
 /** Prints every log that can be read. @throws ExitCodeError if one cannot */
 async function printLogs(
-  transport: Transport,
+  live: LiveObjects,
   sources: readonly LogSource[],
-  query: Record<string, string>,
+  query: LogOptions,
   print: Print,
   printError: Print,
 ): Promise<void> {
@@ -142,16 +150,16 @@ async function printLogs(
     const title = `pod/${pod.name}/${container}`;
     const prefix = sources.length > 1 ? `[${title}] ` : "";
     try {
-      for await (const line of readPodLog(transport, pod, { ...query, container })) {
+      for await (const line of await live.openLog({ ...query, namespace: pod.namespace, pod: pod.name, container })) {
         print(prefix + line.replace(/\r$/, ""));
       }
     } catch (error) {
-      if (!(error instanceof StatusError || error instanceof TransportError)) throw error;
+      if (!isAccessError(error)) throw error;
       printError(`error: Cannot read the log of ${title}: ${error.message}`);
       hasFailed = true;
     }
   }
-  if (query["follow"]) await Promise.all(sources.map(printLog));
+  if (query.follow) await Promise.all(sources.map(printLog));
   else for (const source of sources) await printLog(source);
   if (hasFailed) throw new ExitCodeError(1);
 }

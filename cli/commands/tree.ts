@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { RELEASES } from "../../shared/api/mod.ts";
-import { StatusError, TransportError } from "../../shared/kube/client/mod.ts";
+import { mayOwnPods } from "../../shared/cluster/inspect/mod.ts";
 import type { ApiConnection, ConnectOptions } from "../common/connect.ts";
 import { withWarnedConnection } from "../explain/connection.ts";
 import { readReleaseDetails, type ReleaseDetails } from "../explain/objects.ts";
@@ -9,9 +9,10 @@ import { addCommand, type CommandHelp } from "../common/help.ts";
 import { parseFormat, serialize } from "../common/output.ts";
 import { RELEASES_OR_SETS } from "../set/selection.ts";
 import { formatSetTree, readSetTree } from "../explain/set_tree.ts";
-import { ClusterAccessError, connectToTarget, type TargetOptions } from "../target/connection.ts";
+import { Workloads } from "../explain/workloads.ts";
+import { isAccessError, type TargetOptions } from "../target/connection.ts";
+import { LiveObjects } from "../target/live_objects.ts";
 import { addTargetOptions } from "../target/options.ts";
-import { mayOwnPods, Workloads } from "../target/workloads.ts";
 import { completeNames, parseName } from "../common/targets.ts";
 import { addConnectOptions, type Print } from "./shared.ts";
 
@@ -34,11 +35,11 @@ export function addTree(program: Command, print: Print, printError: Print): void
   addTargetOptions(addConnectOptions(completeNames(addCommand(program, "tree", HELP), RELEASES_OR_SETS)))
     .description(
       "Show a Release's hooks and objects in the order of a rollout, with their health and drift. " +
-        "If the target cluster can be read, each workload also shows its Pods. " +
+        "Each workload also shows its Pods, if you may get releases/objects or can read the target cluster. " +
         "For a ReleaseSet, show its steps and their Releases.",
     )
     .argument("<release>", "name of the Release, or releaseset/NAME")
-    .option("--no-pods", "do not connect to the target cluster")
+    .option("--no-pods", "do not read the Pods")
     .option("-o, --output <format>", "output format: table|json|yaml", "table")
     .action(async (argument: string, options: TreeOptions) => {
       const { resource, name } = parseName(argument, RELEASES_OR_SETS);
@@ -53,9 +54,10 @@ export function addTree(program: Command, print: Print, printError: Print): void
           if (status === "Stale") printError(`warning: ${type} is stale: ${message}`);
         }
         const workloads = await readWorkloads(api, details, options).catch((error) => {
-          if (![ClusterAccessError, StatusError, TransportError].some((type) => error instanceof type)) throw error;
+          if (!isAccessError(error)) throw error;
           return void printError(`warning: Pods are not shown. ${error.message}`);
         });
+        for (const problem of workloads?.problems ?? []) printError(`warning: Pods may be missing. ${problem}`);
         const tree = buildTree(details, workloads);
         print(format === "table" ? formatTree(tree) : serialize(tree, format));
       });
@@ -64,11 +66,10 @@ export function addTree(program: Command, print: Print, printError: Print): void
 
 async function readWorkloads(
   api: ApiConnection,
-  { release, objects, hooks }: ReleaseDetails,
+  { release, inventory, objects, hooks }: ReleaseDetails,
   options: TreeOptions,
 ): Promise<Workloads | undefined> {
-  const owners = [...objects, ...hooks].filter(mayOwnPods);
-  if (!options.pods || owners.length === 0) return undefined;
-  const target = await connectToTarget(api, release, options);
-  return await Workloads.read(target.client, release, owners).finally(target.close);
+  if (!options.pods || ![...objects, ...hooks].some(mayOwnPods)) return undefined;
+  using live = new LiveObjects(api, release, options);
+  return new Workloads(await live.readTree(inventory));
 }

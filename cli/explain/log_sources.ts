@@ -1,10 +1,11 @@
 /** Selects the containers whose logs `convoy logs` prints. @module */
+import type { LiveNode } from "../../shared/api/live/mod.ts";
+import { mayOwnPods } from "../../shared/cluster/inspect/mod.ts";
 import { type EntryKey, formatObjectRef } from "../../shared/status/inventory/mod.ts";
 import { UsageError } from "../common/output.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
-import { isFailingPod, listContainers, selectContainer } from "../target/pods.ts";
-import { type LiveNode, mayOwnPods, type Workloads } from "../target/workloads.ts";
 import { isUnhealthy, type ReleaseDetails } from "./objects.ts";
+import type { Workloads } from "./workloads.ts";
 
 /** A hook or an object of the Release. */
 export interface PodOwner extends EntryKey {
@@ -58,11 +59,7 @@ export function findNamedOwners(argument: string, owners: readonly PodOwner[], w
     return key.name === name && (!kindName || [kind, `${kind}s`].includes(SHORT_NAMES[kindName] ?? kindName));
   };
   const found = owners.flatMap((owner) =>
-    matches(owner)
-      ? [owner]
-      : workloads.isForeign(owner)
-      ? []
-      : workloads.getSubtree(owner).filter(matches).map((node) => ({ ...node, message: "" }))
+    matches(owner) ? [owner] : workloads.getSubtree(owner).filter(matches).map((node) => ({ ...node, message: "" }))
   );
   if (found.length > 0) return found;
   const names = formatNames(owners.map(({ kind, name }) => `${kind.toLowerCase()}/${name}`), MAX_NAMES);
@@ -71,15 +68,11 @@ export function findNamedOwners(argument: string, owners: readonly PodOwner[], w
 
 /** Returns the failing Pods if there are any, or else all Pods. The newest of each owner come first. */
 export function selectPods(owners: readonly PodOwner[], workloads: Workloads): LiveNode[] {
-  const foreign = owners.find((owner) => workloads.isForeign(owner));
-  if (foreign) {
-    throw new Error(`${formatObjectRef(foreign)} belongs to another Release; check that this is the right cluster`);
-  }
   const ranked = owners.flatMap((owner) =>
     workloads.getSubtree(owner).filter(({ kind }) => kind === "Pod").map((pod, rank) => ({ pod, rank }))
   );
   const pods = [...new Set(ranked.sort((a, b) => a.rank - b.rank).map(({ pod }) => pod))];
-  const failing = pods.filter(({ object }) => isFailingPod(object));
+  const failing = pods.filter(isFailingPod);
   return failing.length > 0 && owners.some(({ message }) => message) ? failing : pods;
 }
 
@@ -89,11 +82,20 @@ export function selectContainers(
   { container, allContainers }: { container?: string; allContainers?: boolean },
 ): LogSource[][] {
   const sources = pods.map((pod) => {
-    const all = listContainers(pod.object);
-    const names = container ? all.filter((n) => n === container) : allContainers ? all : [selectContainer(pod.object)];
+    const all = listContainers(pod);
+    const names = container ? all.filter((n) => n === container) : allContainers ? all : [pod.defaultContainer ?? ""];
     return names.map((name) => ({ pod, container: name }));
   }).filter((containers) => containers.length > 0);
   if (sources.length > 0) return sources;
-  const names = [...new Set(pods.flatMap((pod) => listContainers(pod.object)))];
+  const names = [...new Set(pods.flatMap(listContainers))];
   throw new UsageError(`Cannot find the container "${container}": the Pods have ${formatNames(names, MAX_NAMES)}`);
+}
+
+/** Whether a Pod is neither ready nor completed. The ready Pod of a Job is not healthy until it completes. */
+function isFailingPod({ health, status, containers = [] }: LiveNode): boolean {
+  return health !== "Healthy" && (status === "NotReady" || containers.some(({ ready }) => !ready));
+}
+
+function listContainers({ containers = [] }: LiveNode): string[] {
+  return containers.map(({ name }) => name);
 }

@@ -36,6 +36,7 @@ export interface ShownHook extends EntryKey {
 
 export interface ReleaseDetails {
   release: Release;
+  inventory: ReleaseInventory | undefined;
   state: ReleaseState;
   conditions: ShownCondition[];
   objects: ShownObject[];
@@ -79,7 +80,7 @@ export async function readReleaseDetails(
     const message = result && result !== "Succeeded" && hook.message || "";
     return { ...hookObject(hook), phase: hook.phase, state, message };
   });
-  return { release, state, conditions, objects, hooks };
+  return { release, inventory, state, conditions, objects, hooks };
 }
 
 export function isUnhealthy({ health }: ShownObject): boolean {

@@ -1,9 +1,10 @@
 /** The result of `convoy tree`: hooks and waves in the order of a rollout, with the Pods below each workload. @module */
+import type { LiveNode } from "../../shared/api/live/mod.ts";
+import { formatCount } from "../../shared/base/format/mod.ts";
 import { entryId, type EntryKey, entryKey, formatObjectRef } from "../../shared/status/inventory/mod.ts";
 import { formatRows } from "../common/output.ts";
-import { describePod } from "../target/pods.ts";
-import type { LiveNode, Workloads } from "../target/workloads.ts";
 import type { ReleaseDetails } from "./objects.ts";
+import type { Workloads } from "./workloads.ts";
 
 interface TreeNode extends EntryKey {
   status: string;
@@ -24,12 +25,13 @@ const PHASES_AFTER = ["PostApply", "OnFailure", "PreDelete", "PostDelete"];
 /** @param workloads undefined if the target cluster cannot be read */
 export function buildTree({ release, objects, hooks }: ReleaseDetails, workloads: Workloads | undefined): ReleaseTree {
   const children = (key: EntryKey): TreeNode[] =>
-    !workloads || workloads.isForeign(key) ? [] : workloads.getChildren(key).map(toNode)
+    (workloads?.getChildren(key) ?? []).map(toNode)
       // A Deployment retains the empty ReplicaSets of earlier revisions.
       .filter((node) => node.kind !== "ReplicaSet" || node.children.length > 0);
   const toNode = (node: LiveNode): TreeNode => ({
     ...entryKey(node),
-    ...(node.kind === "Pod" ? describePod(node.object) : { status: "", message: "" }),
+    status: node.kind === "Pod" && node.status || "",
+    message: node.restarts ? formatCount(node.restarts, "restart") : "",
     children: children(node),
   });
   const hookStages = (phases: string[]): ReleaseTree["stages"] =>

@@ -9,7 +9,6 @@ import {
   KubeconfigError,
   kubeconfigTransport,
   StatusError,
-  type Transport,
   TransportError,
 } from "../../shared/kube/client/mod.ts";
 import { findTargetContext } from "../cluster/context.ts";
@@ -23,7 +22,6 @@ export class ClusterAccessError extends Error {
 /** A connection that the caller must close. */
 export interface TargetConnection {
   client: KubeClient;
-  transport: Transport;
   close(): void;
 }
 
@@ -43,13 +41,13 @@ export async function connectToTarget(
   if (!targetContext && !targetKubeconfig) {
     return await withClusterAccess(release, async () => {
       return await connectAsCluster(api, await api.client.get<Cluster>(CLUSTERS, getClusterRef(release)));
-    }, ". To use your own credentials, pass --target-context");
+    });
   }
   const config =
     await (targetContext ? findTargetContext(targetContext, options) : loadKubeconfig([targetKubeconfig!]));
   const transport = kubeconfigTransport(config.text, config);
   const client = createKubeClient(transport, { userAgent: "convoy-cli" });
-  return await withClusterAccess(release, () => probe({ client, transport, close: client.close }));
+  return await withClusterAccess(release, () => probe({ client, close: client.close }));
 }
 
 /** Connects with a Cluster's kubeconfig, whose Secret the user must be allowed to read. */
@@ -63,31 +61,40 @@ export async function connectAsCluster(
     cluster.spec.inCluster &&
     await ignoreNotFound(api.client.raw({ method: "GET", path: `/apis/${API_SERVICES.group}` }))
   ) {
-    return { client: api.client, transport: api.transport, close() {} };
+    return { client: api.client, close() {} };
   }
-  let transport: Transport | undefined;
   const { client } = await connectToCluster(cluster, undefined, {
     client: api.client,
     clock: systemClock,
     logger: silentLogger,
     // The kubeconfig is untrusted, so it must not run programs or read files on the user's machine.
-    connect: (text, label) => transport = kubeconfigTransport(text, { label, allowExec: false }),
+    connect: (text, label) => kubeconfigTransport(text, { label, allowExec: false }),
     connectInCluster() {
       throw new KubeconfigError("spec.inCluster credentials are available only inside the cluster");
     },
   });
-  return await probe({ client, transport: transport!, close: client.close }, signal);
+  return await probe({ client, close: client.close }, signal);
 }
 
 /** Converts the errors of connecting to a ClusterAccessError. */
-export async function withClusterAccess<T>(release: Release, connect: () => Promise<T>, hint = ""): Promise<T> {
+export async function withClusterAccess<T>(release: Release, connect: () => Promise<T>): Promise<T> {
   try {
     return await connect();
   } catch (error) {
     if (!(error instanceof TargetError || error instanceof StatusError || error instanceof TransportError)) throw error;
-    const message = `Cluster ${release.spec.cluster.name} cannot be read from here: ${error.message}${hint}`;
+    const message = `Cluster ${release.spec.cluster.name} cannot be read from here: ${error.message}`;
     throw new ClusterAccessError(message, { cause: error });
   }
+}
+
+/** Whether the error means that a server has rejected a request or cannot be reached. */
+export function isAccessError(error: unknown): error is Error {
+  return [ClusterAccessError, StatusError, TargetError, TransportError].some((type) => error instanceof type);
+}
+
+/** Combines the reasons why a cluster can be read neither directly nor through the hub. */
+export function addHubError(error: Error, hubError: Error, hint = ""): ClusterAccessError {
+  return new ClusterAccessError(`${error.message}. Through the hub: ${hubError.message}${hint}`, { cause: error });
 }
 
 async function probe(connection: TargetConnection, signal?: AbortSignal): Promise<TargetConnection> {
