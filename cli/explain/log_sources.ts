@@ -1,7 +1,7 @@
 /** Selects the containers whose logs `convoy logs` prints. @module */
 import type { LiveNode } from "../../shared/api/live/mod.ts";
 import { mayOwnPods } from "../../shared/cluster/inspect/mod.ts";
-import { type EntryKey, formatObjectRef } from "../../shared/status/inventory/mod.ts";
+import type { EntryKey } from "../../shared/status/inventory/mod.ts";
 import { UsageError } from "../common/output.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import { isUnhealthy, type ReleaseDetails } from "./objects.ts";
