@@ -3,13 +3,14 @@ import { apiServerRole } from "../../apiserver/mod.ts";
 import { simClusterRole } from "../../apiserver/simcluster/mod.ts";
 import { clusterRole } from "../../controllers/cluster/mod.ts";
 import { notifierRole } from "../../controllers/notifier/mod.ts";
-import { createInstallRenderer, releaseRole } from "../../controllers/release/mod.ts";
+import { createInstallRenderer, previewRollout, releaseRole } from "../../controllers/release/mod.ts";
 import { createReleaseSetRole } from "../../controllers/releaseset/mod.ts";
 import { gitRepositoryRole } from "../../controllers/sources/gitrepository/mod.ts";
 import { helmRegistryRole } from "../../controllers/sources/helmregistry/mod.ts";
 import { ociRegistryRole } from "../../controllers/sources/ociregistry/mod.ts";
 import { driftRole } from "../../observer/drift/mod.ts";
 import { healthRole } from "../../observer/health/mod.ts";
+import { createInspectHandler, createInspectRole } from "../../observer/inspect/mod.ts";
 import type { Role } from "../../shared/role/mod.ts";
 import { UsageError } from "../common/output.ts";
 
@@ -26,6 +27,7 @@ const ROLES = [
   notifierRole,
   driftRole,
   healthRole,
+  createInspectRole((ctx) => createInspectHandler(ctx, previewRollout)),
 ] as const;
 
 type AnyRole = typeof ROLES[number];

@@ -29,7 +29,7 @@ Deno.test("completeRunOptions() accepts repeated and comma-separated roles, and 
 
 Deno.test("completeRunOptions() expands role groups", () => {
   const { roles } = completeRunOptions(flags({ role: ["observer,apiserver", "drift"] }));
-  assert.deepEqual(roles, ["apiserver", "drift", "health"]);
+  assert.deepEqual(roles, ["apiserver", "drift", "health", "inspect"]);
 });
 
 Deno.test("completeRunOptions() stores data in the data directory by default", () => {

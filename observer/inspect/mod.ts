@@ -9,6 +9,8 @@ import {
 } from "../../shared/role/mod.ts";
 import { serveAndAnnounce } from "./announce.ts";
 
+export { createInspectHandler } from "./handler.ts";
+
 export function createInspectRole(createHandler: (ctx: RoleContext) => InspectHandler): Role {
   return {
     name: "inspect",

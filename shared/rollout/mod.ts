@@ -11,3 +11,4 @@ export {
 export { explainChanges, isDeployedRender } from "./explain_changes.ts";
 export * from "./install_previews.ts";
 export * from "./compare_live.ts";
+export * from "./find_render.ts";

@@ -1,9 +1,8 @@
 /** Reads container logs. The caller must have checked that the Pod belongs to the Release. @module */
 import { type LogQuery, MAX_LOG_LINE_BYTES, TRUNCATION_MARKER } from "../../api/live/mod.ts";
-import { type KubeClient, splitLines, TransportError } from "../../kube/client/mod.ts";
+import type { KubeClient } from "../../kube/client/mod.ts";
 import { PODS } from "../health/mod.ts";
 
-const MAX_LINE_MIB = 16;
 const NEWLINE = 10;
 
 /** Opens `pods/log`, and passes on only the known options. @throws StatusError, TransportError */
@@ -12,12 +11,6 @@ export function openLog(client: KubeClient, log: LogQuery, signal?: AbortSignal)
     log;
   const query = { container, follow, previous, timestamps, tailLines, sinceSeconds, sinceTime, limitBytes };
   return client.stream!(PODS, { namespace, name: pod }, { subresource: "log", query, ...(signal && { signal }) });
-}
-
-/** Like {@link openLog}, but yields complete lines. */
-export async function readLog(client: KubeClient, log: LogQuery, signal?: AbortSignal): Promise<AsyncIterable<string>> {
-  const error = (): Error => new TransportError(`a line exceeds the limit of ${MAX_LINE_MIB} MiB`);
-  return splitLines(await openLog(client, log, signal), { max: MAX_LINE_MIB * 2 ** 20, error }, { keepEmpty: true });
 }
 
 /** Encodes a log as UTF-8, and replaces the rest of a line after `maxBytes` with a marker. It buffers nothing. */

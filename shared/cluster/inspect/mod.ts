@@ -5,8 +5,16 @@
  */
 export { readEvents } from "./events.ts";
 export { listByNamespace } from "./list.ts";
-export { openLog, readLog, truncateLines } from "./log.ts";
+export { openLog, truncateLines } from "./log.ts";
 export { createMask, type Mask, type MaskContext } from "./mask.ts";
 export { describeNode } from "./nodes.ts";
-export { findOwnedObject, isOwned, listRoots, mayOwnPods, type OwnedObject, type ReadTarget } from "./ownership.ts";
+export {
+  findOwnedObject,
+  isOwned,
+  listRoots,
+  mayOwnPods,
+  type OwnedObject,
+  type ReadTarget,
+  type Root,
+} from "./ownership.ts";
 export { readTree, type TreeOptions } from "./tree.ts";

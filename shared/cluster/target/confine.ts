@@ -56,7 +56,8 @@ export function confineTarget(deps: GrantDeps, target: Target, release: Release,
   return Object.assign(withClient(target, client), { grant, unconfined: target });
 }
 
-function withClient(target: Target, client: KubeClient): Target {
+/** Returns a view of the target that uses another client and has no watches. */
+export function withClient(target: Target, client: KubeClient): Target {
   return {
     key: target.key,
     client,
