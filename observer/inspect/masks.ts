@@ -40,7 +40,7 @@ export function createMaskLoader(client: KubeClient): MaskLoader {
     const recent = (status.renders ?? []).slice(-MAX_RECENT_RENDERS).map(({ renderRef }) => renderRef);
     const refs = [...new Set([...entries, ...recent, ...[status.renderRef ?? [], compared ?? []].flat()])];
     const horizon = findHorizon(release, refs);
-    const key = JSON.stringify([uid, generation, refs, horizon]);
+    const key = JSON.stringify([uid, generation, refs, horizon, status.versions]);
     const cached = cache.get(key);
     if (cached) return cached;
     const renders = new Map<string, StoredRender>();
@@ -67,7 +67,7 @@ function createMasks(
   const isStrict = !isComplete || hasSecretInputs(release, renders) || renders.some((r) => r.secretInputs !== false);
   const objects = renders.flatMap((render) => render.objects);
   const secrets = [...new Set(renders.flatMap((render) => render.lookedUpSecrets ?? []))];
-  const publicData = [release.metadata.name, release.spec];
+  const publicData = [release.metadata.name, release.spec, release.status?.versions];
   const current = createMask({ isStrict, objects, secrets, publicData });
   let outdated = isStrict ? current : undefined;
   return {
