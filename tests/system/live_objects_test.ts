@@ -269,6 +269,32 @@ Deno.test("U8: two teams that share a cluster read only their own live objects",
     assert.deepEqual(unreadable, [{ group: "apps", kind: "ReplicaSet", namespace: "apps", message: "no ReplicaSets" }]);
   });
 
+  await t.step("waiting requests leave the drift loop its connection to the cluster", async () => {
+    const { promise: isOpen, resolve: open } = Promise.withResolvers<void>();
+    const handle = cluster.handle.bind(cluster);
+    let held = 0;
+    cluster.handle = async (request) => {
+      if (request.path.includes("/namespaces/apps/cronjobs?")) {
+        held++;
+        await isOpen;
+      }
+      return await handle(request);
+    };
+    const trees = Promise.all(Array.from({ length: 20 }, () => web.tree()));
+    try {
+      await eventually(() => held >= 3, WAIT);
+      await patch(DEPLOYMENTS, "private/vault", { spec: { replicas: 0 } });
+      await eventually(
+        async () => hasCondition(await system.client.get<Release>(RELEASES, bank), "InSync", "False"),
+        WAIT,
+      );
+      assert.equal(held, 3);
+    } finally {
+      open();
+      await trees;
+    }
+  });
+
   await t.step("a long line is truncated, and the log continues", async () => {
     const long = "ü".repeat(MAX_LOG_LINE_BYTES);
     cluster.logSource = () => ReadableStream.from(["first\n\nx", long, long, "\nlast"]);
@@ -277,7 +303,7 @@ Deno.test("U8: two teams that share a cluster read only their own live objects",
     assert.ok(await web.text("log", { ...webLog, truncate: "false" }) === `first\n\nx${long}${long}\nlast`);
   });
 
-  await t.step("a reader that stops holds up only its own log, and its cancellation reaches the cluster", async () => {
+  await t.step("a reader that stops blocks only its own log, and its cancellation reaches the cluster", async () => {
     let sent = 0;
     let signal: AbortSignal | undefined;
     cluster.logSource = async function* (request) {
@@ -307,7 +333,7 @@ Deno.test("U8: two teams that share a cluster read only their own live objects",
     for (const request of [() => web.tree(), () => web.diff(), () => web.text("log", webLog)]) {
       assert.match(await describeFailure(request()), /^403 .*Grant/);
     }
-    assert.equal(listPaths(await bank.tree()).filter((path) => path.endsWith("ReplicaSet > Pod")).length, 2);
+    assert.ok(listPaths(await bank.tree()).includes("Deployment/bank > ReplicaSet > Pod"));
   });
   target.close();
 });
@@ -361,6 +387,7 @@ Deno.test("Secret values stay masked in live objects, also after their Render is
     assert.doesNotMatch(await readEverything(), LEAK);
     const { difference, events, valuesHidden } = await reads.object("Deployment.apps", "apps", "web");
     assert.deepEqual([difference?.fields, valuesHidden], [[{ path: "/spec/replicas", from: 1, to: 3 }], true]);
+    assert.deepEqual((await reads.tree()).objects[0]!.images, ["img:1"]);
     assert.equal(events[0]!.message, "cannot connect to [redacted]");
     const secret = await reads.object("Secret", "apps", "web");
     assert.deepEqual(secret.difference?.fields, [{ path: "/data/key", from: "*** (before)", to: "*** (after)" }]);
