@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { type RunningProcess, startProcess } from "../../cli/run/process.ts";
 import { completeRunOptions, type RunFlags } from "../../cli/run/run_options.ts";
 import type { LiveTree } from "../../shared/api/live/mod.ts";
-import { API_VERSION, clusterBucket, GROUP, RELEASES, SECRETS, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
+import { API_VERSION, clusterBucket, GROUP, SECRETS, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
 import { silentLogger } from "../../shared/base/runtime/mod.ts";
 import {
   createKubeClient,
@@ -18,6 +18,7 @@ import {
 import { type Lease, LEASES } from "../../shared/kube/controller/mod.ts";
 import { INSPECT_LABEL, INSPECT_SECRET, parseAnnouncement } from "../../shared/role/mod.ts";
 import { eventually } from "../support/base/mod.ts";
+import { type FollowedLog, followLog } from "../support/system/followed_log.ts";
 import { deployment } from "../support/system/manifests.ts";
 import { runConvoy } from "../support/system/run_convoy.ts";
 import { NS, startSystem, type System, targetResource } from "../support/system/system.ts";
@@ -102,24 +103,8 @@ async function signIn(stack: AsyncDisposableStack, system: System, name: string,
   return { transport, client: createKubeClient(transport) };
 }
 
-/** Follows a log whose text the test supplies, and reads its first line. */
-async function follow(system: System, client: KubeClient, pod: string) {
-  const source = new TransformStream<string, string>({}, { highWaterMark: 10 });
-  const writer = source.writable.getWriter();
-  const closed = Promise.withResolvers<void>();
-  system.cluster().logSource = ({ signal }) => {
-    signal!.addEventListener("abort", () => closed.resolve());
-    return source.readable;
-  };
-  writer.write("first\n");
-  const leave = new AbortController();
-  const query = { namespace: NS, pod, follow: true };
-  const key = { namespace: NS, name: "web" };
-  const log = await client.stream!(RELEASES, key, { subresource: "log", query, signal: leave.signal });
-  const chunks = log[Symbol.asyncIterator]();
-  assert.equal((await chunks.next()).value, "first\n");
-  const readRest = async () => (await Array.fromAsync({ [Symbol.asyncIterator]: () => chunks })).join("");
-  return { writer, readRest, leave: () => leave.abort(), targetClosed: closed.promise };
+function follow(system: System, client: KubeClient, pod: string): Promise<FollowedLog> {
+  return followLog(system.cluster(), client, { namespace: NS, name: "web" }, { namespace: NS, pod });
 }
 
 async function listLeases({ client }: System): Promise<Lease[]> {

@@ -18,12 +18,13 @@ import { createKubeClient, kubeconfigFileTransport, type Unstructured } from "..
 import { FENCING_HEADER, formatFencingToken, LEASES } from "../../../shared/kube/controller/mod.ts";
 import { release } from "../../support/apiserver/server.ts";
 import { annotated, helmHook } from "../../support/release/hooks.ts";
-import { configMap, namespace as namespaceManifest } from "../../support/system/manifests.ts";
+import { configMap, deployment, namespace as namespaceManifest } from "../../support/system/manifests.ts";
 import { runConvoy } from "../../support/system/run_convoy.ts";
 import { hasCondition } from "../../support/system/system.ts";
 import { testAccess } from "./access.ts";
 import { API_SERVICE, type Host, startHost, SYSTEM, until } from "./host.ts";
 import { testBackup } from "./backup.ts";
+import { testLive } from "./live.ts";
 import { testNamespaceLock } from "./namespace_lock.ts";
 import { testSwitch } from "./switch.ts";
 
@@ -35,6 +36,7 @@ const FILES = {
   "default/a.yaml": namespaceManifest("shop"),
   "default/b.yaml": configMap("shop", { a: "1" }, "shop"),
   "varied/a.yaml": configMap("varied-copy", { a: "${A}" }, "default"),
+  "live/a.yaml": deployment("web", { namespace: "default" }),
   "team/a.yaml": configMap("of-team", {}, "default"),
   "self/a.yaml": namespaceManifest("self"),
   "self/b.yaml": configMap("inside", {}, "self"),
@@ -144,7 +146,7 @@ Deno.test("aggregated mode", async (t) => {
     assert.match(await kubectl("get events -o wide"), /convoy-controller-manager/);
     await until("the heartbeats on the host", async () => /( +True){4}/.test(await kubectl("get release app")));
     assert.match(await kubectl(`get leases -n ${SYSTEM}`), /convoy-drift-heartbeat.*\nconvoy-health-heartbeat/);
-    assert.equal((await client.list(LEASES, { namespace: SYSTEM })).items.length, 4);
+    assert.equal((await client.list(LEASES, { namespace: SYSTEM })).items.length, 5);
     await until("a passing check", async () => {
       const report = await convoy("check -n default");
       return [/ok +APIService: /, /ok +APIService CA: /, /ok +version: /, /ok +roles: Lease/].every((r) =>
@@ -156,6 +158,8 @@ Deno.test("aggregated mode", async (t) => {
       code: 404,
     });
   });
+
+  await t.step("live objects and a followed log pass through the aggregator", () => testLive(host));
 
   await t.step("a write of a former leader is checked against the host's Lease", async () => {
     const transport = stack.adopt(await kubeconfigFileTransport(host.plane.kubeconfig), (opened) => opened.close());
