@@ -1,7 +1,13 @@
 /** Serves the UI on the loopback interface, and forwards its API requests with the user's credentials. @module */
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 import { GROUP, RENDERS } from "../../shared/api/mod.ts";
-import { failure, parseErrorResponse, StatusError, type Transport, type TransportResponse } from "../../shared/kube/client/mod.ts";
+import {
+  failure,
+  parseErrorResponse,
+  StatusError,
+  type Transport,
+  type TransportResponse,
+} from "../../shared/kube/client/mod.ts";
 import { parseRequest } from "../generic/mod.ts";
 import { isCrossSite } from "./cross_site.ts";
 import { isUiPath, SECURITY_HEADERS, serveStaticFile } from "./static_files.ts";
