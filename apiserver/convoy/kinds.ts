@@ -3,7 +3,6 @@
  * @module
  */
 import * as z from "zod";
-import { isObject } from "../../shared/base/json/mod.ts";
 import type { OpenApiSchema } from "../../shared/kube/ssa/mod.ts";
 import type { KindDefinition, PrinterColumn } from "../generic/mod.ts";
 import {
@@ -26,7 +25,6 @@ import {
   releaseSpec,
   releaseStatus,
   renderSpec,
-  shortenRevisions,
   sourceStatus,
   toOpenApi,
   VERSION,
@@ -64,23 +62,10 @@ const conditionStatus = (type: string, name = type) => column(name, `.status.con
 const conditionMessage = (type: string) =>
   column("Message", `.status.conditions[?(@.type=="${type}")].message`, "string", 1);
 const age = column("Age", ".metadata.creationTimestamp", "date");
-
-/** Abbreviates the hash. A CustomResourceDefinition has only the path, so it shows the full revision. */
-function revisionColumn(jsonPath: string): PrinterColumn {
-  const keys = jsonPath.split(".").slice(1);
-  return {
-    ...column("Revision", jsonPath),
-    cell(object) {
-      const revision = keys.reduce<unknown>((value, key) => isObject(value) ? value[key] : undefined, object);
-      return typeof revision === "string" ? shortenRevisions(revision) : null;
-    },
-  };
-}
-
 const sourceColumns = [
   column("URL", ".spec.url"),
   conditionStatus("Ready"),
-  revisionColumn(".status.artifact.revision"),
+  column("Revision", ".status.artifact.revision"),
   conditionMessage("Ready"),
   age,
 ];
@@ -142,7 +127,7 @@ const entries: KindEntry[] = [
       loopStatus("InSync"),
       loopStatus("Healthy"),
       conditionStatus("RolloutSucceeded", "Rollout"),
-      revisionColumn(".status.source.revision"),
+      column("Revision", ".status.source.revision"),
       age,
       releaseState,
       versionColumn("Version", "The running chart and the first images, and what a rollout changes.", summarizeVersion),
@@ -264,7 +249,7 @@ const entries: KindEntry[] = [
     status: false,
     columns: [
       column("Release", ".spec.release"),
-      revisionColumn(".spec.revision"),
+      column("Revision", ".spec.revision"),
       column("Objects", ".spec.objects", "integer"),
       column("Size", ".spec.size", "integer"),
       age,

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { addConnectOptions, type Print } from "./shared.ts";
-import { GROUP } from "../../shared/api/mod.ts";
+import { GROUP, shortenRevisions } from "../../shared/api/mod.ts";
 import { sleep, systemClock } from "../../shared/base/runtime/mod.ts";
 import {
   collectionPath,
@@ -115,7 +115,7 @@ async function printSeveral(requests: (GetContext & { names: string[] })[]): Pro
       if (index > 0) print("");
       const tables = await Promise.all(keys.map((key) => getTable(client, objectPath(resource, key))));
       if (!tables[0]) await printList(ctx);
-      else print(formatTable({ ...tables[0], rows: tables.flatMap((t) => t.rows) }, { wide: format === "wide" }));
+      else printTable(ctx, { ...tables[0], rows: tables.flatMap((t) => t.rows) });
       continue;
     }
     const objects = keys.length > 0
@@ -127,9 +127,10 @@ async function printSeveral(requests: (GetContext & { names: string[] })[]): Pro
   print(serialize({ apiVersion: "v1", kind: "List", items }, format, { managedFields: !!options.showManagedFields }));
 }
 
-async function printObject({ client, resource, format, options, print }: GetContext, key: ObjectKey) {
+async function printObject(ctx: GetContext, key: ObjectKey): Promise<void> {
+  const { client, resource, format, options, print } = ctx;
   if (format === "table" || format === "wide") {
-    return print(formatTable(await getTable(client, objectPath(resource, key)), { wide: format === "wide" }));
+    return printTable(ctx, await getTable(client, objectPath(resource, key)));
   }
   const object = await client.get<KubeObject>(resource, key);
   print(
@@ -139,7 +140,8 @@ async function printObject({ client, resource, format, options, print }: GetCont
   );
 }
 
-async function printList({ client, resource, scope, format, options, print }: GetContext): Promise<Versioned> {
+async function printList(ctx: GetContext): Promise<Versioned> {
+  const { client, resource, scope, format, options, print } = ctx;
   const query = { labelSelector: options.selector ?? "", fieldSelector: options.fieldSelector ?? "" };
   if (format === "table" || format === "wide") {
     const { namespace } = scope;
@@ -148,7 +150,7 @@ async function printList({ client, resource, scope, format, options, print }: Ge
       print(namespace ? `No ${resource.plural} in namespace "${namespace}".` : `No ${resource.plural}.`);
     } else {
       const namespaces = resource.namespaced && namespace === undefined;
-      print(formatTable(table, { wide: format === "wide", namespaces }));
+      printTable(ctx, table, { namespaces });
     }
     return table;
   }
@@ -174,7 +176,7 @@ async function printChanges(ctx: GetContext, resourceVersion: string, name?: str
     else {
       const table = await getTable(client, objectPath(resource, event.object.metadata));
       const namespaces = resource.namespaced && scope.namespace === undefined;
-      print(formatTable(table, { head: false, wide: format === "wide", namespaces }));
+      printTable(ctx, table, { head: false, namespaces });
     }
   }
 }
@@ -201,6 +203,22 @@ async function followWarnings(
       // The watch itself reports a deleted object or a lost connection.
     }
   }
+}
+
+/** Abbreviates revisions only on a terminal, because scripts search the output for a full commit hash. */
+function printTable(
+  { format, print }: GetContext,
+  table: Table,
+  options: { head?: boolean; namespaces?: boolean } = {},
+): void {
+  const wide = format === "wide";
+  const abbreviates = !wide && Deno.stdout.isTerminal();
+  const column = abbreviates ? table.columnDefinitions.findIndex(({ name }) => name === "Revision") : -1;
+  const rows = table.rows.map((row) => ({
+    ...row,
+    cells: row.cells.map((cell, i) => i === column && typeof cell === "string" ? shortenRevisions(cell) : cell),
+  }));
+  print(formatTable({ ...table, rows }, { ...options, wide }));
 }
 
 function getTable(client: KubeClient, path: string): Promise<Table & Versioned> {

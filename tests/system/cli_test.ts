@@ -8,11 +8,18 @@ import { CONFIG_MAPS, hasCondition, startSystem } from "../support/system/system
 
 Deno.test("get, sync and events support each output format and distinguish success, failure and usage errors", async () => {
   await using system = await startSystem();
-  await system.repository.commit({ "web/ns.yaml": namespace(), "web/c.yaml": configMap("cfg", { a: "1" }) });
+  const commit = await system.repository.commit({
+    "web/ns.yaml": namespace(),
+    "web/c.yaml": configMap("cfg", { a: "1" }),
+  });
   await system.addRepository();
   await system.addRelease("web");
   await system.untilRolledOut("web");
   const kubeconfig = system.ready.kubeconfig!;
+  // Scripts search the tables for a full commit hash.
+  for (const resource of ["releases", "gitrepositories", "renders"]) {
+    assert.match((await run(kubeconfig, "get", resource)).out, new RegExp(` main@sha1:${commit} `));
+  }
   const table = await run(kubeconfig, "get", "releases");
   assert.match(
     table.out,
