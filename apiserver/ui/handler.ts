@@ -22,8 +22,10 @@ export function withUi(api: ApiHandler, oidc: UiOidcOptions | undefined, logger:
       }
       if (!isUiPath(path)) return await api.handle(request);
       if (relay && method === "GET" && path === "/ui/oidc/discovery") return await relay.discover();
-      if (relay && method === "POST" && path === "/ui/oidc/token") {
-        return await relay.exchange(typeof body === "string" ? body : new TextDecoder().decode(body));
+      if (relay && method === "POST") {
+        const form = new URLSearchParams(typeof body === "string" ? body : new TextDecoder().decode(body));
+        if (path === "/ui/oidc/token") return await relay.exchange(form);
+        if (path === "/ui/oidc/revoke") return await relay.revoke(form);
       }
       return await serveStaticFile({ method, path, headers }, settings);
     },

@@ -1,8 +1,9 @@
 /** Starts the UI in the browser. @module */
 import { render } from "preact";
-import { joinOtherTabs, settings, signIn, signOut } from "./api/session.ts";
+import { CALLBACK_PATH, describeOidcError, findReturnAddress, finishOidcSignIn } from "./api/oidc.ts";
+import { startRefreshing } from "./api/refresh.ts";
+import { joinOtherTabs, settings, shareSession, signIn, signOut } from "./api/session.ts";
 import { navigate } from "./router.ts";
-import { CALLBACK_PATH, describeOidcError, finishOidcSignIn } from "./shell/oidc.ts";
 import { Shell } from "./shell/shell.tsx";
 import { restoreTheme } from "./shell/theme.tsx";
 
@@ -11,7 +12,7 @@ function takeTokenFromLink(): void {
   const token = new URLSearchParams(location.hash.slice(1)).get("token");
   if (!token) return;
   // Elsewhere, a link could sign the user in as another person.
-  if (settings.loopback) signIn(token);
+  if (settings.loopback) signIn({ token });
   navigate(location.pathname + location.search, { replace: true });
 }
 
@@ -20,9 +21,13 @@ Object.assign(settings, await (await fetch("/ui/settings.json")).json());
 takeTokenFromLink();
 addEventListener("hashchange", takeTokenFromLink);
 if (location.pathname === CALLBACK_PATH) {
-  const result = await finishOidcSignIn().catch((error) => signOut(describeOidcError(error)));
-  if (result) signIn(result.token);
-  navigate(result?.returnTo ?? "/ui/", { replace: true });
+  const returnTo = findReturnAddress();
+  await finishOidcSignIn().then(signIn, (error) => signOut(`Cannot sign in: ${describeOidcError(error)}`));
+  shareSession();
+  navigate(returnTo, { replace: true });
+} else if (location.pathname === "/") {
+  navigate(`/ui/${location.search}`, { replace: true });
 }
+startRefreshing();
 joinOtherTabs();
 render(<Shell />, document.body);

@@ -1,4 +1,5 @@
 /** Sends requests to the API server with the user's token. @module */
+import { canRefresh, refreshSession } from "./refresh.ts";
 import { session, signOut } from "./session.ts";
 
 /** A failed request. `code` is the HTTP status, or 0 if there was no response. */
@@ -17,24 +18,51 @@ export interface RequestOptions {
   signal?: AbortSignal;
 }
 
-/** Returns a successful response. @throws ApiError */
+/** Returns a successful response. If the token is rejected, refreshes it and tries once more. @throws ApiError */
 export async function request(path: string, options: RequestOptions = {}): Promise<Response> {
+  const { startedAt, expiresAt = Infinity } = session.get();
+  // A request must not be sent as another user who has signed in meanwhile.
+  const isSameSession = (): boolean => session.get().startedAt === startedAt;
+  if (Date.now() >= expiresAt) await refreshSession();
+  if (!isSameSession()) throw new ApiError(401, "Your session has ended");
+  let { token } = session.get();
+  let response = await send(path, token, options);
+  if (response.status === 401 && isSameSession()) {
+    if (session.get().token === token) await refreshSession();
+    if (isSameSession() && session.get().token !== token) {
+      token = session.get().token;
+      response = await send(path, token, options);
+    } else if (canRefresh()) {
+      throw new ApiError(0, "Cannot refresh the session: the OIDC issuer is not available");
+    }
+  }
+  if (response.ok) return response;
+  if (response.status === 401 && token && session.get().token === token) signOut(explainRejectedToken());
+  const status = await response.json().catch(() => undefined);
+  throw new ApiError(response.status, status?.message ?? `The server responded with status ${response.status}`);
+}
+
+function send(path: string, token: string | undefined, options: RequestOptions): Promise<Response> {
   const { method = "GET", body, accept = "application/json", signal = null } = options;
-  const { token } = session.get();
   const type = method === "PATCH"
     ? `application/${Array.isArray(body) ? "json" : "merge"}-patch+json`
     : "application/json";
-  const response = await fetch(path, {
+  return fetch(path, {
     method,
     headers: { accept, authorization: `Bearer ${token}`, ...body === undefined ? {} : { "content-type": type } },
     body: body === undefined ? null : JSON.stringify(body),
     cache: "no-store",
     signal,
   }).catch((error) => Promise.reject(toApiError(error)));
-  if (response.ok) return response;
-  if (response.status === 401 && session.get().token === token) signOut("The token is not valid, or it has expired.");
-  const status = await response.json().catch(() => undefined);
-  throw new ApiError(response.status, status?.message ?? `The server responded with status ${response.status}`);
+}
+
+function explainRejectedToken(): string {
+  const { expiresAt } = session.get();
+  if (expiresAt === undefined) return "The token is not valid, or it has expired.";
+  // The API server's clock may be somewhat ahead of the issuer's.
+  return expiresAt - Date.now() < 60_000
+    ? "Your session has expired."
+    : "The API server rejected the issuer's ID token. Its log has the reason.";
 }
 
 /** @throws ApiError */

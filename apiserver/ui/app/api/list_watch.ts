@@ -2,6 +2,7 @@
 import { createStore } from "../store.ts";
 import { ApiError, requestJson, toApiError } from "./client.ts";
 import { GROUP, type KubeObject } from "./resources.ts";
+import { settings } from "./session.ts";
 import { readWatch } from "./watch_stream.ts";
 
 /** Both fields are undefined while loading. After a lost connection, `data` holds the last known state. */
@@ -32,6 +33,15 @@ const MAX_RETRY_MS = 5_000;
 const WATCH_SECONDS = 45;
 /** Convoy sends a bookmark every 5 s. kube-apiserver, which serves the other groups in aggregated mode, does not. */
 const MAX_SILENCE_MS = 12_000;
+/** Over HTTP/1.1, all tabs share six connections, so watches must take turns with each other and with other requests. */
+const HTTP1_WATCH_SECONDS = 2;
+/** A watch that breaks after this time has probably reached the time limit of a proxy. */
+const MIN_PROXY_TIMEOUT_MS = 1_000;
+
+function hasFewConnections(): boolean {
+  const [page] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
+  return !settings.loopback && page?.nextHopProtocol.startsWith("http/1") === true;
+}
 
 type Body = {
   metadata: { resourceVersion?: string; continue?: string };
@@ -56,6 +66,7 @@ export async function listAndWatch<T extends KubeObject>(
   let timer: ReturnType<typeof setTimeout> | undefined;
   let isDisconnected = false;
   let publishedAt = 0;
+  let relistAt = 0;
   let silenceTimer: ReturnType<typeof setTimeout> | undefined;
   let silence = new AbortController();
 
@@ -105,6 +116,21 @@ export async function listAndWatch<T extends KubeObject>(
       else if (!objects) onChange({ data: [...listed.values()], isPartial: true });
     }
     objects = listed;
+    relistAt = format ? performance.now() + (15 + listed.size / 100) * 1000 : Infinity;
+  }
+  async function watch(): Promise<void> {
+    const startedAt = performance.now();
+    const untilRelist = Math.max(Math.ceil((relistAt - startedAt) / 1000), 1);
+    const seconds = Math.min(untilRelist, hasFewConnections() ? HTTP1_WATCH_SECONDS : WATCH_SECONDS);
+    const query = `watch=true&allowWatchBookmarks=true&timeoutSeconds=${seconds}&resourceVersion=${version}`;
+    silence = new AbortController();
+    resetSilenceTimer();
+    const watching = AbortSignal.any([signal, silence.signal, AbortSignal.timeout((seconds + 15) * 1000)]);
+    await readWatch(pathWith(query), { accept, signal: watching, onLine }).catch((cause) => {
+      // Reading a response that was cut off throws a TypeError. If the server is down, the next watch reports that.
+      if (!(cause instanceof TypeError) || performance.now() - startedAt < MIN_PROXY_TIMEOUT_MS) throw cause;
+    });
+    if (performance.now() >= relistAt) version = "";
   }
 
   signal.addEventListener("abort", () => {
@@ -119,13 +145,7 @@ export async function listAndWatch<T extends KubeObject>(
         setDisconnected(false);
         publish();
       }
-      const seconds = format ? Math.ceil(15 + objects!.size / 100) : WATCH_SECONDS;
-      const query = `watch=true&allowWatchBookmarks=true&timeoutSeconds=${seconds}&resourceVersion=${version}`;
-      silence = new AbortController();
-      resetSilenceTimer();
-      const watching = AbortSignal.any([signal, silence.signal, AbortSignal.timeout((seconds + 15) * 1000)]);
-      await readWatch(pathWith(query), { accept, signal: watching, onLine });
-      if (format) version = "";
+      await watch();
     } catch (cause) {
       clearTimeout(silenceTimer);
       if (signal.aborted) return;

@@ -2,7 +2,8 @@
 import type { JSX } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { disconnectedLists } from "../api/list_watch.ts";
-import { session, signOutAllTabs } from "../api/session.ts";
+import { signOutAndRevoke } from "../api/refresh.ts";
+import { session } from "../api/session.ts";
 import { Icon } from "../components/icon.tsx";
 import { PageHeader } from "../components/page_header.tsx";
 import { Empty, Loading } from "../components/states.tsx";
@@ -20,8 +21,8 @@ import { ThemeButton } from "./theme.tsx";
 const SECTIONS = ROUTES.filter((route) => ROUTES.find(({ section }) => section === route.section) === route);
 
 export function Shell(): JSX.Element {
-  const { token, notice } = useStore(session);
-  return token ? <Frame key={token} /> : <SignInPage notice={notice} />;
+  const { token, startedAt, notice } = useStore(session);
+  return token ? <Frame key={startedAt} /> : <SignInPage notice={notice} />;
 }
 
 function Frame(): JSX.Element {
@@ -71,7 +72,7 @@ function Frame(): JSX.Element {
         <NamespacePicker value={chosen.current} onChange={chooseNamespace} />
         <span class="user muted truncate">{user}</span>
         <ThemeButton />
-        <button type="button" onClick={signOutAllTabs}>
+        <button type="button" onClick={signOutAndRevoke}>
           <Icon name="exit" />Sign out
         </button>
       </header>

@@ -1,18 +1,18 @@
 /** The page for users without a valid token. @module */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { describeOidcError, startOidcSignIn } from "../api/oidc.ts";
 import { settings, signIn, signOut } from "../api/session.ts";
 import { Icon } from "../components/icon.tsx";
 import { PageHeader } from "../components/page_header.tsx";
 import { Brand } from "./brand.tsx";
-import { describeOidcError, startOidcSignIn } from "./oidc.ts";
 
 export function SignInPage({ notice }: { notice: string | undefined }): JSX.Element {
   const [token, setToken] = useState("");
   const { oidc, loopback } = settings;
   function submit(event: Event): void {
     event.preventDefault();
-    if (/^[!-~]+$/.test(token.trim())) signIn(token.trim());
+    if (/^[!-~]+$/.test(token.trim())) signIn({ token: token.trim() });
     else signOut("A token is one line of ASCII characters without spaces.");
   }
   return (
@@ -30,7 +30,7 @@ export function SignInPage({ notice }: { notice: string | undefined }): JSX.Elem
           <button
             type="button"
             class="primary"
-            onClick={() => startOidcSignIn().catch((e) => signOut(describeOidcError(e)))}
+            onClick={() => startOidcSignIn().catch((e) => signOut(`Cannot sign in: ${describeOidcError(e)}`))}
           >
             Sign in with {new URL(oidc.issuer).hostname}
           </button>
