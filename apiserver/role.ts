@@ -52,7 +52,11 @@ export const apiServerRole: ServerRole<ApiServerRoleOptions> = {
       }
       ready({
         checkReady: server.checkStorage,
-        readyFields: { url: server.url, ...(kubeconfig ? { kubeconfig } : {}) },
+        readyFields: {
+          url: server.url,
+          ...(server.uiUrl ? { uiUrl: server.uiUrl } : {}),
+          ...(kubeconfig ? { kubeconfig } : {}),
+        },
         // In aggregated mode, the loops connect to the host, which also serves their Secrets, Events and Leases.
         ...(!options.apiServer.aggregated && {
           connect(identity: string) {

@@ -5,9 +5,16 @@ import type { RunningApiServer, StartApiServerOptions } from "./startup/contract
 import { releaseSourceRead, withLiveReads } from "./convoy/mod.ts";
 import { hostname } from "node:os";
 import { createMetrics, parseListenAddress, silentLogger, systemClock } from "../shared/base/runtime/mod.ts";
-import { type ApiServer, type ApiServerOptions, type Authorizer, createApiHandler } from "./generic/mod.ts";
+import {
+  type ApiHandler,
+  type ApiServer,
+  type ApiServerOptions,
+  type Authorizer,
+  createApiHandler,
+} from "./generic/mod.ts";
 import {
   certificateAuthenticator,
+  type HttpsOptions,
   isHealthOrVersion,
   serveHttps,
   unionAuthenticator,
@@ -42,6 +49,7 @@ import { releaseReads, releaseSetReads } from "./convoy/renders/mod.ts";
 import { openAggregation } from "./aggregated/mod.ts";
 import { connectToHost } from "./startup/host.ts";
 import { createLocalCluster } from "./startup/local_cluster.ts";
+import { startSharedUi } from "./startup/shared_ui.ts";
 import { switchMode } from "./startup/switch_mode.ts";
 import { rewriteStale } from "./maintenance/rewrite_stale.ts";
 import { isUiPath, withUi } from "./ui/mod.ts";
@@ -115,8 +123,10 @@ async function start(
   const storage = options.wrapStorage?.(opened) ?? opened;
   await awaitStorage(storage, { logger, signal: options.signal });
   await credentials.start(encryption === credentials.secret ? storage : undefined);
+  const oidc = options.tokens?.oidc;
   const tokens = await openTokens({
     ...options.tokens,
+    ...(oidc && options.uiListen ? { oidc: { ...oidc, reservesSystemNames: true } } : {}),
     ...(options.tokenFile === undefined ? {} : { tokenFile: options.tokenFile }),
   }, { storage, dataDir: options.dataDir, keys: credentials.tokenKeys(), logger });
   const { verifier, audiences } = tokens;
@@ -124,11 +134,9 @@ async function start(
     ? await openAggregation(await connectToHost(options.hostKubeconfig), { storage, systemNamespace, clock, logger })
     : undefined;
   if (aggregation) cleanups.push(aggregation.close);
+  const bearer = bearerAuthenticator(verifier, audiences);
   const authenticator = aggregation?.createAuthenticator(() => credentials.clientCaPem) ??
-    unionAuthenticator([
-      certificateAuthenticator(() => Date.now()),
-      bearerAuthenticator(verifier, audiences),
-    ]);
+    unionAuthenticator([certificateAuthenticator(() => Date.now()), bearer]);
   const audit = options.audit && await openAudit(options.audit, { metrics, logger });
   if (audit) cleanups.push(() => audit.close());
   const wrap = (authorizer: Authorizer) => audit?.audit.authorizer(authorizer) ?? authorizer;
@@ -239,14 +247,20 @@ async function start(
   });
   const webhooks = await openWebhookReceiver({ api: loopback, systemNamespace, storage, clock, logger, metrics });
   cleanups.push(() => webhooks.close());
-  const handler = webhooks.wrap(audit ? audit.audit.wrap(outerHandler) : outerHandler);
+  const audited = (inner: ApiHandler) => audit?.audit.wrap(inner) ?? inner;
+  const handler = webhooks.wrap(audited(outerHandler));
+  const logRejection = createAuthFailureLog(logger, systemClock);
+  const limiter = createRequestLimiter(options.limits ?? {}, metrics);
+  const onRejected: HttpsOptions["onRejected"] = (request, status) => {
+    if (!isWebhookPath(request.path)) audit?.audit.recordRejection(request, status);
+  };
   const clientCaPem = () => credentials.clientCaPem + (aggregation?.proxyCaPem() ?? "");
   const https = await serveHttps({
-    // In aggregated mode, the host serves the Events and access reviews that the UI needs, so users run `convoy ui`.
-    handler: aggregation ? handler : withUi(handler, options.tokens?.oidc, logger),
-    authenticator: instrumentAuthenticator(authenticator, metrics, createAuthFailureLog(logger, systemClock)),
+    // In aggregated mode, only the listener of the shared UI serves the Events and access reviews that the UI needs.
+    handler: aggregation ? handler : withUi(handler, oidc, logger),
+    authenticator: instrumentAuthenticator(authenticator, metrics, logRejection),
     authorizer,
-    limiter: createRequestLimiter(options.limits ?? {}, metrics),
+    limiter,
     server: credentials.server,
     clientCaPem: clientCaPem(),
     hostname: host,
@@ -256,15 +270,27 @@ async function start(
       options.anonymousAuth === true || isHealthOrVersion(path) || isWebhookPath(path) ||
       !aggregation && isUiPath(path),
     bodyLimit: webhooks.bodyLimit,
-    onRejected(request, status) {
-      if (!isWebhookPath(request.path)) audit?.audit.recordRejection(request, status);
-    },
+    onRejected,
   });
   cleanups.push(() => https.close());
   credentials.onChange = () => https.renew(credentials.server, clientCaPem());
   aggregation?.onProxyCaChange(credentials.onChange);
   // The certificates may have changed while the listener was starting.
   credentials.onChange();
+
+  const idTokens = tokens.oidcVerifier && bearerAuthenticator(tokens.oidcVerifier, audiences);
+  const uiAuthenticator = aggregation?.createTokenAuthenticator(idTokens) ?? unionAuthenticator([bearer]);
+  const sharedUi = options.uiListen === undefined ? undefined : await startSharedUi({
+    listen: options.uiListen,
+    api: audited(outerHandler),
+    host: aggregation && audited(aggregation.createHostHandler(authorizer)),
+    authenticator: instrumentAuthenticator(uiAuthenticator, metrics, logRejection),
+    oidc,
+    limiter,
+    onRejected,
+    logger,
+  });
+  if (sharedUi) cleanups.push(sharedUi.close);
 
   const url = `https://${toClientHost(host)}:${https.port}`;
   const { advertiseUrl = url } = options;
@@ -276,6 +302,7 @@ async function start(
   logger.info("API server is listening", { url });
   return {
     url,
+    uiUrl: sharedUi?.url,
     get caPem() {
       return credentials.caPem;
     },

@@ -18,6 +18,7 @@ import { type Authenticator, unionAuthenticator } from "../serving/mod.ts";
 import { type HostContext, readFromHost } from "./context.ts";
 import { HOST_TIMEOUT_MS, proxyCoreGroup } from "./core_proxy.ts";
 import { createDeletionCheck } from "./deletion.ts";
+import { serveHostRequests } from "./host_requests.ts";
 import { kubeconfigSubresource, retainKubeconfigs } from "./kubeconfigs.ts";
 import { denyLocked, openNamespaceLock } from "./namespace_lock.ts";
 import { reportMissingNamespaces, toPhase, watchNamespaces } from "./namespaces.ts";
@@ -28,6 +29,10 @@ export interface Aggregation {
   authorizer: Authorizer;
   /** @param getUserCaPem returns the CAs whose certificates identify users directly */
   createAuthenticator(getUserCaPem: () => string): Authenticator;
+  /** Accepts the bearer tokens of `first`, and then the host's. It never reads certificates or a proxy's headers. */
+  createTokenAuthenticator(first: Authenticator | undefined): Authenticator;
+  /** Returns the handler for the shared UI's requests outside Convoy's group, which `authorizer` must allow. */
+  createHostHandler(authorizer: Authorizer): ApiHandler;
   /** The CAs of the aggregator's client certificate, which the listener must trust. */
   proxyCaPem(): string;
   onProxyCaChange(handler: () => void): void;
@@ -78,10 +83,14 @@ export async function openAggregation(
     reportMissingNamespaces(ctx).catch((error) => {
       if (!abort.signal.aborted) ctx.logger.error("Cannot check the namespaces of stored Releases", error);
     });
+    const hostTokens = tokenReviewAuthenticator(ctx);
     return {
       authorizer,
       createAuthenticator: (getUserCaPem) =>
-        unionAuthenticator([requestHeaderAuthenticator(getConfig, getUserCaPem), tokenReviewAuthenticator(ctx)]),
+        unionAuthenticator([requestHeaderAuthenticator(getConfig, getUserCaPem), hostTokens]),
+      createTokenAuthenticator: (first) => unionAuthenticator(first ? [first, hostTokens] : [hostTokens]),
+      createHostHandler: (audited) =>
+        serveHostRequests({ host, authorizer: audited, reviewer: authorizer, logger: ctx.logger }),
       proxyCaPem: () => `\n${getConfig().caPem}`,
       onProxyCaChange: (handler) => void (onCaChange = handler),
       handlerOptions(all) {

@@ -177,7 +177,7 @@ export function getPeer(request: Incoming): Peer {
 }
 
 function readCertificate(socket: TLSSocket): Peer["certificate"] {
-  const certificate = socket.getPeerCertificate();
+  const certificate = socket.encrypted ? socket.getPeerCertificate() : undefined;
   if (!certificate?.raw) return undefined;
   if (!socket.authorized) return String(socket.authorizationError ?? "the certificate is not trusted");
   const { CN, O } = certificate.subject as { CN?: string | string[]; O?: string | string[] };

@@ -12,6 +12,7 @@ export { readFileIfExists, readRequiredFile, writeFileAtomic } from "./files.ts"
 export { inspectCertificate, type KeyPair } from "./issue.ts";
 export type { HttpsOptions, RejectedRequest, RequestLimiter } from "./options.ts";
 export { type HttpsServer, isHealthOrVersion, serveHttps } from "./serve.ts";
+export { servePlainHttp } from "./serve_plain.ts";
 export { parseTokens, tokenAuthenticator, watchTokenFile } from "./token_file.ts";
 export { decodeOrKeep, withImpersonation } from "./impersonate.ts";
 export * from "./loopback.ts";

@@ -144,15 +144,15 @@ function listen(server: Http2SecureServer, hostname: string, port: number): Prom
 }
 
 /** Authenticates and admits each request, passes it to the handler and writes the response. */
-class RequestPipeline {
+export class RequestPipeline {
   readonly limits: HttpsLimits;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly #streams = new Set<AbortController>();
   #stopping = false;
-  connections!: Connections;
+  connections: Connections | undefined;
 
-  constructor(readonly options: HttpsOptions) {
+  constructor(readonly options: Omit<HttpsOptions, "server" | "clientCaPem">) {
     this.limits = { ...DEFAULT_LIMITS, ...options.limits };
     this.clock = options.clock ?? systemClock;
     this.logger = options.logger ?? silentLogger;
@@ -166,7 +166,7 @@ class RequestPipeline {
 
   /** Serves one request. It never throws, because every failure becomes an error response or aborts the response. */
   async handle(request: Incoming, response: Outgoing): Promise<void> {
-    const end = this.connections.trackRequest(request);
+    const end = this.connections?.trackRequest(request);
     const abort = new AbortController();
     const slot = { release: () => {} };
     const onClose = () => abort.abort();
@@ -202,7 +202,7 @@ class RequestPipeline {
     } finally {
       response.off("close", onClose);
       slot.release();
-      end();
+      end?.();
     }
   }
 

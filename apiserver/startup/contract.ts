@@ -9,6 +9,8 @@ import type { OpenStorageOptions, Storage } from "../storage/mod.ts";
 export interface StartApiServerOptions {
   /** Listen address as `HOST:PORT`. Port 0 selects a free port. @default "127.0.0.1:0" */
   listen?: string;
+  /** Listen address of the shared web UI, which uses plain HTTP behind a proxy that terminates TLS. @default none */
+  uiListen?: string;
   /** Storage backend: `memory`, `sqlite:FILE`, `sqlite::memory:` or `etcd:https://HOST:PORT,…`. @default "memory" */
   storage?: string;
   etcd?: OpenStorageOptions["etcd"];
@@ -64,6 +66,8 @@ export interface StartApiServerOptions {
 export interface RunningApiServer {
   /** URL at which clients on this machine can reach the server. */
   url: string;
+  /** URL of the listener of `uiListen`. */
+  uiUrl: string | undefined;
   /** PEM certificates that clients must trust to verify the server. */
   caPem: string;
   /** Handles requests from the same process without authentication. Callers set `request.user` themselves. */

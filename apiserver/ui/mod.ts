@@ -2,4 +2,6 @@
 export { bundleUi, UI_ASSET } from "./bundle.ts";
 export { withUi } from "./handler.ts";
 export { type LoopbackUi, startLoopbackUi } from "./loopback.ts";
+export type { UiOidcOptions } from "./oidc_relay.ts";
+export { isPublicUiPath, restrictToUi } from "./shared_handler.ts";
 export { isUiPath } from "./static_files.ts";

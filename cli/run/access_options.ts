@@ -17,8 +17,11 @@ export interface AccessFlags {
   serviceAccountSigningKeyFile?: string;
   serviceAccountKeyFile?: string[];
   serviceAccountMaxTokenExpiration?: string;
+  uiListen?: string;
   oidcIssuerUrl?: string;
   oidcClientId?: string;
+  oidcClientSecretFile?: string;
+  oidcExtraScope?: string[];
   oidcUsernameClaim?: string;
   oidcUsernamePrefix?: string;
   oidcGroupsClaim?: string;
@@ -35,6 +38,8 @@ export interface AccessFlags {
   maxRequestsInflightPerUser?: string;
   maxWatches?: string;
   maxWatchesPerUser?: string;
+  maxLogs?: string;
+  maxLogsPerUser?: string;
 }
 
 type AccessOptions = Pick<StartApiServerOptions, "tls" | "tokens" | "audit" | "limits" | "anonymousAuth">;
@@ -64,8 +69,18 @@ export function addAccessFlags(command: Command): Command {
       "--service-account-max-token-expiration <seconds>",
       "maximum lifetime of a ServiceAccount token in seconds, at least 600 (default: 86400)",
     )
+    .option(
+      "--ui-listen <host:port>",
+      "address that serves only the web UI, over plain HTTP, for a proxy that terminates TLS (default: off)",
+    )
     .option("--oidc-issuer-url <url>", "URL of the OpenID Connect issuer; enables OIDC authentication")
     .option("--oidc-client-id <id>", "client ID that OIDC tokens must have as their audience")
+    .option("--oidc-client-secret-file <file>", "file with the client secret for the web UI (default: a public client)")
+    .option(
+      "--oidc-extra-scope <scope>",
+      "additional scope that the web UI requests, such as offline_access for a refresh token (repeatable)",
+      collect,
+    )
     .option("--oidc-username-claim <claim>", "OIDC claim to use as the user name (default: sub)")
     .option(
       "--oidc-username-prefix <prefix>",
@@ -91,7 +106,9 @@ export function addAccessFlags(command: Command): Command {
     .option("--max-requests-inflight <n>", "maximum number of concurrent API requests (default: 400)")
     .option("--max-requests-inflight-per-user <n>", "maximum number of concurrent API requests per user (default: 100)")
     .option("--max-watches <n>", "maximum number of open watches (default: 20000)")
-    .option("--max-watches-per-user <n>", "maximum number of open watches per user (default: 5000)");
+    .option("--max-watches-per-user <n>", "maximum number of open watches per user (default: 5000)")
+    .option("--max-logs <n>", "maximum number of open container logs (default: 250)")
+    .option("--max-logs-per-user <n>", "maximum number of open container logs per user (default: 50)");
 }
 
 /** Validates the access flags and converts them to API server options. @throws UsageError naming the invalid flag */
@@ -132,7 +149,9 @@ export function completeAccessOptions(flags: AccessFlags, withServer: boolean): 
         groupsClaim: "oidcGroupsClaim",
         groupsPrefix: "oidcGroupsPrefix",
         caFile: "oidcCaFile",
+        clientSecretFile: "oidcClientSecretFile",
       }),
+      ...(flags.oidcExtraScope ? { extraScopes: flags.oidcExtraScope } : {}),
       requiredClaims: Object.fromEntries((flags.oidcRequiredClaim ?? []).map(parseClaim)),
       ...(signingAlgs.length > 0 ? { signingAlgs } : {}),
     }
@@ -161,6 +180,8 @@ export function completeAccessOptions(flags: AccessFlags, withServer: boolean): 
       inFlightPerUser: "maxRequestsInflightPerUser",
       watches: "maxWatches",
       watchesPerUser: "maxWatchesPerUser",
+      logs: "maxLogs",
+      logsPerUser: "maxLogsPerUser",
     }, 1),
     ...(flags.anonymousAuth ? { anonymousAuth: true } : {}),
   };

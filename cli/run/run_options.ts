@@ -81,7 +81,7 @@ const SERVER_FLAGS = [
   "localCluster",
 ] as const;
 /** Flags for tokens that only a standalone server accepts. */
-const STANDALONE_FLAGS = ["tokenFile", "issueToken", "oidcIssuerUrl"] as const;
+const STANDALONE_FLAGS = ["tokenFile", "issueToken"] as const;
 
 /** Validates the flags and fills in defaults that depend on other flags. @throws UsageError naming the invalid flag */
 export function completeRunOptions(flags: RunFlags): RunOptions {
@@ -104,6 +104,11 @@ export function completeRunOptions(flags: RunFlags): RunOptions {
   if (flags.aggregated && standaloneFlag) {
     throw new UsageError(
       `Cannot use ${formatFlag(standaloneFlag)} with --aggregated: the host cluster verifies tokens`,
+    );
+  }
+  if (flags.aggregated && flags.oidcIssuerUrl && !flags.uiListen) {
+    throw new UsageError(
+      "Cannot use --oidc-issuer-url with --aggregated: the host cluster verifies tokens, except those of --ui-listen",
     );
   }
   if (flags.allowExecPlugins && flags.credentialPlugins) {
@@ -133,6 +138,7 @@ export function completeRunOptions(flags: RunFlags): RunOptions {
       systemNamespace,
       ...(etcd ? { etcd } : {}),
       listen: parseAddress("--listen", flags.listen),
+      ...(flags.uiListen === undefined ? {} : { uiListen: parseAddress("--ui-listen", flags.uiListen) }),
       ...(flags.history === undefined ? {} : { history: parseInteger("--history", flags.history, 100, 10_000_000) }),
       ...(flags.eventTtl === undefined
         ? {}

@@ -21,11 +21,19 @@ export interface TokenOptions {
   keyFiles?: readonly string[];
   /** Maximum lifetime of a requested ServiceAccount token. @default 86_400 */
   maxTokenSeconds?: number;
-  oidc?: Omit<OidcOptions, "clock" | "logger" | "caPem"> & { caFile?: string };
+  oidc?: Omit<OidcOptions, "clock" | "logger" | "caPem"> & {
+    caFile?: string;
+    /** File with the client secret for the web UI's sign-in. */
+    clientSecretFile?: string;
+    /** Additional scopes for the web UI's sign-in. */
+    extraScopes?: readonly string[];
+  };
 }
 
 interface Tokens {
   verifier: TokenVerifier;
+  /** Verifies only ID tokens. */
+  oidcVerifier: TokenVerifier | undefined;
   audiences: readonly string[];
   accounts: ServiceAccountTokens;
   keys: TokenKeys;
@@ -60,14 +68,20 @@ export async function openTokens(
   const accounts = createServiceAccountTokens({ storage, keys, issuer, audiences, maxSeconds, clock });
   const file = options.tokenFile === undefined ? () => NO_TOKENS : watchTokenFile(options.tokenFile, clock, logger);
   const verifiers = [toTokenVerifier(tokenAuthenticator(file), audiences), accounts.verifier];
-  if (options.oidc) {
-    const { caFile, ...rest } = options.oidc;
-    const caPem = caFile === undefined ? undefined : await readCa(caFile);
-    verifiers.push(
-      restrictToApiAudiences(createOidcVerifier({ ...rest, ...(caPem ? { caPem } : {}), clock, logger }), audiences),
-    );
+  const oidcVerifier = options.oidc && restrictToApiAudiences(await openOidcVerifier(options.oidc, logger), audiences);
+  if (oidcVerifier) verifiers.push(oidcVerifier);
+  return { verifier: chainVerifiers(verifiers), oidcVerifier, audiences, accounts, keys, issuer };
+}
+
+async function openOidcVerifier(
+  { caFile, clientSecretFile, ...rest }: NonNullable<TokenOptions["oidc"]>,
+  logger: Logger,
+): Promise<TokenVerifier> {
+  if (clientSecretFile && !(await readRequiredFile(clientSecretFile, "--oidc-client-secret-file")).trim()) {
+    throw new Error(`Cannot use --oidc-client-secret-file ${clientSecretFile}: the file is empty`);
   }
-  return { verifier: chainVerifiers(verifiers), audiences, accounts, keys, issuer };
+  const caPem = caFile === undefined ? undefined : await readCa(caFile);
+  return createOidcVerifier({ ...rest, ...(caPem ? { caPem } : {}), clock: systemClock, logger });
 }
 
 async function readCa(file: string): Promise<string> {

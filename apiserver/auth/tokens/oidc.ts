@@ -17,6 +17,8 @@ export interface OidcOptions {
   /** The claim that provides the groups, as a string or a list of strings. @default no groups */
   groupsClaim?: string;
   groupsPrefix?: string;
+  /** Rejects a user name that starts with `system:`, and ignores such groups. @default false, as in kube-apiserver */
+  reservesSystemNames?: boolean;
   /** Claims that a token must contain with exactly these values. */
   requiredClaims?: Readonly<Record<string, string>>;
   /** Accepted signature algorithms. @default ["RS256"] */
@@ -144,11 +146,13 @@ function mapClaimsToUser(options: OidcOptions, claims: JsonObject): TokenResult 
   const prefix = options.usernamePrefix === "-"
     ? ""
     : options.usernamePrefix || (claim === "email" ? "" : `${options.issuerUrl}#`);
+  const isReserved = (text: string): boolean => options.reservesSystemNames === true && text.startsWith("system:");
+  if (isReserved(prefix + name)) return { error: 'oidc: user names that start with "system:" are reserved' };
   const { jti } = claims;
   return {
     user: {
       name: prefix + name,
-      groups: (groups as string[]).map((g) => (options.groupsPrefix ?? "") + g),
+      groups: (groups as string[]).map((g) => (options.groupsPrefix ?? "") + g).filter((g) => !isReserved(g)),
       ...(typeof jti === "string" ? { extra: { "authentication.kubernetes.io/credential-id": [`JTI=${jti}`] } } : {}),
     },
     audiences: [],
