@@ -62,6 +62,41 @@ rbac:
   # Adds Convoy's kinds to the hosting cluster's view, edit and admin roles. Setting spec.inCluster is never included.
   aggregateToDefaultRoles: true
 
+# The web UI for a team. See docs/guides/share-the-web-ui.md.
+ui:
+  # The address that users open, such as https://convoy.example.com. Setting it creates a Service with plain HTTP.
+  url: ""
+  # Without an issuer, users sign in with a token. The redirect URI is URL/ui/callback.
+  oidc:
+    issuerUrl: ""
+    clientId: ""
+    # Secret with the key client-secret. Leave it empty for a public client.
+    existingSecret: ""
+    usernameClaim: email
+    groupsClaim: groups
+    # RBAC subjects start with these prefixes, so that the issuer cannot name an existing user or group.
+    usernamePrefix: "oidc:"
+    groupsPrefix: "oidc:"
+    # Scopes in addition to those of the claims. offline_access requests a refresh token.
+    extraScopes: [offline_access]
+    # Claims that a token must have, such as {hd: example.com}.
+    requiredClaims: {}
+  service:
+    type: ClusterIP
+    annotations: {}
+  ingress:
+    enabled: false
+    className: ""
+    # Secret with the certificate for the host of ui.url. Empty leaves the certificate to the ingress controller.
+    tlsSecret: ""
+    annotations: {}
+  # Requires the Gateway API.
+  httpRoute:
+    enabled: false
+    # The Gateway's HTTPS listener, such as [{name: public, namespace: gateways, sectionName: https}].
+    parentRefs: []
+    annotations: {}
+
 # Exec plugins and Docker credential helpers for the controller manager and the observer. See docs/operations/credentials.md.
 credentialPlugins:
   # The allowlist. Each entry has command, namespaces and servers, and optionally args, env and inheritEnv.

@@ -27,6 +27,37 @@
 {{- end }}
 {{- end }}
 
+{{- if (.Values.ui).url }}
+- --ui-listen={{ include "convoy.host" .Values.listenAddress }}:7080
+{{- end }}
+{{- if include "convoy.auditsUi" . }}
+- --audit-log-path=-
+- --audit-policy-file=/etc/convoy/ui-audit/policy.yaml
+{{- end }}
+{{- if ((.Values.ui).oidc).issuerUrl }}
+{{- /* The defaults are repeated, because `helm upgrade --reuse-values` ignores those of a newer chart. */}}
+{{- $oidc := .Values.ui.oidc }}
+- {{ printf "--oidc-issuer-url=%s" $oidc.issuerUrl | quote }}
+- {{ printf "--oidc-client-id=%s" $oidc.clientId | quote }}
+- {{ dig "usernameClaim" "email" $oidc | printf "--oidc-username-claim=%s" | quote }}
+- {{ dig "usernamePrefix" "oidc:" $oidc | default "-" | printf "--oidc-username-prefix=%s" | quote }}
+{{- with dig "groupsClaim" "groups" $oidc }}
+- {{ printf "--oidc-groups-claim=%s" . | quote }}
+{{- end }}
+{{- with dig "groupsPrefix" "oidc:" $oidc }}
+- {{ printf "--oidc-groups-prefix=%s" . | quote }}
+{{- end }}
+{{- range dig "extraScopes" (list "offline_access") $oidc }}
+- {{ printf "--oidc-extra-scope=%s" . | quote }}
+{{- end }}
+{{- range $claim, $value := $oidc.requiredClaims }}
+- {{ printf "--oidc-required-claim=%s=%s" $claim $value | quote }}
+{{- end }}
+{{- if $oidc.existingSecret }}
+- --oidc-client-secret-file=/etc/convoy/oidc/client-secret
+{{- end }}
+{{- end }}
+
 {{- with .Values.etcd }}
 {{- if .endpoints }}
 {{- /* Keeps serving until the Service sends requests only to the other replicas. */}}
@@ -49,4 +80,13 @@
 - --etcd-password-file=/etc/convoy/etcd-auth/password
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{/*
+Not empty if the chart turns on the audit log. The shared UI's requests do not pass through kube-apiserver, so the host's
+audit log lacks them. An audit log that is set in extraArgs records them too, and takes precedence.
+*/}}
+{{- define "convoy.auditsUi" -}}
+{{- $hasOwnLog := .Values.apiserver.extraArgs | default list | join " " | contains "--audit-log-path" -}}
+{{- if and (.Values.ui).url (eq .Values.mode "aggregated") (not $hasOwnLog) }}true{{ end -}}
 {{- end }}

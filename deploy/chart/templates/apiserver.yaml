@@ -7,8 +7,15 @@
   {{- $data = dict "persistentVolumeClaim" (dict "claimName" $persistence.existingClaim) }}
 {{- end }}
 {{- $args := include "convoy.apiserverArgs" . | fromYamlArray }}
-{{- $secrets := dict "etcd-ca" $etcd.tls.caSecret "etcd-client" $etcd.tls.clientSecret "etcd-auth" $etcd.auth.passwordSecret }}
-{{- $process := dict "root" . "component" "apiserver" "values" .Values.apiserver "args" $args "secrets" $secrets "data" $data }}
+{{- $secrets := dict "etcd-ca" $etcd.tls.caSecret "etcd-client" $etcd.tls.clientSecret "etcd-auth" $etcd.auth.passwordSecret "oidc" ((.Values.ui).oidc).existingSecret }}
+{{- $values := deepCopy .Values.apiserver }}
+{{- if include "convoy.auditsUi" . }}
+  {{- $volume := dict "name" "ui-audit" "configMap" (dict "name" (printf "%s-ui" (include "convoy.fullname" .))) }}
+  {{- $mount := dict "name" "ui-audit" "mountPath" "/etc/convoy/ui-audit" "readOnly" true }}
+  {{- $_ := set $values "extraVolumes" (append ($values.extraVolumes | default list) $volume) }}
+  {{- $_ = set $values "extraVolumeMounts" (append ($values.extraVolumeMounts | default list) $mount) }}
+{{- end }}
+{{- $process := dict "root" . "component" "apiserver" "values" $values "args" $args "secrets" $secrets "data" $data }}
 {{- include "convoy.supportingObjects" $process }}
 ---
 apiVersion: apps/v1

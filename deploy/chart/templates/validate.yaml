@@ -37,3 +37,24 @@
     {{- fail (printf "apiserver.extraArgs cannot contain %s: select the store with the persistence and etcd values" .) }}
   {{- end }}
 {{- end }}
+
+{{- $ui := .Values.ui | default dict }}
+{{- $oidc := $ui.oidc | default dict }}
+{{- $isRouted := or ($ui.ingress).enabled ($ui.httpRoute).enabled }}
+{{- if not $ui.url }}
+  {{- if or $isRouted $oidc.issuerUrl }}
+    {{- fail "ui.oidc, ui.ingress and ui.httpRoute require ui.url: set it to the address that users open, such as https://convoy.example.com" }}
+  {{- end }}
+{{- else if not (regexMatch "^(https://[a-z0-9]([-a-z0-9.]*[a-z0-9])?|http://(localhost|127\\.0\\.0\\.1))(:[0-9]+)?/?$" $ui.url) }}
+  {{- fail (printf "ui.url is %s, but must be https://HOST in lower case and without a path, or http://localhost:PORT for a port-forward" $ui.url) }}
+{{- else if and $isRouted (regexMatch "^(http:|https://[0-9.]+(:|/|$))" $ui.url) }}
+  {{- fail (printf "ui.url is %s, but ui.ingress and ui.httpRoute require https:// and a DNS name" $ui.url) }}
+{{- end }}
+{{- if ne (empty $oidc.issuerUrl) (empty $oidc.clientId) }}
+  {{- fail "ui.oidc.issuerUrl and ui.oidc.clientId must be set together" }}
+{{- else if and (or $oidc.existingSecret $oidc.requiredClaims) (not $oidc.issuerUrl) }}
+  {{- fail "ui.oidc.existingSecret and ui.oidc.requiredClaims require ui.oidc.issuerUrl and ui.oidc.clientId" }}
+{{- end }}
+{{- if and ($ui.httpRoute).enabled (not $ui.httpRoute.parentRefs) }}
+  {{- fail "ui.httpRoute.enabled requires ui.httpRoute.parentRefs: name the Gateway, such as [{name: public, namespace: gateways}]" }}
+{{- end }}
