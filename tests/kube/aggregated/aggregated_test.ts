@@ -26,6 +26,7 @@ import { API_SERVICE, type Host, startHost, SYSTEM, until } from "./host.ts";
 import { testBackup } from "./backup.ts";
 import { testLive } from "./live.ts";
 import { testNamespaceLock } from "./namespace_lock.ts";
+import { testSharedUi } from "./shared_ui.ts";
 import { testSwitch } from "./switch.ts";
 
 const deleteHook = (name: string, namespace: string) =>
@@ -97,6 +98,8 @@ Deno.test("aggregated mode", async (t) => {
     assert.deepEqual([code, err], [1, ""]);
     assert.match(out, /^- +a: old\n\+ +a: new/m);
   });
+
+  await testSharedUi(t, host);
 
   await host.repository.commit(FILES);
   const loops = await host.startLoops();

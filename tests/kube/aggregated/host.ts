@@ -19,6 +19,7 @@ import { eventually } from "../../support/base/mod.ts";
 import { freePort } from "../../support/base/ports.ts";
 import { TestRepository } from "../../support/sources/repository.ts";
 import { targetResource } from "../../support/system/system.ts";
+import { startIssuer } from "../../support/ui/issuer.ts";
 import { kubectl as kubectlPath } from "../binaries.ts";
 import { startControlPlane } from "../control_plane.ts";
 import { startProgram } from "../processes.ts";
@@ -110,7 +111,22 @@ export async function startHost(stack: AsyncDisposableStack) {
   const userCa = await createTestCa();
   const clientCaFile = join(dir, "user-ca");
   await Deno.writeTextFile(clientCaFile, userCa.ca);
-  const { ready } = await run("apiserver", { aggregated: true, localCluster: "local", clientCaFile });
+  const issuer = stack.use(await startIssuer(dir));
+  const uiListen = `127.0.0.1:${await freePort()}`;
+  const auditLog = join(dir, "audit.log");
+  const { ready } = await run("apiserver", {
+    aggregated: true,
+    localCluster: "local",
+    clientCaFile,
+    uiListen,
+    oidcIssuerUrl: issuer.url,
+    oidcClientId: "confidential",
+    oidcClientSecretFile: issuer.clientSecretFile,
+    oidcCaFile: issuer.caFile,
+    oidcUsernameClaim: "email",
+    oidcGroupsClaim: "groups",
+    auditLogPath: auditLog,
+  });
   const { pem: ca } = parseKubeconfig(await Deno.readTextFile(ready.kubeconfig!), { label: "test" }).tls.ca as {
     pem: string;
   };
@@ -166,7 +182,8 @@ export async function startHost(stack: AsyncDisposableStack) {
     },
     proxyCa,
     userCa,
-    direct: { server: ready.url!, ca, kubeconfig: ready.kubeconfig! },
+    direct: { server: ready.url!, ca, kubeconfig: ready.kubeconfig!, uiUrl: `http://${uiListen}`, auditLog },
+    issuer,
     repository: await TestRepository.create(dir),
     startLoops: (leaderElect = true) => run("controller-manager,observer", { leaderElect }),
   };
