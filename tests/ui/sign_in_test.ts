@@ -9,6 +9,8 @@ import { putRelease } from "../support/ui/fleet.ts";
 import { startIngress } from "../support/ui/ingress.ts";
 import { CLIENT_SECRET, type Issuer, startIssuer } from "../support/ui/issuer.ts";
 
+type OidcOptions = NonNullable<NonNullable<StartApiServerOptions["tokens"]>["oidc"]>;
+
 const WAIT = { timeout: 60_000, every: 20 };
 
 const signInWithOidc = (page: Page): Promise<void> =>
@@ -17,7 +19,7 @@ const untilAlert = (page: Page, text: string | RegExp): Promise<void> =>
   page.getByRole("alert").getByText(text).waitFor();
 const readStorage = (page: Page): Promise<string> => page.evaluate("JSON.stringify([sessionStorage, localStorage])");
 
-function oidcOptions(issuer: Issuer, clientId: string): NonNullable<StartApiServerOptions["tokens"]>["oidc"] & {} {
+function oidcOptions(issuer: Issuer, clientId: string): OidcOptions {
   issuer.groups = { ann: ["convoy:view"] };
   const { url: issuerUrl, caFile } = issuer;
   return { issuerUrl, clientId, caFile, usernamePrefix: "oidc:", groupsClaim: "groups" };
