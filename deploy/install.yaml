@@ -244,6 +244,9 @@ rules:
   - apiGroups: [convoy.kumodo.io]
     resources: [releases/render, releases/diff, releasesets/diff]
     verbs: [get]
+  - apiGroups: [convoy.kumodo.io]
+    resources: [releases/objects, releases/log]
+    verbs: [get]
   # Renders, inventories and status are omitted, because they determine what Convoy applies and deletes.
   - apiGroups: [convoy.kumodo.io]
     resources: [releases, releasesets, clusters, gitrepositories, helmregistries, ociregistries, notifications]
@@ -393,7 +396,7 @@ rules:
     verbs: [get, update]
     resourceNames:
       - convoy-keys
-  # Each observer shard has its own heartbeat Leases, so their names are not known in advance.
+  # Each observer shard has its own Leases for its heartbeats and its address, so their names are not known in advance.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, list]
@@ -664,12 +667,14 @@ spec:
             - --log-format=json
             - --leader-elect
             - --advertise-address=$(POD_IP)
+            - --inspect-listen=0.0.0.0:7444
           env:
             - name: POD_IP
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
           ports:
             - {name: metrics, containerPort: 8080}
+            - {name: inspect, containerPort: 7444}
           startupProbe:
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 1
