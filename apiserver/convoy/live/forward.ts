@@ -22,6 +22,8 @@ import {
 /** Limit on the wait for a failover or for a Cluster that moves to another shard. */
 const FAILOVER_MS = 25_000;
 const RETRY_MS = 250;
+/** The query must fit in the headers of the request to the role, which HTTP/2 limits to 64 KiB. */
+const MAX_QUERY_LENGTH = 32_768;
 
 const NOT_RUNNING = "no inspect role is running for its Cluster; start the observer with --role=observer, " +
   "or upgrade it to the version of the API server";
@@ -41,13 +43,22 @@ export interface ForwardedResponse {
   body: AsyncIterable<string>;
 }
 
-/** @throws StatusError of the role, or 503 if no role can be reached */
+/** @throws StatusError of the role, 400 if the query is too long, or 503 if no role can be reached */
 export async function forward(
   { localInspector, listLeases, ensureKeys, clock }: ForwardOptions,
   request: InspectRequest,
   bucket: number,
 ): Promise<ForwardedResponse> {
+  const subject = `the ${request.subresource} of Release ${request.namespace}/${request.name}`;
+  const { length } = String(request.query);
+  if (length > MAX_QUERY_LENGTH) {
+    const reason = `the query has ${length} characters; shorten it to ${MAX_QUERY_LENGTH}`;
+    throw failure(400, "BadRequest", `Cannot read ${subject}: ${reason}`);
+  }
   const deadline = clock.monotonic() + FAILOVER_MS;
+  /** The renewal time at the last failed connection, by holder. */
+  const failedAt = new Map<string | undefined, number>();
+  let isUnreachable = false;
   let cause = NOT_RUNNING;
   const noteFailure = (error: unknown): undefined => {
     if (error instanceof StatusError && error.code === MISDIRECTED) cause = `${error.message}; try again`;
@@ -66,15 +77,21 @@ export async function forward(
     const candidates = leases.filter((lease) => parseAnnouncement(lease).buckets?.has(bucket) ?? true)
       // The newest Lease may only seem to have expired, because its time is from another clock.
       .filter((lease, index) => index === 0 || isCurrent(lease))
-      .map((lease) => parseAnnouncement(lease, keys));
-    for (const { address } of candidates) {
-      const response = address && await send(address, keys!, request, bucket).catch(noteFailure);
+      .map((lease) => ({ ...parseAnnouncement(lease, keys), lease }));
+    for (const { address, lease } of candidates) {
+      const response = address && await send(address, keys!, request, bucket).catch((error) => {
+        noteFailure(error);
+        if (!(error instanceof TransportError)) return;
+        // A role that renews its Lease between two failed connections is running, so no successor will come.
+        const holder = lease.spec?.holderIdentity;
+        isUnreachable ||= getRenewTime(lease) > (failedAt.get(holder) ?? Infinity);
+        failedAt.set(holder, getRenewTime(lease));
+      });
       if (response) return response;
     }
     const problem = candidates[0]?.problem;
-    if (problem || clock.monotonic() >= deadline || !local && !leases.some(isCurrent)) {
+    if (problem || isUnreachable || clock.monotonic() >= deadline || !local && !leases.some(isCurrent)) {
       const reason = problem ? `the inspect role is unavailable, because ${problem}` : cause;
-      const subject = `the ${request.subresource} of Release ${request.namespace}/${request.name}`;
       throw failure(503, "ServiceUnavailable", `Cannot read ${subject}: ${reason}`);
     }
     await sleep(clock, delayMs, request.signal);
