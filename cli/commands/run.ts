@@ -1,4 +1,4 @@
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { createLogger, stopOnSignals } from "../../shared/base/runtime/mod.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { DEFAULT_NOTIFICATION_HOSTS } from "../../controllers/notifier/mod.ts";
@@ -42,10 +42,10 @@ export function addRun(program: Command, print: Print): void {
       'listen address for /metrics, /healthz, /readyz and artifact downloads, or "none" to disable them',
       "127.0.0.1:0",
     )
-    .option(
+    .addOption(new Option(
       "--inspect-listen <host:port>",
       "listen address of the inspect role for API servers in other processes (default: a free port on the host of --metrics-listen)",
-    )
+    ).env("CONVOY_INSPECT_LISTEN"))
     .option(
       "--advertise-address <host>",
       "IP address or host name at which other processes reach this one for artifacts, live objects and logs (default: the listen host)",

@@ -82,10 +82,17 @@ Deno.test("chart: every process gets the proxy and the CA bundle", async () => {
   ) {
     const [{ env, volumeMounts }] = object.spec.template.spec.containers;
     assert.deepEqual(env.slice(1).map(({ name, value }) => `${name}=${value}`), [
+      ...object.metadata.name === "convoy-observer" ? ["CONVOY_INSPECT_LISTEN=0.0.0.0:7444"] : [],
       "HTTPS_PROXY=http://proxy.example.com:3128",
       "NO_PROXY=$(KUBERNETES_SERVICE_HOST),.svc,.cluster.local,.corp.example.com,10.0.0.0/8",
       "SSL_CERT_FILE=/etc/convoy/ca-bundle/ca.crt",
     ]);
     assert.ok(volumeMounts.some(({ mountPath }) => mountPath === "/etc/convoy/ca-bundle"));
   }
+});
+
+Deno.test("chart: the observer's port is not a flag, which the image of version 0.1.0 would reject", async () => {
+  const [{ args, env }] = (await render("image: {tag: 0.1.0}"))("Deployment", "observer").spec.template.spec.containers;
+  assert.doesNotMatch(args.join(), /--inspect-listen/);
+  assert.equal(env.find(({ name }) => name === "CONVOY_INSPECT_LISTEN")?.value, "0.0.0.0:7444");
 });

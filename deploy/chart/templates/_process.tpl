@@ -127,6 +127,10 @@ template:
           - name: POD_IP
             valueFrom:
               fieldRef: {fieldPath: status.podIP}
+          {{- /* An older image ignores the variable, but would exit because of the flag. */}}
+          {{- if eq .component "observer" }}
+          - {name: CONVOY_INSPECT_LISTEN, value: "{{ include "convoy.host" $chart.listenAddress }}:7444"}
+          {{- end }}
           {{- /* HTTP_PROXY stays unset, because pods and cloud metadata services are reached over plain HTTP. */}}
           {{- with ($chart.proxy).url }}
           {{- $direct := list "$(KUBERNETES_SERVICE_HOST)" ".svc" ".cluster.local" $chart.apiserver.service.clusterIP }}

@@ -9,9 +9,6 @@
 {{- if and (eq $component "controller-manager") $.Values.notifications }}
   {{- $args = append $args (printf "--notification-hosts=%s" (join "," $.Values.notifications.allowedHosts | default "none")) }}
 {{- end }}
-{{- if eq $component "observer" }}
-  {{- $args = append $args (printf "--inspect-listen=%s:7444" (include "convoy.host" $.Values.listenAddress)) }}
-{{- end }}
 {{- $secrets := dict }}
 {{- if eq $.Values.mode "standalone" }}
   {{- $args = append $args "--kubeconfig=/etc/convoy/api/kubeconfig" }}
