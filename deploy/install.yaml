@@ -667,11 +667,11 @@ spec:
             - --log-format=json
             - --leader-elect
             - --advertise-address=$(POD_IP)
-            - --inspect-listen=0.0.0.0:7444
           env:
             - name: POD_IP
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
+            - {name: CONVOY_INSPECT_LISTEN, value: "0.0.0.0:7444"}
           ports:
             - {name: metrics, containerPort: 8080}
             - {name: inspect, containerPort: 7444}
