@@ -149,6 +149,9 @@ Deno.test("convoy cluster add", async (t) => {
 
   await t.step("--target-namespace replaces wider permissions, which a later run does not restore", async () => {
     await onTarget("create namespace apps");
+    const before = await snapshot();
+    assert.match(expectOk(await add("--target-namespace=apps", "--dry-run")), /:cluster-admin deleted \(dry run\)/);
+    assert.deepEqual(await snapshot(), before);
     assert.match(expectOk(await add("--target-namespace=apps")), /:cluster-admin deleted/);
     assert.doesNotMatch(expectOk(await add()), /cluster-admin/);
     await system.repository.commit({ "web/secret.yaml": configMap("web", {}).replace("ConfigMap", "Secret") });

@@ -1,9 +1,10 @@
 /** Handles action subresources, such as `POST releases/NAME/sync`. @module */
-import { cloneJson, isObject, type JsonObject } from "../../../shared/base/json/mod.ts";
+import { cloneJson, isObject, type JsonObject, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { bodyFormat, formatOverflowError, parseJsonBody, parseYamlBody } from "../codec/body.ts";
 import type { ServerRequest, ServerResponse } from "../contract.ts";
 import { decodeObject } from "./decode.ts";
+import { parseDeleteOptions } from "./delete.ts";
 import { badRequest, methodNotAllowed } from "../errors.ts";
 import { GoJsonError } from "../codec/go_json.ts";
 import type { RequestInfo } from "../request_info.ts";
@@ -20,15 +21,20 @@ export async function runAction(
 ): Promise<ServerResponse> {
   const action = req.served.kind.def.actions![name]!;
   if (!action.methods.includes(request.method)) throw methodNotAllowed();
+  const body = text === "" ? undefined : parseActionBody(text, request.headers["content-type"]);
+  // Kubernetes clients send the options of a DELETE request in its body.
+  const dryRun = req.query.dryRun ||
+    (request.method === "DELETE" && body?.["dryRun"] !== undefined &&
+      parseDeleteOptions(info.query, stringifyJson(body), false).dryRun);
   const result = await action.run({
     method: request.method,
     namespace: req.namespace,
     name: req.name,
     query: info.query,
-    body: text === "" ? undefined : parseActionBody(text, request.headers["content-type"]),
+    body,
     user: request.user,
     now: host.clock.now(),
-    modify: (change) => modify(host, { ...req, action: name }, change),
+    modify: (change) => modify(host, { ...req, query: { ...req.query, dryRun }, action: name }, change),
   });
   return jsonResponse(action.code ?? 200, result);
 }

@@ -213,12 +213,14 @@ export function createKubeClient(transport: Transport, options: KubeClientOption
     },
     async delete(resource, key, options = {}) {
       const { preconditions, propagationPolicy, gracePeriodSeconds } = options;
-      const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions, propagationPolicy, gracePeriodSeconds };
+      // The server ignores the query of a DELETE request with a body. It is set for proxies and audit logs.
+      const dryRun = options.dryRun ? ["All"] : undefined;
+      const fields = { preconditions, propagationPolicy, gracePeriodSeconds, dryRun };
       return await requestJson({
         method: "DELETE",
-        path: objectPath(resource, key) + formatQuery({ dryRun: options.dryRun ? "All" : undefined }),
+        path: objectPath(resource, key) + formatQuery({ dryRun: dryRun?.[0] }),
         headers: { "content-type": "application/json", ...impersonationHeaders(options) },
-        body: stringifyJson(body),
+        body: stringifyJson({ apiVersion: "v1", kind: "DeleteOptions", ...fields }),
         ...pickSignal(options),
       }, `delete ${formatObjectRef(resource, key)}`);
     },

@@ -87,7 +87,7 @@ Deno.test("createKubeClient() sends the right method, path, query, headers and b
     `PATCH ${base}/releases/shop application/json-patch+json [{"op":"remove","path":"/a"}]`,
     `PATCH ${base}/releases/shop/status?fieldManager=convoy&force=true application/apply-patch+yaml ${json}`,
     `DELETE ${base}/releases/shop?dryRun=All application/json ` +
-    '{"apiVersion":"v1","kind":"DeleteOptions","preconditions":{"uid":"u"},"propagationPolicy":"Orphan"}',
+    '{"apiVersion":"v1","kind":"DeleteOptions","preconditions":{"uid":"u"},"propagationPolicy":"Orphan","dryRun":["All"]}',
     `POST ${base}/releases/shop/sync application/json {"reason":"x"}`,
     `GET ${base}/releases/shop`,
   ]);

@@ -146,6 +146,14 @@ for (const [name, createFixture] of [["in process", inProcess], ["over TLS", ove
         fixture.client.delete(MAPS, { namespace: "team", name: "a" }, { preconditions: { uid: "another" } }),
         { reason: "Conflict" },
       );
+      const before = await fixture.client.list(MAPS, { namespace: "team" });
+      const key = { namespace: "team", name: "a" };
+      const dryRun = { fieldManager: "me", dryRun: true };
+      await fixture.client.create(MAPS, configMap("d"), dryRun);
+      await fixture.client.update(MAPS, configMap("a", { k: "dry" }), dryRun);
+      await fixture.client.patch(MAPS, key, { type: "merge", body: { data: { k: "dry" } } }, dryRun);
+      await fixture.client.delete(MAPS, key, dryRun);
+      assert.deepEqual((await fixture.client.list(MAPS, { namespace: "team" })).items, before.items);
       await fixture.client.delete(MAPS, { namespace: "team", name: "a" });
       await assert.rejects(fixture.client.delete(MAPS, { namespace: "team", name: "a" }), { reason: "NotFound" });
       const mapper = createRestMapper(fixture.client, { clock: systemClock });
