@@ -69,6 +69,9 @@ const QUANTITY = /^\d{1,3}[%mkMGT]?$|^\d{1,5}(m|[KMGT]i)$|^(TCP|UDP|SCTP|HTTPS?)
 /** A container can write its termination message, which may also be the end of its log. */
 const CONTAINER_OUTPUT = /^status\.\w+Statuses\.\w+\.terminated\.message$/;
 
+/** The forms of the known values. The large list is the same for every object, so that it is indexed only once. */
+type Forms = readonly (readonly string[])[];
+
 /** The location of a value. `path` omits list indexes. */
 interface Position {
   path: string;
@@ -87,7 +90,7 @@ export function createMask({ isStrict, objects, secrets, publicData }: MaskConte
     return !isFreeText && (identities.has(value) || names.has(value) || QUANTITY.test(value) || isVocabulary(value));
   }
 
-  function maskScalar(value: string | number | bigint, position: Position, forms: readonly string[]): JsonValue {
+  function maskScalar(value: string | number | bigint, position: Position, forms: Forms): JsonValue {
     const { path, isFreeText } = position;
     if (IDENTITY.test(path)) return value;
     if (CONTAINER_OUTPUT.test(path)) return MASK;
@@ -100,7 +103,7 @@ export function createMask({ isStrict, objects, secrets, publicData }: MaskConte
     return masked === plain ? value : masked;
   }
 
-  function maskKey(key: string, parent: string, forms: readonly string[]): string {
+  function maskKey(key: string, parent: string, forms: Forms): string {
     // A Secret whose value is an ordinary word, such as `password`, must not hide the fields of that name.
     if (isVocabulary(key) || GENERATED_KEYS.has(key)) return key;
     const isUnknown = isStrict && OPEN_MAP.test(parent) && !names.has(key) && !WELL_KNOWN_KEY.test(key);
@@ -109,7 +112,7 @@ export function createMask({ isStrict, objects, secrets, publicData }: MaskConte
 
   function maskObject(object: Unstructured, other?: Unstructured, side = "before"): Unstructured {
     const isSecret = object.kind === "Secret" && object.apiVersion === "v1";
-    const forms = [...knownForms, ...listForms(listSecretValues(other ? [object, other] : [object]))];
+    const forms = [knownForms, listForms(listSecretValues(other ? [object, other] : [object]))];
     const label = (masked: JsonValue, isChanged: boolean): string => `${masked}${isChanged ? ` (${side})` : ""}`;
     function visit(value: JsonValue, before: JsonValue | undefined, position: Position): JsonValue {
       const { path, field } = position;
@@ -144,7 +147,9 @@ export function createMask({ isStrict, objects, secrets, publicData }: MaskConte
   }
 
   // The replicas of a workload share their images and causes, and a search for many values is slow.
-  const maskImage = memoize((image) => `${maskScalar(image, { path: "", field: "", isFreeText: false }, knownForms)}`);
+  const maskImage = memoize((image) =>
+    `${maskScalar(image, { path: "", field: "", isFreeText: false }, [knownForms])}`
+  );
   const maskCause = memoize(text);
   const maskName = (name: string): string => secrets.includes(name) ? MASK : name;
 
@@ -162,8 +167,8 @@ export function createMask({ isStrict, objects, secrets, publicData }: MaskConte
   return { isStrict, text, object: maskObject, node: maskNode };
 }
 
-function maskKnown(text: string, forms: readonly string[]): string {
-  const masked = maskForms(text, forms);
+function maskKnown(text: string, forms: Forms): string {
+  const masked = maskForms(text, ...forms);
   return masked === text ? text : masked.replaceAll(REDACTED, MASK);
 }
 

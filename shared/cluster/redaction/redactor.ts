@@ -5,6 +5,8 @@
  * function therefore keeps only the words that are known to be public, and drops quoted values and everything else.
  * @module
  */
+import { LRUCache } from "lru-cache";
+import { limitEntries } from "../../base/runtime/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { collectStrings, listSecretValues } from "./manifests.ts";
 import { findFragments, listForms, maskForms, REDACTED } from "./search.ts";
@@ -68,9 +70,13 @@ function prepare({ hasSecretInputs, secrets = [], objects = [], publicTexts }: R
   const forms = listForms(hidden);
   if (!hasSecretInputs) {
     const isPublic = (part: string): boolean => identities.has(part) || names.has(part) || isVocabulary(part);
+    // The errors for many objects differ only in the names, so most words need to be searched for only once.
+    const harmless = new LRUCache<string, true>(limitEntries(1_000));
     return (text) => {
       const masked = maskForms(text.slice(0, MAX_TEXT_LENGTH), forms);
-      const fragments = findFragments(masked.match(WORD)?.filter((w) => !toParts(w).every(isPublic)) ?? [], hidden);
+      const words = masked.match(WORD)?.filter((word) => !harmless.get(word) && !toParts(word).every(isPublic)) ?? [];
+      const fragments = findFragments(words, hidden);
+      for (const word of words) if (!fragments.has(word)) harmless.set(word, true);
       return masked.replace(WORD, (word) => fragments.has(word) ? REDACTED : word);
     };
   }

@@ -4,6 +4,7 @@ import * as fc from "fast-check";
 import { runs } from "../../../tests/support/base/long.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { createRedactor, findSecretNames } from "./mod.ts";
+import { findFragments, maskForms } from "./search.ts";
 
 const object = (kind: string, rest: object): Unstructured =>
   ({ apiVersion: "v1", kind, metadata: { name: "web", namespace: "apps" }, ...rest }) as Unstructured;
@@ -87,4 +88,21 @@ Deno.test("without Secret inputs, only the values of rendered Secrets are remove
 Deno.test("map keys that were made from a Secret are found", () => {
   const config = object("ConfigMap", { data: { "ZEBRA": "", "x-quartz-1234": "", "gearbox": "", "name": "" } });
   assert.deepEqual(findSecretNames([config], ["zebra", "u:quartz-1234", "name", "gear"]), ["ZEBRA", "x-quartz-1234"]);
+});
+
+Deno.test("the Secret values are prepared once, however many texts are searched", () => {
+  let reads = 0;
+  const values = new Proxy(Array.from({ length: 100 }, (_, i) => `password-${i}-of-many`), {
+    get(target, key, receiver) {
+      if (key === "7") reads++;
+      return Reflect.get(target, key, receiver);
+    },
+  });
+  for (let i = 0; i < 50; i++) {
+    assert.equal(maskForms(`db://PASSWORD-${i}-of-many@db`, values), "db://[redacted]@db");
+    assert.deepEqual([...findFragments([`x${i}-of-many`, `unrelated-${i}`], values)], [`x${i}-of-many`]);
+  }
+  assert.equal(reads, 2);
+  const words = Array.from({ length: 1_000 }, (_, i) => `unrelated-${i}`);
+  assert.deepEqual([...findFragments([...words, "a-PASSWORD"], values)], ["a-PASSWORD"]);
 });
