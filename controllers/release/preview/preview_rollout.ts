@@ -21,7 +21,7 @@ import {
   resolveIgnoreRules,
 } from "../../../shared/cluster/apply/mod.ts";
 import { diffPaths, SERVER_METADATA } from "../../../shared/cluster/drift/mod.ts";
-import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { DiscoveryError, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
   getGroupVersionKind,
   isPrerequisite,
@@ -136,10 +136,13 @@ async function previewItems(
   const findDeployed = createManifestFinder(input.deployed, release);
   return await mapLimit(items, (item) =>
     orUnknown(entryKey(item), async () => {
-      const { object, resource, group, kind } = item;
+      const { object, group, kind, version } = item;
       const isNew = !isDrift && !equalJson(findDeployed(item), object);
       const isCustom = customKinds.has(`${group}/${kind}`);
       if (expired.has(item)) return { note: isNew ? "will not run again: it has completed" : undefined };
+      // An item also lacks a resource if its discovery failed, and its object may then exist.
+      const resource = item.resource ??
+        (findSkip(object) ? undefined : await target.resourceFor({ group, kind, version }));
       if (!resource && !findSkip(object)) {
         if (isDrift || isCustom) return { desired: object };
         return { error: `kind ${kind} in ${object.apiVersion} is not served by the cluster` };
@@ -249,7 +252,8 @@ async function previewStale(
       if (errors.has(entry)) return { error: errors.get(entry)! };
       if (spared.has(entry)) return { note: notes.get(entry) };
       const location = await locateEntry(entry, target);
-      const live = location && await getLive(target, location.resource, location.key, signal);
+      const { impersonate } = goesToHub(release, entry.group) ? {} : impersonation(release);
+      const live = location && await getLive(target, location.resource, location.key, signal, impersonate);
       const owner = live && checkOwnership(live, release);
       return owner === "own" || owner === "former" ? { live, note: notes.get(entry) } : {};
     }));
@@ -261,6 +265,7 @@ async function orUnknown(key: EntryKey, preview: () => Promise<Omit<ObjectPrevie
   try {
     return { key, ...await preview() };
   } catch (error) {
+    if (error instanceof DiscoveryError) return { key, error: error.message };
     if (!(error instanceof StatusError)) throw error;
     const isHidden = key.kind === "Secret";
     return { key, error: isHidden ? `the cluster rejected the request: ${error.reason || error.code}` : error.message };
