@@ -12,7 +12,7 @@ import {
 } from "../../shared/api/mod.ts";
 import { stringifyJson } from "../../shared/base/json/mod.ts";
 import { TargetError } from "../../shared/cluster/target/mod.ts";
-import { failure, ignoreNotFound, StatusError, TransportError } from "../../shared/kube/client/mod.ts";
+import { DiscoveryError, failure, ignoreNotFound, StatusError, TransportError } from "../../shared/kube/client/mod.ts";
 import { TransientError } from "../../shared/kube/controller/mod.ts";
 import type { InspectHandler, InspectRequest, InspectResponse, RoleContext } from "../../shared/role/mod.ts";
 import type { PreviewRollout } from "../../shared/rollout/mod.ts";
@@ -20,13 +20,14 @@ import { connect, type InspectDeps, type Inspection } from "./access.ts";
 import { inspectDiff } from "./diff.ts";
 import { InspectLimits } from "./limits.ts";
 import { inspectLog } from "./log.ts";
-import { createMaskLoader } from "./masks.ts";
+import { coversSecrets, createMaskLoader } from "./masks.ts";
 import { inspectObject, inspectTree } from "./objects.ts";
 import { DIFF_QUERY, LOG_QUERY, OBJECT_QUERY, parseQuery, TREE_QUERY } from "./query.ts";
 
 const CONTENT_TYPES = { json: "application/json", yaml: "application/yaml", text: "text/plain; charset=utf-8" };
 /** The codes that mean the same to the user as to Convoy. A 401 of the cluster, for example, must not sign the user out. */
 const RELAYED_CODES = [400, 403, 404, 409];
+const MAX_ATTEMPTS = 3;
 
 export function createInspectHandler(
   { client, clock, informers, targets }: Pick<RoleContext, "client" | "clock" | "informers" | "targets">,
@@ -52,26 +53,37 @@ export function createInspectHandler(
     const respond = selectResponder(request);
     await Promise.all([grants.whenSynced(signal), clusters.whenSynced(signal)]);
     // The caches may not show yet what the user has just seen in the status.
-    const release = await client.get<Release>(RELEASES, { namespace, name }, { signal });
+    const readRelease = (): Promise<Release> => client.get<Release>(RELEASES, { namespace, name }, { signal });
+    let release = await readRelease();
     const slots = limits.admit(release, subresource === "log" ? "logs" : "documents", signal);
-    const inventory = await ignoreNotFound(
-      client.get<ReleaseInventory>(RELEASE_INVENTORIES, { namespace, name }, { signal }),
-    );
-    const inspection = { ...deps, release, inventory, signal, ...await connect(deps, release, slots, signal) };
-    try {
-      return await respond(inspection);
-    } catch (error) {
-      if (!(error instanceof StatusError) || signal.aborted) throw error;
-      if (error.code === 404 && error.status.details?.name) throw error;
-      const message = (await deps.loadMasks(release, inventory)).current.text(error.message);
-      throw RELAYED_CODES.includes(error.code) ? failure(error.code, error.reason, message) : unavailable(message);
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      const inventory = await ignoreNotFound(
+        client.get<ReleaseInventory>(RELEASE_INVENTORIES, { namespace, name }, { signal }),
+      );
+      const inspection = { ...deps, release, inventory, signal, ...await connect(deps, release, slots, signal) };
+      const masks = subresource === "log" ? undefined : await deps.loadMasks(release, inventory);
+      const response = await respond(inspection).catch(async (error) => {
+        if (!(error instanceof StatusError) || signal.aborted) throw error;
+        if (error.code === 404 && error.status.details?.name) throw error;
+        const message = (await deps.loadMasks(await readRelease(), inventory)).current.text(error.message);
+        throw RELAYED_CODES.includes(error.code) ? failure(error.code, error.reason, message) : unavailable(message);
+      });
+      if (!masks) return response;
+      // A rollout during the request can put Secret values on the cluster that its masks did not know.
+      const later = await readRelease();
+      if (later.metadata.resourceVersion === release.metadata.resourceVersion) return response;
+      if (coversSecrets(masks, await deps.loadMasks(later, inventory))) return response;
+      release = later;
     }
+    throw unavailable(`The Secrets of Release ${name} changed while its objects were read; try again`);
   }
 
   return (request) =>
     handle(request).catch((error) => {
       if (error instanceof TargetError && error.reason === "NotGranted") throw failure(403, "Forbidden", error.message);
-      const isOutage = [TargetError, TransportError, TransientError].some((type) => error instanceof type);
+      const isOutage = [TargetError, DiscoveryError, TransportError, TransientError].some((type) =>
+        error instanceof type
+      );
       throw isOutage ? unavailable(error.message) : error;
     });
 }

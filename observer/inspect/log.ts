@@ -3,6 +3,7 @@ import type * as z from "zod";
 import type { LiveKey, LogQuery } from "../../shared/api/live/mod.ts";
 import { checkGrantedNamespace, clusterKey, getServiceAccount, type Release } from "../../shared/api/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { impersonation } from "../../shared/cluster/apply/mod.ts";
 import { PODS } from "../../shared/cluster/health/mod.ts";
 import { describeNode, findOwnedObject, listRoots, openLog, truncateLines } from "../../shared/cluster/inspect/mod.ts";
@@ -14,6 +15,8 @@ import type { LOG_QUERY } from "./query.ts";
 
 /** The interval at which a log without new lines is checked for lost access. */
 const RECHECK_MS = 1_000;
+/** How long a cache may lag behind the object that a request has read. */
+const MAX_CACHE_LAG_MS = 10_000;
 const MAX_NAMES = 10;
 
 /** The result throws as soon as the Release may no longer read the log. @throws StatusError */
@@ -65,7 +68,7 @@ export async function inspectLog(
 
 /** Returns a function that throws if the caches show that the request would be rejected now. It sends no requests. */
 function createAccessCheck(inspection: Inspection, namespace: string, root: LiveKey): () => void {
-  const { releases, inventories, clusters } = inspection;
+  const { releases, inventories, clusters, clock } = inspection;
   const key = keyOf(inspection.release);
   const describeIdentity = (release: Release): string => {
     const grant = requireGrant(inspection, release);
@@ -76,8 +79,8 @@ function createAccessCheck(inspection: Inspection, namespace: string, root: Live
     return JSON.stringify([release.metadata.uid, cluster?.metadata.uid, cluster?.spec.suspend === true, account]);
   };
   const identity = describeIdentity(inspection.release);
-  const getRelease = followCache(inspection.release, () => releases.get(key));
-  const getInventory = followCache(inspection.inventory!, () => inventories.get(key));
+  const getRelease = followCache(clock, inspection.release, () => releases.get(key));
+  const getInventory = followCache(clock, inspection.inventory!, () => inventories.get(key));
   let checked = inspection.inventory;
   return () => {
     const release = getRelease();
@@ -95,13 +98,18 @@ function createAccessCheck(inspection: Inspection, namespace: string, root: Live
   };
 }
 
-/** Returns a getter for the latest version of an object, which is `read` until the cache has caught up with it. */
-function followCache<T extends KubeObject>(read: T, getCached: () => T | undefined): () => T | undefined {
+/**
+ * Returns a getter for the latest version of an object, which is `read` until the cache has caught up with it. A cache never
+ * catches up with an object that was deleted in the meantime, so the wait is limited.
+ */
+function followCache<T extends KubeObject>(clock: Clock, read: T, getCached: () => T | undefined): () => T | undefined {
+  const deadline = clock.monotonic() + MAX_CACHE_LAG_MS;
   let hasCaughtUp = false;
   const get = (): T | undefined => {
     const cached = getCached();
     hasCaughtUp ||= cached !== undefined && !isOlder(cached.metadata.resourceVersion!, read.metadata.resourceVersion!);
-    return hasCaughtUp ? cached : read;
+    if (hasCaughtUp) return cached;
+    return clock.monotonic() < deadline ? read : undefined;
   };
   get();
   return get;

@@ -17,7 +17,7 @@ import {
   readTree,
   type Root,
 } from "../../shared/cluster/inspect/mod.ts";
-import { StatusError, type Unstructured } from "../../shared/kube/client/mod.ts";
+import { DiscoveryError, StatusError, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { getGroupVersionKind, isHook, type StoredRender } from "../../shared/render/pipeline/mod.ts";
 import { entryId, entryKey } from "../../shared/status/inventory/mod.ts";
 import { type Inspection, notOwned } from "./access.ts";
@@ -46,7 +46,7 @@ export async function inspectObject(inspection: Inspection, key: LiveKey): Promi
   const listed = roots.get(entryId(key));
   const unreadable: Unreadable[] = [];
   const owned = await findOwnedObject(reader, release, roots, key, signal).catch((error) => {
-    if (!listed || !(error instanceof StatusError)) throw error;
+    if (!listed || !(error instanceof StatusError || error instanceof DiscoveryError)) throw error;
     return void unreadable.push({ group: key.group, kind: key.kind, namespace: key.namespace, message: error.message });
   });
   const root = owned?.root ?? listed;
@@ -55,10 +55,17 @@ export async function inspectObject(inspection: Inspection, key: LiveKey): Promi
   const below = owned?.chain.slice(0, -1) ?? [];
   const mask = masks.select(root.renderRef, below.map(({ metadata }) => metadata.creationTimestamp));
   const live = owned?.chain[0];
-  const manifest = listed && findDesired(inspection, listed, masks.getRender(listed.renderRef));
+  const render = listed && masks.getRender(listed.renderRef);
+  const manifest = listed && findDesired(inspection, listed, render);
+  function compare(): Promise<LiveDifference | undefined> | LiveDifference | undefined {
+    if (!listed || listed.isHook) return undefined;
+    if (unreadable[0]) return { change: "Unknown", message: mask.text(unreadable[0].message) };
+    if (!render) return { change: "Unknown", message: `Render ${listed.renderRef} is missing or damaged` };
+    return manifest && compareObject(inspection, listed, manifest, live, mask);
+  }
   const [found, difference] = await Promise.all([
     live && readEvents(reader.client, live, signal),
-    manifest && !root.isHook ? compareObject(inspection, root, manifest, live, mask) : undefined,
+    compare(),
   ]);
   const desired = manifest && !(manifest instanceof MutationError) &&
     desiredObject(manifest, release, {

@@ -102,7 +102,7 @@ export async function findResource(target: ReadTarget, root: Omit<Root, "renderR
 
 /**
  * Reads an object and its owners. Returns undefined if it does not exist or does not belong to the Release.
- * @throws StatusError, TransportError or TargetError if the object cannot be read
+ * @throws StatusError, DiscoveryError, TransportError or TargetError if the object cannot be read
  */
 export async function findOwnedObject(
   target: ReadTarget,

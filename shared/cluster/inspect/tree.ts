@@ -1,7 +1,7 @@
 /** Follows owner references from a Release's objects down to their Pods. @module */
 import { API_VERSION, type Release, type ReleaseInventory } from "../../api/mod.ts";
 import type { LiveKey, LiveNode, LiveTree, Unreadable } from "../../api/live/mod.ts";
-import type { Resource, Unstructured } from "../../kube/client/mod.ts";
+import { DiscoveryError, type Resource, type Unstructured } from "../../kube/client/mod.ts";
 import { entryId, entryKey } from "../../status/inventory/mod.ts";
 import { checkOwnership } from "../apply/mod.ts";
 import { OWNER_LABEL } from "../target/mod.ts";
@@ -75,7 +75,13 @@ export async function readTree(
   // Most custom resources have no workloads, so only the kinds that an owner reference names are read.
   const custom = roots.filter((root) => !findWorkloadResource(root) && children.has(entryId(root)));
   await Promise.all([...Map.groupBy(custom, ({ group, kind }) => `${group}/${kind}`).values()].map(async (members) => {
-    const resource = await findResource(target, members[0]!);
+    const { group, kind } = members[0]!;
+    const resource = await findResource(target, members[0]!).catch((error) => {
+      if (!(error instanceof DiscoveryError)) throw error;
+      for (const namespace of new Set(members.map((root) => root.namespace))) {
+        unreadable.push({ group, kind, namespace, message: error.message });
+      }
+    });
     if (resource) await list(resource, members, trustsNames ? undefined : `${OWNER_LABEL}=${release.metadata.uid}`);
   }));
 
