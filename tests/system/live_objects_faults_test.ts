@@ -171,12 +171,12 @@ Deno.test("live objects with inputs that are missing, unreadable or changing", a
     async function addSecretInput(): Promise<void> {
       const render = { substitute: { variablesFrom: [{ kind: "Secret", name: "inputs" }] } };
       await system.addRelease("shop", { spec: { render } });
-      await rollOut(configMap("settings", { level: "info", url: "db://${PASSWORD}@db" }));
+      await rollOut(configMap("settings", { level: "info", url: "db://${PASSWORD}@db", "${PASSWORD^^}-key": "x" }));
     }
     let rollout: Promise<void> | undefined;
     const delay: Intercept = (read) => (rollout ??= addSecretInput()).then(read);
     const { live } = await read({ cluster: delay }, "objects", SETTINGS);
-    assert.deepEqual(live?.["data"], { level: "***", url: "***" });
+    assert.deepEqual(live?.["data"], { level: "***", url: "***", "***": "***" });
   });
   abort.abort();
   cluster.close();

@@ -2,12 +2,14 @@
 import { Buffer } from "node:buffer";
 import { isObject } from "../../base/json/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
-import { findFragments, listForms, MIN_SECRET_LENGTH } from "./search.ts";
+import { findFragments, listForms, maskForms, MIN_SECRET_LENGTH } from "./search.ts";
 import { isVocabulary } from "./vocabulary.ts";
 
 /** Matches `PARENT.FIELD` for the fields that name a container, a volume, a finalizer or another object. */
 const NAME_FIELD =
   /^(containers|initContainers|volumes|configMap|imagePullSecrets|\w+Ref)\.name$|KeyRef\.key$|^metadata\.finalizers$|\.(secret|claim|serviceAccount|storageClass|priorityClass)Name$/;
+/** Matches a name in which a masked value is a part of its own, as in `VALUE-key`. */
+const MASKED_PART = /(?<![a-z\d])\[redacted\](?![a-z\d])/i;
 
 interface ManifestStrings {
   /** The kinds, namespaces and names of the objects. The inventory lists them in any case. */
@@ -59,5 +61,9 @@ export function findSecretNames(objects: readonly Unstructured[], secrets: reado
   const candidates = [...names.difference(identities)].filter((name) => !isVocabulary(name));
   const forms = new Set(listForms(secrets).map((form) => form.toLowerCase()));
   const fragments = findFragments(candidates, secrets);
-  return candidates.filter((name) => forms.has(name.toLowerCase()) || fragments.has(name));
+  // A short value has no fragments.
+  const parts = listForms(secrets.filter((secret) => !isVocabulary(secret)));
+  return candidates.filter((name) =>
+    forms.has(name.toLowerCase()) || fragments.has(name) || MASKED_PART.test(maskForms(name, parts))
+  );
 }

@@ -88,6 +88,8 @@ Deno.test("without Secret inputs, only the values of rendered Secrets are remove
 Deno.test("map keys that were made from a Secret are found", () => {
   const config = object("ConfigMap", { data: { "ZEBRA": "", "x-quartz-1234": "", "gearbox": "", "name": "" } });
   assert.deepEqual(findSecretNames([config], ["zebra", "u:quartz-1234", "name", "gear"]), ["ZEBRA", "x-quartz-1234"]);
+  const joined = object("ConfigMap", { data: { "ZEBRA_KEY": "", "pin.47-11.txt": "", "first-name": "" } });
+  assert.deepEqual(findSecretNames([joined], ["zebra", "47-11", "name"]), ["ZEBRA_KEY", "pin.47-11.txt"]);
 });
 
 Deno.test("the Secret values are prepared once, however many texts are searched", () => {
