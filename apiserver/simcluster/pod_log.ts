@@ -61,12 +61,14 @@ export async function servePodLog(
   async function* follow(): AsyncIterable<string> {
     if (body) yield body;
     const intervalMs = Math.max(MIN_INTERVAL_MS, 1000 / rate);
+    const started = clock.monotonic();
     for (let count = 0;;) {
       await sleep(clock, intervalMs, signal).catch(() => {});
       if (signal?.aborted) return;
       const prefix = query.get("timestamps") === "true" ? `${new Date(clock.now()).toISOString()} ` : "";
-      const length = Math.round(rate * intervalMs / 1000);
-      yield Array.from({ length }, () => `${prefix}Handled request ${++count}\n`).join("");
+      // Timers fire late, so the elapsed time determines the number of lines.
+      const length = Math.min(MAX_RATE, Math.round(rate * (clock.monotonic() - started) / 1000) - count);
+      if (length > 0) yield Array.from({ length }, () => `${prefix}Handled request ${++count}\n`).join("");
     }
   }
   return { ...response, body: follow() };
