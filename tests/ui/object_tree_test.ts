@@ -74,6 +74,7 @@ Deno.test("U8: the Release page shows Pods, manifests, drifted values and logs",
   await system.repository.commit({
     "shop/namespace.yaml": namespace(),
     "shop/settings.yaml": configMap("settings", { currency: "EUR" }),
+    "shop/flags.yaml": configMap("flags", { beta: "on" }),
     "shop/web.yaml": deployment("web", { image: "registry.example/web:1.0" }),
     "shop/api.yaml": deployment("api", { image: "api:2.0" }),
     "jobs/hook.yaml": job("migrate", { "convoy.kumodo.io/hook": "PreApply" }),
@@ -108,19 +109,26 @@ Deno.test("U8: the Release page shows Pods, manifests, drifted values and logs",
     assert.ok(await panel.getByLabel("Previous run").isChecked());
     await see(page, "End of the previous run");
     await checkAccessibility(page, "tree-log");
+    await panel.getByRole("button", { name: "Maximize the details" }).click();
+    await tree.waitFor({ state: "hidden" });
+    await lines.getByText("Error: simulated crash").waitFor();
   });
 
   await step("the tree has the problems first, a filter and keys", async () => {
     await panel.getByRole("button", { name: "Close the details" }).click();
     await tree.getByRole("row", { name: /^Pod web-.* CrashLoopBackOff 3 web:1.0/ }).waitFor();
+    assert.equal(await tree.getByRole("row", { name: /^ReplicaSet web-/ }).locator(".tone-bad").count(), 1);
     const kinds = () => tree.locator(".kind").allTextContents().then((all) => all.join(" "));
-    assert.equal(await kinds(), "Release Deployment ReplicaSet Pod ConfigMap Deployment ReplicaSet Pod Namespace");
+    assert.equal(
+      await kinds(),
+      "Release Deployment ReplicaSet Pod ConfigMap Deployment ReplicaSet Pod Namespace ConfigMap",
+    );
     await tree.press("ArrowLeft");
     await eventually(async () => (await kinds()).startsWith("Release Deployment ConfigMap"));
     await page.getByLabel("Search objects").fill("pod api:2.0");
-    await see(page, "3 of 8 objects");
+    await see(page, "3 of 9 objects");
     await page.getByLabel("Search objects").fill("");
-    await see(page, "8 of 8 objects");
+    await see(page, "9 of 9 objects");
     await tree.press("ArrowDown");
     await tree.press("Enter");
   });
@@ -196,12 +204,37 @@ Deno.test("U8: the Release page shows Pods, manifests, drifted values and logs",
     cluster.faults.update({ refuse: [] });
   });
 
+  await step("a comparison names added fields and a missing object, and an old one is no match", async () => {
+    const client = await cluster.client();
+    const key = { namespace: "apps", name: "flags" };
+    try {
+      await client.patch(CONFIG_MAPS, key, { type: "merge", body: { data: { extra: "1" } } }, {
+        fieldManager: "kubectl-edit",
+      });
+      await open("shop?tab=diff&to=live");
+      await see(page, "ConfigMap apps/flags: Added manually, which is not drift: /data/extra");
+      await open("shop?tab=objects&object=ConfigMap/apps/flags&view=difference");
+      await panel.getByText("No differences").waitFor();
+      await panel.getByText("not drift: /data/extra").waitFor();
+      await page.route(/\/objects\?/, (route) => route.abort());
+      await panel.getByText("details are stale").waitFor();
+      assert.equal(await panel.getByText("No differences").count(), 0);
+      await client.delete(CONFIG_MAPS, key);
+      await page.unroute(/\/objects\?/);
+      await panel.getByText("The object is missing on the cluster").waitFor();
+    } finally {
+      client.close();
+    }
+  });
+
   await step("a failed hook's cause opens its log, also on a phone", async () => {
     await system.until("jobs", (release) => hasCondition(release, "RolloutSucceeded", "False"), "the failed hook");
     await page.setViewportSize({ width: 390, height: 800 });
     await open("jobs?tab=objects&object=problem");
     await panel.getByRole("heading", { name: "Job migrate" }).waitFor();
     await lines.getByText("Error: simulated crash").waitFor();
+    await panel.getByLabel("Previous run").uncheck();
+    await see(page, "The container exited with code 1");
     assert.equal(await page.locator("main").evaluate((main) => main.scrollWidth - main.clientWidth), 0);
   });
 

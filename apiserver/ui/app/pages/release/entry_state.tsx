@@ -36,7 +36,7 @@ export function severity(entry: InventoryEntry): number {
 export function describeProblem({ state, message, drift }: InventoryEntry): string {
   const managers = drift?.changedBy?.map(({ manager }) => manager).join(", ");
   return [
-    state !== "Healthy" && message,
+    state !== "Healthy" && message?.replace(" (rule: built-in)", ""),
     drift?.state === "Drifted" && `Changed${managers ? ` by ${managers}` : ""}: ${drift.fields?.join(", ") ?? ""}`,
   ].filter(Boolean).join("\n");
 }
@@ -45,9 +45,10 @@ export function HealthBadge({ entry, stale }: EntryProps): JSX.Element {
   const { state, assessedRenderRef, renderRef, unchanged } = entry;
   if (!state) return <Badge tone="unknown">Not checked</Badge>;
   const cause = stale.Healthy ?? (assessedRenderRef !== renderRef && !unchanged && "Assessed for an earlier Render");
-  return cause
-    ? <Badge tone="stale" title={cause}>Stale, was {state}</Badge>
-    : <Badge tone={HEALTH_TONES[state]}>{state}</Badge>;
+  if (cause) return <Badge tone="stale" title={cause}>Stale, was {state}</Badge>;
+  // A workload in a crash loop is Progressing until its deadline.
+  const isStuck = state === "Progressing" && entry.cause;
+  return <Badge tone={isStuck ? "warn" : HEALTH_TONES[state]} title={entry.cause}>{state}</Badge>;
 }
 
 export function DriftBadge({ entry: { drift, renderRef }, stale }: EntryProps): JSX.Element {
@@ -56,6 +57,17 @@ export function DriftBadge({ entry: { drift, renderRef }, stale }: EntryProps): 
   return cause
     ? <Badge tone="stale" title={cause}>Stale, was {drift.state}</Badge>
     : <Badge tone={DRIFT_TONES[drift.state]}>{drift.state}</Badge>;
+}
+
+/** Shows the health and the drift, but reports a missing object only once. */
+export function EntryBadges({ entry, stale }: EntryProps): JSX.Element {
+  const isMissing = entry.state === "Missing" && entry.drift?.state === "Missing";
+  return (
+    <>
+      <HealthBadge entry={entry} stale={stale} />
+      {!isMissing && <DriftBadge entry={entry} stale={stale} />}
+    </>
+  );
 }
 
 /** Shows the progress of each wave. Each one links to its objects. */

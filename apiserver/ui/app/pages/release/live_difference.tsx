@@ -16,6 +16,8 @@ import { formatId, parseId, selectionHref } from "./tree_model.ts";
 
 interface LiveDiff {
   objects: (LiveKey & LiveDifference)[];
+  addedFields?: (LiveKey & { paths: string[] })[];
+  notes?: (LiveKey & { message: string })[];
   valuesHidden?: true;
 }
 
@@ -67,7 +69,7 @@ export function FieldChanges(
         {fields.map(({ path, from, to }) => (
           <tr key={path}>
             <th scope="row">
-              <code>{path}</code>
+              <code>{path.split(/(?=\/)/).flatMap((segment, index) => [<wbr key={index} />, segment])}</code>
             </th>
             {hasValues && <>{cell("desired", from)}{cell("live", to)}</>}
           </tr>
@@ -78,12 +80,30 @@ export function FieldChanges(
 }
 
 export function ObjectDifference(
-  { object: { difference, desired, live }, entry }: { object: LiveObject; entry: InventoryEntry | undefined },
+  { object, entry, isStale }: { object: LiveObject; entry: InventoryEntry | undefined; isStale: boolean },
 ): JSX.Element {
-  if (difference) return <Difference difference={difference} entry={entry} />;
-  return desired && live && entry
-    ? <Empty icon="ok" title="No differences">The live object matches its desired state.</Empty>
-    : <Empty title="Not compared">A comparison needs a desired manifest and a live object of this Release.</Empty>;
+  // The response does not distinguish a missing object from one that the Release does not own. The inventory does.
+  const isMissing = !object.live && object.unreadable.length === 0 && entry?.drift?.state === "Missing";
+  const difference = isMissing ? recordedDifference(entry) : object.difference;
+  const isCompared = object.desired && object.live && entry;
+  return (
+    <>
+      {difference
+        ? <Difference difference={difference} entry={entry} />
+        : isCompared
+        ? <NoDifferences isStale={isStale}>The live object matches its desired state.</NoDifferences>
+        : <Empty title="Not compared">A comparison needs a desired manifest and a live object of this Release.</Empty>}
+      {entry?.drift?.added && <p class="muted small message">{describeAdded(entry.drift.added)}</p>}
+    </>
+  );
+}
+
+const describeAdded = (paths: string[]): string => `Added manually, which is not drift: ${paths.join(", ")}`;
+
+function NoDifferences({ isStale, children }: { isStale: boolean | undefined; children: string }): JSX.Element {
+  return isStale
+    ? <Empty icon="stale" title="Not compared recently">The last comparison found nothing to report.</Empty>
+    : <Empty icon="ok" title="No differences">{children}</Empty>;
 }
 
 function Difference(
@@ -112,6 +132,11 @@ export function ReleaseDifference(
   const byId = new Map(entries.map((entry) => [formatId(entry), entry]));
   const objects = diff.data?.objects ??
     entries.filter(isDrifted).map((entry) => ({ ...parseId(formatId(entry)), ...recordedDifference(entry)! }));
+  const remarks = [
+    ...diff.data?.addedFields?.map((added) => ({ ...added, message: describeAdded(added.paths) })) ?? [],
+    ...diff.data?.notes ?? [],
+  ];
+  const remaining = Math.max(0, objects.length - limit) + Math.max(0, remarks.length - limit);
   return (
     <>
       <LiveNotices live={diff} subject="Live values" />
@@ -123,8 +148,8 @@ export function ReleaseDifference(
           Values that may come from a Secret, or that the Release does not own, are hidden.
         </Banner>
       )}
-      {diff.data && !diff.isStale && objects.length === 0 && (
-        <Empty icon="ok" title="No differences">The live objects match this Render.</Empty>
+      {diff.data && objects.length === 0 && (
+        <NoDifferences isStale={diff.isStale}>The live objects match this Render.</NoDifferences>
       )}
       {objects.slice(0, limit).map((object) => (
         <section key={formatId(object)} class="card section" aria-label={formatId(object)}>
@@ -134,9 +159,14 @@ export function ReleaseDifference(
           <Difference difference={object} entry={byId.get(formatId(object))} />
         </section>
       ))}
-      {limit < objects.length && (
+      {remarks.slice(0, limit).map((remark, index) => (
+        <p key={index} class="muted message">
+          <a href={selectionHref(remark, "live")}>{formatObject(remark)}</a>: {remark.message}
+        </p>
+      ))}
+      {remaining > 0 && (
         <button type="button" onClick={() => setLimit(limit * 2)}>
-          Show more objects ({objects.length - limit} left)
+          Show more objects ({remaining} left)
         </button>
       )}
     </>

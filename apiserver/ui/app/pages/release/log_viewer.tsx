@@ -65,10 +65,12 @@ export function LogViewer({ release, source, container, onUnavailable }: ViewerP
           value={filter}
           onInput={(event) => setFilter(event.currentTarget.value)}
         />
-        <label class="check">
-          <input type="checkbox" checked={!held} onChange={() => held ? follow() : hold(LINES_PER_PAGE)} />
-          Follow
-        </label>
+        {!source.previous && (
+          <label class="check">
+            <input type="checkbox" checked={!held} onChange={() => held ? follow() : hold(LINES_PER_PAGE)} />
+            Follow
+          </label>
+        )}
         <label class="check">
           <input type="checkbox" checked={showTime} onChange={() => setShowTime(!showTime)} />
           Timestamps
@@ -104,7 +106,7 @@ export function LogViewer({ release, source, container, onUnavailable }: ViewerP
       </div>
       <div class="toolbar log-status small">
         <span role="status" class="message">
-          <StreamState log={log} isPrevious={source.previous} />
+          <StreamState log={log} isPrevious={source.previous} container={container} />
         </span>
         {(log.state === "broken" || log.state === "ended" && !source.previous) && (
           <button type="button" class="link-button" onClick={reconnect}>Reconnect</button>
@@ -122,11 +124,20 @@ export function LogViewer({ release, source, container, onUnavailable }: ViewerP
   );
 }
 
-function StreamState({ log: { state, error }, isPrevious }: { log: Log; isPrevious: boolean }): JSX.Element {
+function StreamState(
+  { log: { state, error }, isPrevious, container }: {
+    log: Log;
+    isPrevious: boolean;
+    container: LiveContainer | undefined;
+  },
+): JSX.Element {
   if (state === "connecting") return <Badge tone="progress">Connecting</Badge>;
   if (state === "streaming") return <Badge tone="progress">{isPrevious ? "Loading" : "Streaming"}</Badge>;
   if (state === "ended") {
-    return <Badge tone="paused">{isPrevious ? "End of the previous run" : "The stream has ended"}</Badge>;
+    if (isPrevious) return <Badge tone="paused">End of the previous run</Badge>;
+    const exitCode = container?.state === "Running" ? undefined : container?.exitCode;
+    if (exitCode === undefined) return <Badge tone="paused">The stream has ended</Badge>;
+    return <Badge tone={exitCode === 0 ? "paused" : "bad"}>The container exited with code {exitCode}</Badge>;
   }
   return (
     <>

@@ -4,7 +4,7 @@ import { activeRender, isObserved } from "../../../../../shared/api/browser/mod.
 import type { LiveTree } from "../../../../../shared/api/live/mod.ts";
 import type { Release } from "../../../../../shared/api/mod.ts";
 import type { StaleCauses } from "../../api/hooks.ts";
-import { Badge } from "../../components/badge.tsx";
+import { Badge, type Tone } from "../../components/badge.tsx";
 import { describeProblem, HEALTH_TONES, HealthBadge } from "./entry_state.tsx";
 import { HookBadge, hookState } from "./hook_state.tsx";
 import type { Live } from "./live_api.ts";
@@ -19,22 +19,28 @@ export interface TreeContext {
 export function NodeHealth({ node, context }: { node: TreeNode; context: TreeContext }): JSX.Element | null {
   if (node.entry) return <HealthBadge entry={node.entry} stale={context.stale} />;
   if (node.hook) return <HookBadge hook={node.hook} stale={context.stale.Healthy} />;
-  const { health, status, containers } = node.live ?? {};
-  const text = containers && status || health;
+  const text = node.live?.status ?? node.live?.health;
   if (!text) return null;
   return context.live.isStale
     ? <Badge tone="stale" title="The live objects could not be refreshed">Stale, was {text}</Badge>
-    : <Badge tone={HEALTH_TONES[health ?? "Unknown"]} title={text}>{text}</Badge>;
+    : <Badge tone={selectLiveTone(node)} title={text}>{text}</Badge>;
 }
 
-/** Returns the cause of an object's problem, or else its status. */
+/** An object that waits for a failing Pod makes no progress, and a Pod with a cause is not shown as healthy. */
+function selectLiveTone({ live, severity }: TreeNode): Tone {
+  if (live?.health === "Progressing" && severity > 2) return "bad";
+  if (live?.health === "Healthy" && live.cause) return "warn";
+  return HEALTH_TONES[live?.health ?? "Unknown"];
+}
+
+/** Returns the cause of an object's problem, or else what its badge does not show. */
 export function describeNode({ entry, hook, live }: TreeNode, release: Release): string {
   if (entry) {
     const isCurrent = entry.renderRef === activeRender(release.status)?.renderRef || isObserved(entry);
     return entry.cause || describeProblem(entry) || (isCurrent ? entry.message ?? "" : "From an earlier Render");
   }
   if (hook) return hookState(hook) === "Pending" ? "" : hook.message ?? "";
-  if (!live?.containers) return live?.cause ?? live?.status ?? "";
+  if (!live?.containers || live.status === "Succeeded") return live?.cause ?? "";
   const containers = live.containers.filter(({ init }) => !init);
-  return live.cause ?? `${containers.filter(({ ready }) => ready).length}/${containers.length} containers ready`;
+  return live.cause ?? `${containers.filter(({ ready }) => ready).length}/${containers.length} ready`;
 }

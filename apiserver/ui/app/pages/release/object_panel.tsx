@@ -6,7 +6,7 @@ import { Icon } from "../../components/icon.tsx";
 import { Empty, Loading } from "../../components/states.tsx";
 import { navigate, useQuery, withQuery } from "../../router.ts";
 import { Banner } from "../common/layout.tsx";
-import { DriftBadge, isDrifted, severity } from "./entry_state.tsx";
+import { EntryBadges, isDrifted, severity } from "./entry_state.tsx";
 import { isHookFailing } from "./hook_state.tsx";
 import { useLive } from "./live_api.ts";
 import { FieldChanges, ObjectDifference, recordedDifference } from "./live_difference.tsx";
@@ -44,6 +44,7 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
   const key = parseId(id);
   const ref = useRef<HTMLElement>(null);
   const [query] = useQuery("view");
+  const [isMaximized, setMaximized] = useState(false);
   const hasLogs = canOwnPods(key, (node?.entry ?? node?.hook)?.cause) || (node ? listPods(node).length > 0 : false);
   // The view does not change under the reader when the object's state does.
   const [defaultView] = useState(() => selectDefaultView(node, hasLogs));
@@ -67,7 +68,9 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
 
   function renderObject(data: LiveObject): ComponentChildren {
     if (view === "Events") return <ObjectEvents object={data} />;
-    if (view === "Difference") return <ObjectDifference object={data} entry={node?.entry} />;
+    if (view === "Difference") {
+      return <ObjectDifference object={data} entry={node?.entry} isStale={object.isStale === true} />;
+    }
     const manifest = view === "Live" ? data.live : data.desired;
     if (manifest) return <Manifest key={view} label={`${view} manifest`} manifest={manifest} />;
     if (view === "Desired") return <Empty title="No desired manifest">The current Render does not provide one.</Empty>;
@@ -77,7 +80,7 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
   const recorded = view === "Difference" && node?.entry && recordedDifference(node.entry);
   return (
     <section
-      class="card panel"
+      class={isMaximized ? "card panel maximized" : "card panel"}
       ref={ref}
       aria-label="Object details"
       tabIndex={-1}
@@ -88,8 +91,18 @@ export function ObjectPanel({ id, node, context }: PanelProps): JSX.Element {
         <h2>
           <span class="kind">{key.kind}</span> {key.name}
         </h2>
-        {node && <NodeHealth node={node} context={context} />}
-        {node?.entry && <DriftBadge entry={node.entry} stale={stale} />}
+        {node?.entry
+          ? <EntryBadges entry={node.entry} stale={stale} />
+          : node && <NodeHealth node={node} context={context} />}
+        <button
+          type="button"
+          class="maximize"
+          aria-label="Maximize the details"
+          aria-pressed={isMaximized}
+          onClick={() => setMaximized(!isMaximized)}
+        >
+          <Icon name={isMaximized ? "restore" : "maximize"} />
+        </button>
         <button type="button" class="close" aria-label="Close the details" onClick={close}>
           <Icon name="bad" />
         </button>

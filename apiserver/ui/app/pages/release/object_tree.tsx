@@ -4,7 +4,9 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import { useViewport, visibleRange } from "../../components/virtual_list.tsx";
 import { navigate } from "../../router.ts";
 import { StateBadge } from "../common/state_badge.tsx";
+import { Time } from "../common/time.tsx";
 import { DriftBadge } from "./entry_state.tsx";
+import { KindIcon } from "./kind_icon.tsx";
 import { describeNode, NodeHealth, type TreeContext } from "./node_state.tsx";
 import { selectionHref, type TreeRow } from "./tree_model.ts";
 
@@ -36,7 +38,9 @@ export function ObjectTree({ rows, selected, context, onExpand }: TreeProps): JS
     setActiveId(rows[target]!.node.id);
   }
   const isSelectedShown = indexOf(selected) >= 0;
-  useLayoutEffect(() => void (isSelectedShown && moveTo(indexOf(selected))), [selected, isSelectedShown]);
+  // The first live objects insert rows above the selected one.
+  const hasLiveRows = context.live.data !== undefined;
+  useLayoutEffect(() => void (isSelectedShown && moveTo(indexOf(selected))), [selected, isSelectedShown, hasLiveRows]);
 
   function onKeyDown(event: KeyboardEvent): void {
     const { node, isExpanded } = rows[active]!;
@@ -78,7 +82,9 @@ export function ObjectTree({ rows, selected, context, onExpand }: TreeProps): JS
       <div role="row" class="tree-row" aria-rowindex={2} aria-level={1}>
         <Cells>
           <span class="tree-name">
-            <span class="kind">Release</span> <strong class="truncate">{release.metadata.name}</strong>
+            <span class="tree-label">
+              <span class="kind">Release</span> <strong class="truncate">{release.metadata.name}</strong>
+            </span>
           </span>
           <StateBadge release={release} stale={stale} />
         </Cells>
@@ -138,7 +144,7 @@ function Row(
       onClick={onClick}
     >
       <Cells>
-        <span class="tree-name" title={node.id}>
+        <span class={node.severity > 2 ? "tree-name failing" : "tree-name"} title={node.id}>
           {guides.map((continues, depth) => (
             <span
               key={depth}
@@ -146,10 +152,13 @@ function Row(
             />
           ))}
           <span class={isExpanded === undefined ? "leaf" : "twisty"} />
-          <span class="kind">{key.kind}</span> <a class="truncate" href={href} tabIndex={-1}>{key.name}</a>{" "}
-          <span class="tree-note truncate">
-            {hook ? `${hook.phase} hook` : !node.parent && key.namespace}{" "}
-            {isExpanded === false && `+${node.children.length}`}
+          <KindIcon kind={key.kind} />
+          <span class="tree-label">
+            <span class="kind">{key.kind}</span> <a class="truncate" href={href} tabIndex={-1}>{key.name}</a>{" "}
+            <span class="tree-note truncate">
+              {hook ? `${hook.phase} hook` : !node.parent && key.namespace}{" "}
+              {isExpanded === false && `+${node.children.length}`}
+            </span>
           </span>
         </span>
         <NodeHealth node={node} context={context} />
@@ -158,7 +167,14 @@ function Row(
         <span class={`mono truncate ${liveClass}`} title={images.join("\n")}>
           {images.map((image) => image.replace(/^.*\//, "").replace(/(@sha256:.{7}).*/, "$1")).join(", ")}
         </span>
-        <span class={`muted truncate ${node.parent ? liveClass : ""}`} title={details}>{details}</span>
+        <span class={`muted truncate ${node.parent ? liveClass : ""}`} title={details}>
+          {details}
+          {live?.containers && live.createdAt && !live.cause && (
+            <>
+              {details && ", "}created <Time at={live.createdAt} />
+            </>
+          )}
+        </span>
       </Cells>
     </div>
   );

@@ -12,7 +12,7 @@ import { Conditions } from "../common/conditions.tsx";
 import { formatObject, formatRenderRef, formatRevision } from "../common/format.ts";
 import { Fields, Section } from "../common/layout.tsx";
 import { Time } from "../common/time.tsx";
-import { describeProblem, DriftBadge, HealthBadge, isDrifted, severity, Waves } from "./entry_state.tsx";
+import { describeProblem, EntryBadges, severity, Waves } from "./entry_state.tsx";
 import { HookBadge, hookKey, isHookFailing } from "./hook_state.tsx";
 import { Overrides } from "./overrides.tsx";
 import { canOwnPods, type Inventory, selectionHref } from "./tree_model.ts";
@@ -103,10 +103,9 @@ function Problems(
           <li key={`${entry.group} ${formatObject(entry)}`}>
             <div class="toolbar">
               <a class="problem-name" href={selectionHref(entry)}>{formatObject(entry)}</a>
-              <HealthBadge entry={entry} stale={stale} />
-              <DriftBadge entry={entry} stale={stale} />
+              <EntryBadges entry={entry} stale={stale} />
               {severity(entry) === 4 && canOwnPods(entry, entry.cause) && <ViewLink object={entry} view="logs" />}
-              {isDrifted(entry) && <ViewLink object={entry} view="difference" />}
+              {entry.drift?.state === "Drifted" && <ViewLink object={entry} view="difference" />}
             </div>
             <p class="message">{describeProblem(entry)}</p>
           </li>
