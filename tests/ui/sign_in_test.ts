@@ -241,11 +241,26 @@ Deno.test("U7 a public client over HTTP/1.1, with the habits of other issuers", 
       });
 
       await t.step("more watches than the browser has connections do not block a page", async () => {
+        // Playwright's clock hides the navigation entry that names the protocol, so these tabs need their own context.
+        const first = await browser.newPage({ ignoreHTTPSErrors: true });
+        const context = first.context();
+        const watchSeconds: number[] = [];
+        context.on("request", (request) => {
+          const query = new URL(request.url()).searchParams;
+          if (query.has("watch")) watchSeconds.push(Number(query.get("timeoutSeconds")));
+        });
+        issuer.alter = () => {};
+        await first.goto(server.uiUrl!);
+        await signInWithOidc(first);
+        await first.getByRole("link", { name: "web-east:" }).waitFor();
         for (let i = 0; i < 4; i++) {
-          const tab = await page.context().newPage();
+          const tab = await context.newPage();
           await tab.goto(server.uiUrl!);
           await tab.getByRole("link", { name: "web-east:" }).waitFor();
         }
+        await putRelease(await as("admin", "system:masters"), "web", "west");
+        for (const tab of context.pages()) await tab.getByRole("link", { name: "web-west:" }).waitFor();
+        assert.equal(Math.max(...watchSeconds), 2);
       });
     });
   }));

@@ -2,8 +2,8 @@
 import { createStore } from "../store.ts";
 import { ApiError, requestJson, toApiError } from "./client.ts";
 import { GROUP, type KubeObject } from "./resources.ts";
-import { settings } from "./session.ts";
 import { readWatch } from "./watch_stream.ts";
+import { hasFewConnections, takeTurn, TURN_SECONDS } from "./watch_turns.ts";
 
 /** Both fields are undefined while loading. After a lost connection, `data` holds the last known state. */
 export interface Loaded<T> {
@@ -33,15 +33,8 @@ const MAX_RETRY_MS = 5_000;
 const WATCH_SECONDS = 45;
 /** Convoy sends a bookmark every 5 s. kube-apiserver, which serves the other groups in aggregated mode, does not. */
 const MAX_SILENCE_MS = 12_000;
-/** Over HTTP/1.1, all tabs share six connections, so watches must take turns with each other and with other requests. */
-const HTTP1_WATCH_SECONDS = 2;
 /** A watch that breaks after this time has probably reached the time limit of a proxy. */
 const MIN_PROXY_TIMEOUT_MS = 1_000;
-
-function hasFewConnections(): boolean {
-  const [page] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
-  return !settings.loopback && page?.nextHopProtocol.startsWith("http/1") === true;
-}
 
 type Body = {
   metadata: { resourceVersion?: string; continue?: string };
@@ -118,10 +111,10 @@ export async function listAndWatch<T extends KubeObject>(
     objects = listed;
     relistAt = format ? performance.now() + (15 + listed.size / 100) * 1000 : Infinity;
   }
-  async function watch(): Promise<void> {
+  async function watch(maxSeconds: number): Promise<void> {
     const startedAt = performance.now();
     const untilRelist = Math.max(Math.ceil((relistAt - startedAt) / 1000), 1);
-    const seconds = Math.min(untilRelist, hasFewConnections() ? HTTP1_WATCH_SECONDS : WATCH_SECONDS);
+    const seconds = Math.min(untilRelist, maxSeconds);
     const query = `watch=true&allowWatchBookmarks=true&timeoutSeconds=${seconds}&resourceVersion=${version}`;
     silence = new AbortController();
     resetSilenceTimer();
@@ -145,7 +138,9 @@ export async function listAndWatch<T extends KubeObject>(
         setDisconnected(false);
         publish();
       }
-      await watch();
+      // Waiting for a turn is no silence of the server.
+      clearTimeout(silenceTimer);
+      await (hasFewConnections() ? takeTurn(signal, () => watch(TURN_SECONDS)) : watch(WATCH_SECONDS));
     } catch (cause) {
       clearTimeout(silenceTimer);
       if (signal.aborted) return;
