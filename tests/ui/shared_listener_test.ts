@@ -5,8 +5,16 @@ import { request } from "node:http";
 import { text as readText } from "node:stream/consumers";
 import { inspect } from "node:util";
 import { startApiServer } from "../../apiserver/mod.ts";
+import type { LiveTree } from "../../shared/api/live/mod.ts";
+import { createKubeClient, kubeconfigTransport, TransportError } from "../../shared/kube/client/mod.ts";
+import { kubeconfigText } from "../kube/control_plane.ts";
 import { withServer, withTempDir } from "../support/apiserver/server.ts";
 import { captureLogger } from "../support/base/capture_logger.ts";
+import { eventually } from "../support/base/mod.ts";
+import { freePort } from "../support/base/ports.ts";
+import { followLog } from "../support/system/followed_log.ts";
+import { deployment } from "../support/system/manifests.ts";
+import { startSystem } from "../support/system/system.ts";
 import { CLIENT_SECRET, startIssuer } from "../support/ui/issuer.ts";
 
 const LIST = "/apis/convoy.kumodo.io/v1alpha1/namespaces/default/releases";
@@ -86,4 +94,41 @@ Deno.test("U7 the shared UI's listener", (t) =>
         await assert.rejects(startApiServer({ tokens: { oidc } }), /--oidc-client-secret-file .* is empty/);
       });
     });
+  }));
+
+Deno.test("U8 the shared UI's listener streams a log, and aborts one that breaks", () =>
+  withTempDir(async (dir) => {
+    const token = "a-static-token-for-the-test";
+    const tokenFile = `${dir}/tokens.csv`;
+    await Deno.writeTextFile(tokenFile, `${token},root,1,system:masters\n`);
+    const uiListen = `127.0.0.1:${await freePort()}`;
+    await using system = await startSystem({ flags: { uiListen, tokenFile } });
+    await system.repository.commit({
+      "web/web.yaml": deployment("web").replace("namespace: apps", "namespace: default"),
+    });
+    await system.addRepository();
+    await system.addRelease("web");
+    await system.untilRolledOut("web");
+    await using stack = new AsyncDisposableStack();
+    const client = createKubeClient(
+      kubeconfigTransport(kubeconfigText(`http://${uiListen}`, token), { label: "test" }),
+    );
+    stack.defer(client.close);
+    const { namespace, name } = await eventually(async () => {
+      const { objects } = await client.raw<LiveTree>({ method: "GET", path: `${LIST}/web/objects` });
+      return objects.find(({ kind, status }) => kind === "Pod" && status === "Running");
+    }, { timeout: 60_000, on: "a running Pod" });
+
+    const follow = () =>
+      followLog(system.cluster("c1"), client, { namespace: "default", name: "web" }, { namespace, pod: name });
+    const ended = await follow();
+    ended.writer.write("last\n");
+    ended.writer.close();
+    assert.equal(await ended.readRest(), "last\n");
+    const broken = await follow();
+    broken.writer.abort(new Error("The node is lost"));
+    await assert.rejects(broken.readRest(), TransportError);
+    const left = await follow();
+    left.leave();
+    await left.targetClosed;
   }));
