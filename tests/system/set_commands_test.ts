@@ -119,7 +119,7 @@ test("U11: a rollback pins a step or the whole set, goes further back when repea
   assert.equal(await system.readVersions(), "3 1");
   assert.match(
     await system.run("events releaseset/web"),
-    /Pinned .*admin pinned step 2 to revision .*: errors[^]*admin unpinned step 1/,
+    /Pinned .*admin pinned step 2 \(prod\) to revision .*: errors[^]*admin unpinned step 1 \(staging\)/,
   );
   assert.match(
     await system.run("history releaseset/web --step staging"),

@@ -1,4 +1,5 @@
 /** Keeps the approvals of a ReleaseSet consistent with its pins, and describes the requests of users. @module */
+import { describeStep, getFinalStep } from "../../../shared/api/state/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { objectField, objectItems } from "../../generic/mod.ts";
 
@@ -47,13 +48,17 @@ export function describeSetRequests(
   for (const group of Map.groupBy(pins, ({ revision }) => revision).values()) {
     const { revision, expiresAt, overrideFreeze, reason } = group[0]!;
     const terms = `${expiresAt ? ` until ${expiresAt}` : ""}${overrideFreeze ? ", overriding any freeze" : ""}`;
-    add("Pinned", `pinned ${formatSteps(group)} to revision ${revision}${terms}`, reason);
+    add(
+      "Pinned",
+      `pinned ${formatSteps(after, group.map(({ step }) => step))} to revision ${revision}${terms}`,
+      reason,
+    );
   }
   const removed = listRemovedPins(set, old);
-  if (removed.length > 0) add("Unpinned", `unpinned ${formatSteps(removed)}`);
+  if (removed.length > 0) add("Unpinned", `unpinned ${formatSteps(after, removed.map(({ step }) => step))}`);
   const skips = listAdded(objectField(after, "approvals")["skips"], objectField(before, "approvals")["skips"]);
   for (const { step, revision, check, reason } of skips) {
-    const target = `step ${step} for revision ${revision}`;
+    const target = `${formatSteps(after, [step])} for revision ${revision}`;
     if (check === undefined) add("StepSkipped", `skipped ${target}`, reason);
     else add("CheckWaived", `waived the check ${check} of ${target}`, reason);
   }
@@ -69,6 +74,10 @@ function listAdded(list: JsonValue | undefined, before: JsonValue | undefined): 
   return objectItems(list).filter((entry) => !objectItems(before).some((stored) => equalJson(entry, stored)));
 }
 
-function formatSteps(pins: readonly JsonObject[]): string {
-  return `${pins.length === 1 ? "step" : "steps"} ${pins.map(({ step }) => step).join(", ")}`;
+function formatSteps(spec: JsonObject, numbers: readonly (JsonValue | undefined)[]): string {
+  const set = { spec: { strategy: { steps: objectItems(objectField(spec, "strategy")["steps"]) } } } as never;
+  const steps = numbers.map(Number);
+  const count = getFinalStep(set);
+  if (count > 1 && steps.filter((step) => step <= count).length === count) return "all steps";
+  return steps.map((step) => describeStep(set, step)).join(", ");
 }

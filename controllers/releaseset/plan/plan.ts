@@ -25,7 +25,7 @@ export function planRollout(stored: PlanInput): Plan {
   });
   const updates = selectUpdates(input, results);
   for (const result of results) describeStep(result, updates);
-  const { reason, message } = summarize(results, updates.unavailable.length);
+  const { reason, message } = summarize(results, updates.unavailable);
   const times = results.flatMap(({ running, waiting }) => [running?.requeueAt, waiting?.verdict.requeueAt])
     .filter((time) => time !== undefined);
   return {

@@ -179,6 +179,14 @@ const TABLE: Record<string, Case> = {
     reason: "Progressing",
     message: /step 1 of 2: 1 of 1 cluster updated, 1 unavailable/,
   },
+  "counts only the step's own clusters, and names the step of another unavailable one": {
+    members: "Ap b c d",
+    strategy: { steps: [step({ upTo: 1 }), step({ approval: "Required" })] },
+    extra: { finishedAt: NOW },
+    updates: "",
+    reason: "WaitingForApproval",
+    message: /step 2 of 2: 0 of 3 clusters updated, 0 unavailable; 1 unavailable in step 1$/,
+  },
   "waits for the soak period": {
     members: "Aj b c d",
     strategy: canary,

@@ -54,7 +54,9 @@ export class StepRecord {
   /** Remembers the approval of the step's revision, because the spec keeps only the last one. */
   approve({ by, at, reason }: StepApproval): void {
     this.status.approvedRevision = this.status.revision;
-    Object.assign(this.entry ?? {}, { by, reason, approvedAt: at });
+    // The entry of a revision that stayed after its pin names the pin's user, who is not the approver.
+    const trigger = this.status.trigger === "Promotion" && { trigger: "Promotion" };
+    Object.assign(this.entry ?? {}, { by, reason, approvedAt: at, ...trigger });
   }
 
   /**
@@ -143,7 +145,10 @@ export class StepRecord {
     const details = { by: request?.by, reason: request?.reason, ...(!request && { message: "The pin expired" }) };
     const isHotfix = this.isNewer(status.revision, passedRevision);
     if (revision && isHotfix && this.mayRun(revision) && revision.revision !== status.failedRevision) {
+      const { by, reason } = this.entry ?? {};
       this.start(revision.revision, undefined, hasEntry);
+      const cause: Details = request ? { ...details, trigger: "Unpin" } : { ...details, trigger: "Pin", by, reason };
+      if (hasEntry) Object.assign(this.entry!, cause);
       return;
     }
     this.#switchTo(passedRevision, "Unpin", hasEntry && passedRevision ? details : undefined);

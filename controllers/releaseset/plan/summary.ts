@@ -1,6 +1,6 @@
 /** Describes the state of each step, and derives the set's `RolloutSucceeded` condition from them. @module */
 import type { StepStatus } from "../../../shared/api/mod.ts";
-import { findApproval } from "../../../shared/api/state/mod.ts";
+import { describeStep as formatStep, findApproval } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import type { Updates } from "./budget.ts";
 import { formatClusters, hasRolledOut, participates } from "./context.ts";
@@ -50,7 +50,8 @@ export function describeStep(result: StepResult, updates: Updates): void {
   const sharing = shared.filter((state) => participates(context, state)).length;
   const revision = waiting?.revision ?? (verdict ? status.revision : undefined) ??
     input.progress.revisions[0]!.revision;
-  const promoted = entry?.revision === revision && entry.trigger === "Promotion" ? entry : undefined;
+  const promoted = entry?.revision === revision && status.trigger === "Promotion" ? entry : undefined;
+  const approver = promoted?.trigger === "Promotion" ? promoted.by : undefined;
   const approval = step.approval === "Required" ? findApproval(input.spec, status.step, revision) : undefined;
   const state = verdict
     ? STATES[verdict.reason] ?? (REASONS[verdict.reason] === "False" ? "Failed" : "Waiting")
@@ -72,7 +73,7 @@ export function describeStep(result: StepResult, updates: Updates): void {
       checks: status.checks?.filter(({ name }) => step.checks?.some((check) => check.name === name)),
       soakEndsAt: state === "Soaking" ? status.soakEndsAt : undefined,
       finishedAt: status.passed && verdict && !waiting ? promoted?.finishedAt ?? status.finishedAt : undefined,
-      approvedBy: promoted?.by ?? approval?.by,
+      approvedBy: approver ?? approval?.by,
       approvedAt: promoted?.approvedAt ?? approval?.at,
     } satisfies Partial<StepStatus>,
   );
@@ -80,7 +81,10 @@ export function describeStep(result: StepResult, updates: Updates): void {
 }
 
 /** Returns the reason and the message of the set. It has succeeded only if every step is done with the newest revision. */
-export function summarize(results: readonly StepResult[], unavailable: number): Pick<Verdict, "reason" | "message"> {
+export function summarize(
+  results: readonly StepResult[],
+  unavailable: readonly string[],
+): Pick<Verdict, "reason" | "message"> {
   const open = results.filter(({ context }) => context.record.status.state !== "Done");
   const find = (test: (status: StepStatus) => boolean) => open.find(({ context }) => test(context.record.status));
   // What needs a user comes first, and a fault before a gate. With `onChange: Queue`, that can be in any step.
@@ -90,7 +94,7 @@ export function summarize(results: readonly StepResult[], unavailable: number): 
     find(({ state }) => state !== "Pending") ?? open[0];
   if (!headline) return conclude(results);
   const { reason, message } = selectVerdict(headline) ?? { reason: "Progressing", message: "" };
-  const progress = formatProgress(headline, unavailable);
+  const progress = formatProgress(headline, results, new Set(unavailable));
   if (headline.context.input.spec.suspend && reason !== "Pinned") {
     return { reason: "Suspended", message: `The rollout is suspended by spec.suspend; ${progress}` };
   }
@@ -101,13 +105,25 @@ function joinMessages(...messages: (string | undefined)[]): string {
   return messages.filter(Boolean).join("; ");
 }
 
-function formatProgress({ context, clusters }: StepResult, unavailable: number): string {
+/** A step counts its own clusters, or those that it shares if it has none. The final step counts all of the set. */
+function formatProgress(result: StepResult, results: readonly StepResult[], unavailable: ReadonlySet<string>): string {
+  const { context, clusters, waiting } = result;
   const { input, isFinal, step, record: { status, revision } } = context;
+  const sharing = (waiting?.clusters ?? clusters).shared.filter((state) => participates(context, state)).length;
+  const earlier = isFinal || sharing === status.clusters ? 0 : sharing;
+  const elsewhere = results.filter((other) => !isFinal && other !== result).map(({ clusters, context }) => ({
+    title: formatStep(input, context.record.status.step),
+    count: clusters.own.filter(({ cluster }) => unavailable.has(cluster)).length,
+  })).filter(({ count }) => count > 0);
+  const ownUnavailable = elsewhere.reduce((rest, { count }) => rest - count, unavailable.size);
   const name = step.name ? ` (${step.name})` : "";
   const prefix = isFinal ? "" : `step ${status.step} of ${input.spec.strategy.steps!.length}${name}: `;
   const failed = clusters.own.filter((state) => !state.excluded && hasFailed(state, revision?.finishedAt)).length;
-  return `${prefix}${status.updated} of ${formatCount(status.clusters, "cluster")} updated, ` +
-    `${unavailable} unavailable${failed > 0 ? `, ${failed} failed` : ""}`;
+  const updated = `${Math.max(0, status.updated - earlier)} of ${formatCount(status.clusters - earlier, "cluster")}`;
+  return joinMessages(
+    `${prefix}${updated} updated, ${ownUnavailable} unavailable${failed > 0 ? `, ${failed} failed` : ""}`,
+    ...elsewhere.map(({ title, count }) => `${count} unavailable in ${title}`),
+  );
 }
 
 function conclude(results: readonly StepResult[]): Pick<Verdict, "reason" | "message"> {

@@ -1,17 +1,19 @@
 /** Decides what an approval, a rollback or the removal of a pin means for the steps of a ReleaseSet. @module */
+import { compareVersions, parseVersion } from "../../base/semver/mod.ts";
 import { SET_NEXT, SET_ROLLOUT } from "../metadata_keys.ts";
 import type { SetRevisionStatus, StepStatus } from "../kinds/release_set_status.ts";
 import { MIN_HASH_LENGTH } from "../queries/revision.ts";
 import type { Release, ReleaseSet } from "../kinds/types.ts";
 import { listActivePins, listSteps, parseStepRevision } from "./promotion.ts";
 
+type SetSteps = { spec: Pick<ReleaseSet["spec"], "strategy"> };
 type SetState = Pick<ReleaseSet, "spec" | "status">;
 
 /** Selects the implicit step for the remaining clusters, unless a step has this name. */
 export const FINAL_STEP_NAME = "final";
 
 /** Returns the number of the implicit step for the remaining clusters. */
-export function getFinalStep({ spec }: Pick<ReleaseSet, "spec">): number {
+export function getFinalStep({ spec }: SetSteps): number {
   return (spec.strategy.steps?.length ?? 0) + 1;
 }
 
@@ -30,7 +32,7 @@ export function findStep(set: Pick<ReleaseSet, "spec">, step: number | string): 
 }
 
 /** Returns a text such as `step 2 (prod)`. */
-export function describeStep(set: Pick<ReleaseSet, "spec">, step: number): string {
+export function describeStep(set: SetSteps, step: number): string {
   const name = step === getFinalStep(set) ? FINAL_STEP_NAME : set.spec.strategy.steps?.[step - 1]?.name;
   return `step ${step}${name === undefined ? "" : ` (${name})`}`;
 }
@@ -69,6 +71,19 @@ export function isNewerRevision(
 ): boolean {
   return id !== other && id !== undefined &&
     status?.revisions?.find(({ revision }) => revision === id || revision === other)?.revision === id;
+}
+
+/**
+ * Whether a revision can contain the changes of one that the set saw before it. It does not if its chart has returned
+ * to a lower version. Nothing is known about a commit at which a user has fixed the repository since.
+ */
+export function mayInclude(revision: SetRevisionStatus, earlier: SetRevisionStatus): boolean {
+  return (revision.sources ?? []).every(({ kind, name, revision: own = "" }) => {
+    const other = earlier.sources?.find((source) => source.kind === kind && source.name === name)?.revision ?? own;
+    if (kind === "GitRepository") return own.includes("@") || !other.includes("@") || other.endsWith(own);
+    const [a, b] = [own, other].map((text) => parseVersion(text.split("@")[0]!));
+    return !a || !b || compareVersions(a, b) >= 0;
+  });
 }
 
 /** The parts of a revision that identify it to a user. They are empty if it has no source that moves. */

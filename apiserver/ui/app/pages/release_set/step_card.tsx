@@ -38,6 +38,9 @@ export function StepCard(
   const tone = getStepTone(step);
   const pin = listActivePins(set, Date.now()).find((pin) => pin.step === step.step);
   const { state, revision, nextRevision, failedRevision, clusterNames = [], ownClusters = step.clusters } = step;
+  // The counts of the status include the clusters that the step shares with earlier ones.
+  const total = Math.min(ownClusters || step.clusters, step.clusters);
+  const updated = Math.max(0, total - Math.max(0, step.clusters - step.updated));
   const isActive = state !== "Done" && state !== "Pending";
   const message = describeState(set, step);
   const selection = step.step === getFinalStep(set) ? "" : describeSelection(set, step.step);
@@ -70,8 +73,8 @@ export function StepCard(
       <FreezeNote clusters={clusters.filter(({ metadata }) => clusterNames.includes(metadata.name))} />
       {message && <p class="message step-message">{message}</p>}
       {state === "Progressing" && (
-        <Progress tone={tone} done={step.updated} total={step.clusters}>
-          {`${Math.min(step.updated, step.clusters)} of ${step.clusters} updated`}
+        <Progress tone={tone} done={updated} total={total}>
+          {`${updated} of ${total} updated`}
         </Progress>
       )}
       <SoakProgress set={set} step={step} />
