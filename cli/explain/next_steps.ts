@@ -89,13 +89,11 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       ];
     case "RestoreBlocked": {
       const set = release.metadata.labels?.[RELEASE_SET];
-      if (!set) return [step("events", "show what was attempted")];
+      const diff = step("diff", "show how the cluster differs from the backup");
+      if (!set) return [diff];
       return [
         { command: `convoy status releaseset/${set}${flag(namespace)}`, purpose: "show what its step waits for" },
-        {
-          command: `convoy approve ${set} --step STEP --revision REVISION${flag(namespace)}`,
-          purpose: "repeat an approval that was given after the backup",
-        },
+        diff,
       ];
     }
     case "ClusterNotFound":

@@ -116,19 +116,20 @@ Deno.test("a hotfix after a restore does not undo another field that Convoy appl
   assert.deepEqual(await readData(simulation), { a: "2", b: "1" });
 });
 
-Deno.test("a restored Release of a set advises repeating the approvals that the backup lacks", async () => {
-  await using simulation = await startWithRelease(manifests());
+Deno.test("a restored Release of a set names its inputs, and no revision that the set may lack", async () => {
+  const variablesFrom = [{ kind: "Secret", name: "settings", optional: true }];
+  await using simulation = await startWithRelease(manifests(), { render: { substitute: { variablesFrom } } });
   const applied = await restore(simulation, async () => {
     const body = { metadata: { labels: { [RELEASE_SET]: "web" } } };
     await simulation.client.patch(RELEASES, { namespace: "default", name: "shop" }, { type: "merge", body });
     await simulation.targetClient.delete(CONFIG_MAPS, key("extra"));
   });
-  const approve = "convoy approve web --step STEP --revision REVISION";
-  assert.match(applied, new RegExp(`^False RestoreBlocked.*ReleaseSet web.*${approve}`));
+  assert.match(applied, /^False RestoreBlocked.*next revision.*ReleaseSet web.*bring Secret settings up to date/);
+  assert.doesNotMatch(applied, /--revision/);
   const release = await getRelease(simulation);
   const condition = listConditions(release).find(({ type }) => type === "Applied")!;
   assert.deepEqual(suggestNextSteps(release, condition, () => "").map(({ command }) => command), [
     "convoy status releaseset/web",
-    approve,
+    "convoy diff shop",
   ]);
 });

@@ -19,6 +19,7 @@ import {
 } from "../../../shared/status/inventory/mod.ts";
 import { createManifestFinder, haveRelisted } from "../../common/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
+import { listHubReferences } from "../../../shared/render/inputs/mod.ts";
 import { Blocked, catchTargetErrors } from "../common/blocked.ts";
 import { toObjectKey } from "../common/object_key.ts";
 import { isActionRunning, isOrphaned, rolloutStatus } from "../common/queries.ts";
@@ -79,7 +80,7 @@ export async function checkRollout(reconcile: ReconcileContext, desired: Desired
     const risk: Risk | undefined = isActionRunning(status) && !isNewAction
       ? { effect: `run the unfinished ${status.lifecycle?.action} action`, remedy: APPLY_SPEC }
       : await describeReverts(ctx, desired);
-    if (risk) return needsConfirmation(release, risk.effect, risk.remedy);
+    if (risk) return needsConfirmation(release, risk.effect, risk.remedy ?? describeRemedy(release, desired));
   }
   const untracked = await findUntracked(ctx);
   const find = createManifestFinder(desired.objects, release, { hooks: true });
@@ -96,6 +97,7 @@ export async function checkRollout(reconcile: ReconcileContext, desired: Desired
     return needsConfirmation(
       release,
       `prune ${formatList(atRisk.map(formatObjectRef).sort())}, applied after the backup`,
+      describeRemedy(release, desired),
     );
   }
   const hooks = untracked.hooks.filter((hook) => !find(entryKey(hook)));
@@ -184,15 +186,21 @@ function isConfirmed({ metadata }: Release): boolean {
   return metadata.annotations?.[RESTORE_CONFIRMED] === "true";
 }
 
-/** The Release of a set gets its spec from its step, which may wait for an approval that the backup lacks. */
-function describeSpecRemedy({ metadata }: Release): string {
-  const set = metadata.labels?.[RELEASE_SET];
-  if (!set) return APPLY_SPEC;
-  return `${APPLY_SPEC} of ReleaseSet ${set} and repeat the approvals, pins and mutations made after the backup ` +
-    `(convoy approve ${set} --step STEP --revision REVISION)`;
+/**
+ * Names every input that the backup may have set back, because a difference does not show which one caused it. The
+ * advice names no revision of a set, because the set has lost those that it recorded after the backup.
+ */
+function describeRemedy(release: Release, { rendered }: DesiredState): string {
+  const set = release.metadata.labels?.[RELEASE_SET];
+  const inputs = [...new Set(listHubReferences(release.spec).map(({ kind, name }) => `${kind} ${name}`))];
+  const spec = set ? `${APPLY_SPEC} of ReleaseSet ${set}` : APPLY_SPEC;
+  const update = inputs.length > 0 ? `${spec} and bring ${formatList(inputs)} up to date` : spec;
+  if (!set || rendered.renderRef !== getRestoreState(release)?.renderRef) return update;
+  return `Convoy changes nothing on this cluster until its step rolls out the next revision. ${update}, ` +
+    "then let that revision pass the step's gates";
 }
 
-function needsConfirmation(release: Release, effect: string, remedy: string = describeSpecRemedy(release)): Blocked {
+function needsConfirmation(release: Release, effect: string, remedy: string): Blocked {
   const { namespace, name } = release.metadata;
   return new Blocked(
     "RestoreBlocked",
