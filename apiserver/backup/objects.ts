@@ -3,6 +3,8 @@ import {
   activeRender,
   API_VERSION,
   FETCH_REQUESTED_AT,
+  HISTORY_GAP_AFTER,
+  type ReleaseSetStatus,
   type ReleaseSpec,
   type ReleaseStatus,
   RESTORE_CONFIRMED,
@@ -47,6 +49,7 @@ export function markRestored(object: Unstructured, revision: number, aggregated:
   if (aggregated && metadata.ownerReferences) {
     metadata.ownerReferences = metadata.ownerReferences.filter((owner) => owner.apiVersion === API_VERSION);
   }
+  if (kind === "Release" || kind === "ReleaseSet") markHistoryGap(object);
   if (kind === "Release") {
     const renderRef = activeRender(object.status as ReleaseStatus | undefined)?.renderRef;
     const syncRequest = metadata.annotations?.[SYNC_REQUESTED_AT];
@@ -69,6 +72,14 @@ export function markRestored(object: Unstructured, revision: number, aggregated:
     delete object.status;
     metadata.annotations = { ...metadata.annotations, [FETCH_REQUESTED_AT]: `restore-${revision}` };
   }
+}
+
+function markHistoryGap({ metadata, status }: Unstructured): void {
+  const { history = [], revisions = [] } = (status ?? {}) as Pick<ReleaseSetStatus, "history" | "revisions">;
+  const last = [...history.map(({ startedAt }) => startedAt), ...revisions.map(({ createdAt }) => createdAt)].sort().at(
+    -1,
+  );
+  if (last) metadata.annotations = { ...metadata.annotations, [HISTORY_GAP_AFTER]: last };
 }
 
 function listRequests({ pin, mutations = [], lifecycle, desiredState }: ReleaseSpec): RestoreState["requests"] {

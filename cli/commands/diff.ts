@@ -13,7 +13,7 @@ import { equalJson } from "../../shared/base/json/mod.ts";
 import { formatChangedPaths, type ReleaseDiff } from "../../shared/cluster/diff/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { hasReason, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { explainChanges, isDeployedRender, previewHooks } from "../../shared/rollout/mod.ts";
+import { assessBase, explainChanges, isDeployedRender, previewHooks } from "../../shared/rollout/mod.ts";
 import { type ApiConnection, type ConnectOptions, withConnection } from "../common/connect.ts";
 import {
   compareSides,
@@ -129,6 +129,12 @@ export function addDiff(program: Command, print: Print, printError: Print): void
       for (const warning of result.warnings ?? []) printError(`warning: ${warning}`);
       if (result.text !== "") print(result.text.trimEnd());
       if (result.syncCommand) printError(`To deploy exactly this Render: ${result.syncCommand}`);
+      if (result.incomplete) {
+        throw new ExitCodeError(
+          2,
+          `The diff is incomplete: ${result.incomplete}. To compare with the cluster, use --from live`,
+        );
+      }
       if (result.unknown > 0) throw new ExitCodeError(2, new Error(`${result.unknown} objects could not be compared`));
       if (result.changedObjects > 0) throw new ExitCodeError(1);
     });
@@ -238,7 +244,8 @@ async function diffSides(
       return formatReport(await client.raw<ReleaseDiff>({ method: "GET", path: query }), options.output);
     }
     const text = await convoy.text(query);
-    return { text, changedObjects: /^--- /m.test(text) ? 1 : 0, unknown: 0 };
+    const incomplete = /^# Incomplete: (.*)$/m.exec(text)?.[1];
+    return { text, changedObjects: /^--- /m.test(text) ? 1 : 0, unknown: 0, incomplete };
   }
   if (from === "live" && to === "live" && options.folder === undefined) {
     throw new UsageError("Cannot compare the live objects with themselves: select a Render with --from or --revision");
@@ -297,8 +304,9 @@ async function diffSides(
       return hub.result && hub.result.unknown < direct.unknown ? hub.result : direct;
     }
     const stored = await readStoredSide(client, release, from);
+    const base = assessBase(release, stored.renderRef!, "local");
     if (!isDeployedRender(release, stored.renderRef!) || equalJson(stored.objects, other.objects)) {
-      return compareSides(release, stored, other, format);
+      return compareSides(release, stored, other, format, base);
     }
     const now = Date.now();
     const notes = explainChanges(stored.objects, other.objects, { release, ignoreRules: cluster?.ignoreRules, now });
@@ -307,7 +315,7 @@ async function diffSides(
       ? undefined
       : await readInventory(client, release);
     const hooks = previewHooks(release, inventory, other.objects, { renderRef: "local", action: other.action }, now);
-    return compareSides(release, stored, other, format, { notes, hooks });
+    return compareSides(release, stored, other, format, { notes, hooks, ...base });
   } catch (error) {
     if (hub.result && isAccessError(error)) return hub.result;
     throw error;

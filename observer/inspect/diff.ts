@@ -143,6 +143,7 @@ export async function compareOwned(
         .map((entry) => ({ ...entry, paths: entry.paths.map(maskPath) })),
       notes: preview.notes.map((note) => ({ ...note, message: mask.text(note.message) })),
       hooks: preview.hooks,
+      warning: preview.warning,
     },
     total: to.length + preview.unknown.length,
   };

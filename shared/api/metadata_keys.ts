@@ -6,6 +6,8 @@ export const SYNC_REQUESTED_AT = "convoy.kumodo.io/sync-requested-at";
 export const FETCH_REQUESTED_AT = "convoy.kumodo.io/fetch-requested-at";
 /** Release annotation with a `RestoreState`. The controller removes it when the Release has caught up. */
 export const RESTORED = "convoy.kumodo.io/restored";
+/** Annotation of a restored Release or ReleaseSet: the time of the last entry that its history had in the backup. */
+export const HISTORY_GAP_AFTER = "convoy.kumodo.io/history-gap-after";
 /** Release label that names the owning ReleaseSet. Setting it manually makes the ReleaseSet adopt the Release. */
 export const RELEASE_SET = "convoy.kumodo.io/release-set";
 /** Label of a Release: the name of its item, if its ReleaseSet has `spec.items`. */

@@ -12,3 +12,4 @@ export { explainChanges, isDeployedRender } from "./explain_changes.ts";
 export * from "./install_previews.ts";
 export * from "./compare_live.ts";
 export * from "./find_render.ts";
+export { assessBase } from "./unknown_base.ts";

@@ -19,7 +19,7 @@ test("approve and pin warn about a revision that the diff does not show", async 
   const newest = await promote("3");
   assert.match(await system.run("diff releaseset/web", 1), /=== Cluster prod\n[^]*^\+ +\w+: .?3.?$/m);
   const warning = new RegExp(
-    `warning: "convoy diff" does not show revision \\w+ \\(${older}\\) for step 2 \\(prod\\), which waits for \\w+ \\(${newest}\\)`,
+    `warning: there is no preview of revision \\w+ \\(${older}\\) for step 2 \\(prod\\), .*waiting revision \\w+ \\(${newest}\\)`,
   );
   const approve = "approve web --step prod --dry-run --revision";
   assert.match(await system.run(`${approve} ${older}`), warning);

@@ -6,7 +6,7 @@ import {
   RELEASE_INVENTORIES,
   type ReleaseInventory,
 } from "../../../shared/api/mod.ts";
-import { isDeployedRender } from "../../../shared/rollout/mod.ts";
+import { assessBase, isDeployedRender } from "../../../shared/rollout/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { createKubeClient, hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { type ApiHandler, inProcessTransport, type ReadHandler } from "../../generic/mod.ts";
@@ -77,7 +77,8 @@ export function releaseReads(
         const remarks = isPreview
           ? await explainRollout(client(), release, await getInventory(client(), release), before!, after!, isPinned)
           : {};
-        return respondWithDiff(release, before!, after!, format, isStrict, remarks);
+        const base = assessBase(release, from.renderRef, after!.renderRef);
+        return respondWithDiff(release, before!, after!, format, isStrict, { ...remarks, ...base });
       },
     },
   };

@@ -30,6 +30,8 @@ export interface DiffResult {
   unknown: number;
   /** The reasons why objects could not be compared. */
   warnings?: string[];
+  /** Why the old side may be another revision than the cluster runs. */
+  incomplete?: string | undefined;
 }
 
 /** One side of a comparison. `origin` identifies it in JSON and YAML output, and `label` in text output. */
@@ -92,7 +94,7 @@ export async function compareWithCluster(
     now: Date.now(),
     signal,
   };
-  const { live, desired, unknown, lookedUpSecrets, addedFields, notes, hooks } = await compareLive(
+  const { live, desired, unknown, lookedUpSecrets, addedFields, notes, hooks, warning } = await compareLive(
     previewRollout,
     input,
   );
@@ -101,7 +103,7 @@ export async function compareWithCluster(
   const other = { ...side, objects: desired };
   const [from, to] = isDrift ? [other, liveSide] : [liveSide, other];
   return {
-    ...compareSides(release, from, to, format, { addedFields, notes, hooks }, unknown),
+    ...compareSides(release, from, to, format, { addedFields, notes, hooks, warning }, unknown),
     warnings: unknown.map((entry) => `${formatObjectPath(entry)}: ${entry.message}`),
   };
 }
@@ -130,5 +132,6 @@ export function formatReport(report: ReleaseDiff, format: DiffFormat, text = ():
     text: format === "text" ? text() + formatRemarks(report) : serialize(report, format),
     changedObjects: report.objects.length - unknown,
     unknown,
+    incomplete: report.incomplete,
   };
 }

@@ -61,6 +61,25 @@ Deno.test("added objects are grouped by their content", async () => {
   ]]);
 });
 
+Deno.test("a revision does not bring the newer commits or versions that its source has returned from", async () => {
+  const commit = (revision: string): object => ({ kind: "GitRepository", revision });
+  const chart = (version: string): object => ({ kind: "HelmRegistry", revision: `${version}@sha256:a` });
+  const cases: [count: number, awaited: object, between: object][] = [
+    [2, commit("main@sha1:c"), commit("main@sha1:b")],
+    [1, commit("sha1:b"), commit("main@sha1:c")],
+    [2, chart("1.10.0"), chart("1.9.0")],
+    [1, chart("1.9.0"), chart("1.10.0")],
+  ];
+  for (const [index, [count, awaited, between]] of cases.entries()) {
+    const set = createSet({});
+    set.status!.finalStep!.revision = "old";
+    set.status!.revisions = Object.entries({ abc: awaited, between, old: commit("main@sha1:a") })
+      .map(([revision, source]) => ({ revision, sources: [{ name: "apps", ...source }] })) as never;
+    const { revisions } = await collectSetDiff(set, [], NO_CHANGES);
+    assert.equal(revisions[0]!.commits.length, count, `case ${index}`);
+  }
+});
+
 Deno.test("an approval covers the steps up to the next one that needs its own", () => {
   const set = {
     spec: { strategy: { steps: ["None", "Required", "None", "Required"].map((approval) => ({ approval })) } },

@@ -9,6 +9,7 @@ import {
   isCurrent,
   isHeldFromSet,
   listSteps,
+  mayInclude,
   readReleaseState,
   type StepRevision,
 } from "../state/mod.ts";
@@ -22,6 +23,8 @@ export interface ObjectsReport {
   images?: ImageChange[] | undefined;
   notes?: unknown[] | undefined;
   hooks?: unknown[] | undefined;
+  incomplete?: string | undefined;
+  warning?: string | undefined;
 }
 
 /** A request to the subresource `diff` of a Release or of its set. */
@@ -108,6 +111,8 @@ type PendingStep = StepStatus & { pending: NonNullable<StepStatus["pending"]> };
 
 const CONCURRENCY = 6;
 const MAX_LISTED = 5;
+const UNKNOWN_BASE = "The commits and changes are counted from the backup. " +
+  'To compare with the cluster, run "convoy diff RELEASE --from live --revision next"';
 
 /** Returns the steps that an approval of `step` lets a revision into: all up to the next one that needs its own. */
 export function listApprovedSteps({ spec }: Pick<ReleaseSet, "spec">, step: number): number[] {
@@ -121,8 +126,9 @@ export function describeUnshownRevision(set: ReleaseSet, { step, revision }: Ste
   const status = listSteps(set)[step - 1];
   const shown = status?.pending?.revision;
   if (!status || status.ownClusters === 0 || revision === shown || revision === status.revision) return undefined;
-  return `"convoy diff" does not show revision ${describeRevision(set, revision)} for ${describeStep(set, step)}, ` +
-    `which waits for ${shown ? describeRevision(set, shown) : "no changes"}. Only a waiting revision has a preview`;
+  const missing = `there is no preview of revision ${describeRevision(set, revision)} for ${describeStep(set, step)}`;
+  if (!shown) return `${missing}, because the step does not wait for it`;
+  return `${missing}, because "convoy diff" shows only the waiting revision ${describeRevision(set, shown)}`;
 }
 
 /** @param releases those with the set's label */
@@ -286,7 +292,10 @@ async function readDiff(
   const { renderRef, settings = [], warning } = preview ?? {};
   if (!renderRef) throw new Error(describeMissingPreview({ revision, preview }));
   if (warning) findings.add("incomplete", member.name, warning);
-  const { objects, images = [], notes = [], hooks = [] } = await reader.json(request) as ObjectsReport;
+  const report = await reader.json(request) as ObjectsReport;
+  const { objects, images = [], notes = [], hooks = [], incomplete } = report;
+  if (incomplete) findings.add("problem", member.name, `${incomplete}. ${UNKNOWN_BASE}`);
+  if (report.warning) findings.add("incomplete", member.name, report.warning);
   // The report lacks the content of an added object.
   const text = objects.some(({ change }) => change === "Added") ? await reader.text(request) : undefined;
   const added = text?.split(/^(?=--- )/m).filter((part) => part.startsWith("--- /dev/null"))
@@ -294,7 +303,10 @@ async function readDiff(
   const changes = { objects, images, settings, notes, hooks };
   return {
     ...changes,
-    key: JSON.stringify([changes, added], (_, value) => typeof value === "bigint" ? `${value}n` : value),
+    key: JSON.stringify(
+      [changes, added, incomplete, report.warning],
+      (_, value) => typeof value === "bigint" ? `${value}n` : value,
+    ),
     member,
     readText: async () => text ?? await reader.text(request),
   };
@@ -313,7 +325,8 @@ function listCommits({ status }: ReleaseSet, steps: readonly StepStatus[], revis
     sources.flatMap(({ name, revision, commit }) => revision ? { source: name, revision, ...commit } : []);
   const identify = ({ source, revision }: Commit): string => `${source} ${revision}`;
   const known = new Set(oldest < 0 ? [] : toCommits(all[oldest]!).map(identify));
-  const commits = all.slice(newest, Math.max(oldest, newest + 1)).flatMap(toCommits);
+  const commits = all.slice(newest, Math.max(oldest, newest + 1))
+    .filter((other) => mayInclude(all[newest]!, other)).flatMap(toCommits);
   return [...new Map(commits.map((commit) => [identify(commit), commit])).values()]
     .filter((commit) => !known.has(identify(commit)));
 }

@@ -12,6 +12,7 @@ export * from "./overview.ts";
 export * from "./promotion.ts";
 export * from "./questions.ts";
 export * from "./release_state.ts";
+export * from "./restore_gap.ts";
 export * from "./set_actions.ts";
 export * from "./set_approval.ts";
 export * from "./versions.ts";

@@ -44,6 +44,10 @@ export interface DiffRemarks {
   notes?: ObjectNote[] | undefined;
   /** In execution order. */
   hooks?: PlannedHook[] | undefined;
+  /** Why the old side may be another revision than the cluster runs, so that the diff does not predict the rollout. */
+  incomplete?: string | undefined;
+  /** Why the rollout can change more than the diff shows. */
+  warning?: string | undefined;
 }
 
 export interface ReleaseDiff extends DiffRemarks {
@@ -67,7 +71,7 @@ export function* toReportEntries(changes: Iterable<ObjectChange>): Generator<Rep
  */
 export function* serializeReport(
   { metadata: { name, namespace } }: Pick<Release, "metadata">,
-  { addedFields, notes, hooks, ...sides }: Pick<ReleaseDiff, "from" | "to"> & DiffRemarks,
+  { addedFields, notes, hooks, incomplete, warning, ...sides }: Pick<ReleaseDiff, "from" | "to"> & DiffRemarks,
   entries: Iterable<ReportEntry>,
   total: number,
   format: "json" | "yaml",
@@ -80,6 +84,8 @@ export function* serializeReport(
     ...(addedFields?.length ? { addedFields } : {}),
     ...(notes?.length ? { notes } : {}),
     ...(hooks?.length ? { hooks } : {}),
+    ...(incomplete ? { incomplete } : {}),
+    ...(warning ? { warning } : {}),
   };
   const isJson = format === "json";
   yield isJson ? `${stringifyJson(header).slice(0, -1)},"objects":[` : toYaml(header, { sortKeys: false });
@@ -109,7 +115,7 @@ export function formatChangedPaths(entry: ReportEntry): string {
 }
 
 /** Formats the remarks as comment lines, which can follow a unified diff. */
-export function formatRemarks({ addedFields = [], notes = [], hooks = [] }: DiffRemarks): string {
+export function formatRemarks({ addedFields = [], notes = [], hooks = [], incomplete, warning }: DiffRemarks): string {
   const lines = [
     ...addedFields.flatMap((entry) => [
       `${formatObjectPath(entry)}: added manually, not drift`,
@@ -119,6 +125,8 @@ export function formatRemarks({ addedFields = [], notes = [], hooks = [] }: Diff
     ...hooks.map(({ phase, kind, name }) =>
       `Hook ${kind}/${name} ${phase === "OnFailure" ? "runs if the rollout fails" : "will run"} (${phase})`
     ),
+    ...incomplete ? [`Incomplete: ${incomplete}`] : [],
+    ...warning ? [`Warning: ${warning}`] : [],
   ];
   return lines.map((line) => `# ${line.replaceAll("\n", " ")}\n`).join("");
 }

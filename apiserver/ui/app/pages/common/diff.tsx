@@ -21,6 +21,8 @@ export interface Diff {
   valuesHidden: boolean;
   /** The hooks that the rollout runs, and the changes that it does not apply as shown. */
   remarks: string[];
+  /** Why the old side may not be what the cluster runs. */
+  caveat: string | undefined;
 }
 
 const OBJECTS_PER_PAGE = 25;
@@ -58,14 +60,24 @@ export function parseDiff(text: string): Diff {
   // A comment before the first object announces hidden values. The remarks follow the last one.
   const valuesHidden = objects.length > 0 && text.startsWith("#");
   const remarks = lines.slice(valuesHidden ? 1 : 0).flatMap((line) => line.startsWith("#") ? line.slice(2) : []);
-  return { objects, valuesHidden, remarks };
+  const caveat = remarks.find((remark) => /^(Incomplete|Warning): /.test(remark));
+  return { objects, valuesHidden, remarks: remarks.filter((remark) => remark !== caveat), caveat };
 }
 
 function changeOf({ oldFileName, newFileName }: StructuredPatch): "Added" | "Removed" | "Changed" {
   return oldFileName === NO_FILE ? "Added" : newFileName === NO_FILE ? "Removed" : "Changed";
 }
 
-export function DiffView({ diff: { objects, valuesHidden, remarks } }: { diff: Diff }): JSX.Element {
+export function DiffView({ diff }: { diff: Diff }): JSX.Element {
+  return (
+    <>
+      {diff.caveat && <Banner tone="warn">{diff.caveat}.</Banner>}
+      <Changes diff={diff} />
+    </>
+  );
+}
+
+function Changes({ diff: { objects, valuesHidden, remarks } }: { diff: Diff }): JSX.Element {
   const [limit, setLimit] = useState(OBJECTS_PER_PAGE);
   if (objects.length === 0) {
     return <Empty icon="ok" title="No differences">Both Renders contain the same objects.</Empty>;

@@ -3,6 +3,7 @@ import type { ComponentChildren, JSX } from "preact";
 import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import {
   describeRevision,
+  describeRollbackGap,
   describeStep,
   findRollbackTarget,
   findUnpinDowngrade,
@@ -102,7 +103,8 @@ function requestPin(
     hasReason: true,
     preview: (form) => ({
       summary: "The clusters get this revision immediately, without approval, checks or windows. " +
-        "They get no other revision until the pin is removed or expires.",
+        "They get no other revision until the pin is removed or expires. " +
+        "The step then returns to its last passed revision, unless this one has passed the earlier steps.",
       warning: warnAboutPin(set, steps, getTarget(form)),
       inputs: (
         <>
@@ -146,7 +148,9 @@ function Change({ set, status, to }: { set: ReleaseSet; status: StepStatus; to: 
 function warnAboutPin(set: ReleaseSet, steps: readonly StepStatus[], id: string): string {
   const passedSteps = getRevision(set, id)?.passedSteps ?? 0;
   const isUntested = steps.some(({ step, revision }) => passedSteps < step - 1 && revision !== id);
+  const gap = steps.some(({ revision }) => isNewerRevision(set, revision, id)) && describeRollbackGap(set, id);
   return [
+    gap && `Warning: ${gap}.`,
     isUntested && "This revision has not passed the earlier steps.",
     set.spec.strategy.commits === "Follow" && "With commits: Follow, new commits are still deployed.",
     set.spec.suspend && PAUSED,
