@@ -44,7 +44,7 @@ const TABLE = {
   ObserveOnly: { status: "Unknown", requested: true, needsUser: true },
   Retired: { status: "Unknown", requested: true, needsUser: true },
   RestorePending: { status: "Unknown" },
-  RestoreBlocked: { status: "False" },
+  RestoreBlocked: { status: "False", holdsRender: true },
   Deleting: { status: "Unknown" },
   DeletionFailed: { status: "False" },
 } as const satisfies Record<string, ReasonProperties>;

@@ -1,0 +1,100 @@
+/** Restores a ReleaseSet whose production cluster has moved on since the backup. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { CONFIG_MAPS, GIT_REPOSITORIES, type Release, RELEASES } from "../../shared/api/mod.ts";
+import { findCondition } from "../../shared/kube/controller/mod.ts";
+import { configMap } from "../support/system/manifests.ts";
+import { SET, SimulatedSet, step } from "../support/system/simulated_set.ts";
+import { PROCESSES } from "../whole/platform/installation.ts";
+import { test } from "../whole/testing.ts";
+
+/** Backs up version 1, deploys version 2, lets version 3 wait for its approval, and restores the backup. */
+async function startRestored(): Promise<{ system: SimulatedSet; running: string }> {
+  const system = await SimulatedSet.start({ steps: [step("staging"), step("prod", { approval: "Required" })] });
+  const file = join(system.platform.dir, "backup");
+  const push = async (version: string): Promise<string> => {
+    const commit = await system.push(version);
+    await system.run("sync releaseset/web");
+    await system.advance(20);
+    return commit;
+  };
+  await system.advance(20);
+  await system.run("approve web --wait");
+  await system.run(`backup ${file}`);
+  const running = await push("2");
+  await system.run("approve web --wait");
+  await push("3");
+  for (const name of PROCESSES) system.convoy.killProcess(name);
+  await system.run(`restore ${file} --overwrite`);
+  for (const name of PROCESSES) system.convoy.startProcess(name);
+  await system.advance(60);
+  return { system, running };
+}
+
+async function readCondition({ client }: SimulatedSet, type: string): Promise<string> {
+  const { status } = await client.get<Release>(RELEASES, { ...SET, name: "web-prod" });
+  const { reason, message } = findCondition(status?.conditions, type)!;
+  return `${reason}: ${message}`;
+}
+
+test("a restored step stays as it runs until its next approval, and its previews are incomplete", async () => {
+  await using system = (await startRestored()).system;
+  assert.equal(await system.readVersions(), "3 2");
+  const reason = /restored from a backup/;
+  const diff = await system.run("diff releaseset/web --step prod", 2);
+  assert.match(diff, /error: Release web-prod: .*restored from a backup/);
+  assert.match(await system.run("approve web --dry-run"), reason);
+  for (const flags of ["--revision next", "--revision next -o json"]) {
+    assert.match(await system.run(`diff web-prod ${flags}`, 2), reason);
+  }
+  const live = await system.run("diff web-prod --from live --revision next", 1);
+  assert.match(live, /^- +version: "2"\n\+ +version: "3"$[^]*may also prune/m);
+  assert.match(await readCondition(system, "Applied"), /^RestoreBlocked.*changes nothing.*next revision/);
+  assert.doesNotMatch(await system.run("status web-prod"), /--revision REVISION/);
+  assert.match(await readCondition(system, "InSync"), /^Drifted/);
+
+  await system.push("4");
+  await system.run("sync releaseset/web --step staging --wait");
+  await system.advance(20);
+  assert.equal(await system.readVersions(), "4 2");
+  await system.run("approve web --wait");
+  assert.equal(await system.readVersions(), "4 4");
+
+  await system.push("5");
+  await system.run("sync releaseset/web --step staging --wait");
+  await system.advance(20);
+  await system.run("diff releaseset/web", 1);
+  const body = { data: { version: "edited" } };
+  const { client } = system.platform.clusters["prod"]!;
+  await client.patch(CONFIG_MAPS, { namespace: "apps", name: "web" }, { type: "merge", body });
+  await system.advance(20);
+  assert.match(await system.run("diff releaseset/web", 1), /warning: Release web-prod: .*drifted/);
+  await system.run("approve web --wait");
+  assert.doesNotMatch(await system.run("rollback releaseset/web --step prod --dry-run"), /gap/);
+});
+
+test("a restored step returns to the commit that it runs through its gates", async () => {
+  const { system, running } = await startRestored();
+  await using _ = system;
+  const body = { spec: { ref: { branch: null, commit: running } } };
+  await system.client.patch(GIT_REPOSITORIES, { ...SET, name: "apps" }, { type: "merge", body });
+  await system.advance(30);
+  assert.equal(await system.readVersions(), "2 2");
+  assert.match(await readCondition(system, "Applied"), /^RestoreBlocked/);
+  await system.run(`approve web --step prod --revision ${running} --wait`);
+  await system.run("wait web-prod");
+  assert.equal(await system.readVersions(), "2 2");
+});
+
+test("a restored step needs a confirmation for a new revision that sets a field back", async () => {
+  await using system = (await startRestored()).system;
+  await system.push("1", { "web/other.yaml": configMap("other", { version: "1" }) });
+  await system.run("sync releaseset/web --step staging --wait");
+  await system.advance(20);
+  await system.run("approve web");
+  await system.advance(20);
+  const applied = await readCondition(system, "Applied");
+  assert.match(applied, /^RestoreBlocked.*revert ConfigMap/);
+  assert.doesNotMatch(applied, /next revision/);
+  assert.match(await system.run("diff web-prod --from live --revision next", 1), /^\+ +name: other$/m);
+});
