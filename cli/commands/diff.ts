@@ -304,8 +304,9 @@ async function diffSides(
       return hub.result && hub.result.unknown < direct.unknown ? hub.result : direct;
     }
     const stored = await readStoredSide(client, release, from);
-    const base = assessBase(release, stored.renderRef!, "local");
-    if (!isDeployedRender(release, stored.renderRef!) || equalJson(stored.objects, other.objects)) {
+    const isSame = equalJson(stored.objects, other.objects);
+    const base = assessBase(release, stored.renderRef!, isSame ? stored.renderRef! : "local");
+    if (!isDeployedRender(release, stored.renderRef!) || isSame) {
       return compareSides(release, stored, other, format, base);
     }
     const now = Date.now();

@@ -45,7 +45,7 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       return [step("logs", "read the hook's log"), sync("run the hook again")];
     case "Drifted":
       if (release.status?.observedSince) return [step("diff", "show what a takeover would change")];
-      return [step("diff", "show the changes", isManual && next ? " --to live" : ""), sync("undo them")];
+      return [step("diff", "show the changes", isManual && next ? " --revision live" : ""), sync("undo them")];
     case "ObserveOnly": {
       const { command, purpose } = describeTakeover(name, release.metadata.labels?.[RELEASE_SET]);
       return [step("diff", "show what a takeover would change"), { command: command + flag(namespace), purpose }];
@@ -54,7 +54,7 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       return [step("diff", "show the pending changes"), ...(next ? [sync("deploy them", "", next)] : [])];
     case "Frozen":
       return [
-        ...next ? [step("diff", "show the pending changes", " --to next")] : [],
+        ...next ? [step("diff", "show the pending changes", " --revision next")] : [],
         ...next
           ? [step("sync", "deploy them as a hotfix", ` --revision ${next.renderRef} --override-freeze REASON`)]
           : [],
@@ -111,7 +111,7 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       return [step("resume", "install it again")];
     case "RollingBack":
     case "RolledBack":
-      return [step("diff", "show the change that failed", " --to next"), sync("try it again", " --wait", next)];
+      return [step("diff", "show the change that failed", " --revision next"), sync("try it again", " --wait", next)];
     case "RollbackFailed":
       return [step("tree", "show each object and its Pods"), step("history", "find a revision to pin")];
     case "DependencyCycle":

@@ -68,7 +68,8 @@ function readRollout(state: ReleaseState): Rollout & { cause?: Cause } {
   if (spec.observeOnly) return { health: "None", cause: applied?.status === "False" ? applied : undefined };
   // The other conditions describe the previous revision, which keeps running.
   if (applied?.reason === "WaitingForSync") return { health: "Progressing", awaitsSync: true, cause: applied };
-  const isHeldBack = reasonHas(applied?.reason, "holdsRender") && !isRollbackReason(applied?.reason);
+  const isHeldBack = reasonHas(applied?.reason, "holdsRender") && !isRollbackReason(applied?.reason) &&
+    applied?.reason !== "RestoreBlocked";
   const rollout = isHeldBack && state.holds.includes("Behind") ? undefined : findRolloutResult(state);
   const healthy = state.conditions.Healthy.current;
   const updatedAt = Date.parse(metadata.annotations?.[SET_UPDATED_AT] ?? "") || 0;
