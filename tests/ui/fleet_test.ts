@@ -7,6 +7,8 @@ import { FakeClock } from "../support/base/fake_clock.ts";
 import { checkAccessibility, type Page, startBrowser } from "../support/ui/browser.ts";
 import { addTenant, putRelease } from "../support/ui/fleet.ts";
 
+const TIME = "2026-01-01T00:00:00Z";
+
 const cell = (page: Page, label: string) => page.getByRole("link", { name: label });
 
 Deno.test("the Fleet page", (t) =>
@@ -55,6 +57,33 @@ Deno.test("the Fleet page", (t) =>
       await admin.delete(RELEASES, { namespace: "default", name: "cart-east" });
       await page.getByRole("link", { name: "Clear the filters" }).click();
       await page.getByText("5 Releases on 2 clusters").waitFor();
+    });
+
+    await t.step("U13: shows and searches the running versions, and a failed one apart from them", async () => {
+      const version = (tag: string): object => ({
+        renderRef: `sha256-${tag}`,
+        chart: { name: "shop", version: "0.4.0" },
+        images: ["example.com/proxy:7", `example.com/shop:${tag}`],
+      });
+      const history = [{ renderRef: "sha256-1.3", revision: "v3", result: "Failed", startedAt: TIME }];
+      const status = { versions: { running: version("1.1"), rollout: version("1.3") }, history };
+      await putRelease(admin, "shop", "east", {}, "default", { status: { versions: { running: version("1.2") } } });
+      await putRelease(admin, "shop", "west", { RolloutSucceeded: "shop crashed" }, "default", { status });
+      await page.getByRole("button", { name: "Grid" }).click();
+      await cell(page, "shop-west:").locator("s").getByText("shop:1.3").waitFor();
+      assert.deepEqual(await page.locator("td .version").allInnerTexts(), ["shop:1.1", "shop:1.2"]);
+      await page.getByRole("searchbox").fill("shop-0.4 example.com/shop:1.2");
+      await cell(page, "shop-west:").waitFor({ state: "detached" });
+      assert.equal(await page.locator("td a").count(), 1);
+      await page.getByRole("searchbox").fill("");
+
+      // U9: 30 clusters fit, and adjacent cells with one version share a label.
+      const running = { status: { versions: { running: version("1.2") } } };
+      for (let i = 1; i <= 28; i++) await putRelease(admin, "shop", `prod-${i}`, {}, "default", running);
+      const { x, width } = (await cell(page, "shop-prod-28: Applied True").boundingBox())!;
+      assert.ok(x + width <= 1440, `the last cell ends at ${x + width} px`);
+      assert.deepEqual(await page.locator("td .version").allInnerTexts(), ["shop:1.1", "shop:1.2"]);
+      await checkAccessibility(page, "fleet-dense");
     });
 
     await t.step("remembers the theme", async () => {

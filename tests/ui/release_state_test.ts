@@ -3,15 +3,18 @@ import assert from "node:assert/strict";
 import { API_VERSION, RELEASE_SETS } from "../../shared/api/mod.ts";
 import type { KubeObject } from "../../shared/kube/client/mod.ts";
 import { withServer } from "../support/apiserver/server.ts";
-import { eventually } from "../support/base/mod.ts";
 import { deployment } from "../support/system/manifests.ts";
 import { runConvoy } from "../support/system/run_convoy.ts";
 import { DEPLOYMENTS, NS, startSystem } from "../support/system/system.ts";
 import { checkAccessibility, startBrowser } from "../support/ui/browser.ts";
 import { putRelease } from "../support/ui/fleet.ts";
-import { adminKubeconfig, confirm, preview, see } from "../support/ui/pages.ts";
+import { adminKubeconfig, confirm, preview, reviewUntil, see } from "../support/ui/pages.ts";
+
+type Deployment = KubeObject & { spec: { replicas: number; template: { spec: { containers: { image: string }[] } } } };
 
 const TIME = "2026-01-01T00:00:00Z";
+const LIST_OVERFLOWS = `[...document.querySelectorAll("html, main, .scroller")]
+  .filter((element) => element.scrollWidth > element.clientWidth).map((element) => element.className || element.tagName)`;
 
 Deno.test("U5: the Fleet page shows and filters flags, and lists a ReleaseSet that waits for approval", () =>
   withServer({}, async (server, as) => {
@@ -61,26 +64,107 @@ Deno.test("U5: the Fleet page shows and filters flags, and lists a ReleaseSet th
     await page.getByRole("button", { name: "2 Ready", pressed: true }).waitFor();
   }));
 
-Deno.test("U5: Resume starts the workloads of a stopped Release", async () => {
+Deno.test("U8: Resume, Fetch and a rollback from the history reach the cluster, and no page overflows a phone", async (t) => {
   await using system = await startSystem();
   await using browser = await startBrowser();
-  await system.repository.commit({ "shop/web.yaml": deployment("web", { namespace: NS, replicas: 2 }) });
-  await system.addRepository();
+  await using stack = new AsyncDisposableStack();
+  const target = stack.adopt(await system.cluster().client(), (client) => client.close());
+  const step = async (name: string, run: () => Promise<void>) => assert.ok(await t.step(name, run));
+  const convoy = async (...args: string[]) =>
+    assert.equal((await runConvoy(system.ready.kubeconfig!, ...args)).code, 0);
+  const commit = (image: string) =>
+    system.repository.commit({ "shop/web.yaml": deployment("web", { namespace: NS, replicas: 2, image }) }, image);
+  async function readWorkload(): Promise<string> {
+    const { spec } = await target.get<Deployment>(DEPLOYMENTS, { namespace: NS, name: "web" });
+    return `${spec.replicas} x ${spec.template.spec.containers[0]!.image}`;
+  }
+  async function untilRunning(image: string): Promise<void> {
+    await system.until("shop", ({ status }) => status?.versions?.running?.images?.[0] === image, image);
+    assert.equal(await readWorkload(), `2 x ${image}`);
+  }
+  await commit("web:1");
+  await system.addRepository({ interval: "1h" });
   await system.addRelease("shop");
   await system.untilRolledOut("shop");
-  assert.equal((await runConvoy(system.ready.kubeconfig!, "suspend", "shop", "--wait")).code, 0);
+  await convoy("suspend", "shop", "--wait");
   const page = await browser.open(await adminKubeconfig(system), "/ui/releases/default/shop");
-  await see(page, "Paused, Stopped");
-  await checkAccessibility(page, "release-stopped");
-  await preview(page, "Resume", "Starts the workloads on c1");
-  await confirm(page, "Resume");
-  const target = await system.cluster().client();
-  await eventually(async () => {
-    const web = await target.get<KubeObject & { spec: { replicas: number } }>(DEPLOYMENTS, {
-      namespace: NS,
-      name: "web",
-    });
-    return web.spec.replicas === 2;
-  }, { timeout: 30_000 }).finally(() => target.close());
-  await see(page, /^Ready$/);
+  const open = (path: string) => page.goto(new URL(`/ui/${path}`, page.url()).href);
+  async function fetchSource(): Promise<void> {
+    await preview(page, "Fetch", "Fetches the source now");
+    await confirm(page, "Fetch");
+  }
+
+  await step("Resume starts the workloads of a stopped Release", async () => {
+    await see(page, "Paused, Stopped");
+    await checkAccessibility(page, "release-stopped");
+    await preview(page, "Resume", "Starts the workloads on c1");
+    await confirm(page, "Resume");
+    await untilRunning("web:1");
+    await see(page, /^Ready$/);
+  });
+
+  await step("Fetch brings a commit before the source's interval has passed", async () => {
+    await open("gitrepositories/default/apps");
+    await commit("web:2");
+    await fetchSource();
+    await untilRunning("web:2");
+  });
+
+  await step("U9: after a commit to another directory, a dialog names the same revision as the list", async () => {
+    const head = await system.repository.commit({ "README.md": "text" });
+    await fetchSource();
+    await system.until("shop", ({ status }) => !!status?.source?.revision.endsWith(head), "the new revision");
+    await open("releases/default/shop");
+    await preview(page, "Sync", `Reapplies main@${head.slice(0, 7)}`);
+  });
+
+  await step(
+    "U9: the Fleet page has the cause of an unfinished rollout, and the earlier version as running",
+    async () => {
+      await commit("web:broken");
+      await convoy("sync", "gitrepo/apps");
+      await open("");
+      await page.getByRole("list", { name: "Most urgent problems" }).getByText("cannot pull image web:broken")
+        .waitFor();
+      await page.getByRole("button", { name: "1 Waiting" }).waitFor();
+      await page.locator(".version-next").getByText("broken").waitFor();
+      assert.deepEqual(await page.locator("td .version").allInnerTexts(), ["2"]);
+    },
+  );
+
+  await step("a row of the history rolls back two revisions, and needs an override on a frozen Cluster", async () => {
+    await convoy("pause", "cluster/c1", "--freeze", "--for", "2h", "--reason", "sale");
+    await system.until("shop", ({ status }) => status?.freeze !== undefined, "the freeze");
+    await open("releases/default/shop?tab=history");
+    const row = page.getByRole("row").filter({ hasText: "web:1" });
+    await row.getByRole("button", { name: "Roll back to this" }).first().click();
+    const dialog = page.getByRole("dialog");
+    await reviewUntil(page, dialog.getByText("No drift is recorded"));
+    await see(page, /^\+ .*image: .?web:1/);
+    await dialog.getByRole("button", { name: "Roll back to this" }).click();
+    await dialog.getByRole("alert").getByText("sale").waitFor();
+    assert.equal((await system.release("shop")).spec.pin, undefined);
+    await dialog.getByLabel("overriding the freeze").fill("outage");
+    await confirm(page, "Roll back to this");
+    await untilRunning("web:1");
+  });
+
+  await step("U9: no page scrolls sideways at 390 pixels", async () => {
+    await page.setViewportSize({ width: 390, height: 844 });
+    const pages = {
+      "": "shop",
+      "?view=list": "shop",
+      "releases/default/shop?tab=history": "Succeeded",
+      "releases/default/shop?tab=events": "applied",
+      "clusters": "c1",
+      "clusters/default/c1": "shop",
+      "sources": "apps",
+      "gitrepositories/default/apps?tab=releases": "shop",
+    };
+    for (const [path, text] of Object.entries(pages)) {
+      await open(path);
+      await page.locator("main tbody").getByText(text).filter({ visible: true }).first().waitFor();
+      assert.deepEqual([path, await page.evaluate(LIST_OVERFLOWS)], [path, []]);
+    }
+  });
 });

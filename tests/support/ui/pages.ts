@@ -27,7 +27,7 @@ export async function confirm(page: Page, name: string): Promise<void> {
  * Waits for an element of a dialog. A Release and its inventory arrive on separate watches, so a dialog may have opened
  * on an earlier state and ask for another review.
  */
-async function reviewUntil(page: Page, expected: Locator): Promise<void> {
+export async function reviewUntil(page: Page, expected: Locator): Promise<void> {
   const review = page.getByRole("dialog").getByRole("button", { name: "Review again" });
   for (;;) {
     await expected.or(review).first().waitFor();

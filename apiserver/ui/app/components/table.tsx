@@ -6,6 +6,8 @@ export interface Column<T> {
   title: string;
   /** A CSS width, such as "8rem" or "30%". */
   width?: string;
+  /** Hides the column on a phone. */
+  isSecondary?: boolean;
   cell(row: T): ComponentChildren;
 }
 
@@ -16,28 +18,37 @@ export interface TableProps<T> {
   rowKey(row: T): string;
   /** Renders only the visible rows. Each row is then one line of 40 pixels, and longer text is cut off. */
   virtual?: boolean;
+  /** On a phone, wraps the cells of a row and omits the headings. For cells that explain themselves. */
+  stacked?: boolean;
 }
 
 const ROW_HEIGHT = 40;
 
-export function Table<T>({ label, columns, rows, rowKey, virtual = false }: TableProps<T>): JSX.Element {
+export function Table<T>(
+  { label, columns, rows, rowKey, virtual = false, stacked = false }: TableProps<T>,
+): JSX.Element {
   const [ref, { top, height }] = useViewport();
   const [start, end] = virtual ? visibleRange(top, height, ROW_HEIGHT, rows.length) : [0, rows.length];
   const spacer = (count: number) =>
     count > 0 && <tr aria-hidden="true" style={{ height: `${count * ROW_HEIGHT}px` }} />;
+  const classOf = ({ isSecondary }: Column<T>) => isSecondary ? "secondary-column" : undefined;
   return (
     <div class="scroller" ref={ref} role="region" aria-label={label} tabIndex={0}>
-      <table class={virtual ? "table virtual" : "table"} aria-rowcount={rows.length + 1}>
+      <table class={virtual ? "table virtual" : stacked ? "table stacked" : "table"} aria-rowcount={rows.length + 1}>
         <thead>
           <tr aria-rowindex={1}>
-            {columns.map(({ title, width = "auto" }) => <th key={title} scope="col" style={{ width }}>{title}</th>)}
+            {columns.map((column) => (
+              <th key={column.title} scope="col" class={classOf(column)} style={{ "--width": column.width ?? "auto" }}>
+                {column.title}
+              </th>
+            ))}
           </tr>
         </thead>
         <tbody>
           {spacer(start)}
           {rows.slice(start, end).map((row, index) => (
             <tr key={rowKey(row)} aria-rowindex={start + index + 2}>
-              {columns.map((column) => <td key={column.title}>{column.cell(row)}</td>)}
+              {columns.map((column) => <td key={column.title} class={classOf(column)}>{column.cell(row)}</td>)}
             </tr>
           ))}
           {spacer(rows.length - end)}

@@ -9,17 +9,29 @@ export interface Viewport {
   height: number;
 }
 
-/** Tracks the scroll position and size of the element that gets the returned ref. */
+/** Tracks the scroll position and width of the element that gets the returned ref. The height is the window's. */
 export function useViewport(): [RefObject<HTMLDivElement | null>, Viewport] {
   const ref = useRef<HTMLDivElement>(null);
   const [viewport, setViewport] = useState({ top: 0, left: 0, width: innerWidth, height: innerHeight });
   useLayoutEffect(() => {
     const element = ref.current!;
     const update = () =>
-      setViewport({ top: element.scrollTop, left: element.scrollLeft, width: innerWidth, height: innerHeight });
+      setViewport({
+        top: element.scrollTop,
+        left: element.scrollLeft,
+        width: element.clientWidth,
+        height: innerHeight,
+      });
+    // A scrollbar that appears changes the width too.
+    const observer = new ResizeObserver(update);
+    observer.observe(element);
+    update();
     element.addEventListener("scroll", update, { passive: true });
     addEventListener("resize", update);
-    return () => removeEventListener("resize", update);
+    return () => {
+      observer.disconnect();
+      removeEventListener("resize", update);
+    };
   }, []);
   return [ref, viewport];
 }

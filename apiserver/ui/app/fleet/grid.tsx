@@ -1,32 +1,44 @@
 /** The grid of applications by clusters. Only the visible rows and columns are rendered. @module */
 import type { JSX } from "preact";
-import { RELEASES } from "../api/resources.ts";
 import { Icon } from "../components/icon.tsx";
 import { useViewport, visibleRange } from "../components/virtual_list.tsx";
-import { objectHref, withQuery } from "../router.ts";
-import { type FleetRelease, isNotable, type Line, SIGNAL_TITLES, TONES } from "./model.ts";
+import { withQuery } from "../router.ts";
+import { Cell, type Density, versionClass } from "./cell.tsx";
+import { getTone, type Line, SIGNAL_TITLES } from "./model.ts";
+import { compareVersions } from "./versions.ts";
 
 /** In pixels, as in fleet.css. */
-const ROW_HEIGHT = 56;
-const COLUMN_WIDTH = 232;
+const ROW_HEIGHT = 60;
+const MIN_COLUMN_WIDTHS: Record<Density, number> = { wide: 210, compact: 84, dense: 28 };
+
+/** Selects the most detailed cells with which all columns fit. If none do, the grid scrolls. */
+function selectLayout(width: number, columns: number): { density: Density; headerWidth: number; columnWidth: number } {
+  const headerWidth = width < 600 ? 100 : 200;
+  const share = Math.floor((width - headerWidth) / columns);
+  const density = (["wide", "compact"] as const).find((name) => share >= MIN_COLUMN_WIDTHS[name]) ?? "dense";
+  return { density, headerWidth, columnWidth: Math.max(share, MIN_COLUMN_WIDTHS.dense) };
+}
 
 export function Grid({ rows, columns }: { rows: Line[]; columns: Line[] }): JSX.Element {
   const [ref, { top, left, width, height }] = useViewport();
+  const { density, headerWidth, columnWidth } = selectLayout(width, columns.length);
   const [firstRow, endRow] = visibleRange(top, height, ROW_HEIGHT, rows.length);
-  const [firstColumn, endColumn] = visibleRange(left, width, COLUMN_WIDTH, columns.length);
+  const [firstColumn, endColumn] = visibleRange(left, width, columnWidth, columns.length);
   const shown = columns.slice(firstColumn, endColumn);
   const rowGap = (count: number) =>
     count > 0 && <tr aria-hidden="true" style={{ height: `${count * ROW_HEIGHT}px` }} />;
   const columnGap = (count: number) =>
-    count > 0 && <td aria-hidden="true" style={{ width: `${count * COLUMN_WIDTH}px`, padding: 0 }} />;
+    count > 0 && <td aria-hidden="true" style={{ width: `${count * columnWidth}px`, padding: 0 }} />;
   return (
-    <div class="scroller fleet" ref={ref} role="region" aria-label="Applications by clusters" tabIndex={0}>
-      <table
-        aria-rowcount={rows.length + 1}
-        aria-colcount={columns.length + 1}
-        style={{ "--columns": String(columns.length) }}
-        onKeyDown={moveFocus}
-      >
+    <div
+      class={`scroller fleet ${density}`}
+      style={{ "--header": `${headerWidth}px`, "--column": `${columnWidth}px`, "--columns": String(columns.length) }}
+      ref={ref}
+      role="region"
+      aria-label="Applications by clusters"
+      tabIndex={0}
+    >
+      <table aria-rowcount={rows.length + 1} aria-colcount={columns.length + 1} onKeyDown={moveFocus}>
         <thead>
           <tr aria-rowindex={1}>
             <th scope="col" aria-colindex={1}>Application</th>
@@ -34,9 +46,11 @@ export function Grid({ rows, columns }: { rows: Line[]; columns: Line[] }): JSX.
             {shown.map(({ key, name }, index) => (
               <th key={key} scope="col" aria-colindex={firstColumn + index + 2}>
                 <a class="truncate" href={withQuery({ cluster: name })} title={`Show only cluster ${name}`}>
-                  <Icon name="Clusters" /> {name}
+                  {density === "wide" && <Icon name="Clusters" />} {name}
                 </a>
-                <div class="signals" aria-hidden="true">{SIGNAL_TITLES.map((t) => <span key={t}>{t}</span>)}</div>
+                {density === "wide" && (
+                  <div class="signals" aria-hidden="true">{SIGNAL_TITLES.map((t) => <span key={t}>{t}</span>)}</div>
+                )}
               </th>
             ))}
             {columnGap(columns.length - endColumn)}
@@ -48,11 +62,7 @@ export function Grid({ rows, columns }: { rows: Line[]; columns: Line[] }): JSX.
             <tr key={row.key} aria-rowindex={firstRow + index + 2}>
               <RowHeader row={row} />
               {columnGap(firstColumn)}
-              {shown.map(({ key }, index) => (
-                <td key={key} aria-colindex={firstColumn + index + 2}>
-                  <Cell release={row.releases.get(key)} />
-                </td>
-              ))}
+              <Cells row={row} columns={shown} firstColumn={firstColumn} density={density} />
               {columnGap(columns.length - endColumn)}
             </tr>
           ))}
@@ -63,38 +73,70 @@ export function Grid({ rows, columns }: { rows: Line[]; columns: Line[] }): JSX.
   );
 }
 
-function RowHeader({ row: { name, releases } }: { row: Line }): JSX.Element {
+function RowHeader({ row }: { row: Line }): JSX.Element {
+  const { name, releases } = row;
   const all = [...releases.values()];
   const { state, metadata } = all[0]!;
   const count = all.filter((release) => release.state === state).length;
+  const { counts } = compareVersions(row);
   return (
     <th scope="row" aria-colindex={1}>
-      <a class="truncate" href={withQuery({ application: name })} title={`Show only application ${name}`}>{name}</a>
+      <div class="application">
+        <a class="truncate" href={withQuery({ application: name })} title={`Show only application ${name}`}>{name}</a>
+        {counts.length > 1 && (
+          <span
+            class="version version-1"
+            title={counts.map(({ label, count }) => `${label} on ${count}`).join("\n")}
+          >
+            {counts.length} versions
+          </span>
+        )}
+      </div>
       <div class="muted truncate">
-        <span class={`summary tone-${TONES[state]}`}>
-          {count} of {all.length} {state.toLowerCase()}
-        </span>{" "}
-        · {metadata.namespace}
+        <span class={`summary tone-${getTone(all[0]!)}`}>{count} of {all.length} {state.toLowerCase()}</span>
+        <span class="namespace">{` · ${metadata.namespace}`}</span>
       </div>
     </th>
   );
 }
 
-function Cell({ release }: { release: FleetRelease | undefined }): JSX.Element {
-  if (!release) return <span class="visually-hidden">No Release</span>;
-  const { metadata: { namespace = "", name }, statuses, tones, words } = release;
-  const label = `${name}: ${SIGNAL_TITLES.map((title, i) => `${title} ${statuses[i]}`).join(", ")}. ${
-    words.join(", ")
-  }`;
+interface CellsProps {
+  row: Line;
+  columns: Line[];
+  firstColumn: number;
+  density: Density;
+}
+
+/** In a dense grid, one band spans the adjacent cells that run the same version. */
+function Cells({ row, columns, firstColumn, density }: CellsProps): JSX.Element {
+  const { byRelease } = compareVersions(row);
+  const releases = columns.map(({ key }) => row.releases.get(key));
+  const running = releases.map((release) => release && byRelease.get(release)!.running);
+  function band(start: number, rank: number): JSX.Element | null {
+    if (density !== "dense" || !running[start] || running[start] === running[start - 1]) return null;
+    let end = start;
+    while (running[end] === running[start]) end++;
+    return (
+      <span
+        class={`band ${end - start === 1 ? "single " : ""}${versionClass(rank)}`}
+        style={{ "--span": String(end - start) }}
+        aria-hidden="true"
+      >
+        <span>{running[start]}</span>
+      </span>
+    );
+  }
   return (
-    <a class="signals" href={objectHref(RELEASES, namespace, name)} aria-label={label} title={label}>
-      {tones.map((tone, i) => (
-        <span key={i} class={`signal tone-${tone}`}>
-          <Icon name={tone} />
-        </span>
+    <>
+      {releases.map((release, index) => (
+        <td key={columns[index]!.key} aria-colindex={firstColumn + index + 2}>
+          {release
+            ? <Cell release={release} version={byRelease.get(release)!} density={density} />
+            : <span class="visually-hidden">No Release</span>}
+          {release && band(index, byRelease.get(release)!.rank)}
+        </td>
       ))}
-      {isNotable(release) && <span class="words truncate">{words.join(", ")}</span>}
-    </a>
+    </>
   );
 }
 

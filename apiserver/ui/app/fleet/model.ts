@@ -35,7 +35,11 @@ export function parseStateFilter(text: string): StateWord | undefined {
 export interface FleetRelease extends KubeObject {
   application: string;
   cluster: string;
+  /** The cells of these columns. See `formatVersionChange` for the form of the last three. */
   revision: string;
+  version: string;
+  chart: string;
+  images: string;
   /** True, False, Unknown or Stale for each of SIGNALS. */
   statuses: string[];
   tones: Tone[];
@@ -70,6 +74,9 @@ export function createTableFormat(): ListFormat<FleetRelease> {
           application,
           cluster,
           revision: cell("Revision"),
+          version: cell("Version"),
+          chart: cell("Chart"),
+          images: cell("Images"),
           statuses,
           tones: getTones(statuses),
           state: words[0] as OverallState,
@@ -109,17 +116,22 @@ export function markStale(releases: FleetRelease[], types: string[]): FleetRelea
   });
 }
 
-/** Every word must occur in a name or the revision. A word of the form KEY=VALUE must be a label. */
+/** Every word must occur in a name, the revision, the chart or an image. A word of the form KEY=VALUE must be a label. */
 export function search(releases: FleetRelease[], query: string): FleetRelease[] {
   return query.split(/\s+/).filter(Boolean).reduce((found, word) => {
     const [key, value] = word.split("=");
     const lower = word.toLowerCase();
-    return found.filter(({ metadata: { name, namespace, labels }, application, cluster, revision }) =>
+    return found.filter(({ metadata: { name, namespace, labels }, application, cluster, revision, chart, images }) =>
       value === undefined
-        ? `${namespace}/${name} ${application} ${cluster} ${revision}`.toLowerCase().includes(lower)
+        ? `${namespace}/${name} ${application} ${cluster} ${revision} ${chart} ${images}`.toLowerCase().includes(lower)
         : labels?.[key!] === value
     );
   }, releases);
+}
+
+/** Returns the tone of the overall state. A Release whose only failure is drift has the tone of drift. */
+export function getTone({ state, tones }: FleetRelease): Tone {
+  return state === "Failing" && tones.includes("warn") && !tones.includes("bad") ? "warn" : TONES[state];
 }
 
 /** A failing Release can also be stale. */
@@ -148,14 +160,19 @@ export function sortByUrgency(releases: FleetRelease[]): FleetRelease[] {
   );
   // Drift is the least urgent failure, and a ready Release with a flag comes before the other ready ones.
   const groups = Map.groupBy(byName, (release) => {
-    const { state, tones } = release;
-    const isLessUrgent = state === "Failing" ? tones.includes("warn") && !tones.includes("bad") : !isNotable(release);
+    const { state } = release;
+    const isLessUrgent = state === "Failing" ? getTone(release) === "warn" : !isNotable(release);
     return OVERALL_STATES.indexOf(state) * 2 + Number(isLessUrgent);
   });
   return [...groups].sort(([a], [b]) => a - b).flatMap(([, group]) => group);
 }
 
-/** Lines appear in the order of their first Release, so sorted Releases put the problems at the top left. */
+const collator = new Intl.Collator("en", { numeric: true });
+
+/**
+ * Rows appear in the order of their first Release, and so do the columns with a failure. Sorted Releases therefore put
+ * the failures at the top left. The other columns follow by name, so that a rollout does not move them.
+ */
 export function buildGrid(releases: FleetRelease[]): { rows: Line[]; columns: Line[] } {
   const rows = new Map<string, Line>();
   const columns = new Map<string, Line>();
@@ -172,5 +189,12 @@ export function buildGrid(releases: FleetRelease[]): { rows: Line[]; columns: Li
     add(rows, key, application, cluster, release);
     add(columns, cluster, cluster, key, release);
   }
-  return { rows: [...rows.values()], columns: [...columns.values()] };
+  const { failing = [], others = [] } = Object.groupBy(
+    columns.values(),
+    ({ releases: [first] }) => first![1].state === "Failing" ? "failing" : "others",
+  );
+  return {
+    rows: [...rows.values()],
+    columns: [...failing, ...others.sort((a, b) => collator.compare(a.name, b.name))],
+  };
 }

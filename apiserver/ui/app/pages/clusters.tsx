@@ -25,10 +25,12 @@ const COLUMNS: Column<Cluster>[] = [
     width: "12rem",
     cell: (cluster) => <ConditionBadge condition={findCondition(cluster, "Reachable")} />,
   },
-  { title: "Version", width: "9rem", cell: ({ status }) => status?.version },
-  { title: "Labels", width: "18%", cell: (cluster) => <code>{labelsOf(cluster).join(", ")}</code> },
+  { title: "Version", width: "9rem", isSecondary: true, cell: ({ status }) => status?.version },
+  { title: "Releases", width: "6rem", isSecondary: true, cell: ({ status }) => status?.releases },
+  { title: "Labels", width: "22%", isSecondary: true, cell: (cluster) => <code>{labelsOf(cluster).join(", ")}</code> },
   {
     title: "Problem",
+    isSecondary: true,
     cell: ({ status }) => status?.conditions?.find((condition) => toneOf(condition) !== "ok")?.message,
   },
 ];

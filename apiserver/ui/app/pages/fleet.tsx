@@ -1,8 +1,8 @@
-/** The Fleet page: every Release with its four signals, problems first. @module */
+/** The Fleet page: every Release with its signals and its version, problems first. @module */
 import type { JSX } from "preact";
-import { formatCount } from "./common/format.ts";
+import { formatCount, formatRevision } from "./common/format.ts";
 import { useEffect, useMemo, useRef } from "preact/hooks";
-import { FLAGS, OVERALL_STATES, type StateWord } from "../../../../shared/api/state/mod.ts";
+import { FLAGS, OVERALL_STATES, parseVersionChange, type StateWord } from "../../../../shared/api/state/mod.ts";
 import { useList, useStale } from "../api/hooks.ts";
 import { RELEASES } from "../api/resources.ts";
 import { Badge } from "../components/badge.tsx";
@@ -16,6 +16,7 @@ import {
   buildGrid,
   createTableFormat,
   type FleetRelease,
+  getTone,
   hasState,
   markStale,
   parseStateFilter,
@@ -26,21 +27,40 @@ import {
 } from "../fleet/model.ts";
 import { useNamespace } from "../namespace.ts";
 import { objectHref, useQuery, withQuery } from "../router.ts";
+import { VersionText } from "./common/version_text.tsx";
 
 const COLUMNS: Column<FleetRelease>[] = [
   {
     title: "Release",
+    width: "16%",
     cell: ({ metadata: { namespace = "", name } }) => <a href={objectHref(RELEASES, namespace, name)}>{name}</a>,
   },
-  { title: "Namespace", cell: ({ metadata }) => metadata.namespace },
-  { title: "Cluster", cell: ({ cluster }) => cluster },
-  { title: "State", width: "230px", cell: ({ state, words }) => <Badge tone={TONES[state]}>{words.join(", ")}</Badge> },
+  { title: "Namespace", width: "9%", isSecondary: true, cell: ({ metadata }) => metadata.namespace },
+  { title: "Cluster", width: "12%", isSecondary: true, cell: ({ cluster }) => cluster },
+  { title: "State", width: "16%", cell: (row) => <Badge tone={getTone(row)}>{row.words.join(", ")}</Badge> },
+  {
+    title: "Version",
+    cell: ({ version, chart, images }) => (
+      <VersionText change={parseVersionChange(version)} title={`${chart}\n${images}`.trim()} />
+    ),
+  },
   ...SIGNAL_TITLES.map((title, i) => ({
     title,
-    width: "116px",
-    cell: ({ tones, statuses }: FleetRelease) => <Badge tone={tones[i]!}>{statuses[i]}</Badge>,
+    width: "64px",
+    isSecondary: true,
+    cell: ({ tones, statuses }: FleetRelease) => (
+      <span class={`signal tone-${tones[i]}`} title={statuses[i]}>
+        <Icon name={tones[i]!} />
+        <span class="visually-hidden">{statuses[i]}</span>
+      </span>
+    ),
   })),
-  { title: "Revision", cell: ({ revision }) => <code title={revision}>{revision}</code> },
+  {
+    title: "Revision",
+    width: "124px",
+    isSecondary: true,
+    cell: ({ revision }) => <code title={revision}>{formatRevision(revision)}</code>,
+  },
 ];
 
 export function FleetPage(): JSX.Element {
@@ -121,28 +141,28 @@ function Fleet({ releases }: { releases: FleetRelease[] }): JSX.Element {
               <span class="signal">
                 <Icon name={tone} />
               </span>
-              <strong>{total.toLocaleString("en")}</strong> {name}
+              <strong>{total.toLocaleString("en")}</strong> <span>{name}</span>
             </button>
           );
         })}
       </div>
-      {flags.length > 0 && (
-        <div class="toolbar flags" role="group" aria-label="Filter by flag">
-          {flags.map(([flag, total]) => (
-            <button
-              key={flag}
-              type="button"
-              aria-pressed={flag === state}
-              onClick={() => toggle(flag)}
-            >
-              <Icon name={TONES[flag]} /> {total.toLocaleString("en")} {flag}
-            </button>
-          ))}
-        </div>
-      )}
       <Causes releases={shown} />
       <div class="toolbar">
         <SearchBox value={query} onInput={setQuery} />
+        {flags.length > 0 && (
+          <div class="toolbar flags" role="group" aria-label="Filter by flag">
+            {flags.map(([flag, total]) => (
+              <button
+                key={flag}
+                type="button"
+                aria-pressed={flag === state}
+                onClick={() => toggle(flag)}
+              >
+                <Icon name={TONES[flag]} /> {total.toLocaleString("en")} {flag}
+              </button>
+            ))}
+          </div>
+        )}
         {filters.map(([title, value, set]) =>
           value && (
             <button key={title} type="button" title="Remove this filter" onClick={() => set("")}>
@@ -190,7 +210,7 @@ function SearchBox({ value, onInput }: { value: string; onInput(value: string): 
         type="search"
         aria-label="Search"
         aria-keyshortcuts="/"
-        placeholder="Search names, clusters, revisions or label=value"
+        placeholder="Search names, images, charts or label=value"
         value={value}
         onInput={(event) => onInput(event.currentTarget.value)}
       />

@@ -8,6 +8,8 @@ import { Badge } from "../components/badge.tsx";
 import { PageHeader } from "../components/page_header.tsx";
 import { type Column, Table } from "../components/table.tsx";
 import { useNamespace } from "../namespace.ts";
+import { ActionBar } from "./actions/action_bar.tsx";
+import { sourceActions } from "./actions/source_actions.ts";
 import { ConditionBadge, Conditions, findCondition } from "./common/conditions.tsx";
 import { Events } from "./common/events.tsx";
 import { formatCount, formatRevision } from "./common/format.ts";
@@ -45,14 +47,14 @@ function LatestResult({ source }: { source: Source }): JSX.Element {
 }
 
 const COLUMNS: Column<Source>[] = [
-  { title: "Kind", width: "8.5rem", cell: ({ kind }) => kind },
+  { title: "Kind", width: "8.5rem", isSecondary: true, cell: ({ kind }) => kind },
   { title: "Status", width: "11rem", cell: (source) => <SourceBadge source={source} /> },
-  { title: "URL", cell: ({ spec }) => <code>{formatUrl(spec.url)}</code> },
-  { title: "Latest result", width: "28%", cell: (source) => <LatestResult source={source} /> },
+  { title: "URL", isSecondary: true, cell: ({ spec }) => <code>{formatUrl(spec.url)}</code> },
+  { title: "Latest result", width: "28%", isSecondary: true, cell: (source) => <LatestResult source={source} /> },
 ];
 const ARTIFACT_COLUMNS: Column<Artifact>[] = [
   { title: "Name", cell: ({ name }) => <strong>{name}</strong> },
-  { title: "Requested", cell: ({ reference }) => <code class="message">{reference}</code> },
+  { title: "Requested", isSecondary: true, cell: ({ reference }) => <code class="message">{reference}</code> },
   { title: "Version", cell: ({ version }) => version },
   {
     title: "Status",
@@ -108,7 +110,9 @@ export function SourcePage({ resource, namespace, name }: ObjectKey & { resource
     <ObjectPage name={name} value={useObject<Source>(resource, namespace, name)}>
       {(source) => (
         <>
-          <PageHeader title={name} subtitle={`${resource.kind} in ${namespace}`} />
+          <PageHeader title={name} subtitle={`${resource.kind} in ${namespace}`}>
+            <ActionBar actions={sourceActions(resource, source)} />
+          </PageHeader>
           {source.spec.suspend && (
             <Banner tone="paused">Paused: nothing is fetched. Existing artifacts remain available.</Banner>
           )}

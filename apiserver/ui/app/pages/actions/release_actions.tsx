@@ -4,7 +4,7 @@ import type { InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
 import { GROUP, RELEASES } from "../../api/resources.ts";
 import { findCondition } from "../common/conditions.tsx";
 import type { DiffRequest } from "../common/diff.tsx";
-import { formatObject } from "../common/format.ts";
+import { formatObject, formatRevision } from "../common/format.ts";
 import { describeRender } from "../common/renders.ts";
 import { activePin } from "../../../../../shared/api/state/mod.ts";
 import type { Action, Form } from "./action_bar.tsx";
@@ -33,6 +33,19 @@ export function releaseActions(release: Release, entries: InventoryEntry[] | und
   ].filter((action) => !!action)
     .map((action) => active && reapplies(release, action) ? withDrift(action, entries) : action)
     .map((action) => withFreezeOverride(action, release));
+}
+
+/** Returns an action for each retained Render that has been rolled out successfully and is not active, by its name. */
+export function historyActions(release: Release, entries: InventoryEntry[] | undefined): Map<string, Action> {
+  const { metadata, spec, status } = release;
+  if (metadata.deletionTimestamp || spec.observeOnly) return new Map();
+  const succeeded = new Set(
+    status?.history?.filter(({ result }) => result === "Succeeded").map((row) => row.renderRef),
+  );
+  const targets = (status?.renders ?? []).filter((row) => row !== activeRender(status) && succeeded.has(row.renderRef));
+  return new Map(
+    targets.map((row) => [row.renderRef, withFreezeOverride(withDrift(rollBackTo(release, row), entries), release)]),
+  );
 }
 
 /** Every subresource requests a sync. Unpause continues whatever the pause has blocked. */
@@ -249,10 +262,25 @@ function rollBack(release: Release, target: RenderRow): Action {
       summary: `Rolls out ${
         describeRender(release, target)
       } and pins the Release to it. Unpin it to follow the source again.`,
-      warning: warnings(release),
+      warning: warnings(
+        release,
+        !!release.status?.mutations?.length && "The active mutations also apply to that Render.",
+      ),
       diff: diffTo(release, target.renderRef, true),
     }),
     body: ({ reason }) => ({ action: "Rollback", renderRef: target.renderRef, reason }),
+  };
+}
+
+/** A lifecycle request returns only to the last successful Render, so this pins the target instead. */
+function rollBackTo(release: Release, target: RenderRow): Action {
+  return {
+    ...rollBack(release, target),
+    id: `rollback/${target.renderRef}`,
+    label: "Roll back to this",
+    title: `Roll back ${release.metadata.name} to ${formatRevision(target.revision)}`,
+    access: access(release, "update", "pin"),
+    body: ({ reason = "Rollback" }) => ({ renderRef: target.renderRef, reason }),
   };
 }
 

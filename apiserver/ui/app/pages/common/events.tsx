@@ -28,7 +28,7 @@ const COLUMNS: Column<Event>[] = [
   },
   { title: "Reason", width: "12rem", cell: (e) => e.reason },
   { title: "Message", cell: (e) => <span class="message">{formatRevision(e.message ?? "")}</span> },
-  { title: "Count", width: "5rem", cell: (e) => e.count ?? 1 },
+  { title: "Count", width: "5rem", isSecondary: true, cell: (e) => e.count ?? 1 },
 ];
 
 export function Events({ kind, namespace, name }: ObjectKey & { kind: string }): JSX.Element {
@@ -38,6 +38,7 @@ export function Events({ kind, namespace, name }: ObjectKey & { kind: string }):
       {(events) =>
         events.length === 0 ? <Empty title="No recent events">Events expire after a while.</Empty> : (
           <Table
+            stacked
             label="Events"
             columns={COLUMNS}
             rows={events.toSorted((a, b) => timeOf(a).localeCompare(timeOf(b))).reverse()}

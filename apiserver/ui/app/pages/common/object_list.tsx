@@ -52,7 +52,7 @@ export function ObjectList<T extends KubeObject & WithConditions>(props: ObjectL
         </a>
       ),
     },
-    { title: "Namespace", width: "10%", cell: ({ metadata }) => metadata.namespace },
+    { title: "Namespace", width: "10%", isSecondary: true, cell: ({ metadata }) => metadata.namespace },
     ...columns,
   ];
   return (

@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import type { Release } from "../../../../../shared/api/mod.ts";
+import { formatVersionChange, readImages, summarizeVersion } from "../../../../../shared/api/state/mod.ts";
 import { type ListOptions, useCanI, useList, useStale } from "../../api/hooks.ts";
 import { RELEASES } from "../../api/resources.ts";
 import { SignalBadge, SIGNALS } from "../../components/badge.tsx";
@@ -10,6 +11,7 @@ import { findCondition, SIGNAL_TITLES } from "./conditions.tsx";
 import { formatRevision } from "./format.ts";
 import { ObjectList } from "./object_list.tsx";
 import { StateBadge } from "./state_badge.tsx";
+import { VersionText } from "./version_text.tsx";
 
 export interface ReleaseListProps extends Pick<ListOptions<Release>, "labelSelector" | "fieldSelector"> {
   namespace: string;
@@ -27,15 +29,30 @@ export function ReleaseList({ namespace, filter, ...selectors }: ReleaseListProp
   });
   const selected = useMemo(() => filter ? data?.filter(filter) : data, [data]);
   const columns: Column<Release>[] = [
-    { title: "Cluster", width: "10%", cell: ({ spec }) => spec.cluster.name },
-    { title: "State", cell: (release) => <StateBadge release={release} stale={stale} /> },
+    { title: "Cluster", width: "10%", isSecondary: true, cell: ({ spec }) => spec.cluster.name },
+    { title: "State", width: "12%", cell: (release) => <StateBadge release={release} stale={stale} /> },
+    {
+      title: "Version",
+      cell: (release) => (
+        <VersionText change={summarizeVersion(release)} title={formatVersionChange(readImages(release), "\n")} />
+      ),
+    },
     ...SIGNALS.map((type) => ({
       title: SIGNAL_TITLES[type] ?? type,
+      width: "4.2rem",
+      isSecondary: true,
       cell: (release: Release) => (
-        <SignalBadge type={type} condition={findCondition(release, type)} stale={stale[type]} />
+        <span class="icon-only" title={stale[type] ? "Stale" : findCondition(release, type)?.reason}>
+          <SignalBadge type={type} condition={findCondition(release, type)} stale={stale[type]} />
+        </span>
       ),
     })),
-    { title: "Revision", cell: ({ status }) => <code>{formatRevision(status?.source?.revision ?? "")}</code> },
+    {
+      title: "Revision",
+      width: "8rem",
+      isSecondary: true,
+      cell: ({ status }) => <code>{formatRevision(status?.source?.revision ?? "")}</code>,
+    },
   ];
   return (
     <ObjectList label="Releases" value={{ data: selected, error }} resourceOf={() => RELEASES} columns={columns}>

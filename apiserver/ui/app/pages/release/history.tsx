@@ -6,11 +6,13 @@ import {
   type HistoryRow,
   listHistoryRows,
 } from "../../../../../shared/api/history/mod.ts";
-import type { Release } from "../../../../../shared/api/mod.ts";
+import type { InventoryEntry, Release } from "../../../../../shared/api/mod.ts";
 import { Badge, type Tone } from "../../components/badge.tsx";
 import { Empty } from "../../components/states.tsx";
 import { type Column, Table } from "../../components/table.tsx";
 import { withQuery } from "../../router.ts";
+import { ActionButtons, ActionDialogs } from "../actions/action_bar.tsx";
+import { historyActions } from "../actions/release_actions.tsx";
 import { formatRevision } from "../common/format.ts";
 import { formatElapsed, Time } from "../common/time.tsx";
 
@@ -24,7 +26,13 @@ const TONES: Record<HistoryEntry["result"], Tone> = {
   Suspended: "paused",
 };
 
-export function History({ release }: { release: Release }): JSX.Element {
+interface HistoryProps {
+  release: Release;
+  /** The inventory, from which a preview lists the drift that a rollback reverts. */
+  entries: InventoryEntry[] | undefined;
+}
+
+export function History({ release, entries }: HistoryProps): JSX.Element {
   const { renders = [] } = release.status ?? {};
   const history = listHistoryRows(release.status);
   if (history.length === 0) {
@@ -36,8 +44,13 @@ export function History({ release }: { release: Release }): JSX.Element {
     const isRetained = [from, to].every((ref) => renders.some((row) => row.renderRef === ref));
     return isRetained && from !== to && <a href={withQuery({ tab: "diff", from, to })}>Changes</a>;
   }
+  const actions = historyActions(release, entries);
+  function rollbackButton({ result, renderRef }: HistoryRow): JSX.Element | undefined {
+    const action = result === "Succeeded" ? actions.get(renderRef) : undefined;
+    return action && <ActionButtons actions={[action]} />;
+  }
   const columns: Column<HistoryRow>[] = [
-    { title: "Result", width: "9rem", cell: ({ result }) => result && <Badge tone={TONES[result]}>{result}</Badge> },
+    { title: "Result", width: "8rem", cell: ({ result }) => result && <Badge tone={TONES[result]}>{result}</Badge> },
     {
       title: "Revision",
       width: "9rem",
@@ -48,10 +61,15 @@ export function History({ release }: { release: Release }): JSX.Element {
         </>
       ),
     },
-    { title: "Commit", cell: ({ commit }) => <strong class="message">{commit?.subject}</strong> },
+    {
+      title: "Commit",
+      width: "18%",
+      cell: ({ commit }) => <strong class="message">{commit?.subject}</strong>,
+    },
     { title: "Author", cell: ({ commit }) => <span class="message">{commit?.author}</span> },
     {
       title: "Trigger",
+      width: "30%",
       cell: (row) => (
         <>
           <span class="message">{describeTrigger(row)}</span>
@@ -65,15 +83,22 @@ export function History({ release }: { release: Release }): JSX.Element {
       width: "6rem",
       cell: ({ startedAt, finishedAt, result }) => result && formatElapsed(startedAt, finishedAt),
     },
-    { title: "Diff", width: "6rem", cell: diffLink },
+    {
+      title: "Actions",
+      width: "10rem",
+      cell: (row) => <div class="row-actions">{diffLink(row)} {rollbackButton(row)}</div>,
+    },
   ];
   return (
-    <Table
-      label="History"
-      columns={columns}
-      rows={history.toReversed()}
-      rowKey={(row) => String(history.indexOf(row))}
-    />
+    <ActionDialogs actions={[...actions.values()]}>
+      <Table
+        stacked
+        label="History"
+        columns={columns}
+        rows={history.toReversed()}
+        rowKey={(row) => String(history.indexOf(row))}
+      />
+    </ActionDialogs>
   );
 }
 

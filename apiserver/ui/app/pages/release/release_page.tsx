@@ -83,7 +83,7 @@ export function ReleasePage({ namespace, name }: ObjectKey): JSX.Element {
                 <Await value={inventory}>{({ hooks }) => <Hooks hooks={hooks} stale={stale.Healthy} />}</Await>
               ),
               "Diff": () => <CompareRenders release={release} entries={inventory.data?.entries} />,
-              "History": () => <History release={release} />,
+              "History": () => <History release={release} entries={inventory.data?.entries} />,
               "Events": () => <Events kind="Release" namespace={namespace} name={name} />,
               "Status writers": () => <FieldOwners release={release} stale={stale} />,
             }}

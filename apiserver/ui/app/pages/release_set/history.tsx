@@ -42,6 +42,7 @@ export function History({ set, actions }: { set: ReleaseSet; actions: SetAction[
   return (
     <div class="set-history">
       <Table
+        stacked
         label="History"
         columns={columns}
         rows={rows}

@@ -14,10 +14,11 @@ import { StaleBanner } from "./stale_banner.tsx";
 const ROLLOUT = "RolloutSucceeded";
 
 const COLUMNS: Column<ReleaseSet>[] = [
-  { title: "Rollout", width: "12rem", cell: (set) => <ConditionBadge condition={findCondition(set, ROLLOUT)} /> },
+  { title: "Rollout", width: "13rem", cell: (set) => <ConditionBadge condition={findCondition(set, ROLLOUT)} /> },
   {
     title: "Clusters",
     width: "16rem",
+    isSecondary: true,
     cell: ({ status }) =>
       status?.clusters && (
         <div class="inline-progress">
@@ -26,7 +27,11 @@ const COLUMNS: Column<ReleaseSet>[] = [
         </div>
       ),
   },
-  { title: "Status", cell: (set) => <span class="muted">{findCondition(set, ROLLOUT)?.message}</span> },
+  {
+    title: "Status",
+    isSecondary: true,
+    cell: (set) => <span class="muted">{findCondition(set, ROLLOUT)?.message}</span>,
+  },
 ];
 
 export function ReleaseSetsPage(): JSX.Element {
