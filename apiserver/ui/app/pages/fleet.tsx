@@ -10,7 +10,7 @@ import { Icon } from "../components/icon.tsx";
 import { PageHeader } from "../components/page_header.tsx";
 import { Await, Empty } from "../components/states.tsx";
 import { type Column, Table } from "../components/table.tsx";
-import { Causes, StoppedSets } from "../fleet/causes.tsx";
+import { Causes, StoppedSets } from "./fleet_causes.tsx";
 import { Grid } from "../fleet/grid.tsx";
 import {
   buildGrid,

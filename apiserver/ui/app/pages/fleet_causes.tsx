@@ -11,10 +11,10 @@ import {
 import { useGet, useList } from "../api/hooks.ts";
 import { apiPath, RELEASE_SETS, RELEASES } from "../api/resources.ts";
 import { Badge, conditionTone } from "../components/badge.tsx";
-import { formatRevision } from "../pages/common/format.ts";
-import { causeHref } from "../pages/release/cause_link.ts";
+import { formatRevision } from "./common/format.ts";
+import { causeHref } from "./release/cause_link.ts";
 import { objectHref, withQuery } from "../router.ts";
-import { type FleetRelease, isNotable, TONES } from "./model.ts";
+import { type FleetRelease, isNotable, TONES } from "../fleet/model.ts";
 
 const SHOWN = 3;
 /** The reasons of a ReleaseSet that is held back, most urgent first. */
