@@ -1,6 +1,6 @@
 /** Shows the tree from a Release to its Pods. Only the rows in the viewport are rendered. @module */
 import type { ComponentChildren, JSX } from "preact";
-import { useLayoutEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { useViewport, visibleRange } from "../../components/virtual_list.tsx";
 import { navigate } from "../../router.ts";
 import { StateBadge } from "../common/state_badge.tsx";
@@ -89,10 +89,7 @@ export function ObjectTree({ rows, selected, context, onExpand }: TreeProps): JS
           <StateBadge release={release} stale={stale} />
         </Cells>
       </div>
-      <div
-        role="rowgroup"
-        style={{ paddingTop: `${start * ROW_HEIGHT}px`, height: `${rows.length * ROW_HEIGHT}px` }}
-      >
+      <div role="rowgroup" class="tree-body" style={{ height: `${rows.length * ROW_HEIGHT}px` }}>
         {rows.slice(start, end).map((row, offset) => (
           <Row
             key={row.node.id}
@@ -120,7 +117,12 @@ interface RowProps extends Pick<TreeProps, "context" | "onExpand"> {
   isSelected: boolean;
 }
 
-function Row(
+/** Scrolling renders only the rows that come into view. */
+function Row(props: RowProps): JSX.Element {
+  return useMemo(() => <RowContent {...props} />, Object.values(props));
+}
+
+function RowContent(
   { row: { node, guides, isExpanded }, index, isActive, isSelected, context, onExpand }: RowProps,
 ): JSX.Element {
   const { key, entry, hook, live, restarts } = node;
@@ -137,6 +139,7 @@ function Row(
       role="row"
       id={isActive ? ACTIVE_ROW_ID : undefined}
       class="tree-row"
+      style={{ top: `${index * ROW_HEIGHT}px` }}
       aria-rowindex={index + LEADING_ROWS + 1}
       aria-level={guides.length + 1}
       aria-expanded={isExpanded}
