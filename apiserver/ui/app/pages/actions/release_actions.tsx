@@ -6,7 +6,7 @@ import { findCondition } from "../common/conditions.tsx";
 import type { DiffRequest } from "../common/diff.tsx";
 import { formatObject, formatRevision } from "../common/format.ts";
 import { describeRender } from "../common/renders.ts";
-import { activePin } from "../../../../../shared/api/state/mod.ts";
+import { activePin, describeRollbackGap } from "../../../../../shared/api/state/mod.ts";
 import type { Action, Form } from "./action_bar.tsx";
 import { ExpirySelect, readExpiry } from "./expiry.tsx";
 import { withFreezeOverride } from "./freeze_override.tsx";
@@ -252,6 +252,7 @@ function unpin(release: Release, active: RenderRow): Action {
 }
 
 function rollBack(release: Release, target: RenderRow): Action {
+  const gap = describeRollbackGap(release, target.renderRef);
   return {
     id: "rollback",
     label: "Roll back",
@@ -265,6 +266,7 @@ function rollBack(release: Release, target: RenderRow): Action {
       warning: warnings(
         release,
         !!release.status?.mutations?.length && "The active mutations also apply to that Render.",
+        !!gap && `Warning: ${gap}.`,
       ),
       diff: diffTo(release, target.renderRef, true),
     }),

@@ -14,6 +14,7 @@ import { withQuery } from "../../router.ts";
 import { ActionButtons, ActionDialogs } from "../actions/action_bar.tsx";
 import { historyActions } from "../actions/release_actions.tsx";
 import { formatRevision } from "../common/format.ts";
+import { HistoryGap } from "../common/history_gap.tsx";
 import { formatElapsed, Time } from "../common/time.tsx";
 
 const TONES: Record<HistoryEntry["result"], Tone> = {
@@ -91,6 +92,7 @@ export function History({ release, entries }: HistoryProps): JSX.Element {
   ];
   return (
     <ActionDialogs actions={[...actions.values()]}>
+      <HistoryGap object={release} />
       <Table
         stacked
         label="History"

@@ -5,6 +5,7 @@ import { Badge, type Tone } from "../../components/badge.tsx";
 import { Empty } from "../../components/states.tsx";
 import { type Column, Table } from "../../components/table.tsx";
 import { ActionButtons } from "../actions/action_bar.tsx";
+import { HistoryGap } from "../common/history_gap.tsx";
 import { Time } from "../common/time.tsx";
 import { Revision } from "./revision.tsx";
 import { selectActions, type SetAction } from "./set_action.ts";
@@ -41,6 +42,7 @@ export function History({ set, actions }: { set: ReleaseSet; actions: SetAction[
   ];
   return (
     <div class="set-history">
+      <HistoryGap object={set} />
       <Table
         stacked
         label="History"
