@@ -165,6 +165,41 @@ Deno.test("admission: warns when another Release has the same cluster, source, p
   assert.deepEqual([itself.code, itself.warnings], [200, []]);
 });
 
+Deno.test("admission: two Releases of one chart cause a warning only if they have the same release name", async () => {
+  await using server = await openServer();
+  const warns = async (name: string, spec: JsonObject, query = "?dryRun=All"): Promise<boolean> => {
+    const { code, warnings } = await server.send("POST", `${CONVOY}/releases${query}`, release(name, spec));
+    assert.equal(code, 201);
+    return warnings.some((warning) => warning.includes("has the same cluster"));
+  };
+  const chart = { source: { chart: { registry: "charts", name: "redis", version: "1.0.0" } } };
+  for (const [name, spec] of Object.entries({ cache: chart, directory: { render: { type: "Helm" } } })) {
+    await warns(name, spec, "");
+    await eventually(() => warns("renamed", { ...spec, render: { helm: { releaseName: name } } }));
+    assert.equal(await warns("other", spec), false);
+    assert.equal(await warns("other", { ...spec, render: { helm: { releaseName: "queue" } } }), false);
+  }
+});
+
+Deno.test("U18: createNamespace: true is rejected with the form that works", async () => {
+  await using server = await openServer();
+  const spec = { render: { targetNamespace: "shop" }, createNamespace: true };
+  const set = convoyObject("ReleaseSet", "shop", {
+    clusters: { names: ["c"] },
+    template: { spec: { ...spec, source: { git: { repository: "apps" } } } },
+  });
+  for (const [plural, object] of Object.entries({ releases: release("shop", spec), releasesets: set })) {
+    const responses = [
+      await server.send("POST", `${CONVOY}/${plural}`, object),
+      await server.send("PATCH", `${CONVOY}/${plural}/shop?fieldManager=m`, object, "application/apply-patch+yaml"),
+    ];
+    for (const { code, warnings, body } of responses) {
+      assert.ok(code >= 400);
+      assert.match(warnings.join(), /spec\.createNamespace: did you mean "\{\}"\?/, String(body.message));
+    }
+  }
+});
+
 Deno.test("admission: warns about a missing Secret or key without revealing Secret data", async () => {
   await using server = await openServer();
   const cluster = convoyObject("Cluster", "c", { kubeconfigSecretRef: { name: "kc" } });

@@ -2,7 +2,7 @@
 import { isObject, type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
 import { trimTrailing } from "../../../shared/base/runtime/mod.ts";
 import type { Follower } from "../../storage/mod.ts";
-import { objectField, stringField } from "../../generic/mod.ts";
+import { objectField, objectItems, stringField } from "../../generic/mod.ts";
 
 interface IndexedRelease {
   namespace: string;
@@ -11,6 +11,10 @@ interface IndexedRelease {
   references: string[];
   /** Combines cluster, source, path and target namespace. Releases with equal keys would apply the same objects. */
   overlapKey: string;
+  /** The Helm release name, which applies if the source is a chart. */
+  releaseName: string;
+  /** Whether the source is known to be a chart. For a directory, that can show only after its first render. */
+  isChart: boolean;
 }
 
 /** Builds the index entry for a Release, or returns undefined if it has no cluster or source. */
@@ -28,7 +32,8 @@ export function toIndexedRelease(release: JsonObject, requestNamespace = ""): In
     : undefined;
   if (!location || cluster === "") return undefined;
   const path = trimTrailing(location[1]!.replace(/^(\.\/)+/, ""), "/") || ".";
-  const targetNamespace = stringField(objectField(spec, "render"), "targetNamespace");
+  const render = objectField(spec, "render");
+  const targetNamespace = stringField(render, "targetNamespace");
   const namespace = stringField(meta, "namespace") || requestNamespace;
   const namespaceOf = (field: string): string => stringField(objectField(spec, field), "namespace") || namespace;
   const references = [`${namespaceOf("cluster")} Cluster/${cluster}`, `${namespaceOf("source")} ${location[0]}`];
@@ -37,6 +42,9 @@ export function toIndexedRelease(release: JsonObject, requestNamespace = ""): In
     name: stringField(meta, "name"),
     references,
     overlapKey: JSON.stringify([references, path, targetNamespace]),
+    releaseName: stringField(objectField(render, "helm"), "releaseName") || stringField(meta, "name"),
+    isChart: isObject(chart) || render["type"] === "Helm" || isObject(render["helm"]) ||
+      isObject(objectItems(objectField(release, "status")["renders"]).at(-1)?.["chart"]),
   };
 }
 
@@ -47,6 +55,7 @@ type Names = Map<string, Set<string>>;
 export class ReleaseIndex implements Follower {
   readonly #entries = new Map<string, IndexedRelease>();
   readonly #byRef: Names = new Map();
+  /** Keys of `#entries`, instead of names. */
   readonly #byOverlap: Names = new Map();
 
   reset(items: Iterable<{ key: string; value: string }>): void {
@@ -65,12 +74,12 @@ export class ReleaseIndex implements Follower {
       // A Release that cannot be parsed is omitted from the index.
     }
     const before = this.#entries.get(key);
-    if (before && entry && before.overlapKey === entry.overlapKey) return;
+    if (before && entry && before.overlapKey === entry.overlapKey) return void this.#entries.set(key, entry);
     this.remove(key);
     if (!entry) return;
     this.#entries.set(key, entry);
     for (const ref of entry.references) add(this.#byRef, ref, nameFrom(ref, entry));
-    add(this.#byOverlap, `${entry.namespace} ${entry.overlapKey}`, entry.name);
+    add(this.#byOverlap, `${entry.namespace} ${entry.overlapKey}`, key);
   }
 
   remove(key: string): void {
@@ -78,7 +87,7 @@ export class ReleaseIndex implements Follower {
     if (!entry) return;
     this.#entries.delete(key);
     for (const ref of entry.references) drop(this.#byRef, ref, nameFrom(ref, entry));
-    drop(this.#byOverlap, `${entry.namespace} ${entry.overlapKey}`, entry.name);
+    drop(this.#byOverlap, `${entry.namespace} ${entry.overlapKey}`, key);
   }
 
   /** Returns the number of Releases that reference an object, and up to `limit` of their names. */
@@ -90,7 +99,10 @@ export class ReleaseIndex implements Follower {
   /** Returns the name of another Release that would apply the same objects to the same cluster and namespace. */
   findDuplicate(entry: IndexedRelease): string | undefined {
     const found = this.#byOverlap.get(`${entry.namespace} ${entry.overlapKey}`);
-    return found?.values().find((name) => name !== entry.name);
+    return found?.values().map((key) => this.#entries.get(key)!).find((other) =>
+      // A chart names its objects after the release, so two release names are two installations.
+      other.name !== entry.name && (other.releaseName === entry.releaseName || !(other.isChart || entry.isChart))
+    )?.name;
   }
 }
 

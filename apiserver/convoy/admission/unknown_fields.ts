@@ -8,6 +8,7 @@ import { findClosest } from "./suggest.ts";
 /** Limits both the values examined and the hints returned per request. */
 const MAX_HINTS = 20;
 const UNKNOWN = /^unknown field "(.+)"$/s;
+const NOT_A_MAP = /^\.(.+): expected map, got .*\b(true|false)\b/s;
 const UNDECLARED = /^\.(.+): field not declared in schema$/s;
 
 /** Returns a hint for each unknown field that resembles a sibling field or exists elsewhere in the spec. */
@@ -22,8 +23,17 @@ export function explainUnknown(
     const path = (UNKNOWN.exec(problem) ?? UNDECLARED.exec(problem))?.[1];
     const hint = path === undefined ? undefined : suggestField(path, version.schema);
     if (hint !== undefined) hints.push(hint);
+    const [, field, value] = NOT_A_MAP.exec(problem) ?? [];
+    const node = field?.split(".").reduce(childSchema, version.schema as OpenApiSchema | undefined);
+    hints.push(...suggestObject(node, value === "true", field ?? ""));
   }
   return hints;
+}
+
+/** Explains an option that is enabled by an object, such as `createNamespace`. */
+function suggestObject(schema: OpenApiSchema | undefined, value: boolean, path: string): string[] {
+  if (schema?.type !== "object" || schema.required?.length) return [];
+  return [value ? `${path}: did you mean "{}"? This field is an object` : `${path}: omit this field to disable it`];
 }
 
 function suggestField(path: string, schema: OpenApiSchema): string | undefined {
@@ -54,7 +64,7 @@ function findFieldPaths(name: string, node: OpenApiSchema | undefined, path: str
   });
 }
 
-/** Returns a hint for each string that resembles an allowed enum value, such as `orphan` for `Orphan`. */
+/** Returns a hint for each string that resembles an allowed enum value, such as `orphan` for `Orphan`, and for each boolean in place of an object. */
 export function suggestEnumValues(schema: OpenApiSchema, value: JsonValue | undefined, path = ""): string[] {
   if (typeof value === "string") {
     const allowed = (schema.enum ?? []).filter((option): option is string => typeof option === "string");
@@ -62,6 +72,7 @@ export function suggestEnumValues(schema: OpenApiSchema, value: JsonValue | unde
     const closest = findClosest(value, allowed);
     return closest === undefined ? [] : [`${path}: did you mean "${closest}"?`];
   }
+  if (typeof value === "boolean") return suggestObject(schema, value, path);
   if (Array.isArray(value)) {
     const { items } = schema;
     if (!items) return [];
