@@ -45,12 +45,20 @@ export function listPendingInstalls({ metadata }: ReleaseSet, fleet: Fleet, plan
   }));
 }
 
+/** Returns the step's Releases that lack its own revision. `pending` does not show them while a newer one is coming. */
+function findOutdated(fleet: Fleet, own: readonly [string, { revision: string }][]): Pick<StepStatus, "outdated"> {
+  const names = own.flatMap(([cluster, { revision }]) => fleet.find(revision, cluster)!.members)
+    .flatMap(({ live, current }) => live && !current ? [live.metadata.name] : []).sort();
+  return names.length > 0 ? { outdated: { count: names.length, releases: names.slice(0, MAX_NAMES) } } : {};
+}
+
 /** Returns the steps with a count of the Releases that their next revision updates, installs and removes. */
 export function addPendingChanges({ metadata, spec }: ReleaseSet, fleet: Fleet, plan: Plan): StepStatus[] {
   const byStep = Map.groupBy(plan.assignments, ([, { step }]) => step);
   const unmatched = Map.groupBy(spec.onUnmatch === "Delete" ? fleet.unmatched : [], ({ spec }) => spec.cluster.name);
-  return plan.progress.steps.map(({ pending: _, ...status }) => {
-    const own = byStep.get(status.step) ?? [];
+  return plan.progress.steps.map(({ pending: _, outdated: _outdated, ...stored }) => {
+    const own = byStep.get(stored.step) ?? [];
+    const status = { ...stored, ...stored.revision && findOutdated(fleet, own) };
     const revision = own[0]?.[1].next ?? own[0]?.[1].revision ?? "";
     const members = own.flatMap(([cluster]) => fleet.find(revision, cluster)!.members);
     const desired = new Set(members.map(({ live }) => live));

@@ -84,6 +84,10 @@ const step = z.object({
     steadySince: time().optional().describe("Time when the last cluster of the step became healthy and in sync."),
     seconds: int(0).describe("How long Convoy has observed the clusters since the start. It lags by up to 30 seconds."),
   }).optional().describe("Progress of the soak period."),
+  outdated: z.object({
+    count: int(1).describe("Number of these Releases."),
+    releases: atomicList(z.string()).describe("Names of the first 20 of them."),
+  }).optional().describe("The step's existing Releases that do not have its revision yet, including held ones."),
   pending: z.object({
     revision: z.string().describe("The revision that the step's clusters get next."),
     updates: int(0).describe("Number of existing Releases that it changes."),
