@@ -21,6 +21,7 @@ import { awaitsInformers, isUnchecked } from "./gates/restore.ts";
 import { withoutStaleDrift } from "./stale_results.ts";
 import { bindApproval } from "./status/approval.ts";
 import { computeFreeze } from "./status/freeze.ts";
+import { addRelatedRequests } from "./status/related_requests.ts";
 import { recordRequests } from "./status/requests.ts";
 import { addMissingVersions } from "./status/versions.ts";
 import { StatusWriter } from "./common/status_writer.ts";
@@ -69,6 +70,7 @@ export async function load(
   const ctx = { ...current, status: recordRequests(current) };
   if (release.metadata.deletionTimestamp) return ctx;
   ctx.status = await addMissingVersions(ctx, ctx.status);
+  ctx.status = addRelatedRequests(ctx);
   if (deps.shard) await membershipWriter.recordCluster({ writer, release, inventory: readInventory() });
   const approved = bindApproval({ ...ctx, syncRequest: inputs.syncRequest }, () => {
     const found = findSource();

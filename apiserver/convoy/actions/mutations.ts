@@ -13,7 +13,7 @@ const OPERATIONS = ["add", "remove", "replace", "move", "copy", "test"] as const
 /**
  * PUT `{mutations: [{name, target, PATCH, updateOnly?, reason?, expiresAt?}], keepOthers?}` replaces the list. With `keepOthers`, it
  * replaces only the mutations of the same name, and appends the requested ones. Unchanged mutations keep their user and
- * time. DELETE removes all mutations, or only the one given in `?name=`, and records `?reason=` in the history.
+ * time. DELETE removes all mutations, or only the one given in `?name=`. Both record `?reason=` in the history.
  */
 export const mutations: ActionHandler = {
   methods: ["PUT", "DELETE"],
@@ -44,6 +44,7 @@ export const mutations: ActionHandler = {
       });
       spec["mutations"] = [...others, ...updated];
       requestSync(release, ctx.now);
+      setChangeReason(release, ctx.query.get("reason"));
     });
   },
 };

@@ -9,15 +9,15 @@ import {
 } from "../../../shared/api/mod.ts";
 import type { ActionHandler } from "../../generic/mod.ts";
 import { readBody } from "./body.ts";
-import { nextRequestTime } from "./requested_at.ts";
+import { nextRequestTime, setChangeReason } from "./requested_at.ts";
 
-/** The optional body is `{fetch?, retry?}`, which both default to true. `status.lastSyncRequest` acknowledges the request. */
+/** The optional body is `{fetch?, retry?, reason?}`. `fetch` and `retry` default to true. `status.lastSyncRequest` acknowledges the request. */
 export const setSync: ActionHandler = {
   methods: ["POST"],
   run(ctx) {
-    const { fetch = true, retry = true } = readBody(
+    const { fetch = true, retry = true, reason } = readBody(
       { ...ctx, body: ctx.body ?? {} },
-      (fields) => ({ fetch: fields.boolean("fetch"), retry: fields.boolean("retry") }),
+      (fields) => ({ fetch: fields.boolean("fetch"), retry: fields.boolean("retry"), reason: fields.text("reason") }),
       "ReleaseSet",
     );
     return ctx.modify((object) => {
@@ -33,6 +33,7 @@ export const setSync: ActionHandler = {
         ...fetches && { [FETCH_REQUESTED_AT]: request },
         ...!retries && { [FETCH_ONLY_REQUEST]: request },
       };
+      setChangeReason(object, reason);
     });
   },
 };

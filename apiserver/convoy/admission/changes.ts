@@ -1,4 +1,4 @@
-/** Records who has changed a Release or ReleaseSet, or paused any object, in an annotation that only the API server writes. @module */
+/** Records who has changed a Release or ReleaseSet, or paused or synced any object, in an annotation that only the API server writes. @module */
 import {
   type Cause,
   type Change,
@@ -34,6 +34,9 @@ const REQUEST_FIELDS = {
   desiredState: null,
   freezeOverride: null,
 };
+const FREEZE_END: Cause = { trigger: "Unpause", detail: "freeze" };
+/** The field manager of `convoy create`, whose reason belongs to one request and not to a manifest. */
+const CLI_MANAGER = "convoy-cli";
 const SET_INPUTS = ["clusters", "template", "overrides", "variables", "items", "where"];
 const STATE_TRIGGERS = { Running: "Resume", Suspended: "Suspend", Retired: "Retire" } as const;
 const LIFECYCLE_TRIGGERS = ["Restart", "Suspend", "Resume", "Rollback", "Retire"] as const;
@@ -55,9 +58,18 @@ export async function recordChanges(
   const stored = objectField(objectField(old ?? {}, "metadata"), "annotations");
   const readSent = (name: string): string | undefined =>
     sent[name] === stored[name] ? undefined : stringField(sent, name) || undefined;
-  const causes = request.kind === "Release"
-    ? listReleaseCauses(object, old, request, isSet)
-    : [...listPauses(object, old), ...request.kind === "ReleaseSet" ? listSetCauses(object, old) : []];
+  const causes: Cause[] = request.kind === "Release" ? listReleaseCauses(object, old, request, isSet) : [
+    ...listPauses(object, old),
+    ...request.kind === "ReleaseSet" ? listSetCauses(object, old) : [],
+    ...objectField(old ?? {}, "spec")["freeze"] && !objectField(object, "spec")["freeze"] ? [FREEZE_END] : [],
+    // Waits and previews also request syncs, so only those with a reason are recorded.
+    ...old && readSent(SYNC_REQUESTED_AT) && readSent(CHANGE_REASON) ? [{ trigger: "Sync" } as const] : [],
+  ];
+  // Mutations have their own reasons, in addition to that of the request.
+  const selectReason = (own: string | undefined): string | undefined =>
+    request.action === "mutations"
+      ? [...new Set([readSent(CHANGE_REASON), own])].filter(Boolean).join("; ") || undefined
+      : own || readSent(CHANGE_REASON);
   const before = readChanges({ metadata: { annotations: stored as Record<string, string> } });
   // A dry run is compared with the stored object, so the record would appear as a difference.
   const added = (request.dryRun ? [] : causes).map(({ trigger, reason, detail }, index): Change => ({
@@ -65,14 +77,15 @@ export async function recordChanges(
     trigger,
     at,
     by: (isSet ? readSent(CHANGED_BY) : request.user.name)?.slice(0, MAX_TEXT_LENGTH),
-    reason: (reason || readSent(CHANGE_REASON))?.slice(0, MAX_TEXT_LENGTH),
+    reason: selectReason(reason)?.slice(0, MAX_TEXT_LENGTH),
     detail: detail?.slice(0, MAX_TEXT_LENGTH),
   }));
 
   // Parts of the object may be shared with a cache, so they are copied instead of changed.
   const annotations = { ...sent };
   // A manifest's reason is stored, because its absence would be drift.
-  const keepsReason = !isMember && (request.isManifest || !old) || sent[CHANGE_REASON] === undefined;
+  const keepsReason = !isMember && (request.isManifest || !old && request.fieldManager !== CLI_MANAGER) ||
+    sent[CHANGE_REASON] === undefined;
   for (const name of [CHANGES, CHANGED_BY, ...keepsReason ? [] : [CHANGE_REASON]]) {
     if (stored[name] === undefined) delete annotations[name];
     else annotations[name] = stored[name];

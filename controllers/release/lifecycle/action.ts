@@ -65,7 +65,7 @@ export function evaluateAction(
 }
 
 /** Returns why the spec no longer has the state that the action requested, if that is so. */
-function describeUndone({ spec }: Release, { lifecycle, pin }: ReleaseStatus): string | undefined {
+export function describeUndone({ spec }: Release, { lifecycle, pin }: ReleaseStatus): string | undefined {
   const { action, requestedAt } = lifecycle!;
   if (action === "Rollback") {
     const isReplaced = pin?.since !== undefined && requestedAt !== undefined && pin.since !== requestedAt;

@@ -18,6 +18,9 @@ const OVERRIDES: readonly Trigger[] = ["Mutation", "MutationRemoval", "Suspend",
 /** The requests that also take effect on the active Render while a newer one is blocked. */
 const IN_PLACE: readonly Trigger[] = [...OVERRIDES, "Restart", "Sync", "PruneConfirmation"];
 
+/** The changes that the history lists only if they cause something. */
+const UNLISTED: readonly Trigger[] = [...SPEC, "Pause", "Retire"];
+
 /** Returns the selected changes that have not been acted on, newest first, and marks them as handled. */
 export function takeChanges({ release, status }: StatusBuilder, isSelected: (change: Change) => boolean): Change[] {
   const changes = readChanges(release);
@@ -37,7 +40,7 @@ export function takeCauses(
   desired: DesiredState,
   hasDrift: boolean,
 ): Cause[] {
-  const { release, wallTime, syncRequest } = builder;
+  const { release, syncRequest } = builder;
   const { plan, isFallback } = desired;
   const awaitsFetch = syncRequest !== release.metadata.annotations?.[SYNC_REQUESTED_AT];
   const pending = takeChanges(
@@ -46,6 +49,24 @@ export function takeCauses(
       !(trigger === "Sync" && awaitsFetch) &&
       (!isFallback || IN_PLACE.includes(trigger) || trigger === "Unpause" && plan.rollout === "Retry"),
   );
+  const causes = selectCauses(builder, before, desired, pending, hasDrift);
+  // A user's reason is recorded even if the request changes nothing.
+  const explained = pending.filter(({ trigger, reason }) =>
+    reason && !UNLISTED.includes(trigger) && !causes.some((cause) => cause.reason === reason)
+  );
+  return [...causes, ...explained.reverse()];
+}
+
+/** @param pending the changes that this apply acts on, newest first */
+function selectCauses(
+  builder: StatusBuilder,
+  before: ReleaseStatus,
+  desired: DesiredState,
+  pending: readonly Change[],
+  hasDrift: boolean,
+): Cause[] {
+  const { release, wallTime } = builder;
+  const { plan } = desired;
   const select = (...triggers: Trigger[]): Change[] => pending.filter(({ trigger }) => triggers.includes(trigger));
 
   const hasNewOverrides = (before.appliedOverrides ?? "none") !== overridesDigest(release, wallTime);

@@ -4,6 +4,7 @@ import { activePin, listExpired } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { overlayIgnoredGeneration } from "../../../shared/render/pipeline/mod.ts";
 import { resolveRetention } from "../../../shared/status/release/mod.ts";
+import { describeUndone } from "../lifecycle/action.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
 import { migrateStatus } from "./migrate.ts";
 import { recordAttemptRequest } from "./remediation.ts";
@@ -28,6 +29,7 @@ export function recordRequests(inputs: StatusInputs): ReleaseStatus {
     status.pin = { ...rest, ...(at === undefined ? {} : { since: at }) };
   } else delete status.pin;
   recordActionRequest(builder);
+  recordRollbackEnd(builder);
   recordAttemptRequest(builder);
   return status;
 }
@@ -49,4 +51,21 @@ function recordActionRequest(builder: StatusBuilder): void {
     startedAt: rfc3339(now),
   };
   builder.set("LifecycleSucceeded", "Unknown", "Progressing", `${action} has started`);
+}
+
+/**
+ * Keeps the result of a rollback from describing the Release after its pin has ended. The status stays, because a client
+ * may still be waiting for it. A failure keeps its cause until a later rollout has succeeded.
+ */
+function recordRollbackEnd(builder: StatusBuilder): void {
+  const { release, status } = builder;
+  const { action, finishedAt } = status.lifecycle ?? {};
+  const result = builder.condition("LifecycleSucceeded");
+  if (action !== "Rollback" || !finishedAt || !result || !describeUndone(release, status)) return;
+  const last = status.history?.at(-1);
+  const isSuperseded = last?.result === "Succeeded" && Date.parse(last.startedAt) > Date.parse(finishedAt);
+  if (result.status !== "True" && !(result.status === "False" && isSuperseded)) return;
+  const outcome = result.status === "True" ? "succeeded" : "failed";
+  const message = `An earlier rollback ${outcome} at ${finishedAt}. It no longer applies, because its pin has ended`;
+  builder.set("LifecycleSucceeded", result.status, result.reason, message, result.observedGeneration);
 }
