@@ -12,6 +12,7 @@ import { addLogs } from "./commands/logs.ts";
 import { addStatus } from "./commands/status.ts";
 import { addTree } from "./commands/tree.ts";
 import { addBackup } from "./commands/storage/backup.ts";
+import { addDelete } from "./commands/delete.ts";
 import { addDemo } from "./commands/demo.ts";
 import { addDiff } from "./commands/diff.ts";
 import { addEvents } from "./commands/events.ts";
@@ -65,9 +66,9 @@ export function createProgram(io: ProgramIo): Command {
   addRun(program, io.print);
   addDemo(program, io.print);
   addUp(program, io.print);
-  addCluster(program, io.print, io.printError);
-  addCreate(program, io.print, io.printError);
-  addBootstrap(program, io.print, io.printError);
+  addCluster(program, io);
+  addCreate(program, io);
+  addBootstrap(program, io);
   addImport(program, io);
   addStatus(program, io.print, io.printError);
   addTree(program, io.print, io.printError);
@@ -79,6 +80,7 @@ export function createProgram(io: ProgramIo): Command {
   addPause(program, io);
   addLifecycle(program, io);
   addPin(program, io);
+  addDelete(program, io);
   addUi(program, io.print);
   addEvents(program, io.print);
   addRender(program, io.print, io.printError);

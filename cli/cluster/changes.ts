@@ -30,6 +30,10 @@ export function ownerLabels({ namespace, name }: ClusterKey): Record<string, str
   return { "convoy.kumodo.io/cluster": name, "convoy.kumodo.io/cluster-namespace": namespace };
 }
 
+export function hasOwnerLabels({ metadata }: KubeObject, key: ClusterKey): boolean {
+  return Object.entries(ownerLabels(key)).every(([name, value]) => metadata.labels?.[name] === value);
+}
+
 /** Reads an object if it exists. @throws Error if it lacks the owner labels in `metadata` */
 export async function getOwned<T extends KubeObject>(
   client: KubeClient,

@@ -31,14 +31,41 @@ export interface ClusterEntry {
   "proxy-url"?: string;
 }
 
-/** Searches kubectl's and the hub's kubeconfigs, then `~/.kube/config`. @throws UsageError unless one cluster matches */
-export async function findTargetContext(
-  context: string,
-  flags: { kubeconfig?: string; targetKubeconfig?: string },
-): Promise<TargetContext> {
-  const groups = flags.targetKubeconfig
+interface KubeconfigFlags {
+  kubeconfig?: string;
+  targetKubeconfig?: string;
+}
+
+/** Returns the kubeconfigs to search, in groups of equal precedence. Each kubeconfig is a list of files to merge. */
+async function listKubeconfigGroups(flags: KubeconfigFlags): Promise<string[][][]> {
+  return flags.targetKubeconfig
     ? [[[flags.targetKubeconfig]]]
     : [[kubectlKubeconfigFiles(), await findKubeconfigFiles(flags.kubeconfig)], [homeKubeconfigFiles()]];
+}
+
+/** Returns the context from which a Cluster has its name, or else its address. It sends no request. @throws Error */
+export async function guessTargetContext(
+  cluster: { name: string; server: string | undefined },
+  flags: KubeconfigFlags,
+): Promise<string> {
+  const configs = await Promise.all((await listKubeconfigGroups(flags)).flat().map(loadKubeconfig));
+  const contexts = configs.flatMap((config) => config.contexts.map((context) => ({ ...config, context })));
+  const hasAddress = (config: TargetContext): boolean => {
+    try {
+      return parseKubeconfig(config.text, config).server === cluster.server;
+    } catch {
+      return false;
+    }
+  };
+  const named = contexts.filter(({ context }) => deriveClusterName(context) === cluster.name);
+  const found = named.find(hasAddress) ?? contexts.find(hasAddress) ?? named[0];
+  if (!found) throw new Error("no kubeconfig context has the Cluster's name or address");
+  return found.context;
+}
+
+/** Searches kubectl's and the hub's kubeconfigs, then `~/.kube/config`. @throws UsageError unless one cluster matches */
+export async function findTargetContext(context: string, flags: KubeconfigFlags): Promise<TargetContext> {
+  const groups = await listKubeconfigGroups(flags);
   const known = new Set<string>();
   for (const group of groups) {
     const configs = await Promise.all(group.map(loadKubeconfig));

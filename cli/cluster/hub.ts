@@ -15,7 +15,7 @@ import { type Change, type ClusterKey, getOwned, ownerLabels, planWrite } from "
 import type { ClusterEntry, ConnectionOverrides } from "./context.ts";
 
 /** Identifies the target of a Secret even if the hub has never reached it. */
-const CLUSTER_ID = "convoy.kumodo.io/cluster-id";
+export const CLUSTER_ID = "convoy.kumodo.io/cluster-id";
 /** These flags are stored under their own keys in the Secret, so that a later run without them keeps their values. */
 const OVERRIDES = ["server", "tlsServerName", "proxyUrl"] as const;
 
@@ -33,7 +33,7 @@ export interface Registration {
   labels: Record<string, string>;
 }
 
-function secretMetadata(key: ClusterKey): ObjectMeta {
+export function secretMetadata(key: ClusterKey): ObjectMeta {
   return { namespace: key.namespace, name: `${key.name}-kubeconfig`, labels: ownerLabels(key) };
 }
 

@@ -3,6 +3,7 @@ import {
   ignoreNotFound,
   keyOf,
   type KubeClient,
+  type KubeObject,
   type ObjectMeta,
   type Resource,
 } from "../../shared/kube/client/mod.ts";
@@ -105,6 +106,24 @@ async function planBindings(client: KubeClient, account: ObjectMeta, permissions
     existing.delete(keyOf({ metadata }));
   }
   return [...changes, ...existing.values().map((live) => planDelete(client, resourceOf(live.metadata), live))];
+}
+
+/** Lists the objects that {@link planTarget} has created, except for the Namespace, which other objects share. */
+export async function listAccess(
+  client: KubeClient,
+  key: ClusterKey,
+): Promise<{ resource: Resource; object: KubeObject }[]> {
+  const account = accountMetadata(key);
+  const labelSelector = formatSelector(account);
+  const lists = [CLUSTER_ROLE_BINDINGS, ROLE_BINDINGS, SECRETS, SERVICE_ACCOUNTS].map(async (resource) => {
+    const scope = resource.group === RBAC.group ? {} : { namespace: NAMESPACE };
+    const { items } = await client.list(resource, { ...scope, labelSelector });
+    // An object that a user has copied keeps the labels.
+    return items.filter(({ metadata: { name } }) =>
+      name.startsWith(account.name) && /^(:.+|-[0-9a-f]{8})?$/.test(name.slice(account.name.length))
+    ).map((object) => ({ resource, object }));
+  });
+  return (await Promise.all(lists)).flat();
 }
 
 /** Returns the token in a Secret, or undefined if there is none yet. */

@@ -27,9 +27,11 @@ import {
 } from "./set/run.ts";
 import { findFailure } from "../set/progress.ts";
 import { addStepOption, findOnlyRevision, formatSet, unknownRevision } from "../set/selection.ts";
+import { waitForUnmatchedDeletion } from "../set/unmatched.ts";
 import { waitForSet } from "../set/wait.ts";
 import { addTargetArguments, parseSelection, type SelectOptions } from "../common/targets.ts";
 import { formatSetDiff, readSetDiff } from "./preview/set_diff.ts";
+import { addChangeOptions, sendAction } from "./change.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
 
 interface ApproveOptions extends SetOptions, SelectOptions {
@@ -37,7 +39,6 @@ interface ApproveOptions extends SetOptions, SelectOptions {
   skip?: boolean;
   waive?: string;
   deletion?: boolean;
-  reason?: string;
 }
 
 /** The summary of the changes needs a request for each Release. For more, it is shown only by `--dry-run`. */
@@ -56,6 +57,10 @@ const HELP: CommandHelp = {
 
 export function addApprove(program: Command, io: CommandIo): void {
   const command = addTargetArguments(addConnectOptions(addCommand(program, "approve", HELP)), [RELEASE_SETS]);
+  addChangeOptions(command, {
+    wait: "wait until the revision has passed the step, or the Releases are deleted; exit with code 1 if that fails",
+    dryRun: "show what would be approved, with its images and changed objects, without approving it",
+  });
   addStepOption(command, "to approve, together with the steps before it", "the step that is waiting")
     .description("Approve one revision for a step of a ReleaseSet, skip a step, waive a check, or approve deletions.")
     .option("--revision <revision>", "commit, version or revision ID to approve (default: the one that is waiting)")
@@ -65,10 +70,6 @@ export function addApprove(program: Command, io: CommandIo): void {
       "--deletion",
       "approve deleting the Releases of clusters or items that left the set, including their objects and data (DeletionBlocked)",
     )
-    .option("--reason <text>", "reason to record with the approval")
-    .option("--dry-run", "show what would be approved, with its images and changed objects, without approving it")
-    .option("--wait", "wait until the revision has passed the step; exit with code 1 if it fails")
-    .option("--timeout <seconds>", "time limit of --wait, in seconds or as a duration such as 10m", "300")
     .option("-o, --output <format>", "output format: name|json|yaml", "name")
     .action(async (args: string[], options: ApproveOptions) => {
       checkOptions(options);
@@ -79,7 +80,7 @@ export function addApprove(program: Command, io: CommandIo): void {
 }
 
 /** @throws UsageError */
-function checkOptions({ step, revision, skip, waive, deletion, reason, selector, wait, dryRun }: ApproveOptions): void {
+function checkOptions({ step, revision, skip, waive, deletion, reason, selector }: ApproveOptions): void {
   if (step !== undefined && /^[-+\d.]*$/.test(step) && !/^[1-9]\d?$/.test(step)) {
     throw new UsageError(`Cannot approve "${step}": --step takes a step number from 1 to 99, or the name of a step`);
   }
@@ -87,8 +88,8 @@ function checkOptions({ step, revision, skip, waive, deletion, reason, selector,
     throw new UsageError("Cannot approve: the value of --revision or --waive is empty");
   }
   if (skip && waive) throw new UsageError("Cannot use --skip together with --waive: pass only one of them");
-  if (deletion && (revision || skip || waive || wait || dryRun)) {
-    throw new UsageError("Cannot use --deletion together with --revision, --skip, --waive, --wait or --dry-run");
+  if (deletion && (revision || skip || waive)) {
+    throw new UsageError("Cannot use --deletion together with --revision, --skip or --waive");
   }
   if (deletion && selector !== undefined) {
     throw new UsageError("Cannot use --deletion with --selector: it deletes data, so name each ReleaseSet");
@@ -101,23 +102,36 @@ function checkOptions({ step, revision, skip, waive, deletion, reason, selector,
 function post(
   { metadata }: ReleaseSet,
   body: object,
-  { client }: SetRequestContext,
-  dryRun = false,
+  { client, report }: SetRequestContext,
+  dryRun: boolean | undefined,
 ): Promise<ReleaseSet> {
-  return client.raw<ReleaseSet>({
-    method: "POST",
-    path: `${setPath(metadata)}/approve${dryRun ? "?dryRun=All" : ""}`,
-    body,
-  });
+  return sendAction(client, { method: "POST", path: `${setPath(metadata)}/approve`, body }, { dryRun }, report);
 }
 
 async function approveDeletion(
   before: ReleaseSet,
-  { reason }: ApproveOptions,
+  { reason, dryRun }: ApproveOptions,
   context: SetRequestContext,
 ): Promise<SetRequestResult> {
-  const set = await post(before, { deletion: "confirm", reason: reason || undefined }, context);
-  return { set, describe: (title) => `deletions of ${title} approved by ${set.spec.approvals?.deletion?.by}` };
+  const set = await post(before, { deletion: "confirm", reason: reason || undefined }, context, dryRun);
+  const { releases, count } = set.status!.unmatched!;
+  const names = formatNames(releases, Infinity, count);
+  const keeps = set.spec.onUnmatch === "Keep";
+  if (keeps) context.report("warning: spec.onUnmatch is Keep, so the set deletes no Release");
+  warnIfPaused(set, context.report);
+  return {
+    set,
+    wait: async (wait) => ({
+      set: await waitForUnmatchedDeletion(context.client, set, wait),
+      summary: `deleted Releases: ${names}`,
+    }),
+    describe(title, waited) {
+      const outcome = `deletions of ${title} approved by ${set.spec.approvals?.deletion?.by}`;
+      if (!dryRun) return waited ? `${outcome}\n${waited}` : outcome;
+      if (keeps) return `${outcome} (dry run)`;
+      return `${outcome} (dry run)\nThese Releases would be deleted, with their objects unless deletionPolicy is Orphan: ${names}`;
+    },
+  };
 }
 
 async function approveStep(

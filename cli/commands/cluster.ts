@@ -1,4 +1,4 @@
-/** `convoy cluster`, whose subcommand `add` registers a cluster from a kubeconfig context. @module */
+/** `convoy cluster`, whose subcommands register, list and remove clusters. @module */
 import type { Command } from "commander";
 import { createKubeClient, keyOf, kubeconfigTransport } from "../../shared/kube/client/mod.ts";
 import type { Change } from "../cluster/changes.ts";
@@ -15,8 +15,10 @@ import { collect } from "../common/flags.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { UsageError } from "../common/output.ts";
 import { parseTimeout } from "../wait/poll.ts";
+import { addClusterRemove } from "./cluster_remove.ts";
 import { addClusterShards } from "./cluster_shards.ts";
-import { addConnectOptions, type Print } from "./shared.ts";
+import { addGetOptions, type GetOptions, runGet } from "./get.ts";
+import { addConnectOptions, type CommandIo, type Print } from "./shared.ts";
 
 interface AddFlags extends ConnectOptions, ConnectionOverrides, Permissions {
   targetKubeconfig?: string;
@@ -28,7 +30,7 @@ interface AddFlags extends ConnectOptions, ConnectionOverrides, Permissions {
 
 const CLUSTER_HELP: CommandHelp = {
   group: "start",
-  summary: "Register a target cluster",
+  summary: "Register, list and remove target clusters",
   examples: {
     "Register the cluster of a kubeconfig context": "convoy cluster add prod-eu",
   },
@@ -42,9 +44,15 @@ const ADD_HELP: CommandHelp = {
   },
 };
 
-export function addCluster(program: Command, print: Print, printError: Print): void {
+const LIST_HELP: CommandHelp = {
+  summary: "List the Clusters",
+  examples: { "List the production Clusters of all namespaces": "convoy cluster list -A -l env=prod" },
+};
+
+export function addCluster(program: Command, io: CommandIo): void {
+  const { print, printError } = io;
   const cluster = addCommand(program, "cluster", CLUSTER_HELP).description(
-    "Register target clusters, and show which replicas work on them.",
+    "Register, list and remove target clusters, and show which replicas work on them.",
   );
   const add = addCommand(cluster, "add", ADD_HELP)
     .description(
@@ -68,6 +76,10 @@ export function addCluster(program: Command, print: Print, printError: Print): v
   addConnectOptions(add).action((context: string, flags: AddFlags) =>
     registerCluster(context, flags, print, printError)
   );
+  addGetOptions(addCommand(cluster, "list", LIST_HELP))
+    .description("List the Clusters, as `convoy get clusters` does.")
+    .action((options: GetOptions) => runGet(["clusters"], options, print, printError));
+  addClusterRemove(cluster, io);
   addClusterShards(cluster, print);
 }
 

@@ -1,7 +1,7 @@
 /** Implements `convoy history`. @module */
 import type { Command } from "commander";
 import { describeHistoryRow, type HistoryRow, listHistoryRows } from "../../shared/api/history/mod.ts";
-import { MIN_HASH_LENGTH, type Release, RELEASES } from "../../shared/api/mod.ts";
+import { type Release, RELEASES, shortenRevisions } from "../../shared/api/mod.ts";
 import { type ConnectOptions, withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { formatRows, parseFormat, serialize } from "../common/output.ts";
@@ -74,9 +74,4 @@ function formatCells(row: HistoryRow): string[] {
     subject.length > MAX_SUBJECT_LENGTH ? `${subject.slice(0, MAX_SUBJECT_LENGTH - 1)}…` : subject,
     describeHistoryRow({ ...row, rollbackOf: row.rollbackOf && shortenRevisions(row.rollbackOf) }),
   ].map((cell) => cell ?? "");
-}
-
-/** Abbreviates each hash as far as `--revision` accepts it. */
-function shortenRevisions(text: string): string {
-  return text.replace(/(?<=\bsha\d+:)[0-9a-f]+/g, (hash) => hash.slice(0, MIN_HASH_LENGTH));
 }

@@ -5,18 +5,21 @@
 import type { Command } from "commander";
 import { findRender } from "../../apiserver/mod.ts";
 import { type Release, RELEASE_SET, RELEASES } from "../../shared/api/mod.ts";
+import { readReleaseState } from "../../shared/api/state/mod.ts";
 import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { type ConnectOptions, withConnection } from "../common/connect.ts";
+import { withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { formatError, parseFormat, UsageError } from "../common/output.ts";
 import { rollBackSets } from "./set/pin.ts";
 import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../set/selection.ts";
 import { runTargetAction } from "../common/target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions, type Target } from "../common/targets.ts";
-import { parseTimeout, poll, type Progress, ReleaseDeletedError, rereadRelease } from "../wait/poll.ts";
+import { poll, type Progress, ReleaseDeletedError, rereadRelease } from "../wait/poll.ts";
 import { createWaveReporter } from "../wait/waves.ts";
-import { addOverrideOption, type OverrideOptions, withOverride } from "./freeze.ts";
-import { printRollbackPreview } from "./preview/preview_request.ts";
+import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from "./change.ts";
+import { addOverrideOption } from "./freeze.ts";
+import { printRequestPreview, printRestartPreview } from "./preview/preview_request.ts";
+import { formatUninstallPlan, planUninstall } from "./preview/uninstall_plan.ts";
 import { warnIfInactive, warnIfRestored, warnIfUnfinished } from "./requests.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 
@@ -88,14 +91,18 @@ const CONSEQUENCES: Partial<Record<Action, string[]>> = {
 };
 const MAX_LISTED = 20;
 
-interface Options extends ConnectOptions, SelectOptions, OverrideOptions, StepOptions {
+/** Continues `release "web" would` in the output of a dry run. */
+const DRY_RUN_OUTCOMES: Record<Exclude<Action, "Rollback">, string> = {
+  Restart: "be restarted",
+  Suspend: "be suspended",
+  Resume: "be resumed",
+  Retire: "be retired",
+};
+
+interface Options extends ChangeOptions, SelectOptions, StepOptions {
   for?: string;
   output: string;
-  reason?: string;
-  wait?: boolean;
   yes?: boolean;
-  dryRun?: boolean;
-  timeout: string;
 }
 
 export function addLifecycle(program: Command, io: CommandIo): void {
@@ -105,17 +112,14 @@ export function addLifecycle(program: Command, io: CommandIo): void {
       listKinds(action),
     )
       .description(`${ACTIONS[action]}.`)
-      .option("--reason <text>", "reason to record with the request")
-      .option("--wait", "wait for the action to finish; exit with code 1 if it fails")
-      .option("--timeout <seconds>", "time limit of --wait, in seconds or as a duration such as 10m", "300")
       .option("-o, --output <format>", "output format: name|json|yaml", "name")
       .action((args: string[], options: Options) => runAction(action, args, options, io));
+    addChangeOptions(command, { wait: "wait for the action to finish; exit with code 1 and the cause if it fails" });
     addOverrideOption(command);
     if (CONSEQUENCES[action]) command.option("-y, --yes", "do not ask for confirmation on a terminal");
     if (action !== "Rollback") continue;
     addStepOption(command, "to roll back")
-      .option("--for <duration>", "duration after which a ReleaseSet's pin expires, such as 2h (default: no expiry)")
-      .option("--dry-run", "print the changes and the hooks without rolling back");
+      .option("--for <duration>", "duration after which a ReleaseSet's pin expires, such as 2h (default: no expiry)");
   }
 }
 
@@ -128,26 +132,20 @@ async function runAction(action: Action, args: string[], options: Options, io: C
   const selection = parseSelection(args, options, listKinds(action));
   if (selectsSets(selection, options)) return await rollBackSets(selection, options, io);
   if (options.for !== undefined) {
-    throw new UsageError('Cannot use --for to roll back a Release: use "convoy pin --render previous --for"');
+    throw new UsageError('Cannot use --for to roll back a Release: use "convoy pin --revision previous --for"');
   }
-  const timeoutMs = parseTimeout(options.timeout);
-  if (options.dryRun && options.wait) throw new UsageError("Cannot use --wait together with --dry-run");
   await withConnection(options, (api) =>
     runTargetAction<Release>(api, selection, {
       format,
       io,
-      confirm: async (targets) => options.yes ? undefined : await confirmAction(api.client, action, targets, io),
+      confirm: async (targets) =>
+        options.yes || options.dryRun ? undefined : await confirmAction(api.client, action, targets, io),
       async request({ namespace, name }) {
-        const requested = await api.client.raw<Release>({
-          method: "POST",
-          path: withOverride(
-            `${releasePath(namespace, name)}/lifecycle${options.dryRun ? "?dryRun=All" : ""}`,
-            options,
-          ),
-          body: { action, ...(options.reason === undefined ? {} : { reason: options.reason }) },
-        });
+        const path = `${releasePath(namespace, name)}/lifecycle`;
+        const body = { action, reason: options.reason || undefined };
+        const requested = await sendAction<Release>(api.client, { method: "POST", path, body }, options, io.printError);
         // Users of other tools type suspend to pause, and a script gets no confirmation prompt.
-        if (action === "Suspend" && (options.yes || !io.confirm)) {
+        if (action === "Suspend" && !options.dryRun && (options.yes || !io.confirm)) {
           io.printError(
             `warning: this stops the workloads of "${name}" until "convoy resume ${name}". ` +
               `To stop only reconciling and leave them running, use "convoy pause ${name}"`,
@@ -164,21 +162,22 @@ async function runAction(action: Action, args: string[], options: Options, io: C
               `"convoy rollback releaseset/${set}", with or without --step`,
           );
         }
-        if (options.dryRun && format === "name") await printRollbackPreview(api, requested, io);
+        if (options.dryRun && format === "name") {
+          if (action === "Retire") io.print(formatUninstallPlan(await planUninstall(api, requested)));
+          else await (action === "Restart" ? printRestartPreview : printRequestPreview)(api, requested, io);
+        }
         return requested;
       },
-      wait: !options.wait ? undefined : (requested, { startedAt, report }) => {
-        const reportWaves = createWaveReporter(report);
+      wait: !options.wait ? undefined : (requested, context) => {
+        const reportWaves = createWaveReporter(context.report);
         let current = requested;
         return poll(async (signal) => {
           current = await rereadRelease(api.client, requested, signal);
           reportWaves(current);
           return evaluateAction(requested, current);
         }, {
-          startedAt,
-          timeoutMs,
+          ...toWaitOptions(options, context, io),
           timeoutMessage: `${action} of release "${requested.metadata.name}" did not finish`,
-          onProgress: io.confirm && ((message) => report(`waiting: ${message}`)),
         }).catch((error) => {
           const stored = !(error instanceof ReleaseDeletedError) && describeStoredRequest(requested, current);
           throw stored ? new Error(`${formatError(error)}. ${stored}`, { cause: error }) : error;
@@ -186,7 +185,11 @@ async function runAction(action: Action, args: string[], options: Options, io: C
       },
       describe: (release, title) =>
         options.dryRun
-          ? `${title} would return to ${findRender(release, release.spec.pin!.renderRef!).revision} (dry run)`
+          ? `${title} would ${
+            action === "Rollback"
+              ? `return to ${findRender(release, release.spec.pin!.renderRef!).revision}`
+              : DRY_RUN_OUTCOMES[action]
+          } (dry run)`
           : `${title}: ${options.wait ? getLifecycleCondition(release)!.message : `${action} was requested`}`,
     }));
 }
@@ -246,5 +249,8 @@ function evaluateAction(requested: Release, current: Release): Progress<Release>
   const condition = current.status?.lifecycle?.id === id ? getLifecycleCondition(current) : undefined;
   if (condition?.status === "True") return { done: current };
   if (condition?.status === "False") return { failed: `release "${name}": ${condition.message}` };
-  return { pending: condition?.message ?? "the controller has not started the action" };
+  const pending = condition?.message ?? "the controller has not started the action";
+  const { reason, message } = readReleaseState(current).conditions.Applied.current ?? {};
+  const isHeld = reason === "Suspended" || (reason === "Retired" && action !== "Retire");
+  return isHeld ? { pending, failsIfLasting: `${title} cannot run: ${reason}: ${message}` } : { pending };
 }

@@ -1,8 +1,8 @@
 /** Implements `convoy pin` and `unpin`. @module */
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { findRender } from "../../apiserver/mod.ts";
 import type { Release } from "../../shared/api/mod.ts";
-import { type ConnectOptions, withConnection } from "../common/connect.ts";
+import { withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { parseFormat, UsageError } from "../common/output.ts";
 import { pinSets, unpinSets } from "./set/pin.ts";
@@ -11,22 +11,27 @@ import { runTargetAction } from "../common/target_action.ts";
 import { addTargetArguments, parseSelection, type Selection, type SelectOptions } from "../common/targets.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
-import { addWaitOptions, parseWait, type WaitOptions } from "../wait/request.ts";
-import { addOverrideOption, type OverrideOptions, withOverride } from "./freeze.ts";
+import { waitForSetUpdate } from "../set/member_update.ts";
+import { waitForRequest } from "../wait/request.ts";
+import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from "./change.ts";
+import { addOverrideOption } from "./freeze.ts";
+import { printRequestPreview } from "./preview/preview_request.ts";
 import { addHistory } from "./history.ts";
 import { addMutate } from "./mutate/mutate.ts";
 import { parseExpiry, warnIfInactive } from "./requests.ts";
 
-interface Options extends ConnectOptions, SelectOptions, WaitOptions, OverrideOptions, StepOptions {
+interface Options extends ChangeOptions, SelectOptions, StepOptions {
   output: string;
-  reason?: string;
 }
 interface PinOptions extends Options {
-  render: string;
+  /** An earlier name of `revision`. */
+  render?: string;
   revision?: string;
   for?: string;
 }
 
+/** The values of `--revision` that select a Render by its position. */
+const POSITIONS = ["applied", "latest", "previous", "next"];
 const FORMATS = ["name", "json", "yaml"] as const;
 
 const HELP = {
@@ -53,7 +58,7 @@ const HELP = {
 export function addPin(program: Command, io: CommandIo): void {
   const command = (name: keyof typeof HELP, description: string): Command =>
     addOverrideOption(
-      addWaitOptions(
+      addChangeOptions(
         addStepOption(
           addTargetArguments(addConnectOptions(addCommand(program, name, HELP[name])), RELEASES_OR_SETS),
           `to ${name}`,
@@ -67,12 +72,15 @@ export function addPin(program: Command, io: CommandIo): void {
     "Pin a Release to a retained Render, so that it ignores new revisions of its source. " +
       "A pinned step of a ReleaseSet gets its revision immediately, without earlier steps, approval, checks or windows.",
   )
-    .option("--render <ref>", "Render to pin to: applied, latest, previous or a digest prefix", "applied")
-    .option("--revision <revision>", "revision or commit prefix from convoy history to pin to, instead of --render")
-    .option("--reason <text>", "reason to record with the pin")
+    .option(
+      "--revision <revision>",
+      "commit, version or Render name from convoy history; for a Release also applied, latest or previous (default: the applied one)",
+    )
+    .addOption(new Option("--render <revision>").hideHelp())
     .option("--for <duration>", "duration after which the pin expires, such as 30m or 2h (default: no expiry)")
     .action(async (args: string[], options: PinOptions) => {
-      if (options.render !== "applied" && options.revision !== undefined) {
+      const { render = "applied" } = options;
+      if (render !== "applied" && options.revision !== undefined) {
         throw new UsageError("Cannot use --render together with --revision: pass only one of them");
       }
       if (options.revision === "" || options.render === "") {
@@ -80,7 +88,7 @@ export function addPin(program: Command, io: CommandIo): void {
       }
       const selection = parseSelection(args, options, RELEASES_OR_SETS);
       if (selectsSets(selection, options)) {
-        if (options.render !== "applied") {
+        if (render !== "applied") {
           throw new UsageError("Cannot use --render with a ReleaseSet: pass --revision");
         }
         return await pinSets(selection, options, io);
@@ -88,16 +96,17 @@ export function addPin(program: Command, io: CommandIo): void {
       const expiresAt = parseExpiry("pin", options.for);
       await updateReleases(selection, options, io, async (client, path) => {
         const release = await client.raw<Release>({ method: "GET", path });
-        const { renderRef, revision, valuesRevision } = findRender(release, options.revision ?? options.render);
+        const { renderRef, revision, valuesRevision } = findRender(release, options.revision ?? render);
         // A pin to a revision selects its newest Render, but other values or settings can give it several.
         const isNewest = release.status?.renders?.findLast((row) => row.revision === revision)?.renderRef === renderRef;
-        const target = options.revision && !valuesRevision && isNewest ? { revision } : { renderRef };
+        const namesRevision = options.revision !== undefined && !POSITIONS.includes(options.revision) &&
+          !options.revision.startsWith("sha256-") && !renderRef.startsWith(`sha256-${options.revision}`);
+        const target = namesRevision && !valuesRevision && isNewest ? { revision } : { renderRef };
         const body = { ...target, ...(options.reason ? { reason: options.reason } : {}), ...expiresAt };
-        return await client.raw<Release>({ method: "PUT", path: withOverride(`${path}/pin`, options), body });
-      }, "is pinned");
+        return await sendAction<Release>(client, { method: "PUT", path: `${path}/pin`, body }, options, io.printError);
+      }, "pinned");
     });
   command("unpin", "Remove the pin of a Release, or of a ReleaseSet's steps, so that new revisions are deployed again.")
-    .option("--reason <text>", "reason to record in the history")
     .action(async (args: string[], options: Options) => {
       const selection = parseSelection(args, options, RELEASES_OR_SETS);
       if (selectsSets(selection, options)) return await unpinSets(selection, options, io);
@@ -105,17 +114,15 @@ export function addPin(program: Command, io: CommandIo): void {
         selection,
         options,
         io,
-        (client, path) =>
-          client.raw<Release>({ method: "DELETE", path: withOverride(`${path}/pin${query(options)}`, options) }),
-        "is unpinned",
+        (client, path) => {
+          const query = { reason: options.reason || undefined };
+          return sendAction<Release>(client, { method: "DELETE", path: `${path}/pin`, query }, options, io.printError);
+        },
+        "unpinned",
       );
     });
   addMutate(program, io);
   addHistory(program, io);
-}
-
-function query({ reason }: Options): string {
-  return reason ? `?${new URLSearchParams({ reason })}` : "";
 }
 
 async function updateReleases(
@@ -126,7 +133,6 @@ async function updateReleases(
   outcome: string,
 ): Promise<void> {
   const format = parseFormat(options.output, FORMATS);
-  const createWait = parseWait(options, "pin", io.confirm !== undefined);
   await withConnection(options, (api) =>
     runTargetAction(api, selection, {
       format,
@@ -134,9 +140,18 @@ async function updateReleases(
       async request({ namespace, name }) {
         const release = await send(api.client, releasePath(namespace, name));
         warnIfInactive(release, io);
+        if (options.dryRun && format === "name") await printRequestPreview(api, release, io);
         return release;
       },
-      wait: createWait(api.client),
-      describe: (_, title) => `${title} ${outcome}${options.wait ? " and rolled out" : ""}`,
+      wait: !options.wait ? undefined : async (requested, context) => {
+        const waiting = toWaitOptions(options, context, io);
+        if (!requested.spec.pin) await waitForSetUpdate(api.client, requested, waiting);
+        return await waitForRequest(api.client, requested, "pin", waiting);
+      },
+      describe: ({ spec: { pin }, status }, title) => {
+        if (!options.dryRun) return `${title} is ${outcome}${options.wait ? " and rolled out" : ""}`;
+        const revision = pin?.revision ?? status?.renders?.find((row) => row.renderRef === pin?.renderRef)?.revision;
+        return `${title} would be ${outcome}${revision ? ` to ${revision}` : ""} (dry run)`;
+      },
     }));
 }

@@ -35,6 +35,8 @@ interface RenderOptions extends ConnectOptions {
   jsonnet?: boolean;
   values: string[];
   releaseName: string;
+  revision?: string;
+  /** An earlier name of `revision`. */
   ref?: string;
   kubeVersion?: string;
   apiVersions: string[];
@@ -52,7 +54,7 @@ const HELP: CommandHelp = {
   summary: "Print the manifests of a directory or Release",
   examples: {
     "Render a local chart": "convoy render ./charts/web -f prod.yaml",
-    "Print a Release's previous Render": "convoy render release/web --ref previous",
+    "Print a Release's previous Render": "convoy render release/web --revision previous",
   },
 };
 
@@ -99,9 +101,10 @@ export function addRender(program: Command, print: Print, printError: Print): vo
     .option("--age-key-file <file>", "file of age identities for decrypting SOPS files (repeatable)", collect, [])
     .option("--pgp-key-file <file>", "armored PGP private key for decrypting SOPS files (repeatable)", collect, [])
     .option(
-      "--ref <ref>",
-      "Render of the Release to print: applied, latest, previous, next, a digest prefix or a revision (default: applied)",
+      "--revision <revision>",
+      "Render of the Release to print: applied, latest, previous, next, a commit, a version or a Render name (default: applied)",
     )
+    .addOption(new Option("--ref <revision>").hideHelp().conflicts("revision"))
     .option("--kubeconfig <file>", KUBECONFIG_HELP)
     .option("--context <name>", "kubeconfig context for reading a Release (default: the current context)")
     .option("-o, --output <format>", "output format: yaml|json", "yaml")
@@ -139,7 +142,8 @@ async function fetchStoredRender(argument: string, options: RenderOptions): Prom
     );
   });
   try {
-    const query = options.ref ? `?ref=${encodeURIComponent(options.ref)}` : "";
+    const { revision = options.ref } = options;
+    const query = revision ? `?ref=${encodeURIComponent(revision)}` : "";
     const path = `${releasePath(namespace, name)}/render${query}`;
     const { items } = await client.raw<{ items: Unstructured[] }>({ method: "GET", path });
     return { objects: items, notes: [], hooks: [] };

@@ -8,6 +8,7 @@ import { findProblems } from "../explain/fleet_problems.ts";
 import { buildFleetReport, formatFleetReport } from "../explain/fleet_report.ts";
 import { readReleaseDetails } from "../explain/objects.ts";
 import { buildReleaseReport, formatReleaseReport } from "../explain/release_report.ts";
+import { describeClustersElsewhere } from "../create/existing.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { parseFormat, serialize, UsageError } from "../common/output.ts";
 import { buildPipeline, formatPipeline } from "../explain/set_pipeline.ts";
@@ -98,6 +99,9 @@ export function addStatus(program: Command, print: Print, printError: Print): vo
               kind !== "ReleaseSet" || reason !== pipeline?.state
             );
             print(formatFleetReport({ ...report, problems }, { wide, namespace, selector, cluster, states }));
+            const elsewhere = !target && namespace && !selector && !Object.values(report.releases).some(Boolean) &&
+              await describeClustersElsewhere(api);
+            if (elsewhere) printError(`note: ${elsewhere}, or -A for all namespaces`);
           }
         }
       });

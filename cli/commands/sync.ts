@@ -5,33 +5,32 @@ import {
   GIT_REPOSITORIES,
   isRenderName,
   matchesRevision,
+  pendingFetchRequest,
   type Release,
   RELEASE_SET,
   RELEASE_SETS,
   RELEASES,
 } from "../../shared/api/mod.ts";
-import { type ConnectOptions, withConnection } from "../common/connect.ts";
+import { withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { parseFormat, UsageError } from "../common/output.ts";
 import { addStepOption, getSelectedKind, RELEASES_OR_SETS, type StepOptions } from "../set/selection.ts";
 import { MemberFetcher, syncRepositories, syncSets } from "./set/sync.ts";
 import { formatTitle, runTargetAction } from "../common/target_action.ts";
 import { addTargetArguments, isSingleName, parseSelection, type SelectOptions } from "../common/targets.ts";
-import { parseTimeout } from "../wait/poll.ts";
 import { isMovingName } from "../wait/revision.ts";
 import { waitForRollout } from "../wait/rollout.ts";
 import { readSourceState, type SourceState } from "../wait/source_state.ts";
-import { addOverrideOption, type OverrideOptions, withOverride } from "./freeze.ts";
+import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from "./change.ts";
+import { addOverrideOption } from "./freeze.ts";
+import { printRequestPreview } from "./preview/preview_request.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 
-interface SyncOptions extends ConnectOptions, SelectOptions, OverrideOptions, StepOptions {
+interface SyncOptions extends ChangeOptions, SelectOptions, StepOptions {
   output: string;
   fetch: boolean;
-  wait?: boolean;
   confirmPrune?: boolean;
   revision?: string;
-  reason?: string;
-  timeout: string;
 }
 
 const KINDS = [...RELEASES_OR_SETS, GIT_REPOSITORIES];
@@ -50,14 +49,15 @@ const HELP: CommandHelp = {
 
 export function addSync(program: Command, io: CommandIo): void {
   const command = addTargetArguments(addConnectOptions(addCommand(program, "sync", HELP)), KINDS);
+  addChangeOptions(command, {
+    wait: "wait for the rollout and print the deployed revision; exit with code 1 if fetch or rollout fails",
+    dryRun:
+      "check the request and print the effect of the last fetched revision, without fetching or changing anything",
+  });
   addStepOption(addOverrideOption(command), "that --wait waits for")
     .description(
       "Fetch a Release's source and apply it immediately. " +
         "A ReleaseSet fetches its sources, and without a new revision retries one that was rolled back or failed a check.",
-    )
-    .option(
-      "--wait",
-      "wait for the rollout and print the deployed revision; exit with code 1 if fetch or rollout fails",
     )
     .option("--no-fetch", "reapply the current revision without fetching the source")
     .option(
@@ -68,8 +68,6 @@ export function addSync(program: Command, io: CommandIo): void {
       "--confirm-prune",
       "confirm a prune that exceeds spec.maxPrune, deleting the objects and their data (PruneBlocked)",
     )
-    .option("--reason <text>", "reason to record in the history")
-    .option("--timeout <seconds>", "time limit of --wait, in seconds or as a duration such as 10m", "300")
     .option("-o, --output <format>", "output format: name|json|yaml", "name")
     .action(async (args: string[], options: SyncOptions) => {
       const format = parseFormat(options.output, ["name", "json", "yaml"]);
@@ -79,7 +77,6 @@ export function addSync(program: Command, io: CommandIo): void {
         rejectReleaseFlags(kind, options);
         return await (kind === RELEASE_SETS.kind ? syncSets : syncRepositories)(selection, options, io);
       }
-      const timeoutMs = parseTimeout(options.timeout);
       if (options.confirmPrune && options.selector !== undefined) {
         throw new UsageError("Cannot use --confirm-prune with --selector: it deletes data, so name each Release");
       }
@@ -103,14 +100,23 @@ export function addSync(program: Command, io: CommandIo): void {
             const body = options.confirmPrune
               ? buildPruneConfirmation(await api.client.get<Release>(RELEASES, target))
               : { revision };
-            const requested = await api.client.raw<Release>({
-              method: "POST",
-              path: withOverride(`${releasePath(target.namespace, target.name)}/sync`, options),
-              body: { ...body, reason: options.reason || undefined, ...options.fetch ? {} : { fetch: false } },
-            });
+            const requested = await sendAction<Release>(
+              api.client,
+              {
+                method: "POST",
+                path: `${releasePath(target.namespace, target.name)}/sync`,
+                body: { ...body, reason: options.reason || undefined, ...options.fetch ? {} : { fetch: false } },
+              },
+              options,
+              io.printError,
+            );
             const prefix = isSingleName(selection) ? "" : `${formatTitle(target, selection)}: `;
             for (const warning of warningsFor(requested, revision)) io.printError(`warning: ${prefix}${warning}`);
-            const notFetched = fetchesNewest && await members.request(requested);
+            if (options.dryRun && format === "name") await printRequestPreview(api, requested, io);
+            if (options.dryRun && pendingFetchRequest(requested)) {
+              io.printError(`warning: ${prefix}a dry run fetches nothing, so a sync may find a newer revision`);
+            }
+            const notFetched = fetchesNewest && !options.dryRun && await members.request(requested);
             if (notFetched && options.wait) throw new Error(notFetched);
             if (notFetched) io.printError(`warning: ${prefix}${notFetched}`);
             // With --wait, the wait reports a paused source.
@@ -129,10 +135,8 @@ export function addSync(program: Command, io: CommandIo): void {
           },
           wait: !options.wait ? undefined : async (requested, context) => {
             const polling = {
-              ...context,
-              timeoutMs,
+              ...toWaitOptions(options, context, io),
               timeoutMessage: `Release "${requested.metadata.name}" was not synced`,
-              onProgress: io.confirm && ((message: string) => context.report(`waiting: ${message}`)),
             };
             return await waitForRollout(api.client, await members.wait(requested, polling), {
               ...polling,
@@ -143,7 +147,9 @@ export function addSync(program: Command, io: CommandIo): void {
             });
           },
           describe: ({ status }, title) =>
-            options.wait ? `${title} synced\nrevision: ${status!.source!.revision}` : `${title} will be synced`,
+            options.wait
+              ? `${title} synced\nrevision: ${status!.source!.revision}`
+              : `${title} ${options.dryRun ? "would be synced (dry run)" : "will be synced"}`,
         });
       });
     });
@@ -155,7 +161,6 @@ function rejectReleaseFlags(kind: string, options: SyncOptions): void {
     "--revision": options.revision,
     "--confirm-prune": options.confirmPrune,
     "--override-freeze": options.overrideFreeze,
-    "--reason": options.reason,
     "--no-fetch": kind === GIT_REPOSITORIES.kind && !options.fetch || undefined,
   };
   const [flag] = Object.entries(flags).find(([, value]) => value !== undefined) ?? [];

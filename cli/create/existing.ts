@@ -6,7 +6,7 @@ import {
   ORIGINAL_REPOSITORY_ANNOTATION,
 } from "../../shared/api/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
-import { hasReason } from "../../shared/kube/client/mod.ts";
+import { hasReason, type KubeObject } from "../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { listAll } from "../common/list_all.ts";
 import { UsageError } from "../common/output.ts";
@@ -15,20 +15,53 @@ import type { NewSource } from "./objects.ts";
 
 type Source = GitRepository & HelmRegistry;
 
+const MAX_NAMED = 3;
+
 /** Returns the name of the namespace's only Cluster. @throws UsageError */
-export async function findOnlyCluster({ client, namespace }: ApiConnection): Promise<string> {
+export async function findOnlyCluster(api: ApiConnection): Promise<string> {
+  const { client, namespace } = api;
   const clusters = await Array.fromAsync(listAll(client, CLUSTERS, { namespace })).catch((error) => {
     if (!hasReason(error, "Forbidden")) throw error;
     return [];
   });
   const names = clusters.map(({ metadata }) => metadata.name);
   if (names.length === 1) return names[0]!;
+  if (names.length > 0) {
+    throw new UsageError(`Cannot choose between the Clusters ${formatNames(names, 10)}: pass --cluster NAME`);
+  }
+  const start = `Cannot find a Cluster in namespace "${namespace}"`;
+  const elsewhere = await describeClustersElsewhere(api);
   throw new UsageError(
-    names.length > 0
-      ? `Cannot choose between the Clusters ${formatNames(names, 10)}: pass --cluster NAME`
-      : `Cannot find a Cluster in namespace "${namespace}": run "convoy cluster add CONTEXT", ` +
-        "or pass --cluster NAMESPACE/NAME for a shared one",
+    elsewhere
+      ? `${start}. ${elsewhere}, or pass --cluster NAMESPACE/NAME if a Grant shares it with this namespace`
+      : `${start}: run "convoy cluster add CONTEXT", or pass --cluster NAMESPACE/NAME for a shared one`,
   );
+}
+
+/**
+ * Names the Clusters of other namespaces, such as the one that the chart registers in its own. Returns undefined if the
+ * namespace has one itself, or if the user sees none.
+ * @param name limits both to the Clusters of this name
+ */
+export async function describeClustersElsewhere(
+  { client, namespace }: ApiConnection,
+  name?: string,
+): Promise<string | undefined> {
+  const query = { fieldSelector: name ? `metadata.name=${name}` : "", limit: MAX_NAMED };
+  const list = (scope: object): Promise<KubeObject[]> =>
+    client.list(CLUSTERS, { ...query, ...scope }).then(({ items }) => items, () => []);
+  if ((await list({ namespace })).length > 0) return undefined;
+  const clusters = (await list({})).map(({ metadata }) => metadata);
+  if (clusters.length === 0) return undefined;
+  const places = clusters.map(({ namespace, name }) => `Cluster "${name}" is in namespace "${namespace}"`);
+  return `${places.join(", ")}: pass -n ${clusters[0]!.namespace}`;
+}
+
+/** Whether an existing source has the URL and the ref of a new one. */
+export function isSameRepository({ spec }: Pick<GitRepository, "spec">, { resource, object }: NewSource): boolean {
+  const wanted = object.spec as Partial<Source["spec"]>;
+  const normalize = (url = ""): string => url.replace(resource.kind === "GitRepository" ? /(\.git)?\/*$/ : /\/*$/, "");
+  return normalize(spec.url) === normalize(wanted.url) && equalJson(spec.ref ?? {}, wanted.ref ?? {});
 }
 
 /**
@@ -43,10 +76,9 @@ export async function findMatchingSource(
 ): Promise<string | undefined> {
   const wanted = object.spec as Partial<Source["spec"]>;
   const { name } = object.metadata;
-  const normalize = (url = ""): string => url.replace(resource.kind === "GitRepository" ? /(\.git)?\/*$/ : /\/*$/, "");
   const matches = ({ metadata, spec }: Source): boolean =>
     !metadata.deletionTimestamp && !metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] && !spec.suspend &&
-    normalize(spec.url) === normalize(wanted.url) && equalJson(spec.ref ?? {}, wanted.ref ?? {}) &&
+    isSameRepository({ spec }, { resource, object }) &&
     !spec.include && !spec.exclude && (!wanted.insecure || spec.insecure) &&
     (!wanted.secretRef || spec.secretRef?.name === wanted.secretRef.name);
   const sources = await Array.fromAsync(listAll<Source>(client, resource, { namespace }));

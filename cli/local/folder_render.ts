@@ -64,7 +64,7 @@ export async function renderFolder(
     if (cluster) return cluster;
     throw new ClusterAccessError(
       `Cannot render "${dir}": the result depends on objects in Cluster ${release.spec.cluster.name}, which cannot be ` +
-        "read from here. Set spec.suspend, push the change and run convoy diff --to next instead",
+        "read from here. Set spec.suspend, push the change and run convoy diff --revision next instead",
     );
   };
   const inputs = await new ValuesReader(convoy, systemClock).read(release, true, connect);

@@ -2,6 +2,7 @@
 import { parseDuration, type Release, RELEASES } from "../../shared/api/mod.ts";
 import { hasReason, type KubeClient, StatusError, TransportError } from "../../shared/kube/client/mod.ts";
 import { UsageError } from "../common/output.ts";
+import type { WaitContext } from "../common/target_action.ts";
 
 const POLL_MS = 250;
 /** The time limit of the single check that runs after a shared time limit has passed. */
@@ -9,7 +10,14 @@ const LAST_CHECK_MS = 5_000;
 /** The longest delay that a timer supports. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
-export type Progress<T> = { done: T } | { failed: string } | { pending: string };
+/** The number of consecutive checks after which a cause with `failsIfLasting` is final. */
+const LASTING_CHECKS = 12;
+
+/**
+ * `failsIfLasting` is the error for a cause that only a user can end, but by changing another object. No generation shows
+ * whether the status has caught up with such a change, so the wait allows a few seconds for that.
+ */
+export type Progress<T> = { done: T } | { failed: string } | { pending: string; failsIfLasting?: string };
 
 export interface PollOptions {
   timeoutMs: number;
@@ -22,6 +30,8 @@ export interface PollOptions {
   /** Called whenever the reason for waiting changes. */
   onProgress?: ((message: string) => void) | undefined;
 }
+
+export type WaitOptions = WaitContext & Pick<PollOptions, "timeoutMs" | "onProgress">;
 
 /** Converts `--timeout`, in seconds or as a duration, to ms. @throws UsageError */
 export function parseTimeout(text: string): number {
@@ -37,6 +47,7 @@ export async function poll<T>(check: (signal: AbortSignal) => Promise<Progress<T
   const isLate = elapsed > 0 && remaining < POLL_MS;
   const signal = AbortSignal.timeout(isLate ? LAST_CHECK_MS : remaining);
   let pending = "the API server did not respond";
+  let lastingChecks = 0;
   while (!signal.aborted) {
     const progress = await check(signal).catch((error): Progress<T> => {
       if (signal.aborted) return { pending };
@@ -45,6 +56,8 @@ export async function poll<T>(check: (signal: AbortSignal) => Promise<Progress<T
     });
     if ("done" in progress) return progress.done;
     if ("failed" in progress) throw new Error(progress.failed);
+    lastingChecks = progress.failsIfLasting ? lastingChecks + 1 : 0;
+    if (lastingChecks >= LASTING_CHECKS) throw new Error(progress.failsIfLasting);
     if (progress.pending !== pending) options.onProgress?.(progress.pending);
     pending = progress.pending;
     if (isLate) break;

@@ -1,46 +1,26 @@
-/** The `--wait` flag of the commands that store a pin, a mutation or the end of a pause. @module */
-import type { Command } from "commander";
+/** Waits for the effect of a pin, a mutation or the end of a pause on a Release. @module */
 import type { Release } from "../../shared/api/mod.ts";
 import { hasExpired, readReleaseState, reasonHas } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
-import { UsageError } from "../common/output.ts";
-import type { TargetAction } from "../common/target_action.ts";
-import { parseTimeout, type Progress } from "./poll.ts";
+import type { Progress, WaitOptions } from "./poll.ts";
 import { waitForRollout } from "./rollout.ts";
-
-export interface WaitOptions {
-  wait?: boolean;
-  timeout: string;
-  dryRun?: boolean;
-}
 
 type RequestField = "pin" | "mutations" | "suspend";
 
-export function addWaitOptions(command: Command): Command {
-  return command
-    .option("--wait", "wait for the rollout; exit with code 1 if it fails")
-    .option("--timeout <seconds>", "time limit of --wait, in seconds or as a duration such as 10m", "300");
-}
-
-/** Returns a function that creates the wait for a change of `field`, if `--wait` is set. @throws UsageError */
-export function parseWait(
-  options: WaitOptions,
+/** @param requested the response to the request that changed `field` */
+export function waitForRequest(
+  client: KubeClient,
+  requested: Release,
   field: RequestField,
-  isInteractive: boolean,
-): (client: KubeClient) => TargetAction<Release>["wait"] {
-  const timeoutMs = parseTimeout(options.timeout);
-  if (!options.wait) return () => undefined;
-  if (options.dryRun) throw new UsageError("Cannot use --wait together with --dry-run");
-  return (client) => (requested, context) =>
-    waitForRollout(client, requested, {
-      ...context,
-      isSynced: true,
-      timeoutMs,
-      timeoutMessage: `Release "${requested.metadata.name}" was not rolled out, but the request is stored`,
-      onProgress: isInteractive ? (message) => context.report(`waiting: ${message}`) : undefined,
-      evaluateFirst: (current) => evaluateRequest(requested, current, field),
-    });
+  options: WaitOptions,
+): Promise<Release> {
+  return waitForRollout(client, requested, {
+    ...options,
+    isSynced: true,
+    timeoutMessage: `Release "${requested.metadata.name}" was not rolled out, but the request is stored`,
+    evaluateFirst: (current) => evaluateRequest(requested, current, field),
+  });
 }
 
 /** Returns undefined if the rollout of the desired revision decides the result. */

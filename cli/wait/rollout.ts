@@ -58,6 +58,11 @@ export function waitForRollout(
     wasAttempted ||= options.revision !== undefined &&
       matchesRevision(release.status?.attemptedRevision, options.revision);
     const progress = evaluateRollout(release, source, options, wasAttempted);
+    const applied = getApplied(release);
+    // Without a Grant the controller reads no revision, so the expected one would never arrive.
+    if ("pending" in progress && applied?.reason === "NotGranted") {
+      return { pending: describe(applied), failsIfLasting: notApplied(release, describe(applied)).failed };
+    }
     const children: Release[] = [];
     const result = "done" in progress && await checkChildren(client, release, options.revision, children, signal) ||
       progress;
@@ -283,6 +288,6 @@ function describe({ reason, message }: Pick<Condition, "reason" | "message">): s
   return `${reason}: ${message}`;
 }
 
-function notApplied({ metadata }: Release, cause: string): Progress<never> {
+function notApplied({ metadata }: Release, cause: string): { failed: string } {
   return { failed: `Release "${metadata.name}" was not applied: ${cause}` };
 }

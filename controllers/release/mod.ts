@@ -4,3 +4,6 @@ export { Blocked } from "./common/blocked.ts";
 export { addCharts } from "./render/charts.ts";
 export { previewRollout } from "./preview/preview_rollout.ts";
 export { createInstallRenderer } from "./install_renderer.ts";
+export { DELETION_POLICY_ANNOTATION, isOrphaned } from "./common/queries.ts";
+export { isRestartable } from "./lifecycle/restart.ts";
+export { listRemaining, previewUninstall } from "./preview/preview_uninstall.ts";

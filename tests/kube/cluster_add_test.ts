@@ -192,4 +192,24 @@ Deno.test("convoy cluster add", async (t) => {
     expectOk(await add());
     assert.notEqual(await storedToken("prod"), token);
   });
+
+  await t.step(
+    "cluster remove revokes the access, but not while a Release needs it or on another cluster",
+    async () => {
+      const remove = (...args: string[]): Promise<CommandResult> =>
+        runConvoy(hub, "cluster", "remove", "prod", "--target-kubeconfig", file, "--yes", ...args);
+      expectFailure(await remove(), /it is used by Release default\/web/);
+      expectOk(await runConvoy(hub, "delete", "web", "--yes", "--wait"));
+      assert.equal(await onTarget("get secret web --namespace apps --ignore-not-found"), "");
+      const before = await snapshot();
+      expectOk(await remove("--dry-run"));
+      const other = ["--target-kubeconfig", join(system.dir, "other"), "--target-context", "c1"];
+      expectFailure(await remove(...other), /context "c1" has the cluster ID/);
+      assert.deepEqual(await snapshot(), before);
+      expectOk(await remove());
+      const [access, namespaces, , clusters] = await snapshot();
+      assert.deepEqual([access, namespaces, clusters], ["", 1, ["default/c1"]]);
+      await assert.rejects(getSecret("prod"), /not found/);
+    },
+  );
 });

@@ -1,7 +1,7 @@
 /** `convoy create release` deploys from a URL without YAML. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { GIT_REPOSITORIES, HELM_REGISTRIES, RELEASES } from "../../shared/api/mod.ts";
+import { GIT_REPOSITORIES, HELM_REGISTRIES, RELEASES, SECRETS } from "../../shared/api/mod.ts";
 import { parseDocuments } from "../../shared/base/yaml/mod.ts";
 import type { Resource, Unstructured } from "../../shared/kube/client/mod.ts";
 import { FakeRegistry, tarGz } from "../support/base/mod.ts";
@@ -98,6 +98,37 @@ Deno.test("create release", async (t) => {
     }
     assert.deepEqual((await system.release("redis")).spec.render.helm?.values, { a: { b: 1, c: null } });
     assert.equal(await count(HELM_REGISTRIES), 2);
+  });
+
+  await t.step("U18: a command that has failed for lack of --secret can be repeated with it", async () => {
+    const login = { username: "ann", password: "hunter2" };
+    await using locked = await ChartRepository.start({ login });
+    await locked.add("db", "1.0.0", { "templates/c.yaml": configMap("db", {}, NS) });
+    for (const name of ["login", "rotated"]) {
+      await system.apply(SECRETS, {
+        apiVersion: "v1",
+        kind: "Secret",
+        metadata: { namespace: NS, name },
+        stringData: login,
+      });
+    }
+    const line = `db --chart db --repo ${locked.url} --wait`;
+    assert.match((await create(line)).err, /was not applied: SourceFailed/);
+    assert.match(
+      (await create(`${line} --secret login`)).out,
+      /created\nrelease "db" configured\nrelease "db" rolled out/,
+    );
+
+    const { err } = await create(`${line} --secret rotated`);
+    const [, name, patch] = /kubectl patch helmregistries\S+ (\S+) -n default --type merge -p '(.*)'/.exec(err)!;
+    await system.client.patch(HELM_REGISTRIES, { namespace: NS, name: name! }, {
+      type: "merge",
+      body: JSON.parse(patch!),
+    });
+    assert.match(
+      (await create(`${line} --secret rotated`)).out,
+      /reused\nrelease "db" unchanged\nrelease "db" rolled out/,
+    );
   });
 
   await t.step("exports a Release for a shared Cluster and source", async () => {

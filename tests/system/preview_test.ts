@@ -359,7 +359,7 @@ Deno.test("U6: a rollback's preview lists the hooks that it then runs", async ()
   // The source's revision is pending, so an empty diff would hide it.
   await system.until("web", (r) => r.status?.next !== undefined, "the pending Render");
   const hidden = await convoy("diff", "web", "--to", "latest");
-  assert.deepEqual([hidden.code, /is pending. Compare it with --to next/.test(hidden.err)], [2, true]);
+  assert.deepEqual([hidden.code, /is pending. Compare it with --revision next/.test(hidden.err)], [2, true]);
   assert.deepEqual(hooks(await convoy("diff", "web", "--to", "next")), [
     "# Hook Job/migrate will run (PreApply)",
     "# Hook Job/upgrade will run (PreApply)",

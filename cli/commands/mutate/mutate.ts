@@ -7,7 +7,7 @@ import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { applyOverridesToAll, MutationError, overridesKey } from "../../../shared/cluster/apply/mod.ts";
 import { hasReason, type StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { explainChanges } from "../../../shared/rollout/mod.ts";
-import { type ApiConnection, type ConnectOptions, withConnection } from "../../common/connect.ts";
+import { type ApiConnection, withConnection } from "../../common/connect.ts";
 import { compareSides, readStoredSide, type Side } from "../preview/compare.ts";
 import { previewOnCluster, printPreview } from "../preview/preview_request.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
@@ -15,21 +15,20 @@ import { createImageMutations, parseImageRequest } from "./image_mutations.ts";
 import { parseFormat, UsageError } from "../../common/output.ts";
 import { runTargetAction } from "../../common/target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions, type Target } from "../../common/targets.ts";
-import { addWaitOptions, parseWait, type WaitOptions } from "../../wait/request.ts";
-import { addOverrideOption, type OverrideOptions, withOverride } from "../freeze.ts";
+import { waitForRequest } from "../../wait/request.ts";
+import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from "../change.ts";
+import { addOverrideOption } from "../freeze.ts";
 import { parseExpiry, warnIfInactive } from "../requests.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "../shared.ts";
 import { describeUnreached } from "./unreached.ts";
 
-interface Options extends ConnectOptions, SelectOptions, WaitOptions, OverrideOptions {
+interface Options extends ChangeOptions, SelectOptions {
   output: string;
   filename?: string;
   image?: string[];
   workload?: string;
-  reason?: string;
   for?: string;
   clear?: string | true;
-  dryRun?: boolean;
 }
 
 /** Returns the body of the PUT request, or undefined for a DELETE request. */
@@ -49,7 +48,7 @@ const HELP: CommandHelp = {
 };
 
 export function addMutate(program: Command, io: CommandIo): void {
-  addOverrideOption(addWaitOptions(addTargetArguments(addConnectOptions(addCommand(program, "mutate", HELP)))))
+  addOverrideOption(addChangeOptions(addTargetArguments(addConnectOptions(addCommand(program, "mutate", HELP)))))
     .description(
       "Patch a Release's rendered objects without changing the source, with an optional expiry. " +
         "The command prints the resulting diff and stores the mutations.",
@@ -65,18 +64,15 @@ export function addMutate(program: Command, io: CommandIo): void {
       (value: string, all: string[] = []) => [...all, value],
     )
     .option("--workload <name>", "with --image, the only workload to change, as NAME or KIND/NAME")
-    .option("--reason <text>", "with --image or --clear, reason to record in the history")
     .option(
       "--for <duration>",
       "with --image, duration after which the mutation expires, such as 2h (default: no expiry)",
     )
     .option("--clear [name]", "remove the named mutation, or all mutations if no name is given")
-    .option("--dry-run", "print the diff without changing the Release")
     .action(async (args: string[], options: Options) => {
       const createBody = await parseRequest(options);
       const format = parseFormat(options.output, ["name", "json", "yaml"]);
       const selection = parseSelection(args, options);
-      const createWait = parseWait(options, "mutations", io.confirm !== undefined);
       const { clear, dryRun } = options;
       const removed = clear === true ? "has no mutations" : `no longer has the mutation ${clear}`;
       const outcome = clear === undefined ? "has new mutations" : removed;
@@ -85,7 +81,10 @@ export function addMutate(program: Command, io: CommandIo): void {
           format,
           io,
           request: (target) => mutate(api, target, createBody, options, format === "name" ? io : { ...io, print() {} }),
-          wait: createWait(api.client),
+          wait: !options.wait
+            ? undefined
+            : (requested, context) =>
+              waitForRequest(api.client, requested, "mutations", toWaitOptions(options, context, io)),
           describe: (_, title) =>
             `${title} ${outcome}${dryRun ? " (dry run)" : options.wait ? " and is rolled out" : ""}`,
         }));
@@ -98,9 +97,7 @@ async function parseRequest(options: Options): Promise<CreateBody> {
     throw new UsageError("Cannot change mutations: pass exactly one of --filename, --image and --clear");
   }
   if (!image) {
-    const unused = (["workload", "reason", "for"] as const).find((flag) =>
-      options[flag] !== undefined && (flag !== "reason" || clear === undefined)
-    );
+    const unused = (["workload", "for"] as const).find((flag) => options[flag] !== undefined);
     if (unused) throw new UsageError(`Cannot use --${unused} without --image`);
     const body = filename === undefined ? undefined : await readMutations(filename);
     return () => body;
@@ -130,13 +127,14 @@ async function mutate(
     : await orUnavailable(readStoredSide(api.client, current, selectRender(current)));
   const body = createBody(render);
   const send = (isDryRun: boolean): Promise<Release> => {
-    const query = {
-      ...(typeof clear === "string" && { name: clear }),
-      ...(!body && reason && { reason }),
-      ...(isDryRun && { dryRun: "All" }),
+    const request = {
+      method: body ? "PUT" as const : "DELETE" as const,
+      path: `${releasePath(namespace, name)}/mutations`,
+      // With --image, the reason is a field of each mutation.
+      query: { name: typeof clear === "string" ? clear : undefined, reason: !options.image && reason || undefined },
+      body,
     };
-    const path = withOverride(`${releasePath(namespace, name)}/mutations?${new URLSearchParams(query)}`, options);
-    return api.client.raw<Release>(body ? { method: "PUT", path, body } : { method: "DELETE", path });
+    return sendAction(api.client, request, { ...options, dryRun: isDryRun }, dryRun ? io.printError : undefined);
   };
   const planned = await send(true);
   const names = (release: Release): string[] => (release.spec.mutations ?? []).map((mutation) => mutation.name);

@@ -15,10 +15,10 @@ import { hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
 /** Describes what is newer than the Release's latest Render and how to see it, or returns undefined if nothing is. */
 export async function describeUnrendered(client: KubeClient, release: Release): Promise<string | undefined> {
   const { metadata: { namespace = "", generation, labels, annotations }, status = {} } = release;
-  if (status.next) return `${status.next.revision} is pending. Compare it with --to next`;
+  if (status.next) return `${status.next.revision} is pending. Compare it with --revision next`;
   const awaited = readAwaitedRevision(release);
   if (awaited?.preview?.renderRef) {
-    return `revision ${awaited.revision} of its ReleaseSet is pending. Compare it with --to next`;
+    return `revision ${awaited.revision} of its ReleaseSet is pending. Compare it with --revision next`;
   }
   if (awaited) return describeMissingPreview(awaited);
   const hint = "Compare a checkout with -f DIR";

@@ -1,4 +1,5 @@
 /** Implements `convoy history` for ReleaseSets. @module */
+import { readChanges } from "../../../shared/api/history/mod.ts";
 import { RELEASE_SETS, type ReleaseSet, type SetHistoryEntry } from "../../../shared/api/mod.ts";
 import { FINAL_STEP_NAME, getFinalStep, getRevision, summarizeRevision } from "../../../shared/api/state/mod.ts";
 import type { ApiConnection } from "../../common/connect.ts";
@@ -20,6 +21,14 @@ const HEADER = [
   "MESSAGE",
 ];
 const MAX_SUBJECT_LENGTH = 50;
+
+/** A request to the whole set. */
+interface Operation {
+  time: string;
+  trigger: string;
+  by: string | undefined;
+  reason: string | undefined;
+}
 
 /** Returns what each step of the selected sets has deployed, by step and then oldest first. */
 export async function formatSetHistory(
@@ -43,14 +52,52 @@ export async function formatSetHistory(
       ...entry,
       sources: entry.sources ?? getRevision(set, entry.revision)?.sources ?? [],
       change: getRevision(set, entry.revision)?.change,
+      operations: listOperationsDuring(set, entry),
     }));
     return serialize(entries, format);
   }
   const lines = rows.map((
     { set, entry },
   ) => [set.metadata.namespace ?? "", set.metadata.name, ...formatCells(set, entry)]);
+  for (const set of options.step === undefined ? sets : []) {
+    for (const { time, trigger, by = "", reason = "" } of listOperations(set)) {
+      lines.push([
+        set.metadata.namespace ?? "",
+        set.metadata.name,
+        "",
+        time,
+        "",
+        "",
+        "",
+        "",
+        trigger,
+        by,
+        "",
+        "",
+        reason,
+      ]);
+    }
+  }
   const firstColumn = isSingle ? 2 : selection.allNamespaces ? 0 : 1;
   return formatRows([["NAMESPACE", "RELEASESET", ...HEADER], ...lines].map((cells) => cells.slice(firstColumn)));
+}
+
+/** Lists the recent requests with a reason that belong to no step, oldest first. */
+function listOperations(set: ReleaseSet): Operation[] {
+  const deletion = set.spec.approvals?.deletion;
+  return [...readChanges(set), ...deletion ? [{ ...deletion, trigger: "DeletionApproval" }] : []]
+    .filter(({ trigger, reason }) => reason && ["Sync", "Pause", "Unpause", "DeletionApproval"].includes(trigger))
+    .map(({ at = "", trigger, by, reason }) => ({ time: at, trigger, by, reason }))
+    .sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
+}
+
+/** As in a Release's history, an operation belongs to the last entry that started before it. */
+function listOperationsDuring(set: ReleaseSet, entry: SetHistoryEntry): Operation[] | undefined {
+  const { history = [] } = set.status ?? {};
+  const operations = listOperations(set).filter(({ time }) =>
+    entry === (history.findLast(({ startedAt }) => Date.parse(startedAt) <= Date.parse(time)) ?? history[0])
+  );
+  return operations.length > 0 ? operations : undefined;
 }
 
 function formatCells(set: ReleaseSet, entry: SetHistoryEntry): string[] {

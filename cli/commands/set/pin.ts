@@ -1,5 +1,5 @@
 /** Implements `convoy pin`, `unpin` and `rollback` for ReleaseSets. @module */
-import type { ReleaseSet } from "../../../shared/api/mod.ts";
+import { type Release, RELEASES, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { describeUnshownRevision } from "../../../shared/api/preview/mod.ts";
 import {
   activePin,
@@ -9,12 +9,15 @@ import {
   findRollbackTarget,
   findUnpinDowngrade,
   getFinalStep,
+  isHeldFromSet,
   listActivePins,
   listSteps,
+  readReleaseState,
   type StepPin,
 } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
-import { hasReason } from "../../../shared/kube/client/mod.ts";
+import { hasReason, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { sendAction } from "../change.ts";
 import { parseExpiry } from "../requests.ts";
 import type { CommandIo } from "../shared.ts";
 import { UsageError } from "../../common/output.ts";
@@ -29,10 +32,7 @@ import { waitForSet, waitForSetSync } from "../../set/wait.ts";
 
 interface PinOptions extends SetOptions {
   revision?: string;
-  reason?: string;
   for?: string;
-  /** The reason for overriding a freeze. */
-  overrideFreeze?: string;
 }
 
 /** One request. Without a step, it pins all of them. */
@@ -49,7 +49,7 @@ export function pinSets(selection: Selection, options: PinOptions, io: CommandIo
     const step = resolveStep(set, options);
     const targets = options.revision === undefined
       ? listCurrentRevisions(set, step)
-      : [{ step, revision: await fetchRevision(set, options.revision, context) }];
+      : [{ step, revision: await fetchRevision(set, options.revision, options, context) }];
     const result = await storePins(set, targets, { ...options, ...expiry }, context);
     if (options.revision !== undefined) {
       for (const status of listSteps(set).filter((status) => status.step === (step ?? status.step))) {
@@ -90,11 +90,16 @@ export function unpinSets(selection: Selection, options: PinOptions, io: Command
   return runSetRequest(selection, options, io, async (before, { client, report }) => {
     // A pin outlives the removal of its step from the spec.
     const step = before.spec.pins?.find((pin) => `${pin.step}` === options.step)?.step ?? resolveStep(before, options);
-    const { reason } = options;
-    const query = new URLSearchParams({ ...step && { step: `${step}` }, ...reason && { reason } });
-    const set = await client.raw<ReleaseSet>({ method: "DELETE", path: `${setPath(before.metadata)}/pin?${query}` });
+    const query = { step: step?.toString(), reason: options.reason || undefined };
+    const path = `${setPath(before.metadata)}/pin`;
+    const set = await sendAction<ReleaseSet>(client, { method: "DELETE", path, query }, options, report);
+    const lines: string[] = [];
     for (const pin of before.spec.pins?.filter((pin) => !step || pin.step === step) ?? []) {
       const older = findUnpinDowngrade(before, pin.step);
+      const outcome = older ? `returns to ${describeRevision(set, older)}` : "gets revisions that pass its gates again";
+      lines.push(
+        `  ${describeStep(set, pin.step)} is pinned to ${describeRevision(set, pin.revision)}, and ${outcome}`,
+      );
       if (!older) continue;
       report(
         `warning: ${describeStep(set, pin.step)} goes back to the older revision ${describeRevision(set, older)}, ` +
@@ -105,8 +110,11 @@ export function unpinSets(selection: Selection, options: PinOptions, io: Command
     return {
       set,
       wait: (context) => waitForSet(client, set, { ...context, step }),
-      describe: (title, waited) =>
-        `${title}${step ? `: ${describeStep(set, step)}` : ""} is unpinned${waited ? `\n${title} ${waited}` : ""}`,
+      describe(title, waited) {
+        const subject = `${title}${step ? `: ${describeStep(set, step)}` : ""}`;
+        if (options.dryRun) return [`${subject} would be unpinned (dry run)`, ...lines].join("\n");
+        return `${subject} is unpinned${waited ? `\n${title} ${waited}` : ""}`;
+      },
     };
   });
 }
@@ -130,10 +138,17 @@ function listCurrentRevisions(set: ReleaseSet, step: number | undefined): PinTar
 async function fetchRevision(
   set: ReleaseSet,
   text: string,
+  { dryRun }: PinOptions,
   { client, timeoutMs, report }: SetRequestContext,
 ): Promise<string> {
   const known = findOnlyRevision(set, text);
   if (known) return known;
+  if (dryRun) {
+    throw new Error(
+      `${formatSet(set)} has not seen revision "${text}", and a dry run fetches nothing. ` +
+        `Run "convoy sync releaseset/${set.metadata.name}" first, which also starts its rollout`,
+    );
+  }
   report(`fetching, because the ReleaseSet has not seen ${text}`);
   const fetched = await waitForSetSync(client, await requestSetSync(client, set.metadata, { retry: false }), {
     timeoutMs,
@@ -152,14 +167,14 @@ async function storePins(
   const { client } = context;
   const { dryRun, expiresAt, overrideFreeze } = options;
   const reason = [...new Set([options.reason, overrideFreeze])].filter(Boolean).join("; ") || undefined;
-  const path = `${setPath(before.metadata)}/pin${dryRun ? "?dryRun=All" : ""}`;
+  const path = `${setPath(before.metadata)}/pin`;
   let set = before;
   for (const target of targets) {
     const body = { ...target, reason, expiresAt, ...overrideFreeze !== undefined && { overrideFreeze: true } };
-    set = await client.raw<ReleaseSet>({ method: "PUT", path, body });
+    set = await sendAction<ReleaseSet>(client, { method: "PUT", path, body }, { dryRun }, context.report);
   }
   const pins = set.spec.pins!.filter((pin) => targets.some(({ step = pin.step }) => step === pin.step));
-  await warnIfNotDeployed(set, pins, context);
+  const held = await warnIfNotDeployed(set, pins, context);
   const lines = pins.flatMap(({ step, revision }) => {
     const { revision: current, ownClusters } = listSteps(set)[step - 1] ?? {};
     if (ownClusters === 0 && pins.length > 1) return [];
@@ -173,7 +188,13 @@ async function storePins(
   return {
     set,
     wait: async (options) => ({
-      set: await poll(async (signal) => evaluatePins(await rereadSet(client, set, signal), pins), {
+      set: await poll(async (signal) => {
+        const current = await rereadSet(client, set, signal);
+        const progress = evaluatePins(current, pins);
+        const hold = "pending" in progress && !checkStatus(current) &&
+          await findHold(client, current, pins, held, signal);
+        return hold ? { ...progress, failsIfLasting: `${formatSet(set)} has stored the pin, but ${hold}` } : progress;
+      }, {
         ...options,
         timeoutMessage: `${formatSet(set)} has stored the pin, but did not deploy it`,
       }),
@@ -205,12 +226,31 @@ function evaluatePins(set: ReleaseSet, pins: readonly StepPin[]): Progress<Relea
   return pending ?? { done: set };
 }
 
-/** Warns about the Releases that will not get the pinned revision now. */
+/** Returns the user's hold that keeps the pins from being deployed. @param held the Releases that were held at the request */
+async function findHold(
+  client: KubeClient,
+  set: ReleaseSet,
+  pins: readonly StepPin[],
+  held: readonly Release[],
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (set.spec.suspend && pins.some(({ step }) => listSteps(set)[step - 1]?.pending)) {
+    return `it is paused: run "convoy unpause releaseset/${set.metadata.name}"`;
+  }
+  for (const { metadata } of held) {
+    const release = await ignoreNotFound(client.get<Release>(RELEASES, metadata, { signal }));
+    if (!release || !isHeldFromSet(readReleaseState(release))) continue;
+    return `Release "${metadata.name}" is held, so it does not get it: see "convoy status ${metadata.name}"`;
+  }
+  return undefined;
+}
+
+/** Warns about the Releases that will not get the pinned revision now, and returns those that a user holds. */
 async function warnIfNotDeployed(
   set: ReleaseSet,
   pins: readonly StepPin[],
   { client, report }: SetRequestContext,
-): Promise<void> {
+): Promise<Release[]> {
   warnIfPaused(set, report);
   if (set.spec.strategy.commits === "Follow") {
     report(
@@ -230,4 +270,5 @@ async function warnIfNotDeployed(
   if (!pins[0]!.overrideFreeze) {
     warn(pinned.filter(({ status }) => status?.freeze), "on frozen Clusters", "without --override-freeze");
   }
+  return pinned.filter((release) => !release.metadata.deletionTimestamp && isHeldFromSet(readReleaseState(release)));
 }

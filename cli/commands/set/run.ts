@@ -1,20 +1,18 @@
 /** Runs a request on each selected ReleaseSet, and optionally waits for its effect. @module */
 import { RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import type { ChangeOptions } from "../change.ts";
 import type { CommandIo } from "../shared.ts";
-import { type ApiConnection, type ConnectOptions, withConnection } from "../../common/connect.ts";
-import { parseFormat, UsageError } from "../../common/output.ts";
+import { type ApiConnection, withConnection } from "../../common/connect.ts";
+import { parseFormat } from "../../common/output.ts";
 import { formatTitle, runTargetAction } from "../../common/target_action.ts";
 import { isSingleName, type Selection } from "../../common/targets.ts";
 import { parseTimeout } from "../../wait/poll.ts";
 import type { StepOptions } from "../../set/selection.ts";
 import type { SetWaitOptions, SetWaitResult } from "../../set/wait.ts";
 
-export interface SetOptions extends ConnectOptions, StepOptions {
+export interface SetOptions extends ChangeOptions, StepOptions {
   output: string;
-  timeout: string;
-  wait?: boolean;
-  dryRun?: boolean;
 }
 
 export interface SetRequestContext {
@@ -41,7 +39,6 @@ export async function runSetRequest(
 ): Promise<void> {
   const format = parseFormat(options.output, ["name", "json", "yaml"]);
   const timeoutMs = parseTimeout(options.timeout);
-  if (options.wait && options.dryRun) throw new UsageError("Cannot use --wait together with --dry-run");
   const results = new Map<string, SetRequestResult & { waited?: string }>();
   await withConnection(options, (api) =>
     runTargetAction<ReleaseSet>(api, selection, {

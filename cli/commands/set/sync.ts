@@ -1,7 +1,6 @@
 /** Implements `convoy sync` for ReleaseSets and GitRepositories, and its fetch for the Release of a set. @module */
 import {
   FETCH_REQUESTED_AT,
-  getOwnSyncRequest,
   GIT_REPOSITORIES,
   type GitRepository,
   type Release,
@@ -24,14 +23,16 @@ import {
   readReleaseState,
 } from "../../../shared/api/state/mod.ts";
 import { hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
-import { findCondition } from "../../../shared/kube/controller/mod.ts";
+import { sendAction, sendPatch, toWaitOptions } from "../change.ts";
+import { describePendingSteps } from "../preview/set_request.ts";
 import type { CommandIo } from "../shared.ts";
 import { withConnection } from "../../common/connect.ts";
 import { formatError, parseFormat } from "../../common/output.ts";
 import { runTargetAction, type WaitContext } from "../../common/target_action.ts";
 import type { Selection } from "../../common/targets.ts";
-import { parseTimeout, poll, type PollOptions, rereadRelease } from "../../wait/poll.ts";
-import { findOwningSet, requestSetSync, rereadSet } from "../../set/client.ts";
+import { requireUnpaused, waitForFetch } from "../../wait/fetch.ts";
+import { poll, type PollOptions, rereadRelease } from "../../wait/poll.ts";
+import { findOwningSet, requestSetSync, rereadSet, setPath } from "../../set/client.ts";
 import { checkStatus, describeRollout, RevisionTracker } from "../../set/progress.ts";
 import { runSetRequest, type SetOptions, warnIfPaused } from "./run.ts";
 import { formatSet, resolveStep } from "../../set/selection.ts";
@@ -42,51 +43,45 @@ const NO_FETCH = "To reapply the current revision instead, pass --no-fetch";
 export function syncSets(selection: Selection, options: SetOptions & { fetch: boolean }, io: CommandIo): Promise<void> {
   return runSetRequest(selection, options, io, async (before, { client, report }) => {
     const step = resolveStep(before, options);
-    const set = await requestSetSync(client, before.metadata, { fetch: options.fetch });
+    const body = { fetch: options.fetch, reason: options.reason || undefined };
+    const path = `${setPath(before.metadata)}/sync`;
+    const set = await sendAction<ReleaseSet>(client, { method: "POST", path, body }, options, report);
+    if (options.dryRun && options.fetch) {
+      report("warning: a dry run fetches nothing, so a sync may find a newer revision");
+    }
     warnIfPaused(set, report);
     return {
       set,
       wait: async (context) =>
         await waitForSet(client, await waitForSetSync(client, set, context), { ...context, step }),
-      describe: (title, waited) => `${title} ${waited ?? "will be synced"}`,
+      describe: (title, waited) =>
+        options.dryRun
+          ? [`${title} would be synced (dry run)`, ...describePendingSteps(set, true)].join("\n")
+          : `${title} ${waited ?? "will be synced"}`,
     };
   });
 }
 
 export async function syncRepositories(selection: Selection, options: SetOptions, io: CommandIo): Promise<void> {
   const format = parseFormat(options.output, ["name", "json", "yaml"]);
-  const timeoutMs = parseTimeout(options.timeout);
   await withConnection(options, (api) =>
     runTargetAction<GitRepository>(api, selection, {
       format,
       io,
       async request(target) {
         const request = `${new Date().toISOString()} ${crypto.randomUUID().slice(0, 8)}`;
-        const body = { metadata: { annotations: { [SYNC_REQUESTED_AT]: request, [FETCH_REQUESTED_AT]: request } } };
-        return requireActive(await api.client.patch<GitRepository>(GIT_REPOSITORIES, target, { type: "merge", body }));
+        const annotations = { [SYNC_REQUESTED_AT]: request, [FETCH_REQUESTED_AT]: request };
+        return requireUnpaused(await sendPatch<GitRepository>(api.client, target, { annotations }, options));
       },
       wait: !options.wait
         ? undefined
-        : ({ metadata: { namespace = "", name } }, { startedAt }) =>
-          poll<GitRepository>(async (signal) => {
-            const current = await api.client.get<GitRepository>(GIT_REPOSITORIES, { namespace, name }, { signal });
-            const ready = findCondition(requireActive(current).status?.conditions, "Ready");
-            // A later request replaces this one, and its fetch starts later.
-            if (!current.status?.handledSyncRequests?.includes(getOwnSyncRequest(current) ?? "")) {
-              return { pending: "the fetch has not finished" };
-            }
-            if (ready?.status === "True") return { done: current };
-            return { failed: `Cannot fetch GitRepository ${name}: ${ready?.reason}: ${ready?.message}` };
-          }, { startedAt, timeoutMs, timeoutMessage: `GitRepository "${name}" was not fetched` }),
+        : (requested, context) =>
+          waitForFetch(api.client, GIT_REPOSITORIES, requested, toWaitOptions(options, context, io)),
       describe: ({ status }, title) =>
-        options.wait ? `${title} fetched\nrevision: ${status?.artifact?.revision}` : `${title} will be fetched`,
+        options.wait
+          ? `${title} fetched\nrevision: ${status?.artifact?.revision}`
+          : `${title} ${options.dryRun ? "would be fetched (dry run)" : "will be fetched"}`,
     }));
-}
-
-function requireActive(repository: GitRepository): GitRepository {
-  const { name } = repository.metadata;
-  if (!repository.spec.suspend) return repository;
-  throw new Error(`Cannot fetch GitRepository ${name}: it is paused. Run "convoy unpause gitrepo/${name}"`);
 }
 
 /**

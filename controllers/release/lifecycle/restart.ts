@@ -35,12 +35,14 @@ export type RestartContext = Uses<
   | "healthOutage"
 >;
 
+export function isRestartable({ group, kind }: { group?: string | undefined; kind: string }): boolean {
+  return RESTARTABLE_KINDS.has(`${group}/${kind}`);
+}
+
 /** Restarts the next workload, or checks the one that is restarting. */
 export async function restartWorkloads(ctx: RestartContext, items: readonly ApplyItem[]): Promise<ActionProgress> {
   const { status, restartCache } = ctx;
-  const workloads = items.filter((item) => RESTARTABLE_KINDS.has(`${item.group}/${item.kind}`)).sort((a, b) =>
-    a.wave - b.wave
-  );
+  const workloads = items.filter(isRestartable).sort((a, b) => a.wave - b.wave);
   if (workloads.length === 0) return { failed: "the Release has no Deployment, StatefulSet or DaemonSet" };
   const { id, requestedAt = "" } = status.lifecycle!;
   const requestId = `${requestedAt} ${id}`.trim();

@@ -162,7 +162,7 @@ export interface KubeClient {
       /** Recognizes the result of an endpoint below `/apis` that returns no API object. */
       isResult?: (body: JsonObject) => boolean;
       signal?: AbortSignal;
-    } & Pick<WriteOptions, "impersonate">,
+    } & Pick<WriteOptions, "impersonate" | "onWarning">,
   ): Promise<T>;
   /**
    * Opens a subresource that is text, such as `pods/log`, and yields it only as fast as the caller reads it. The timeout

@@ -1,0 +1,58 @@
+/** Predicts which objects an uninstall keeps. It calls the checks of the uninstall itself, and only reads. @module */
+import type { Release } from "../../../shared/api/mod.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
+import { getLive } from "../../../shared/cluster/apply/mod.ts";
+import type { Target } from "../../../shared/cluster/target/mod.ts";
+import type { KubeClient } from "../../../shared/kube/client/mod.ts";
+import { entryId, entryKey, formatObjectRef, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
+import { loadLastManifests } from "../../common/mod.ts";
+import { findContent, locateEntry, previewRemoval } from "../prune/remove.ts";
+import { findClaims } from "../prune/successor.ts";
+import { readPeers } from "./peers.ts";
+
+interface UninstallInput {
+  release: Release;
+  /** The client for Convoy's API server. */
+  client: KubeClient;
+  target: Target;
+  signal: AbortSignal;
+}
+
+/** Returns the reason for each entry whose object would not be deleted. */
+export async function previewUninstall(
+  input: UninstallInput,
+  entries: readonly ManagedEntry[],
+): Promise<Map<ManagedEntry, string>> {
+  const { release, client } = input;
+  const ctx = { ...input, peers: await readPeers(client, release) };
+  const claims = await findClaims(ctx, entries.map(entryKey));
+  const kept = new Map<ManagedEntry, string>();
+  for (const entry of entries) {
+    if (claims.has(entryId(entry))) kept.set(entry, `it is handed over to Release ${claims.get(entryId(entry))}`);
+  }
+  const unclaimed = entries.filter((entry) => !kept.has(entry));
+  const manifests = await loadLastManifests(unclaimed, release, client);
+  for (const [entry, outcome] of await previewRemoval(ctx, unclaimed, { cause: "uninstall", manifests })) {
+    if (outcome.kind === "keep" || outcome.kind === "hold") kept.set(entry, outcome.reason);
+  }
+  // The uninstall checks a Namespace or a CRD after its contents, when it knows which of them stay.
+  for (const entry of entries.filter((entry) => !kept.has(entry))) {
+    const content = findContent(entry, kept.keys());
+    if (content) kept.set(entry, `${formatObjectRef(content)} would be deleted with it`);
+  }
+  return kept;
+}
+
+/** Returns the entries whose objects exist. */
+export async function listRemaining(
+  target: Target,
+  entries: readonly ManagedEntry[],
+  signal: AbortSignal,
+): Promise<ManagedEntry[]> {
+  const remaining: ManagedEntry[] = [];
+  await forEachLimit(entries, async (entry) => {
+    const location = await locateEntry(entry, target);
+    if (location && await getLive(target, location.resource, location.key, signal)) remaining.push(entry);
+  });
+  return remaining;
+}
