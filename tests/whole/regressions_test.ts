@@ -57,6 +57,12 @@ const SCRIPTS = {
     "app a; sleep 8; mutate a image 10; sleep 18; clock 3600; sync a; sleep 3",
   "a wait does not accept a commit that the set has just taken back from the Release":
     "app a set; sleep 18; commit a:syntax; sleep 8; pinstep a 1 0; relabel c2 canary; sleep 3; rollbackset a 2; sleep 1; sleep 1",
+  "a dry run changes nothing":
+    "app a; app b approval; sleep 18; commit a:own b:own; sleep 18; dryrun a delete; dryrun a retire; dryrun a rollback; " +
+    "dryrun b-c1 approve set; dryrun b-c1 pin set; pin a previous --wait; dryrun a unpin; pause a; dryrun a unpause; sleep 8",
+  "the commands that end a hold or delete do what their dry run and their wait report":
+    "app a; sleep 18; pause a; commit a:own; sleep 8; review a dry; pin a previous --wait; unpin a --wait; " +
+    "removecluster a; delete a cli --wait",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

@@ -3,7 +3,7 @@ import { CLUSTERS } from "../../../shared/api/mod.ts";
 import { STAGES } from "../model/cluster.ts";
 import { needsRemoval } from "../model/expiry.ts";
 import type { World } from "../world.ts";
-import type { Action } from "./action.ts";
+import { type Action, onRelease } from "./action.ts";
 
 function touch(world: World): void {
   for (const release of world.releases) release.lastRequestStep = world.step;
@@ -51,6 +51,24 @@ export const CLUSTER_ACTIONS: Record<string, Action> = {
         { name },
       ) => ["pausecluster", name]),
   },
+
+  /** `removecluster RELEASE` tries to remove the Cluster that the Release uses, which must stay. */
+  removecluster: onRelease({
+    weight: 1,
+    group: "delete",
+    async run(world, release) {
+      // A Release without a Grant does not use the Cluster.
+      if (release.app.has("tenant")) return;
+      const { code } = await world.run(["cluster", "remove", release.cluster, "--hub-only", "--yes"]);
+      const list = await world.run(["cluster", "list", "-o", "name"]);
+      if (code !== 0 && (list.code !== 0 || list.out.includes(`/${release.cluster}`))) return;
+      world.report({
+        rule: "command/cluster",
+        message: `convoy cluster remove has removed ${release.cluster}`,
+        release,
+      });
+    },
+  }),
 
   /** `freeze CLUSTER SECONDS` */
   freeze: {

@@ -3,7 +3,7 @@ import { API_VERSION, GRANTS, RELEASES } from "../../../shared/api/mod.ts";
 import { checkClaims, type Claim } from "../checks/claims.ts";
 import { buildOwner, SOURCE, TARGET_NAMESPACE } from "../model/fixtures.ts";
 import { readAppliedReason } from "../reporters.ts";
-import { type Action, allowDeletion, onApp, onRelease } from "./action.ts";
+import { type Action, allowDeletion, listExisting, maybeWait, onApp, onRelease } from "./action.ts";
 import { changeSettings } from "./changes.ts";
 
 export const GRANT = {
@@ -19,16 +19,29 @@ export const GRANT = {
 };
 
 export const FLEET: Record<string, Action> = {
+  /** `delete RELEASE [cli [--wait]]` uses the API, or `convoy delete`, which may refuse. */
   delete: onRelease({
     weight: 3,
     group: "delete",
     suits: ({ app }) => !app.has("set") && !app.has("child"),
-    async run(world, release) {
+    vary: (random) => random.chance(0.5) ? ["cli", ...maybeWait(random)] : [],
+    async run(world, release, [cli, ...flags]) {
       const { app, name } = release;
       if (app.has("set") || app.has("child")) return;
-      release.requests.deleted = world.step;
-      allowDeletion(world, release);
-      await world.convoy.client.delete(RELEASES, { namespace: app.namespace, name });
+      const record = (): void => {
+        release.requests.deleted = world.step;
+        allowDeletion(world, release);
+      };
+      if (!cli) {
+        record();
+        return void await world.convoy.client.delete(RELEASES, { namespace: app.namespace, name });
+      }
+      const args = ["delete", name, "--namespace", app.namespace, "--yes", "--timeout", "15", ...flags];
+      const { code } = await world.run(args, record, () => !listExisting(world).includes(release));
+      const isDeleted = (): boolean =>
+        flags.includes("--wait") ? !world.readRelease(release) : !listExisting(world).includes(release);
+      if (code !== 0 || await world.runUntil(isDeleted, 2 * world.platform.lagMs)) return;
+      world.report({ rule: "command/delete", message: `convoy ${args.join(" ")} has left the Release`, release });
     },
   }),
 

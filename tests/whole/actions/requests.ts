@@ -1,4 +1,5 @@
 /** The commands that hold, release or deploy one Release, each with the result that its help promises. @module */
+import type { Release } from "../../../shared/api/mod.ts";
 import { checkClaims } from "../checks/claims.ts";
 import { isContained } from "../model/expected.ts";
 import { findExpiry, needsRemoval } from "../model/expiry.ts";
@@ -75,6 +76,25 @@ export async function sync(world: World, release: ReleaseModel, flags: readonly 
   checkClaims(world, claims.map((claim) => isNamed ? { ...claim, says: ["applied", "rolledOut"] } : claim), startedAt);
 }
 
+/** Runs a command that ends a hold. With `--wait`, its success is a claim about the revision that it prints. */
+async function endHold(
+  world: World,
+  release: ReleaseModel,
+  words: readonly string[],
+  record: () => void,
+): Promise<void> {
+  const startedAt = world.now;
+  const { code, out } = await request(world, release, [...words, "-o", "json"], record);
+  if (code !== 0 || !words.includes("--wait")) return;
+  await world.runUntil(() => false, world.platform.lagMs);
+  const revision = (JSON.parse(out) as Release).status?.source?.revision;
+  checkClaims(
+    world,
+    [{ reporter: `${words[0]} --wait`, release, revision, says: ["applied", "rolledOut"] }],
+    startedAt,
+  );
+}
+
 export const REQUESTS: Record<string, Action> = {
   pause: onRelease({
     weight: 4,
@@ -87,23 +107,26 @@ export const REQUESTS: Record<string, Action> = {
   unpause: onRelease({
     weight: 6,
     suits: ({ requests }) => requests.paused !== undefined,
-    run: async (world, release) =>
-      void await request(world, release, ["unpause"], () => release.requests.paused = undefined),
+    vary: maybeWait,
+    run: (world, release, flags) =>
+      endHold(world, release, ["unpause", ...flags], () => release.requests.paused = undefined),
     finish: finishEach("unpause", ({ requests }) => requests.paused !== undefined),
   }),
 
-  /** `pin RELEASE applied|previous|latest [SECONDS]` */
+  /** `pin RELEASE applied|previous|latest [SECONDS|--wait]` */
   pin: onRelease({
     weight: 3,
     group: "pin",
     followers: ["commit"],
-    vary: (random) => [random.pick(["applied", "previous", "latest"]), ...maybeExpire(random)],
-    run: (world, release, [render = "applied", seconds]) =>
+    vary: (
+      random,
+    ) => [random.pick(["applied", "previous", "latest"]), ...random.pick([maybeExpire, maybeWait])(random)],
+    run: (world, release, [render = "applied", option]) =>
       expectResult(
         world,
         release,
-        ["pin", "--render", render, ...seconds ? ["--for", `${seconds}s`] : []],
-        () => recordPin(world, release, seconds),
+        ["pin", "--revision", render, ...option === "--wait" ? [option] : option ? ["--for", `${option}s`] : []],
+        () => recordPin(world, release, option === "--wait" ? undefined : option),
         {
           description: "the pinned revision is applied",
           isMet: () => isAtPin(world, release, false) || (release.requests.pin?.hasExpired ?? !release.requests.pin),
@@ -130,8 +153,9 @@ export const REQUESTS: Record<string, Action> = {
   unpin: onRelease({
     weight: 4,
     suits: ({ requests }) => requests.pin !== undefined,
-    run: async (world, release) =>
-      void await request(world, release, ["unpin"], () => release.setRequests({ pin: undefined })),
+    vary: maybeWait,
+    run: (world, release, flags) =>
+      endHold(world, release, ["unpin", ...flags], () => release.setRequests({ pin: undefined })),
     finish: finishEach("unpin", ({ requests }, world) => needsRemoval(world, requests.pin)),
   }),
 

@@ -31,7 +31,37 @@ async function reviewInstall(world: World, release: ReleaseModel, step: number, 
   await checkPreview(world, release, preview, readRenderRef());
 }
 
+const RELEASE_COMMANDS = [
+  "sync",
+  "pin",
+  "unpin",
+  "unpause",
+  "rollback",
+  "restart",
+  "suspend",
+  "resume",
+  "retire",
+  "delete",
+];
+const SET_COMMANDS = ["sync", "pin", "unpin", "unpause", "rollback", "approve"];
+
 export const REVIEWS: Record<string, Action> = {
+  /** `dryrun RELEASE COMMAND [set|cluster]` records no request, so the oracle reports any effect of the command. */
+  dryrun: onRelease({
+    weight: 5,
+    vary: (random, { app }) =>
+      app.has("set") && random.chance(0.4)
+        ? [random.pick(SET_COMMANDS), "set"]
+        : random.chance(0.1)
+        ? ["unpause", "cluster"]
+        : [random.pick(RELEASE_COMMANDS)],
+    async run(world, release, [command = "sync", kind]) {
+      const target = { set: `releaseset/${release.app.name}`, cluster: `cluster/${release.cluster}` }[kind ?? ""];
+      const flags = command === "delete" ? ["--yes"] : ["--reason", "trial"];
+      await runPreview(world, release, [command, "--dry-run", ...flags], target);
+    },
+  }),
+
   /** `preview RELEASE [config|image|env [SECONDS]]` runs `convoy mutate` with `--dry-run`, and then without. */
   preview: onRelease({
     weight: 3,
@@ -72,18 +102,22 @@ export const REVIEWS: Record<string, Action> = {
     },
   }),
 
-  /** Runs `convoy diff`, and then deploys the Render that waits for a sync, an approval, or the end of a pause or pin. */
+  /** Runs `convoy diff` or, with the word `dry`, the request's dry run. It then deploys the Render that waits for a sync, an approval, or the end of a pause or pin. */
   review: onRelease({
     weight: 6,
     suits: (release, world) => findPending(world, release) !== undefined,
-    async run(world, release) {
+    vary: (random) => random.chance(0.5) ? ["dry"] : [],
+    async run(world, release, [dry]) {
       const stored = world.readRelease(release)!;
       const renderRef = findPending(world, release);
       const awaitsSync = readAppliedReason(stored) === "WaitingForSync";
-      const preview = await runPreview(world, release, [
-        "diff",
-        ...awaitsSync ? [] : ["--from", "live", "--to", "next"],
-      ]);
+      const { paused, pin } = release.requests;
+      const command = awaitsSync ? "sync" : paused !== undefined ? "unpause" : pin && "unpin";
+      // A dry run does not show what the Release's set does afterwards.
+      const words = dry && command && !release.app.has("set")
+        ? [command, "--dry-run"]
+        : ["diff", ...awaitsSync ? [] : ["--from", "live", "--revision", "next"]];
+      const preview = await runPreview(world, release, words);
       if (awaitsSync) await sync(world, release, ["pending"]);
       else if (release.requests.paused !== undefined) {
         await request(world, release, ["unpause"], () => release.requests.paused = undefined);
