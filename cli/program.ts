@@ -34,6 +34,7 @@ import { addUp } from "./commands/up.ts";
 import { addWait } from "./commands/wait.ts";
 import { ExitCodeError, formatError, UsageError } from "./common/output.ts";
 import { addCommand, type CommandHelp, GROUPS, sortByGroup } from "./common/help.ts";
+import { moveLeadingFlags } from "./common/leading_flags.ts";
 
 /**
  * 0 is success, 1 a failure and 2 a usage error. `diff` uses 1 for differences and 2 for every failure. `check` uses 3
@@ -111,7 +112,8 @@ export async function runCommandLine(args: readonly string[], output: ProgramIo)
     version: output.version,
   };
   try {
-    await createProgram(io).parseAsync(args, { from: "user" });
+    const program = createProgram(io);
+    await program.parseAsync(moveLeadingFlags(program, args), { from: "user" });
     return 0;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
