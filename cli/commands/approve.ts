@@ -1,23 +1,26 @@
 /** Implements `convoy approve`. @module */
 import type { Command } from "commander";
 import { formatNames } from "../../shared/base/format/mod.ts";
-import { RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
+import { hasReason } from "../../shared/kube/client/mod.ts";
+import { getRestoreState, HISTORY_GAP_AFTER, RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
 import {
   describeRevision,
   describeStep,
   findApproval,
+  findReleaseStep,
   findSkip,
   getRevision,
   isNewerRevision,
   listActivePins,
   listSteps,
+  mayInclude,
   selectApproval,
   type StepRevision,
 } from "../../shared/api/state/mod.ts";
 import { describeUnshownRevision, listApprovedSteps } from "../../shared/api/preview/mod.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { formatError, formatRows, UsageError } from "../common/output.ts";
-import { setPath } from "../set/client.ts";
+import { listMembers, setPath } from "../set/client.ts";
 import {
   runSetRequest,
   type SetOptions,
@@ -147,10 +150,13 @@ async function approveStep(
   if (typeof target === "string") throw new Error(`The ${formatSet(before)} ${target}`);
   // The previews end when the step starts.
   const changes = isApproval ? await describeChanges(before, target, dryRun, context) : [];
+  const restored = await listRestored(before, target.step, context);
   // The request names the revision, so that it cannot apply to one that arrives in the meantime.
   const set = await post(before, { ...target, skip, waive, reason: options.reason || undefined }, context, dryRun);
   const { step, revision } = target;
-  for (const line of [listDetails(set, target, isApproval), ...changes].join("\n").split("\n")) context.report(line);
+  for (const line of [listDetails(set, target, isApproval, restored), ...changes].join("\n").split("\n")) {
+    context.report(line);
+  }
   warnIfHeld(set, target, isApproval, context);
   const { by } = (isApproval ? findApproval(set.spec, step, revision) : findSkip(set.spec, step, revision, waive)) ??
     {};
@@ -189,13 +195,32 @@ async function describeChanges(
   }
 }
 
-/** Lists the revisions that the step gets, and its clusters. */
-function listDetails(set: ReleaseSet, { step, revision }: StepRevision, isApproval: boolean): string {
+/** Returns the names of the step's Releases that have not caught up with their clusters since a restore. */
+async function listRestored(set: ReleaseSet, step: number, { client }: SetRequestContext): Promise<string[]> {
+  if (set.metadata.annotations?.[HISTORY_GAP_AFTER] === undefined) return [];
+  const members = await listMembers(client, set).catch((error) => {
+    if (!hasReason(error, "Forbidden")) throw error;
+    return [];
+  });
+  return members.filter((release) => getRestoreState(release) && (findReleaseStep(set, release) ?? step) === step)
+    .map(({ metadata }) => metadata.name);
+}
+
+/** Lists the revisions that the step gets, and its clusters. @param restored the result of {@link listRestored} */
+function listDetails(
+  set: ReleaseSet,
+  { step, revision }: StepRevision,
+  isApproval: boolean,
+  restored: readonly string[],
+): string {
   const { revision: current, clusterNames = [], ownClusters = 0 } = listSteps(set)[step - 1] ?? {};
   const included = (set.status?.revisions ?? []).filter((other) =>
     current !== undefined && isNewerRevision(set, revision, other.revision) &&
-    isNewerRevision(set, other.revision, current)
+    isNewerRevision(set, other.revision, current) && mayInclude(getRevision(set, revision)!, other)
   );
+  const doubt = restored.length === 0
+    ? ""
+    : ` in the backup. These restored Releases may run a newer one: ${formatNames(restored)}`;
   const earlier = (set.spec.approvals?.steps ?? []).filter((entry) =>
     isApproval && entry.revision === revision && entry.step < step &&
     entry.step > (getRevision(set, revision)?.passedSteps ?? 0)
@@ -204,7 +229,7 @@ function listDetails(set: ReleaseSet, { step, revision }: StepRevision, isApprov
     ["Step:", [...earlier.map((entry) => entry.step), step].map((number) => describeStep(set, number)).join(", ")],
     ["Revision:", describeRevision(set, revision)],
     ...included.map((other) => ["Includes:", describeRevision(set, other.revision)]),
-    ...current && current !== revision ? [["Replaces:", describeRevision(set, current)]] : [],
+    ...current && current !== revision ? [["Replaces:", describeRevision(set, current) + doubt]] : [],
     ...clusterNames.length > 0 ? [["Clusters:", formatNames(clusterNames, Infinity, ownClusters)]] : [],
   ]);
 }

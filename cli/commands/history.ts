@@ -1,7 +1,8 @@
 /** Implements `convoy history`. @module */
 import type { Command } from "commander";
 import { describeHistoryRow, type HistoryRow, listHistoryRows } from "../../shared/api/history/mod.ts";
-import { type Release, RELEASES, shortenRevisions } from "../../shared/api/mod.ts";
+import { type Release, RELEASES, type ReleaseSet, shortenRevisions } from "../../shared/api/mod.ts";
+import { describeHistoryGap } from "../../shared/api/state/mod.ts";
 import { type ConnectOptions, withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { formatRows, parseFormat, serialize } from "../common/output.ts";
@@ -40,11 +41,16 @@ export function addHistory(program: Command, io: CommandIo): void {
       const format = parseFormat(options.output, ["table", "json", "yaml"]);
       const selection = parseSelection(args, options, RELEASES_OR_SETS);
       const isSet = selectsSets(selection, options);
+      const warnAboutGap = (object: Release | ReleaseSet): void => {
+        const gap = describeHistoryGap(object);
+        if (gap) io.printError(`warning: ${isSet ? "releaseset" : "release"} "${object.metadata.name}": ${gap}`);
+      };
       await withConnection(options, async (api) => {
-        if (isSet) return io.print(await formatSetHistory(api, selection, options, format));
+        if (isSet) return io.print(await formatSetHistory(api, selection, options, format, warnAboutGap));
         const releases = selection.named.length === 0 ? await listSelected<Release>(api, selection) : await Promise.all(
           selection.named.map(({ name }) => api.client.get<Release>(RELEASES, { namespace: api.namespace, name })),
         );
+        releases.forEach(warnAboutGap);
         const isSingle = isSingleName(selection);
         if (format !== "table") {
           const entries = releases.flatMap(({ metadata: { namespace = "", name }, status }) =>

@@ -5,7 +5,7 @@
 import type { Command } from "commander";
 import { findRender } from "../../apiserver/mod.ts";
 import { type Release, RELEASE_SET, RELEASES } from "../../shared/api/mod.ts";
-import { readReleaseState } from "../../shared/api/state/mod.ts";
+import { describeRollbackGap, readReleaseState } from "../../shared/api/state/mod.ts";
 import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
@@ -155,6 +155,8 @@ async function runAction(action: Action, args: string[], options: Options, io: C
           io.printError(`warning: the Release is paused, so nothing changes until "convoy unpause ${name}"`);
         } else if (action === "Rollback") warnIfInactive(requested, io);
         else if (!warnIfRestored(requested, io) && action === "Suspend") warnIfUnfinished(requested, io);
+        const gap = action === "Rollback" && describeRollbackGap(requested, requested.spec.pin?.renderRef);
+        if (gap) io.printError(`warning: release "${name}": ${gap}`);
         const set = action === "Rollback" && requested.metadata.labels?.[RELEASE_SET];
         if (set) {
           io.printError(

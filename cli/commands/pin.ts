@@ -140,6 +140,10 @@ async function updateReleases(
       async request({ namespace, name }) {
         const release = await send(api.client, releasePath(namespace, name));
         warnIfInactive(release, io);
+        const { expiresAt } = release.spec.pin ?? {};
+        if (expiresAt) {
+          io.printError(`The pin expires at ${expiresAt}. Release "${name}" then follows its source again`);
+        }
         if (options.dryRun && format === "name") await printRequestPreview(api, release, io);
         return release;
       },

@@ -1,6 +1,6 @@
 /** The arguments and flags with which a command selects ReleaseSets, their steps and their revisions. @module */
 import type { Command } from "commander";
-import { RELEASE_SETS, RELEASES, type ReleaseSet } from "../../shared/api/mod.ts";
+import { HISTORY_GAP_AFTER, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../shared/api/mod.ts";
 import { describeRevision, FINAL_STEP_NAME, findRevisions, findStep } from "../../shared/api/state/mod.ts";
 import type { Resource } from "../../shared/kube/client/mod.ts";
 import { UsageError } from "../common/output.ts";
@@ -55,9 +55,13 @@ export function findOnlyRevision(set: ReleaseSet, text: string): string | undefi
 }
 
 export function unknownRevision(set: ReleaseSet, text: string): Error {
+  const restored = set.metadata.annotations?.[HISTORY_GAP_AFTER] === undefined
+    ? ""
+    : ". The set was restored from a backup, and lacks the revisions between the backup and the restore. To get one back, " +
+      "set it as the GitRepository's spec.ref.commit or as the chart's version, which deploys it to the first step";
   return new Error(
     `${formatSet(set)} has no revision "${text}". --revision takes an ID, a commit of at least 7 digits or a version ` +
-      `that "convoy history releaseset/${set.metadata.name}" or "convoy status" lists`,
+      `that "convoy history releaseset/${set.metadata.name}" or "convoy status" lists${restored}`,
   );
 }
 

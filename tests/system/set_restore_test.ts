@@ -43,7 +43,9 @@ test("a restored step stays as it runs until its next approval, and its previews
   const reason = /restored from a backup/;
   const diff = await system.run("diff releaseset/web --step prod", 2);
   assert.match(diff, /error: Release web-prod: .*restored from a backup/);
-  assert.match(await system.run("approve web --dry-run"), reason);
+  const approval = await system.run("approve web --dry-run");
+  assert.match(approval, reason);
+  assert.match(approval, /Replaces: .* in the backup\. .*may run a newer one: web-prod/);
   for (const flags of ["--revision next", "--revision next -o json"]) {
     assert.match(await system.run(`diff web-prod ${flags}`, 2), reason);
   }
@@ -59,6 +61,10 @@ test("a restored step stays as it runs until its next approval, and its previews
   assert.equal(await system.readVersions(), "4 2");
   await system.run("approve web --wait");
   assert.equal(await system.readVersions(), "4 4");
+  for (const target of ["releaseset/web --step prod", "web-prod"]) {
+    assert.match(await system.run(`history ${target}`), /warning: .*history has a gap/);
+    assert.match(await system.run(`rollback ${target} --dry-run`), /warning: .*history has a gap.*also undoes/);
+  }
 
   await system.push("5");
   await system.run("sync releaseset/web --step staging --wait");
@@ -76,12 +82,13 @@ test("a restored step stays as it runs until its next approval, and its previews
 test("a restored step returns to the commit that it runs through its gates", async () => {
   const { system, running } = await startRestored();
   await using _ = system;
+  assert.match(await system.run(`approve web --revision ${running}`, 1), /restored from a backup.*spec\.ref\.commit/);
   const body = { spec: { ref: { branch: null, commit: running } } };
   await system.client.patch(GIT_REPOSITORIES, { ...SET, name: "apps" }, { type: "merge", body });
   await system.advance(30);
   assert.equal(await system.readVersions(), "2 2");
   assert.match(await readCondition(system, "Applied"), /^RestoreBlocked/);
-  await system.run(`approve web --step prod --revision ${running} --wait`);
+  assert.doesNotMatch(await system.run(`approve web --step prod --revision ${running} --wait`), /Includes:/);
   await system.run("wait web-prod");
   assert.equal(await system.readVersions(), "2 2");
 });

@@ -36,10 +36,12 @@ export async function formatSetHistory(
   selection: Selection,
   options: StepOptions,
   format: "table" | "json" | "yaml",
+  warnAboutGap: (set: ReleaseSet) => void,
 ): Promise<string> {
   const sets = selection.named.length === 0 ? await listSelected<ReleaseSet>(api, selection) : await Promise.all(
     selection.named.map(({ name }) => api.client.get<ReleaseSet>(RELEASE_SETS, { namespace: api.namespace, name })),
   );
+  sets.forEach(warnAboutGap);
   const isSingle = isSingleName(selection);
   const rows = sets.flatMap((set) => {
     const step = resolveStep(set, options);

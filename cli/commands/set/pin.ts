@@ -4,12 +4,15 @@ import { describeUnshownRevision } from "../../../shared/api/preview/mod.ts";
 import {
   activePin,
   describeRevision,
+  describeRollbackGap,
   describeStep,
   findReleaseStep,
   findRollbackTarget,
   findUnpinDowngrade,
   getFinalStep,
+  getRevision,
   isHeldFromSet,
+  isNewerRevision,
   listActivePins,
   listSteps,
   readReleaseState,
@@ -175,6 +178,7 @@ async function storePins(
   }
   const pins = set.spec.pins!.filter((pin) => targets.some(({ step = pin.step }) => step === pin.step));
   const held = await warnIfNotDeployed(set, pins, context);
+  for (const message of new Set(pins.flatMap((pin) => describeConsequences(set, pin)))) context.report(message);
   const lines = pins.flatMap(({ step, revision }) => {
     const { revision: current, ownClusters } = listSteps(set)[step - 1] ?? {};
     if (ownClusters === 0 && pins.length > 1) return [];
@@ -203,6 +207,25 @@ async function storePins(
     describe: (title, waited = "") =>
       [`${title} ${dryRun ? "would be pinned (dry run)" : `is pinned${waited}`}`, ...lines].join("\n"),
   };
+}
+
+/** Returns what a pin does besides deploying its revision: at its expiry, and to rollouts that the history lacks. */
+function describeConsequences(set: ReleaseSet, { step, revision, expiresAt }: StepPin): string[] {
+  const { revision: current, passedRevision, ownClusters } = listSteps(set)[step - 1] ?? {};
+  if (ownClusters === 0) return [];
+  const gap = isNewerRevision(set, current, revision) && describeRollbackGap(set, revision);
+  const warnings = gap ? [`warning: ${gap}`] : [];
+  if (!expiresAt) return warnings;
+  const title = describeStep(set, step);
+  const expiry = `when the pin expires at ${expiresAt}`;
+  const hasFailed = revision === listSteps(set)[step - 1]?.failedRevision;
+  const isUntested = (getRevision(set, revision)?.passedSteps ?? 0) < step - 1;
+  if (!passedRevision || !isNewerRevision(set, revision, passedRevision) || !(hasFailed || isUntested)) {
+    return [...warnings, `${title} gets revisions that pass its gates again ${expiry}`];
+  }
+  const exception = hasFailed ? "" : `, unless ${describeRevision(set, revision)} has passed the earlier steps by then`;
+  const older = describeRevision(set, passedRevision);
+  return [...warnings, `warning: ${title} goes back to the older revision ${older} ${expiry}${exception}`];
 }
 
 function evaluatePins(set: ReleaseSet, pins: readonly StepPin[]): Progress<ReleaseSet> {
