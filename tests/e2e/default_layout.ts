@@ -2,9 +2,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { ROOT } from "../../scripts/repository.ts";
+import { freePort } from "../support/base/ports.ts";
 import { runConvoy } from "../support/system/run_convoy.ts";
 import { Application } from "./application.ts";
 import { COMPONENTS, Installation, waitFor } from "./installation.ts";
+import { testLiveObjects } from "./live_objects.ts";
 import { testPromotion } from "./promotion.ts";
 import type { Tools } from "./tools.ts";
 
@@ -105,13 +107,14 @@ export async function testDefaultLayout(t: Deno.TestContext, tools: Tools): Prom
     for (const component of COMPONENTS) await convoy.readyPods(component);
   });
 
+  const ui = { url: `http://127.0.0.1:${await freePort()}` };
   await undisturbedStep("P6: a backup is restored into a new installation with an empty store", async () => {
     await runCli("backup", backup);
     await cluster.kubectl("delete -f - --timeout=2m", manifest);
     await convoy.waitForNoPods();
     // This fails if the claim or the key was deleted.
     assert.equal(await convoy.kubectl(`get pvc/${CLAIM} secret/convoy-keys -o jsonpath={..deletionTimestamp}`), "");
-    await convoy.helm("install", { persistence: { enabled: false } });
+    await convoy.helm("install", { persistence: { enabled: false }, ui });
     assert.equal(await convoy.kubectl("get releases -o name"), "");
     await runCli("restore", backup);
     await waitFor("the Release to catch up", async () => {
@@ -121,7 +124,7 @@ export async function testDefaultLayout(t: Deno.TestContext, tools: Tools): Prom
 
   await convoy.step("the restored installation rolls out a new commit", () => app.rollOut());
 
-  await testPromotion(convoy, tools);
+  await testLiveObjects(convoy, tools, ui.url, () => testPromotion(convoy, tools));
 }
 
 /** Acts as three users in the namespace e2e-team, then starts deleting it. */

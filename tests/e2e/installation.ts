@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { ROOT } from "../../scripts/repository.ts";
 import { eventually } from "../support/base/eventually.ts";
 import type { Pod, PodCluster } from "../support/node/pod_cluster.ts";
+import { kubernetesProgram } from "../support/node/run.ts";
 
 export const CHART: string = join(ROOT, "deploy/chart");
 export const COMPONENTS: readonly string[] = ["apiserver", "controller-manager", "observer"];
@@ -63,6 +64,17 @@ export class Installation implements AsyncDisposable {
   helm(verb: "install" | "upgrade", values: object = {}, ...flags: string[]): Promise<string> {
     const args = [verb, this.name, CHART, "-n", this.namespace, "--values=-", "--wait", "--timeout=2m", ...flags];
     return this.cluster.helm(args, JSON.stringify(values));
+  }
+
+  /** Forwards a local port to a Service until the result is disposed. @param ports `[LOCAL]:REMOTE` */
+  async forward(service: string, ports: string): Promise<AsyncDisposable & { address: string }> {
+    const child = new Deno.Command(await kubernetesProgram("kubectl"), {
+      args: ["-n", this.namespace, "port-forward", `service/${service}`, ports],
+      env: { KUBECONFIG: this.cluster.node.kubeconfig },
+      stdout: "piped",
+    }).spawn();
+    const [address] = new TextDecoder().decode((await child.stdout.getReader().read()).value).match(/127\S+/)!;
+    return { address, [Symbol.asyncDispose]: () => child[Symbol.asyncDispose]() };
   }
 
   async uninstall(): Promise<void> {

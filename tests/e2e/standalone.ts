@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { createKubeClient, kubeconfigFileTransport } from "../../shared/kube/client/mod.ts";
-import { kubernetesProgram } from "../support/node/run.ts";
 import { Application } from "./application.ts";
 import { Installation } from "./installation.ts";
 import { testTakeover } from "./takeover.ts";
@@ -26,12 +25,7 @@ export async function testStandalone(t: Deno.TestContext, tools: Tools): Promise
   await convoy.step(
     "the administrator's kubeconfig deploys and takes over workloads through a forwarded port",
     async () => {
-      await using forward = new Deno.Command(await kubernetesProgram("kubectl"), {
-        args: ["-n", convoy.namespace, "port-forward", "service/hub-convoy-apiserver", ":443"],
-        env: { KUBECONFIG: cluster.node.kubeconfig },
-        stdout: "piped",
-      }).spawn();
-      const [address] = new TextDecoder().decode((await forward.stdout.getReader().read()).value).match(/127\S+/)!;
+      await using forward = await convoy.forward("hub-convoy-apiserver", ":443");
       const kubeconfig = join(cluster.dir, "standalone.kubeconfig");
       const encoded = await convoy.kubectl("get secret hub-convoy-admin-kubeconfig -o jsonpath={.data.kubeconfig}");
       await Deno.writeTextFile(kubeconfig, atob(encoded));
@@ -40,7 +34,7 @@ export async function testStandalone(t: Deno.TestContext, tools: Tools): Promise
         "config",
         "set-cluster",
         "convoy",
-        `--server=https://${address}`,
+        `--server=https://${forward.address}`,
       ]);
 
       const client = createKubeClient(await kubeconfigFileTransport(kubeconfig));
