@@ -77,7 +77,7 @@ function createHeartbeats({ isHealthStale }: Changes): HeartbeatMonitor {
 
 function buildReport(release: Release, heartbeats = createHeartbeats({})): ReturnType<typeof buildReleaseReport> {
   const state = readReleaseState(release, readStaleness((loop) => heartbeats.describeStale(loop)));
-  const details = { release, state, conditions: showConditions(state), objects: [], hooks: [] };
+  const details = { release, state, conditions: showConditions(state), inventory: undefined, objects: [], hooks: [] };
   return buildReleaseReport(details, undefined, () => "");
 }
 
