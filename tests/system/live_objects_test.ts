@@ -367,7 +367,9 @@ Deno.test("Secret values stay masked in live objects, also after their Render is
     SECRETS,
     build(SECRETS, `${NS}/inputs`, { stringData: { PASSWORD: "hunter2-input", PIN: "4711" } }),
   );
-  await system.repository.commit(manifests({ URL: "db://${PASSWORD}@db", UPPER: "${PASSWORD^^}", PIN: "pin ${PIN}" }));
+  await system.repository.commit(
+    manifests({ DB_URL: "db://${PASSWORD}@db", UPPER: "${PASSWORD^^}", PIN: "pin ${PIN}", "X_${PASSWORD^^}": "1" }),
+  );
   await system.addRepository();
   const render = { substitute: { variablesFrom: [{ kind: "Secret", name: "inputs" }] } };
   await system.addRelease("shop", { spec: { render, retentionPolicy: { count: 1 } } });
@@ -385,7 +387,8 @@ Deno.test("Secret values stay masked in live objects, also after their Render is
     await edit(SECRETS, { metadata: { annotations }, stringData: { key: "hunter2-edited" } });
     await edit(DEPLOYMENTS, { spec: { replicas: 3 } });
     assert.doesNotMatch(await readEverything(), LEAK);
-    const { difference, events, valuesHidden } = await reads.object("Deployment.apps", "apps", "web");
+    const { difference, events, live, valuesHidden } = await reads.object("Deployment.apps", "apps", "web");
+    assert.match(JSON.stringify(live), /\{"name":"DB_URL","value":"\*\*\*"\}/);
     assert.deepEqual([difference?.fields, valuesHidden], [[{ path: "/spec/replicas", from: 1, to: 3 }], true]);
     assert.deepEqual((await reads.tree()).objects[0]!.images, ["img:1"]);
     assert.equal(events[0]!.message, "cannot connect to [redacted]");

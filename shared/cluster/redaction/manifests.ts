@@ -5,16 +5,16 @@ import type { Unstructured } from "../../kube/client/mod.ts";
 import { findFragments, listForms, maskForms, MIN_SECRET_LENGTH } from "./search.ts";
 import { isVocabulary } from "./vocabulary.ts";
 
-/** Matches `PARENT.FIELD` for the fields that name a container, a volume, a finalizer or another object. */
+/** Matches `PARENT.FIELD` for the fields that name a container, a variable, a volume, a finalizer or another object. */
 const NAME_FIELD =
-  /^(containers|initContainers|volumes|configMap|imagePullSecrets|\w+Ref)\.name$|KeyRef\.key$|^metadata\.finalizers$|\.(secret|claim|serviceAccount|storageClass|priorityClass)Name$/;
+  /^(containers|initContainers|env|volumes|configMap|imagePullSecrets|\w+Ref)\.name$|KeyRef\.key$|^metadata\.finalizers$|\.(secret|claim|serviceAccount|storageClass|priorityClass)Name$/;
 /** Matches a name in which a masked value is a part of its own, as in `VALUE-key`. */
 const MASKED_PART = /(?<![a-z\d])\[redacted\](?![a-z\d])/i;
 
 interface ManifestStrings {
   /** The kinds, namespaces and names of the objects. The inventory lists them in any case. */
   identities: Set<string>;
-  /** Field names, map keys, and the names of containers, volumes and referenced objects. */
+  /** Field names, map keys, and the names of containers, environment variables, volumes and referenced objects. */
   names: Set<string>;
   values: Set<string>;
 }
