@@ -5,6 +5,8 @@ import { type Resource, StatusError, type Unstructured } from "../../shared/kube
 import { inParallel } from "../../shared/base/runtime/mod.ts";
 
 const MAX_CONCURRENT_LISTS = 4;
+/** Discovery lists these kinds, but they are requests that can only be created and are never stored. */
+const UNSTORED_KINDS = /^(\/Binding|(authentication|authorization)\.k8s\.io\/\w+Review)$/;
 
 export interface LabeledObject {
   resource: Resource;
@@ -59,7 +61,8 @@ async function listServedKinds(target: Target): Promise<GroupKind[]> {
     const group = parts.length === 3 ? parts[0]! : "";
     const kind = parts.at(-1)!;
     // Keep entries such as `v1/Pod` and `apps/v1/Deployment`, and skip plain API versions such as `apps/v1`.
-    return /^[A-Z]/.test(kind) ? [[`${group}/${kind}`, { group, kind }] as const] : [];
+    const id = `${group}/${kind}`;
+    return /^[A-Z]/.test(kind) && !UNSTORED_KINDS.test(id) ? [[id, { group, kind }] as const] : [];
   }));
   return [...kinds.values()];
 }
