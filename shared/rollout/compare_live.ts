@@ -1,14 +1,13 @@
 /** Compares a Render with the live objects, for `convoy diff` and the `inspect` role. @module */
 import { activeRender, type Release, type ReleaseInventory } from "../api/mod.ts";
 import { equalJson } from "../base/json/mod.ts";
-import type { AddedFields, DiffRemarks, ObjectNote, PlannedHook, ReportEntry } from "../cluster/diff/mod.ts";
+import type { AddedFields, ObjectNote, PlannedHook, ReportEntry } from "../cluster/diff/mod.ts";
 import { createRedactor, type Redact } from "../cluster/redaction/mod.ts";
 import type { Target } from "../cluster/target/mod.ts";
 import type { KubeClient, Unstructured } from "../kube/client/mod.ts";
 import type { RenderContent, ResolvedRender, RolloutAction } from "../render/pipeline/mod.ts";
 import { managedEntries } from "../status/inventory/mod.ts";
 import { previewHooks } from "./rollout_hooks.ts";
-import { assessInventory } from "./unknown_base.ts";
 
 export interface PreviewInput {
   release: Release;
@@ -39,6 +38,8 @@ export interface RolloutPreview {
   unknown: ReportEntry[];
   addedFields: AddedFields[];
   notes: ObjectNote[];
+  /** Why the rollout can change more than these objects. */
+  warning?: string | undefined;
 }
 
 /** The Release controller provides this function, because it calls the checks of the rollout itself. */
@@ -58,7 +59,7 @@ interface Comparison extends Omit<PreviewInput, "rendered" | "deployed"> {
 export async function compareLive(
   previewRollout: PreviewRollout,
   { side, loadRender, ...input }: Comparison,
-): Promise<RolloutPreview & Pick<DiffRemarks, "warning"> & { hooks: PlannedHook[]; lookedUpSecrets: string[] }> {
+): Promise<RolloutPreview & { hooks: PlannedHook[]; lookedUpSecrets: string[] }> {
   const { release, inventory, isInventoryOnly, now } = input;
   const active = activeRender(release.status)?.renderRef;
   const refs = new Set([active, release.status?.renderRef, ...managedEntries(inventory).map((e) => e.renderRef)]);
@@ -77,6 +78,5 @@ export async function compareLive(
     notes: preview.notes.map((note) => ({ ...note, message: mask(note.message) })),
     hooks: isInventoryOnly ? [] : previewHooks(release, inventory, side.objects, rollout, now),
     lookedUpSecrets,
-    ...!isInventoryOnly && assessInventory(release),
   };
 }

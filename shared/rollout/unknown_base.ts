@@ -40,12 +40,3 @@ function describeDeviation(release: Release, from: string, to: string): string |
   }
   return inSync === "False" ? "objects have drifted, so the cluster differs from the old side" : undefined;
 }
-
-/** Returns why a preview against the live objects may miss some. Only those in the inventory are candidates for a prune. */
-export function assessInventory(release: Release): Pick<DiffRemarks, "warning"> {
-  const state = getRestoreState(release);
-  if (!state || state.checked) return {};
-  return {
-    warning: "the Release was restored from a backup, so the rollout may also prune objects that were applied after it",
-  };
-}

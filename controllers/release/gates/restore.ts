@@ -194,7 +194,7 @@ function describeRemedy(release: Release, { rendered }: DesiredState): string {
   const set = release.metadata.labels?.[RELEASE_SET];
   const inputs = [...new Set(listHubReferences(release.spec).map(({ kind, name }) => `${kind} ${name}`))];
   const spec = set ? `${APPLY_SPEC} of ReleaseSet ${set}` : APPLY_SPEC;
-  const update = inputs.length > 0 ? `${spec} and bring ${formatList(inputs)} up to date` : spec;
+  const update = inputs.length > 0 ? `${spec} and bring ${formatList(inputs)} up to date if changed since` : spec;
   if (!set || rendered.renderRef !== getRestoreState(release)?.renderRef) return update;
   return `Convoy changes nothing on this cluster until its step rolls out the next revision. ${update}, ` +
     "then let that revision pass the step's gates";
@@ -204,7 +204,7 @@ function needsConfirmation(release: Release, effect: string, remedy: string): Bl
   const { namespace, name } = release.metadata;
   return new Blocked(
     "RestoreBlocked",
-    `Restored from a backup that may be outdated; continuing would ${effect}. ${remedy}, or confirm with: ` +
+    `Restored from a backup that may be outdated; continuing would ${effect}. ${remedy}. To accept the change instead, run: ` +
       `kubectl annotate -n ${namespace} release ${name} ${RESTORE_CONFIRMED}=true`,
   );
 }

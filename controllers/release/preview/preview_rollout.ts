@@ -16,6 +16,7 @@ import {
   ignoresDrift,
   impersonation,
   isAutoscaler,
+  OWNER_LABEL,
   previewApply,
   previewNamespace,
   resolveIgnoreRules,
@@ -44,10 +45,12 @@ import { Blocked } from "../common/blocked.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { checkGrantedObjects } from "../gates/granted_objects.ts";
 import { checkHubObjects } from "../gates/hub_objects.ts";
+import { isUnchecked } from "../gates/restore.ts";
 import { type ApplyItem, findCustomKinds, resolveItems } from "../desired/items.ts";
 import { findLegacySyncHooks } from "../desired/legacy_hooks.ts";
 import { applyOverrides } from "../desired/overrides.ts";
 import { checkPruneLimit } from "../prune/prune.ts";
+import { findUntracked } from "../prune/recover.ts";
 import { locateEntry, previewRemoval, type RemoveOptions } from "../prune/remove.ts";
 import { findClaims } from "../prune/successor.ts";
 import { findUnchangedManifests } from "../rollout/unchanged_manifests.ts";
@@ -70,7 +73,11 @@ export async function previewRollout(input: PreviewInput): Promise<RolloutPrevie
     unlessBlocked(checkHubObjects(objects, release, target.grant !== undefined));
     unlessBlocked(await checkGrantedObjects(objects, release, target));
   }
-  const entries = managedEntries(inventory);
+  // The first rollout after a restore also prunes what was applied after the backup.
+  const untracked = isUnchecked(release) && !input.isInventoryOnly
+    ? await findUntracked({ ...input, inventory: () => inventory })
+    : { entries: [], listErrors: [] };
+  const entries = [...managedEntries(inventory), ...untracked.entries];
   const prerequisites = objects.filter(isPrerequisite);
   const legacy = findLegacySyncHooks({ release, inventory: () => inventory }, rendered.renderRef, objects);
   const managed = [...selectManagedObjects(objects), ...legacy];
@@ -85,10 +92,11 @@ export async function previewRollout(input: PreviewInput): Promise<RolloutPrevie
   const removals = await previewStale(input, items, stale);
   // The replica count stays while its autoscaler moves to another Release.
   const manifests = removals.isAutoscalerMoving || isDrift ? undefined : rendered.objects;
+  const untrackedIds = new Set(untracked.entries.map(entryId));
   const results = [
     ...input.isInventoryOnly ? [] : await previewPrerequisites(input, items, prerequisites),
     ...await previewItems(input, items, objects, manifests),
-    ...removals.previews,
+    ...removals.previews.map((preview) => untrackedIds.has(entryId(preview.key)) ? omitContent(preview) : preview),
   ];
   return {
     live: results.flatMap(({ live }) => live ? stripServerFields(live) : []),
@@ -96,6 +104,21 @@ export async function previewRollout(input: PreviewInput): Promise<RolloutPrevie
     unknown: results.flatMap(({ key, error }) => error ? { ...key, change: "Unknown", message: error } : []),
     addedFields: results.flatMap(({ key, added }) => added?.length ? { ...key, paths: added } : []),
     notes: results.flatMap(({ key, note }) => note ? { ...key, message: note } : []),
+    warning: untracked.listErrors.length === 0
+      ? undefined
+      : "some kinds cannot be listed, so the rollout may prune more objects that were applied after the backup",
+  };
+}
+
+/** The Render of an untracked object is lost, so it is unknown which of its values come from a Secret. */
+function omitContent({ live, note, ...preview }: ObjectPreview): ObjectPreview {
+  if (!live) return { ...preview, note };
+  const { apiVersion, kind, metadata: { name, namespace, labels } } = live;
+  const metadata = { name, ...namespace && { namespace }, labels: { [OWNER_LABEL]: labels?.[OWNER_LABEL] ?? "" } };
+  return {
+    ...preview,
+    live: { apiVersion, kind, metadata },
+    note: note ?? "will be deleted. It was applied after the backup, so its content is not shown",
   };
 }
 
