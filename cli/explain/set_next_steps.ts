@@ -67,6 +67,8 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): NextS
           "deploy it as a hotfix",
         ),
       ];
+    case "RestoreBlocked":
+    case "RestorePending":
     case "WaitingForSync":
       return [tree];
     case "Progressing":

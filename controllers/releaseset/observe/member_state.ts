@@ -1,5 +1,5 @@
 /** Reads the state of a Release and its Cluster for the rollout planner. @module */
-import { type Cluster, type Release, SET_ROLLOUT, SET_UPDATED_AT } from "../../../shared/api/mod.ts";
+import { type Cluster, getRestoreState, type Release, SET_ROLLOUT, SET_UPDATED_AT } from "../../../shared/api/mod.ts";
 import {
   findRolloutResult,
   hadRolledOut,
@@ -34,7 +34,7 @@ type Rollout = Pick<
 type Cause = Pick<Condition, "reason" | "message"> | undefined;
 
 /** The rollout state of a Release at its current generation. */
-export interface MemberState extends Rollout, Pick<ReleaseEvidence, "doubt" | "isRejected" | "lastUpdate"> {
+export interface MemberState extends Rollout, Pick<ReleaseEvidence, "doubt" | "restore" | "isRejected" | "lastUpdate"> {
   /** Whether a user has suspended, pinned, scaled down, retired or deleted the Release. */
   isHeld: boolean;
   cause?: Cause;
@@ -56,10 +56,17 @@ export function readMemberState(stored: Release, now = 0): MemberState {
     ...rollout,
     isHeld,
     doubt: doubt && `${release.metadata.name} ${doubt}`,
+    restore: readRestore(state),
     isRejected: release.spec.pin !== undefined ||
       (isHeld && state.conditions.RolloutSucceeded.stored?.status === "False"),
     lastUpdate: parseStepRevision(release.metadata.annotations?.[SET_ROLLOUT]),
   };
+}
+
+function readRestore({ release, conditions }: ReleaseState): MemberState["restore"] {
+  const restored = getRestoreState(release);
+  if (!restored || restored.checked || release.spec.observeOnly) return undefined;
+  return conditions.Applied.stored?.reason === "RestoreBlocked" ? "RestoreBlocked" : "RestorePending";
 }
 
 function readRollout(state: ReleaseState): Rollout & { cause?: Cause } {

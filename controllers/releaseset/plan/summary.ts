@@ -23,7 +23,33 @@ const STATES: Partial<Record<Reason, StepStatus["state"]>> = {
 };
 
 /** Returns what the step reports, or undefined if it waits for a newer revision to pass the earlier steps. */
-function selectVerdict({ context, running, waiting, isPinned }: StepResult): Verdict | undefined {
+function selectVerdict(result: StepResult): Verdict | undefined {
+  const verdict = selectProgress(result);
+  return verdict?.reason === "Succeeded" ? checkRestored(result) ?? verdict : verdict;
+}
+
+/** A pass that comes from a backup does not show what the clusters run now. */
+function checkRestored({ context, clusters }: StepResult): Verdict | undefined {
+  const list = (reason: Reason): ClusterState[] =>
+    clusters.own.filter((state) =>
+      participates(context, state) && state.members.some(({ restore, excluded }) => restore === reason && !excluded)
+    );
+  const blocked = list("RestoreBlocked");
+  if (blocked.length > 0) {
+    const message = `Restored from a backup that would undo later changes on ${
+      formatClusters(blocked)
+    }: see status.problems`;
+    return { reason: "RestoreBlocked", message };
+  }
+  const pending = list("RestorePending");
+  if (pending.length === 0) return undefined;
+  return {
+    reason: "RestorePending",
+    message: `Restored from a backup that is not yet compared with ${formatClusters(pending)}`,
+  };
+}
+
+function selectProgress({ context, running, waiting, isPinned }: StepResult): Verdict | undefined {
   const { input, record } = context;
   const { trigger, passed, failedRevision, retrying } = record.status;
   if (waiting || !running || isPinned) return waiting?.verdict ?? running;

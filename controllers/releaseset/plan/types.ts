@@ -59,6 +59,8 @@ export interface ReleaseEvidence extends Pick<RolloutState, "current" | "exclude
   deploys: boolean;
   /** Why its health says nothing about the revision, such as "web-eu is paused". */
   doubt?: string | undefined;
+  /** Set if it was restored from a backup, and has not confirmed that its cluster runs what its status says. */
+  restore?: "RestorePending" | "RestoreBlocked" | undefined;
   problem?: { reason: string; message: string };
   /** Whether a user has pinned or rolled it back, or holds it after a failure. */
   isRejected?: boolean | undefined;
@@ -123,10 +125,12 @@ export const REASONS = {
   NoClusters: "Unknown",
   ObserveOnly: "Unknown",
   Pinned: "Unknown",
+  RestorePending: "Unknown",
   Suspended: "Unknown",
   CheckFailed: "False",
   ClustersLost: "False",
   Failed: "False",
+  RestoreBlocked: "False",
   RolledBack: "False",
 } as const;
 

@@ -1,10 +1,11 @@
 /** Collects the previews of a ReleaseSet's waiting Releases, and groups the equal ones. @module */
-import { SET_ITEM } from "../metadata_keys.ts";
+import { RESTORED, SET_ITEM } from "../metadata_keys.ts";
 import { formatNames } from "../../base/format/mod.ts";
 import type { StepStatus } from "../kinds/release_set_status.ts";
 import {
   describeRevision,
   describeStep,
+  findReleaseStep,
   hasUnrecordedInputs,
   isCurrent,
   isHeldFromSet,
@@ -111,8 +112,12 @@ type PendingStep = StepStatus & { pending: NonNullable<StepStatus["pending"]> };
 
 const CONCURRENCY = 6;
 const MAX_LISTED = 5;
+/** In a message about several Releases, this stands for the name of the first one. */
+const FIRST_NAME = "{release}";
 const UNKNOWN_BASE = "The commits and changes are counted from the backup. " +
-  'To compare with the cluster, run "convoy diff RELEASE --from live --revision next"';
+  `To compare with the cluster, run "convoy diff ${FIRST_NAME} --from live --revision next"`;
+const UNKNOWN_STATE = "the Release was restored from a backup, so its cluster may not run the step's revision. " +
+  `To compare with the cluster, run "convoy diff ${FIRST_NAME}"`;
 
 /** Returns the steps that an approval of `step` lets a revision into: all up to the next one that needs its own. */
 export function listApprovedSteps({ spec }: Pick<ReleaseSet, "spec">, step: number): number[] {
@@ -173,6 +178,7 @@ export async function collectSetDiff(
       removed: sumNames(steps.map(({ pending }) => [pending.removals, pending.removed])),
     });
   }
+  if (!options.revisions) reportRestored(set, releases, options, findings);
   problems.push(...findings.list("problem"));
   const isChanged = revisions.some(({ groups, installed, removed }) =>
     installed.count + removed.count > 0 || groups.some(({ objects, settings }) => objects.length + settings.length > 0)
@@ -197,6 +203,21 @@ function listSetProblems(set: ReleaseSet, steps: readonly StepStatus[], { revisi
   if (!other) return [];
   const state = other.pending ? `waits for ${other.pending.revision}` : `has ${other.revision ?? "no revision"}`;
   return [`Only a revision that a step waits for has a preview, and ${describeStep(set, other.step)} ${state}`];
+}
+
+/** A restored Release that waits for no revision has no diff, but that does not show that its cluster is up to date. */
+function reportRestored(
+  set: ReleaseSet,
+  releases: readonly Release[],
+  { steps }: SetDiffOptions,
+  findings: Findings,
+): void {
+  for (const release of releases) {
+    const { metadata: { name, annotations }, spec } = release;
+    if (annotations?.[RESTORED] === undefined || spec.observeOnly || readAwaitedRevision(release)) continue;
+    const step = findReleaseStep(set, release);
+    if (!steps || step === undefined || steps.includes(step)) findings.add("problem", name, UNKNOWN_STATE);
+  }
 }
 
 /** Lists the Releases to which the set has announced the step's revision. */
@@ -251,7 +272,7 @@ class Findings {
 
   list(type: FindingType): string[] {
     return [...this.#names[type]].map(([message, names]) =>
-      `Release ${formatNames(names.sort(), MAX_LISTED)}: ${message}`
+      `Release ${formatNames(names.sort(), MAX_LISTED)}: ${message.replace(FIRST_NAME, names[0]!)}`
     );
   }
 }
