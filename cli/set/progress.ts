@@ -1,5 +1,11 @@
 /** Decides from the status of a ReleaseSet whether a revision has passed a step, has failed, or is on its way. @module */
-import { isRetryPending, type ReleaseSet, type SetRevisionStatus, SYNC_REQUESTED_AT } from "../../shared/api/mod.ts";
+import {
+  isRetryPending,
+  type ReleaseSet,
+  type SetRevisionStatus,
+  type StepStatus,
+  SYNC_REQUESTED_AT,
+} from "../../shared/api/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
 import {
   canReachStep,
@@ -38,6 +44,9 @@ export function checkStatus(set: ReleaseSet): Progress<never> | undefined {
   if (!isCurrent(condition, set)) return { pending: "the controller has not reconciled the current spec" };
   if (NEEDS_USER.includes(condition!.reason)) {
     return { failed: `${formatSet(set)} is stopped: ${describeRollout(set)}` };
+  }
+  if (status?.restoreRevision !== undefined) {
+    return { pending: `it was restored from a backup, and has not caught up; last status: ${describeRollout(set)}` };
   }
   const request = metadata.annotations?.[SYNC_REQUESTED_AT];
   if (request && request !== status?.lastSyncRequest) {
@@ -160,6 +169,14 @@ export function findFailure(set: ReleaseSet, id: string, step: number): string |
 function confirmPass(set: ReleaseSet, id: string, step: number | undefined): Progress<string> {
   const { status, reason } = getRolloutCondition(set)!;
   if (reason === "NoClusters") return { pending: describeRollout(set) };
+  // The pass can come from a backup.
+  const findRestored = (reason: string): StepStatus | undefined =>
+    listSteps(set).slice(0, step).find((status) => status.reason === reason);
+  const restored = findRestored("RestoreBlocked") ?? findRestored("RestorePending");
+  if (restored) {
+    const text = `${describeStep(set, restored.step)} is ${restored.reason}: ${restored.message}`;
+    return restored.state === "Failed" ? { failed: `${formatSet(set)} is not rolled out: ${text}` } : { pending: text };
+  }
   if (step === undefined && id !== set.status?.revision && getRevision(set, id)?.incomplete) {
     const title = `Revision ${describeRevision(set, id)} of ${formatSet(set)}`;
     return {

@@ -1,7 +1,7 @@
 /** Restores a ReleaseSet whose production cluster has moved on since the backup. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { CONFIG_MAPS, GIT_REPOSITORIES, type Release, RELEASES } from "../../shared/api/mod.ts";
+import { CONFIG_MAPS, GIT_REPOSITORIES, type Release, RELEASE_SETS, RELEASES, SECRETS } from "../../shared/api/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { configMap } from "../support/system/manifests.ts";
 import { SET, SimulatedSet, step } from "../support/system/simulated_set.ts";
@@ -12,8 +12,8 @@ import { test } from "../whole/testing.ts";
 async function startRestored(): Promise<{ system: SimulatedSet; running: string }> {
   const system = await SimulatedSet.start({ steps: [step("staging"), step("prod", { approval: "Required" })] });
   const file = join(system.platform.dir, "backup");
-  const push = async (version: string): Promise<string> => {
-    const commit = await system.push(version);
+  const push = async (version: string, files?: Record<string, string>): Promise<string> => {
+    const commit = await system.push(version, files);
     await system.run("sync releaseset/web");
     await system.advance(20);
     return commit;
@@ -21,14 +21,19 @@ async function startRestored(): Promise<{ system: SimulatedSet; running: string 
   await system.advance(20);
   await system.run("approve web --wait");
   await system.run(`backup ${file}`);
-  const running = await push("2");
+  const running = await push("2", { "web/lost.yaml": configMap("lost", { token: "unmasked" }) });
   await system.run("approve web --wait");
-  await push("3");
-  for (const name of PROCESSES) system.convoy.killProcess(name);
-  await system.run(`restore ${file} --overwrite`);
+  await push("3", { "web/lost.yaml": "" });
+  await restore(system, file);
   for (const name of PROCESSES) system.convoy.startProcess(name);
   await system.advance(60);
   return { system, running };
+}
+
+/** Leaves the controllers stopped. */
+async function restore(system: SimulatedSet, file: string): Promise<void> {
+  for (const name of PROCESSES) system.convoy.killProcess(name);
+  await system.run(`restore ${file} --overwrite`);
 }
 
 async function readCondition({ client }: SimulatedSet, type: string): Promise<string> {
@@ -50,7 +55,10 @@ test("a restored step stays as it runs until its next approval, and its previews
     assert.match(await system.run(`diff web-prod ${flags}`, 2), reason);
   }
   const live = await system.run("diff web-prod --from live --revision next", 1);
-  assert.match(live, /^- +version: "2"\n\+ +version: "3"$[^]*may also prune/m);
+  assert.match(live, /^- +version: "2"\n\+ +version: "3"$/m);
+  assert.match(live, /^--- ConfigMap\/apps\/lost\t.*\n\+\+\+ \/dev\/null/m);
+  assert.doesNotMatch(live, /unmasked/);
+  assert.match(diff, /"convoy diff web-prod --from live --revision next"/);
   assert.match(await readCondition(system, "Applied"), /^RestoreBlocked.*changes nothing.*next revision/);
   assert.doesNotMatch(await system.run("status web-prod"), /--revision REVISION/);
   assert.match(await readCondition(system, "InSync"), /^Drifted/);
@@ -104,4 +112,43 @@ test("a restored step needs a confirmation for a new revision that sets a field 
   assert.match(applied, /^RestoreBlocked.*revert ConfigMap/);
   assert.doesNotMatch(applied, /next revision/);
   assert.match(await system.run("diff web-prod --from live --revision next", 1), /^\+ +name: other$/m);
+});
+
+test("a set has not succeeded while a restore blocks its Releases, although their revision has passed", async () => {
+  const strategy = { steps: [step("staging"), step("prod")] };
+  await using system = await SimulatedSet.start(strategy);
+  const file = join(system.platform.dir, "backup");
+  const rotate = async (value: string): Promise<void> => {
+    await system.apply(SECRETS, "settings", { stringData: { VERSION: value } });
+    await system.advance(40);
+  };
+  await system.push("${VERSION}");
+  const render = { substitute: { variablesFrom: [{ kind: "Secret", name: "settings" }] } };
+  await system.client.patch(RELEASE_SETS, SET, { type: "merge", body: { spec: { template: { spec: { render } } } } });
+  await rotate("old");
+  await system.run("sync releaseset/web --wait");
+  await system.run(`backup ${file}`);
+  await rotate("new");
+  assert.equal(await system.readVersions(), "new new");
+
+  await restore(system, file);
+  assert.match(await system.run("wait releaseset/web --timeout 2s", 1), /restored from a backup/);
+  for (const name of PROCESSES) system.convoy.startProcess(name);
+  await system.advance(60);
+  assert.match(await system.run("status releaseset/web"), /^State: +RestoreBlocked: .*staging/m);
+  for (const flags of ["", " --step prod"]) {
+    assert.match(await system.run(`wait releaseset/web --timeout 5s${flags}`, 1), /RestoreBlocked/);
+  }
+  assert.match(await system.run("diff releaseset/web --step prod", 2), /Release web-prod: .*restored from a backup/);
+  assert.match(await readCondition(system, "Applied"), /bring Secret settings up to date/);
+
+  await rotate("new");
+  await system.run("wait releaseset/web");
+  await system.run("diff releaseset/web");
+
+  await system.run(`backup ${file}`);
+  await restore(system, file);
+  for (const name of PROCESSES) system.convoy.startProcess(name);
+  await system.run("wait releaseset/web");
+  assert.equal(await system.readVersions(), "new new");
 });
