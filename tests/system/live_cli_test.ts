@@ -25,9 +25,15 @@ function createCli(kubeconfig: string, namespace: string): Cli {
 }
 
 /** Returns the CLI of a user who may read these resources in a namespace. */
-async function createUser(system: System, name: string, namespace: string, resources: string[]): Promise<Cli> {
+async function createUser(
+  system: System,
+  name: string,
+  namespace: string,
+  resources: string[],
+  verbs: string[] = [],
+): Promise<Cli> {
   const head = { apiVersion: `${RBAC}/v1`, metadata: { namespace, name } };
-  const rules = [{ apiGroups: ["", GROUP], resources, verbs: ["get", "list"] }];
+  const rules = [{ apiGroups: ["", GROUP], resources, verbs: ["get", "list", ...verbs] }];
   await system.apply(targetResource(RBAC, "v1", "roles", "Role"), { ...head, kind: "Role", rules });
   await system.apply(targetResource(RBAC, "v1", "rolebindings", "RoleBinding"), {
     ...head,
@@ -85,7 +91,13 @@ Deno.test("U8: logs, tree and diff need no access to the target", async (t) => {
   await system.repository.commit({
     "web/all.yaml": manifests("web"),
     "shop/all.yaml": manifests("shop"),
-    "login/all.yaml": configMap("login", { a: "1", url: "${password}" }, NS),
+    "login/all.yaml": configMap("login", { a: "1", url: "${password}", copy: "in-own-secret" }, NS),
+    "login/secret.yaml": JSON.stringify({
+      apiVersion: "v1",
+      kind: "Secret",
+      metadata: { namespace: NS, name: "own" },
+      stringData: { key: "in-own-secret" },
+    }),
   });
   await system.addRepository();
   const shared = { namespace: NS };
@@ -144,16 +156,33 @@ Deno.test("U8: logs, tree and diff need no access to the target", async (t) => {
     const viewer = await createUser(system, "viewer", NS, hubOnly.filter((resource) => resource !== "releases/log"));
     const { code, out, err } = await viewer("logs web");
     assert.deepEqual([code, out], [1, ""]);
-    assert.match(err, /cannot get resource "releases\/log".*pass --target-context/);
+    assert.match(err, /cannot get resource "releases\/log".*cannot be read from here.*pass --target-context/);
+    const diff = await (await createUser(system, "lister", NS, ["releases"]))("diff web");
+    assert.equal(diff.code, 2);
+    assert.match(diff.err, /^error: .*cannot get resource "releases\/diff"[^\n]*$/);
   });
 
   await t.step("the Cluster's credentials show the values that the hub hides", async () => {
     await target.patch(CONFIG_MAPS, { ...shared, name: "login" }, { type: "merge", body: { data: { url: "other" } } });
-    assert.match((await admin("diff login")).out, new RegExp(`^- {2}url: ${PASSWORD}$`, "m"));
+    const direct = await admin("diff login");
+    assert.match(direct.out, new RegExp(`^- {2}url: ${PASSWORD}$`, "m"));
+    assert.match(direct.out, /^ {3}copy: '\*\*\*'$/m);
     const { code, out, err } = await developer("diff login");
     assert.deepEqual([code, out.includes(PASSWORD)], [1, false]);
     assert.match(out, /^\+ {2}url: /m);
-    assert.match(err, /the hub hides values/);
+    assert.match(err, /the hub hides values.*To see them/);
+  });
+
+  await t.step("a dry run reads the cluster through the hub, unless the request changes the manifests", async () => {
+    const operator = await createUser(system, "operator", NS, [...hubOnly, "releases/sync", "releases/lifecycle"], [
+      "create",
+    ]);
+    const sync = await operator("sync web --dry-run --no-fetch");
+    assert.match(sync.out, /^- {2}a: "9"\n\+ {2}a: "1"$/m);
+    assert.deepEqual([sync.code, sync.err], [0, ""]);
+    const stop = await operator("suspend web --dry-run");
+    assert.doesNotMatch(stop.out, /a: "9"/);
+    assert.match(stop.err, /Comparing the Renders instead/);
   });
 
   await t.step("a long line stays whole, and a log that breaks is an error", async () => {
@@ -172,6 +201,15 @@ Deno.test("U8: logs, tree and diff need no access to the target", async (t) => {
     });
     assert.match(err, /^error: Cannot read the log of pod\/web-.*connection was lost/);
     assert.deepEqual([code, await printed.promise === line], [1, true]);
+  });
+
+  await t.step("status and tree report an image that has drifted", async () => {
+    const body = { spec: { template: { spec: { containers: [{ name: "c", image: "other:9" }] } } } };
+    assert.match((await developer("status web")).out, /^Images: +img:1$/m);
+    await target.patch(DEPLOYMENTS, { ...shared, name: "web" }, { type: "strategic", body });
+    await eventually(async () => /\/image changed/.test((await developer("status web")).out), WAIT);
+    assert.match((await developer("status web")).out, /^Images: +img:1 \(deployed, but changed on the cluster\)$/m);
+    await eventually(async () => /Pod web-.* image other:9$/m.test((await developer("tree web")).out), WAIT);
   });
 
   await t.step("a diff that is incomplete exits with 2", async () => {

@@ -12,11 +12,11 @@ import {
   compareObjects,
   type DiffRemarks,
   formatRemarks,
+  listKnownSecrets,
   serializeReport,
   toReportEntries,
   unifiedDiff,
 } from "../../../shared/cluster/diff/mod.ts";
-import { listSecretValues } from "../../../shared/cluster/redaction/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import type { StoredRender } from "../../../shared/render/pipeline/mod.ts";
 import { explainChanges, previewHooks } from "../../../shared/rollout/mod.ts";
@@ -41,10 +41,7 @@ export function respondWithDiff(
   remarks: DiffRemarks = {},
 ): Promise<ServerResponse> {
   const valuesHidden = isStrict && [from, to].some((side) => side.secretInputs !== false);
-  const secrets = [from, to].flatMap(({ lookedUpSecrets = [], objects }) =>
-    isStrict ? [...lookedUpSecrets, ...listSecretValues(objects)] : lookedUpSecrets
-  );
-  const compared = compareObjects(from.objects, to.objects, [...new Set(secrets)]);
+  const compared = compareObjects(from.objects, to.objects, [from, to].flatMap(listKnownSecrets));
   const changes = valuesHidden ? compared.map(hideValues) : compared;
   if (format === "text") {
     const labels = { from: formatLabel(from), to: formatLabel(to) };

@@ -307,6 +307,32 @@ Deno.test("GET /diff?mask=strict hides Secret data in other kinds, also after th
     assert.equal((await get(server, "/diff?from=r1&to=r2&mask=none")).code, 400);
   }));
 
+Deno.test("GET /diff masks the values of the Renders' Secrets in other kinds, and still shows their changes", () =>
+  withServer({}, async (server, as) => {
+    const admin = await as("root", "system:masters");
+    const owner = await admin.create<KubeObject>(RELEASES, release("shop")) as Release;
+    const renders = [];
+    for (const [password, a, b] of [["hunter2/a", "hunter3", "hunter4"], ["hunter2/b", "hunter4", "hunter3"]]) {
+      const data = { a, b, arg: `--password=${password}`, url: `db://${encodeURIComponent(password!)}@db` };
+      const stored = await putRender(admin, owner, "r", [
+        object("ConfigMap", "hunter", { data }),
+        object("Secret", "login", { stringData: { password, a, b, name: "hunter" } }),
+      ]);
+      renders.push({ ...stored, revision: `r${renders.length}`, time: "2026-01-01T00:00:00Z" });
+    }
+    const patch = { type: "merge", body: { status: { renders } } } as const;
+    await admin.patch(RELEASES, { namespace: "default", name: "shop" }, patch, { subresource: "status" });
+    assert.deepEqual(JSON.parse((await get(server, "/diff?from=r0&to=r1")).text).objects[0].fields, [
+      { path: "/data/a", from: "*** (before)", to: "*** (after)" },
+      { path: "/data/arg", from: "--password=*** (before)", to: "--password=*** (after)" },
+      { path: "/data/b", from: "*** (before)", to: "*** (after)" },
+      { path: "/data/url", from: "db://*** (before)@db", to: "db://*** (after)@db" },
+    ]);
+    const { text } = await get(server, "/diff?from=none&to=r1&output=text");
+    assert.doesNotMatch(text, /hunter\d/);
+    assert.match(text, /^\+ {2}name: hunter$/m);
+  }));
+
 Deno.test("a Render that is both retained and pending can be selected by name", () => {
   const row = { renderRef: "sha256-abcdef", revision: "v2" };
   const pinned = { ...release("shop"), status: { renders: [row], next: row } } as Release;

@@ -8,6 +8,7 @@ import {
   type DiffRemarks,
   formatObjectPath,
   formatRemarks,
+  listKnownSecrets,
   type ReleaseDiff,
   type ReportEntry,
   serializeReport,
@@ -94,12 +95,17 @@ export async function compareWithCluster(
     now: Date.now(),
     signal,
   };
-  const { live, desired, unknown, lookedUpSecrets, addedFields, notes, hooks, warning } = await compareLive(
+  const { live, desired, unknown, secrets, addedFields, notes, hooks, warning } = await compareLive(
     previewRollout,
     input,
   );
   const { name: cluster } = release.spec.cluster;
-  const liveSide = { objects: live, lookedUpSecrets, origin: { live: true, cluster }, label: `live on ${cluster}` };
+  const liveSide = {
+    objects: live,
+    lookedUpSecrets: secrets,
+    origin: { live: true, cluster },
+    label: `live on ${cluster}`,
+  };
   const other = { ...side, objects: desired };
   const [from, to] = isDrift ? [other, liveSide] : [liveSide, other];
   return {
@@ -116,7 +122,7 @@ export function compareSides(
   remarks: DiffRemarks = {},
   unknown: readonly ReportEntry[] = [],
 ): DiffResult {
-  const secrets = [from, to].flatMap((side) => side.lookedUpSecrets ?? []);
+  const secrets = [from, to].flatMap(listKnownSecrets);
   const changes = [...compareObjects(from.objects, to.objects, secrets)];
   const entries = [...toReportEntries(changes), ...unknown];
   const sides = { from: from.origin, to: to.origin, ...remarks };

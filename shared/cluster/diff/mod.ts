@@ -1,6 +1,7 @@
 /** Compares two Renders, or a Render and the live objects, and formats the differences. @module */
 export { changedFields } from "./fields.ts";
 export { compareObjects, formatObjectPath, type ObjectChange } from "./objects.ts";
+export { listKnownSecrets } from "./secrets.ts";
 export {
   type AddedFields,
   type DiffRemarks,

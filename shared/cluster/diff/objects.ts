@@ -1,5 +1,6 @@
 import { equalJson } from "../../base/json/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../kube/client/mod.ts";
+import { listForms } from "../redaction/mod.ts";
 import { maskSecret, maskTexts } from "./secrets.ts";
 
 /** Both versions of a changed object. Secret values are masked, so they are safe to display. */
@@ -22,13 +23,14 @@ export function* compareObjects(
   to: readonly Unstructured[],
   secrets: readonly string[] = [],
 ): Generator<ObjectChange, void> {
+  const forms = listForms(new Set(secrets));
   const removed = indexByIdentity(from);
   for (const [id, object] of indexByIdentity(to)) {
     const before = removed.get(id);
     removed.delete(id);
-    if (!before || !equalJson(before, object)) yield createChange(before, object, secrets);
+    if (!before || !equalJson(before, object)) yield createChange(before, object, forms);
   }
-  for (const object of removed.values()) yield createChange(object, undefined, secrets);
+  for (const object of removed.values()) yield createChange(object, undefined, forms);
 }
 
 /**
@@ -51,7 +53,7 @@ function getIdentity({ apiVersion, kind, metadata }: Unstructured): string {
 function createChange(
   from: Unstructured | undefined,
   to: Unstructured | undefined,
-  secrets: readonly string[],
+  forms: readonly string[],
 ): ObjectChange {
   const { apiVersion, kind, metadata } = (to ?? from)!;
   return {
@@ -59,8 +61,8 @@ function createChange(
     kind,
     namespace: metadata.namespace ?? "",
     name: metadata.name,
-    ...(from ? { from: maskTexts(maskSecret(from, to, "before"), to, "before", secrets) } : {}),
-    ...(to ? { to: maskTexts(maskSecret(to, from, "after"), from, "after", secrets) } : {}),
+    ...(from ? { from: maskTexts(maskSecret(from, to, "before"), to, "before", forms) } : {}),
+    ...(to ? { to: maskTexts(maskSecret(to, from, "after"), from, "after", forms) } : {}),
   };
 }
 

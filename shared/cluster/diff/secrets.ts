@@ -2,6 +2,7 @@
 import { equalJson, isObject, type JsonObject, type JsonValue, setKey, stringifyJson } from "../../base/json/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { getOwn } from "../drift/mod.ts";
+import { isVocabulary, listSecretValues, replaceForms } from "../redaction/mod.ts";
 
 const MASK = "***";
 /** The annotation in which kubectl stores a copy of the object, including Secret data. */
@@ -35,30 +36,58 @@ export function maskSecret(
   return masked as unknown as Unstructured;
 }
 
+/** Returns the Secret data that is known from a Render: what it looked up, and the values of its own Secrets. */
+export function listKnownSecrets(
+  { objects, lookedUpSecrets = [] }: {
+    objects: readonly Unstructured[];
+    lookedUpSecrets?: readonly string[] | undefined;
+  },
+): string[] {
+  return [...lookedUpSecrets, ...listSecretValues(objects)];
+}
+
 /**
- * Hides Secret data that a chart copied into an object. A text that only one version contains is labeled with its side, so
- * that the change remains visible.
+ * Hides Secret data that was copied into an object, except in its identity. A text that only one version contains is labeled
+ * with its side, so that the change remains visible.
+ * @param forms the result of `listForms`
  */
 export function maskTexts(
   object: Unstructured,
   other: Unstructured | undefined,
   side: "before" | "after",
-  secrets: readonly string[],
+  forms: readonly string[],
 ): Unstructured {
-  if (secrets.length === 0) return object;
+  if (forms.length === 0) return object;
   const otherJson = other && stringifyJson(other);
-  const replacements = secrets.toSorted((a, b) => b.length - a.length).map((secret) => {
-    const isShared = otherJson?.includes(JSON.stringify(secret).slice(1, -1)) ?? true;
-    return [secret, isShared ? MASK : `${MASK} (${side})`] as const;
-  });
-  const mask = (text: string) => replacements.reduce((rest, [secret, hidden]) => rest.replaceAll(secret, hidden), text);
-  const visit = (value: JsonValue): JsonValue => {
-    if (Array.isArray(value)) return value.map(visit);
-    if (isObject(value)) return Object.fromEntries(Object.entries(value).map(([k, v]) => [mask(k), visit(v)]));
+  const isShared = (found: string): boolean => otherJson?.includes(JSON.stringify(found).slice(1, -1)) ?? true;
+  const hide = (text: string): string => replaceForms(text, [forms], () => MASK);
+  const mask = (text: string): string =>
+    replaceForms(text, [forms], (found) => isShared(found) ? MASK : `${MASK} (${side})`);
+  function visit(value: JsonValue, counterpart: JsonValue | undefined): JsonValue {
+    if (Array.isArray(value)) {
+      return value.map((item, i) => visit(item, Array.isArray(counterpart) ? counterpart[i] : undefined));
+    }
+    if (isObject(value)) {
+      const result: JsonObject = {};
+      for (const [key, item] of Object.entries(value)) {
+        // A Secret whose value is an ordinary word must not hide the fields of that name.
+        let shown = isVocabulary(key) ? key : mask(key);
+        while (shown !== key && Object.hasOwn(result, shown)) shown += "*";
+        setKey(result, shown, visit(item, isObject(counterpart) ? getOwn(counterpart, key) : undefined));
+      }
+      return result;
+    }
+    if (value === null || typeof value === "boolean") return value;
     const masked = mask(String(value));
-    return masked === String(value) ? value : masked;
-  };
-  return { ...visit(object as never) as unknown as Unstructured, apiVersion: object.apiVersion, kind: object.kind };
+    if (masked === String(value)) return value;
+    // Both versions contain a value that has moved to another field.
+    const hidesChange = counterpart !== undefined && typeof counterpart !== "object" && counterpart !== value &&
+      masked === hide(String(counterpart));
+    return hidesChange ? `${masked} (${side})` : masked;
+  }
+  const { apiVersion, kind, metadata: { name, namespace } } = object;
+  const masked = visit(object as never, other as never) as unknown as Unstructured;
+  return { ...masked, apiVersion, kind, metadata: { ...masked.metadata, name, ...namespace && { namespace } } };
 }
 
 function maskValues(values: JsonValue, others: JsonValue | undefined, side: "before" | "after"): JsonValue {

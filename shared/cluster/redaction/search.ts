@@ -43,6 +43,15 @@ export function listForms(values: Iterable<string>): string[] {
  * @param lists forms of at least {@link MIN_SECRET_LENGTH} characters. A list is indexed once, so it must not change.
  */
 export function maskForms(text: string, ...lists: (readonly string[])[]): string {
+  return replaceForms(text, lists, () => REDACTED);
+}
+
+/** Like {@link maskForms}, with a replacement for each run of text that was found. */
+export function replaceForms(
+  text: string,
+  lists: readonly (readonly string[])[],
+  replace: (found: string) => string,
+): string {
   const indexes = lists.filter((forms) => forms.length > 0).map(indexForms);
   if (indexes.length === 0) return text;
   const lower = toLowerAscii(text);
@@ -58,7 +67,12 @@ export function maskForms(text: string, ...lists: (readonly string[])[]): string
   if (!isSecret.includes(1)) return text;
   // A value may be a part of the marker, and text can be redacted twice.
   for (const { index } of text.matchAll(/\[redacted\]/g)) isSecret.fill(1, index, index + REDACTED.length);
-  return text.replace(/[^]/g, (character, at) => !isSecret[at] ? character : isSecret[at - 1] ? "" : REDACTED);
+  return text.replace(/[^]/g, (character, at) => {
+    if (!isSecret[at]) return character;
+    if (isSecret[at - 1]) return "";
+    const end = isSecret.indexOf(0, at);
+    return replace(text.slice(at, end < 0 ? undefined : end));
+  });
 }
 
 function indexForms(list: readonly string[]): FormIndex {
