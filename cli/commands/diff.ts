@@ -267,21 +267,25 @@ async function diffSides(
     if (!(cause instanceof ClusterAccessError)) throw cause;
     if (hub.result) return hub.result;
     const error = hub.error ? addHubError(cause, hub.error) : cause;
+    const announce = (result: DiffResult, fallback: string): DiffResult => {
+      printError(`warning: ${error.message}. Showing ${fallback}`);
+      return result;
+    };
     if (isDefault && from === "live") {
       const { renderRef, observedSince } = release.status ?? {};
-      printError(
-        `warning: ${error.message}. Showing ${
-          observedSince ? "the last observed differences" : "the changes since the applied Render"
-        } instead`,
-      );
-      return observedSince
-        ? await fetchObservedDrift(client, path, "next", options)
-        : await diff(convoy, name, { ...options, from: renderRef ? "applied" : "none", to }, printError);
+      if (observedSince) {
+        return announce(
+          await fetchObservedDrift(client, path, "next", options),
+          "the last observed differences instead",
+        );
+      }
+      const changes = await diff(convoy, name, { ...options, from: renderRef ? "applied" : "none", to }, printError);
+      return announce(changes, "the changes since the applied Render instead");
     }
     if (from === "live") throw error;
     if (options.folder === undefined) {
-      printError(`warning: ${error.message}. Showing the last observed drift instead, as paths without values`);
-      return await fetchObservedDrift(client, path, from, options);
+      const drift = await fetchObservedDrift(client, path, from, options);
+      return announce(drift, "the last observed drift instead, as paths without values");
     }
     printError(`warning: ${error.message}. Charts are rendered with Helm's default capabilities`);
   }

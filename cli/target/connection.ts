@@ -92,9 +92,10 @@ export function isAccessError(error: unknown): error is Error {
   return [ClusterAccessError, StatusError, TargetError, TransportError].some((type) => error instanceof type);
 }
 
-/** Combines the reasons why a cluster can be read neither directly nor through the hub. */
+/** Combines the reasons why a cluster can be read neither through the hub, which is the normal way, nor directly. */
 export function addHubError(error: Error, hubError: Error, hint = ""): ClusterAccessError {
-  return new ClusterAccessError(`${error.message}. Through the hub: ${hubError.message}${hint}`, { cause: error });
+  const message = `${hubError.message.replace(/\.$/, "")}. Direct access failed too: ${error.message}${hint}`;
+  return new ClusterAccessError(message, { cause: error });
 }
 
 async function probe(connection: TargetConnection, signal?: AbortSignal): Promise<TargetConnection> {

@@ -95,7 +95,7 @@ Deno.test("render prints a Render, and diff compares it with live objects, Rende
     return now.out.split("\n").length === 5 ? now : undefined;
   }, { on: "all three in the inventory" });
   assert.equal(seen.code, 1);
-  assert.match(seen.err, /^warning: Cluster c1 cannot be read from here: .*secrets.*forbidden/);
+  assert.match(seen.err, /^warning: .*releases\/objects.*Cluster c1 cannot be read from here: .*secrets.*forbidden/);
   assert.deepEqual(seen.out.split("\n").sort(), [
     "  /data/a",
     "  /data/password",

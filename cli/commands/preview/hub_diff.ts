@@ -37,7 +37,8 @@ export async function compareThroughHub(
     .map((entry) => `${formatObjectPath(entry)}: ${entry.message}`);
   if (report.valuesHidden) {
     warnings.push(
-      "the hub hides values that may derive from a Secret, and those of objects that the Release does not own",
+      "the hub hides values that may derive from a Secret, and those of objects that the Release does not own. " +
+        'To see them, read the cluster with its own credentials, or run "convoy render" for the desired values',
     );
   }
   return { result: { ...formatReport(report, format, () => text), warnings }, isComplete: warnings.length === 0 };
