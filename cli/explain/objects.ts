@@ -25,6 +25,8 @@ export interface ShownObject extends EntryKey {
   health: string;
   /** A drift state, or `Stale`. */
   sync: string;
+  /** Set if the drift includes an image, or a whole container. */
+  hasChangedImage?: true;
   message: string;
 }
 
@@ -44,6 +46,7 @@ export interface ReleaseDetails {
 }
 
 const MAX_FIELDS = 5;
+const IMAGE_PATH = /\/(image|(containers|initContainers)(\[[^\]]*\])?)$/;
 
 /** @param onForbidden if set, a user who may not read the inventory gets the conditions without objects */
 export async function readReleaseDetails(
@@ -71,7 +74,9 @@ export async function readReleaseDetails(
       health !== "Healthy" && health !== "Stale" && entry.message,
       sync === "Drifted" && describeDrift(drift?.fields ?? [], drift?.changedBy?.[0]?.manager, release),
     ];
-    return { ...entryKey(entry), wave: entry.wave ?? 0, health, sync, message: messages.filter(Boolean).join("; ") };
+    const hasChangedImage = sync === "Drifted" && drift?.fields?.some((path) => IMAGE_PATH.test(path));
+    return {
+      ...entryKey(entry), wave: entry.wave ?? 0, health, sync, ...hasChangedImage && { hasChangedImage }, message: messages.filter(Boolean).join("; ") };
   });
   const hooks = recordedHooks(inventory).map((hook): ShownHook => {
     const result = hook.assessedRun === hook.run ? hook.state : undefined;

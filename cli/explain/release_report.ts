@@ -67,6 +67,7 @@ export function buildReleaseReport(
       end && overall !== "Failing" ? { ...end, command: end.command + flag(namespace) } : []
     ),
   ];
+  const images = formatVersionChange(readImages(release), ", ") || undefined;
   const remediation = describeRemediation(release);
   const rank = ({ health }: ShownObject): number => health === "Degraded" ? 0 : health === "Healthy" ? 2 : 1;
   return {
@@ -82,7 +83,7 @@ export function buildReleaseReport(
     valuesRevision: status.source?.valuesRevision,
     versions: status.versions,
     chart: formatVersionChange(readChart(release)) || undefined,
-    images: formatVersionChange(readImages(release), ", ") || undefined,
+    images: images && objects.some((o) => o.hasChangedImage) ? `${images} (deployed, but changed on the cluster)` : images,
     notes: [
       ...(sourceState?.pauseWarning ? [sourceState.pauseWarning] : []),
       ...(remediation ? [remediation] : []),

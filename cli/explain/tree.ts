@@ -24,6 +24,12 @@ const PHASES_AFTER = ["PostApply", "OnFailure", "PreDelete", "PostDelete"];
 
 /** @param workloads undefined if the target cluster cannot be read */
 export function buildTree({ release, objects, hooks }: ReleaseDetails, workloads: Workloads | undefined): ReleaseTree {
+  const { running, rollout } = release.status?.versions ?? {};
+  const deployed = new Set([running, rollout].flatMap((version) => version?.images ?? []));
+  const hookIds = new Set(hooks.flatMap((hook) => workloads?.getSubtree(hook) ?? []).map(entryId));
+  // The status lists the images of the Render, without those of hooks.
+  const listOtherImages = (node: LiveNode): string[] =>
+    node.kind === "Pod" && !hookIds.has(entryId(node)) ? node.images?.filter((image) => !deployed.has(image)) ?? [] : [];
   const children = (key: EntryKey): TreeNode[] =>
     (workloads?.getChildren(key) ?? []).map(toNode)
       // A Deployment retains the empty ReplicaSets of earlier revisions.
@@ -31,7 +37,10 @@ export function buildTree({ release, objects, hooks }: ReleaseDetails, workloads
   const toNode = (node: LiveNode): TreeNode => ({
     ...entryKey(node),
     status: node.kind === "Pod" && node.status || "",
-    message: node.restarts ? formatCount(node.restarts, "restart") : "",
+    message: [
+      ...node.restarts ? [formatCount(node.restarts, "restart")] : [],
+      ...listOtherImages(node).map((image) => `image ${image}`),
+    ].join(", "),
     children: children(node),
   });
   const hookStages = (phases: string[]): ReleaseTree["stages"] =>
