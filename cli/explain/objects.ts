@@ -76,7 +76,13 @@ export async function readReleaseDetails(
     ];
     const hasChangedImage = sync === "Drifted" && drift?.fields?.some((path) => IMAGE_PATH.test(path));
     return {
-      ...entryKey(entry), wave: entry.wave ?? 0, health, sync, ...hasChangedImage && { hasChangedImage }, message: messages.filter(Boolean).join("; ") };
+      ...entryKey(entry),
+      wave: entry.wave ?? 0,
+      health,
+      sync,
+      ...hasChangedImage && { hasChangedImage },
+      message: messages.filter(Boolean).join("; "),
+    };
   });
   const hooks = recordedHooks(inventory).map((hook): ShownHook => {
     const result = hook.assessedRun === hook.run ? hook.state : undefined;

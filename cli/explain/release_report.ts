@@ -83,7 +83,9 @@ export function buildReleaseReport(
     valuesRevision: status.source?.valuesRevision,
     versions: status.versions,
     chart: formatVersionChange(readChart(release)) || undefined,
-    images: images && objects.some((o) => o.hasChangedImage) ? `${images} (deployed, but changed on the cluster)` : images,
+    images: images && objects.some((o) => o.hasChangedImage)
+      ? `${images} (deployed, but changed on the cluster)`
+      : images,
     notes: [
       ...(sourceState?.pauseWarning ? [sourceState.pauseWarning] : []),
       ...(remediation ? [remediation] : []),

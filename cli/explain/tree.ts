@@ -29,7 +29,9 @@ export function buildTree({ release, objects, hooks }: ReleaseDetails, workloads
   const hookIds = new Set(hooks.flatMap((hook) => workloads?.getSubtree(hook) ?? []).map(entryId));
   // The status lists the images of the Render, without those of hooks.
   const listOtherImages = (node: LiveNode): string[] =>
-    node.kind === "Pod" && !hookIds.has(entryId(node)) ? node.images?.filter((image) => !deployed.has(image)) ?? [] : [];
+    node.kind === "Pod" && !hookIds.has(entryId(node))
+      ? node.images?.filter((image) => !deployed.has(image)) ?? []
+      : [];
   const children = (key: EntryKey): TreeNode[] =>
     (workloads?.getChildren(key) ?? []).map(toNode)
       // A Deployment retains the empty ReplicaSets of earlier revisions.

@@ -1,7 +1,13 @@
 /** Compares a Render with the live objects, for `convoy diff` and the `inspect` role. @module */
 import { activeRender, type Release, type ReleaseInventory } from "../api/mod.ts";
 import { equalJson } from "../base/json/mod.ts";
-import type { AddedFields, ObjectNote, PlannedHook, ReportEntry } from "../cluster/diff/mod.ts";
+import {
+  type AddedFields,
+  listKnownSecrets,
+  type ObjectNote,
+  type PlannedHook,
+  type ReportEntry,
+} from "../cluster/diff/mod.ts";
 import { createRedactor, type Redact } from "../cluster/redaction/mod.ts";
 import type { Target } from "../cluster/target/mod.ts";
 import type { KubeClient, Unstructured } from "../kube/client/mod.ts";
@@ -59,7 +65,7 @@ interface Comparison extends Omit<PreviewInput, "rendered" | "deployed"> {
 export async function compareLive(
   previewRollout: PreviewRollout,
   { side, loadRender, ...input }: Comparison,
-): Promise<RolloutPreview & { hooks: PlannedHook[]; lookedUpSecrets: string[] }> {
+): Promise<RolloutPreview & { hooks: PlannedHook[]; secrets: string[] }> {
   const { release, inventory, isInventoryOnly, now } = input;
   const active = activeRender(release.status)?.renderRef;
   const refs = new Set([active, release.status?.renderRef, ...managedEntries(inventory).map((e) => e.renderRef)]);
@@ -77,6 +83,6 @@ export async function compareLive(
     unknown: preview.unknown.map((entry) => ({ ...entry, message: mask(entry.message ?? "") })),
     notes: preview.notes.map((note) => ({ ...note, message: mask(note.message) })),
     hooks: isInventoryOnly ? [] : previewHooks(release, inventory, side.objects, rollout, now),
-    lookedUpSecrets,
+    secrets: [side, ...deployed].flatMap((render) => render ? listKnownSecrets(render) : []),
   };
 }
