@@ -1,8 +1,15 @@
 /** Tests that the results of the drift and health loops count only for the Render that they describe. */
 import assert from "node:assert/strict";
 import { formatState, readReleaseState } from "../../shared/api/state/mod.ts";
-import { configMap } from "../support/system/manifests.ts";
-import { files, getRelease, MINUTE, SPEC, startWithRelease } from "../support/system/simulated_release.ts";
+import { configMap, deployment } from "../support/system/manifests.ts";
+import {
+  files,
+  getRelease,
+  MINUTE,
+  readCondition,
+  SPEC,
+  startWithRelease,
+} from "../support/system/simulated_release.ts";
 
 for (const observeOnly of [true, false]) {
   Deno.test(`results for the previous commit are not current, with observeOnly: ${observeOnly}`, async () => {
@@ -24,3 +31,27 @@ for (const observeOnly of [true, false]) {
     assert.equal(await read(), observeOnly ? "Paused,Observed,Differing False True" : "Ready True True");
   });
 }
+
+Deno.test("a mutation does not succeed on earlier health if the new result arrives during its apply", async () => {
+  await using simulation = await startWithRelease({ web: deployment("web") });
+  const { cluster, clock } = simulation;
+  const handle = cluster.handle;
+  cluster.handle = async (request) => {
+    const response = await handle.call(cluster, request);
+    if (request.method !== "PATCH" || !request.path.includes("/deployments/web")) return response;
+    cluster.handle = handle;
+    while (/^True/.test(await readCondition(simulation, "Healthy"))) {
+      await new Promise((resolve) => setImmediate(resolve));
+      clock.moveTo(Math.min(clock.next, clock.now() + 10));
+    }
+    return response;
+  };
+  const containers = [{ name: "c", image: "img:broken" }];
+  const mergePatch = { spec: { template: { spec: { containers } } } };
+  await simulation.applyRelease({
+    ...SPEC,
+    mutations: [{ name: "m", target: { group: "apps", kind: "Deployment" }, mergePatch }],
+  });
+  await simulation.runFor(MINUTE);
+  assert.match(await readCondition(simulation, "RolloutSucceeded"), /^Unknown Progressing: .*Deployment apps\/web/);
+});

@@ -67,7 +67,8 @@ export async function executePlan(
       await sendObjects(ctx, batch, entries, deadline);
       if (ctx.clock.monotonic() >= deadline) budget = 0;
       await awaitPendingHandovers(ctx, items);
-      healthPoll = await recheckHealth(ctx, items);
+      // A newer inventory could confirm a result that the steps and the verdict do not see.
+      healthPoll = await recheckHealth({ ...ctx, inventory: () => inventory }, items);
     } else if (next.do === "hooks") {
       await startHooksInNamespaces(ctx, items, next.start);
     } else if (next.do === "prune") {
