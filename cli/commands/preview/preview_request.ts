@@ -1,15 +1,24 @@
 /** Previews a request that changes a Release, such as a rollback or a mutation. @module */
 import { isRestartable } from "../../../controllers/release/mod.ts";
-import { activeRender, findNewApproval, matchesRevision, type Release } from "../../../shared/api/mod.ts";
+import {
+  activeRender,
+  findNewApproval,
+  matchesRevision,
+  PRUNE_CONFIRMED,
+  type Release,
+  RELEASES,
+} from "../../../shared/api/mod.ts";
 import { activePin, readReleaseState, reasonHas } from "../../../shared/api/state/mod.ts";
 import { formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
+import { overridesKey } from "../../../shared/cluster/apply/mod.ts";
 import { TargetError } from "../../../shared/cluster/target/mod.ts";
-import { StatusError, TransportError } from "../../../shared/kube/client/mod.ts";
+import { hasReason, StatusError, TransportError } from "../../../shared/kube/client/mod.ts";
 import { type CommandIo, releasePath } from "../shared.ts";
 import type { ApiConnection } from "../../common/connect.ts";
 import { connectToLiveCluster, type LiveCluster } from "../../target/live_cluster.ts";
-import { ClusterAccessError } from "../../target/connection.ts";
+import { addHubError, ClusterAccessError } from "../../target/connection.ts";
 import { compareWithCluster, type DiffResult, readInventory, readStoredSide, type Side } from "./compare.ts";
+import { compareThroughHub } from "./hub_diff.ts";
 
 /**
  * Returns what the Release's rollout of this side would change on the cluster, or the reason why the cluster cannot be read.
@@ -70,13 +79,34 @@ export async function printRequestPreview(api: ApiConnection, release: Release, 
   });
   const result = typeof side === "string" ? side : await previewOnCluster(api, release, side);
   if (typeof result !== "string") return printPreview(result, io);
-  io.printError(`warning: ${result}. Comparing the Renders instead`);
+  const path = releasePath(namespace, name);
+  const hub = await canHubPreview(api, release, to)
+    ? await compareThroughHub(api.client, path, { from: "live", to, isInventoryOnly: false, format: "text" })
+    : {};
+  if (hub.result) return printPreview(hub.result, io);
   const query = new URLSearchParams({
     from: activeRender(release.status) ? "latest" : "none",
     to,
     ...activePin(release, Date.now()) && { pin: "true" },
   });
-  printPreview({ text: await api.text(`${releasePath(namespace, name)}/diff?${query}`) }, io);
+  const text = await api.text(`${path}/diff?${query}`);
+  const { message } = hub.error ? addHubError(new Error(result), hub.error) : { message: result };
+  io.printError(`warning: ${message}. Comparing the Renders instead, without changes that were made on the cluster`);
+  printPreview({ text }, io);
+}
+
+/** The hub previews the stored Release, so the request must not change how the Render `to` is rolled out. */
+async function canHubPreview({ client }: ApiConnection, planned: Release, to: string): Promise<boolean> {
+  const { namespace = "", name, annotations } = planned.metadata;
+  const stored = await client.get<Release>(RELEASES, { namespace, name }).catch((error) => {
+    if (!hasReason(error, "Forbidden")) throw error;
+  });
+  if (!stored) return false;
+  const now = Date.now();
+  // A pin makes the rollout of the pending Render a rollback, which has other hooks.
+  const pinsNext = activePin(planned, now) !== undefined && to === planned.status?.next?.renderRef;
+  return !pinsNext && overridesKey(stored, now) === overridesKey(planned, now) &&
+    stored.metadata.annotations?.[PRUNE_CONFIRMED] === annotations?.[PRUNE_CONFIRMED];
 }
 
 /** Returns the Render that the Release would deploy, and warns about a newer one that would keep waiting. */
