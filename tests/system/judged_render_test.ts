@@ -1,6 +1,7 @@
 /** Tests that the results of the drift and health loops count only for the Render that they describe. */
 import assert from "node:assert/strict";
 import { formatState, readReleaseState } from "../../shared/api/state/mod.ts";
+import { Simulation } from "../crash/simulation.ts";
 import { configMap, deployment } from "../support/system/manifests.ts";
 import {
   files,
@@ -55,3 +56,41 @@ Deno.test("a mutation does not succeed on earlier health if the new result arriv
   await simulation.runFor(MINUTE);
   assert.match(await readCondition(simulation, "RolloutSucceeded"), /^Unknown Progressing: .*Deployment apps\/web/);
 });
+
+for (const held of ["the first result", "a later result"]) {
+  Deno.test(`a mutation does not succeed on a result that was being written during its apply: ${held}`, async () => {
+    const delivery = Promise.withResolvers<void>();
+    let isHeld = false;
+    await using simulation = await Simulation.start({
+      onStart({ injector }) {
+        const intercept = injector.transport.bind(injector);
+        injector.transport = (process, ...rest) => {
+          const inner = intercept(process, ...rest);
+          const request: typeof inner.request = async (sent) => {
+            const isResult = process === "observer" && sent.path.includes("/releaseinventories/");
+            if (isResult && /"name":"web"[^}]*"state":"Healthy"/.test(String(sent.body))) {
+              isHeld = true;
+              await delivery.promise;
+            }
+            return await inner.request(sent);
+          };
+          return { ...inner, request };
+        };
+      },
+    });
+    if (held === "the first result") simulation.kill("observer", 2000);
+    await simulation.push(files({ web: deployment("web") }));
+    await simulation.applyRelease(SPEC);
+    await simulation.runFor(4000);
+    assert.ok(isHeld);
+    const mergePatch = { spec: { template: { spec: { containers: [{ name: "c", image: "img:broken" }] } } } };
+    await simulation.applyRelease({
+      ...SPEC,
+      mutations: [{ name: "m", target: { group: "apps", kind: "Deployment" }, mergePatch }],
+    });
+    await simulation.runFor(1000);
+    delivery.resolve();
+    await simulation.runFor(MINUTE);
+    assert.match(await readCondition(simulation, "RolloutSucceeded"), /^Unknown Progressing: .*Deployment apps\/web/);
+  });
+}

@@ -33,12 +33,17 @@ export async function recheckHealth(
   items: readonly ApplyItem[],
 ): Promise<number | undefined> {
   const { status, target, signal, applyCache: cache } = ctx;
-  const stale = cache.staleHealth;
+  const { staleHealth: stale, unprovenHealth: unproven } = cache;
   // Once the rollout and the lifecycle action have finished, no decision depends on health.
-  if (hasSucceeded(status) && !isActionRunning(status)) stale.clear();
-  if (stale.size === 0) return undefined;
+  if (hasSucceeded(status) && !isActionRunning(status)) {
+    stale.clear();
+    unproven.clear();
+  }
+  if (stale.size === 0 && unproven.size === 0) return undefined;
   const assessed = managedEntries(ctx.inventory()).filter((entry) => entry.assessedRenderRef === entry.renderRef);
   const recorded = new Map(assessed.map((entry) => [entryId(entry), entry.state]));
+  for (const id of cache.findUnproven(assessed)) stale.add(id);
+  if (stale.size === 0) return undefined;
   const health = createHealthContext(ctx);
   const before = stale.size;
   const isConfirmed = async (item: ApplyItem): Promise<boolean> => {
@@ -56,7 +61,10 @@ export async function recheckHealth(
     return (state !== "Degraded" && state !== "Missing") || recorded.has(id) && !isHealthyOrSuspended(recorded.get(id));
   };
   await forEachLimit(items.filter((item) => stale.has(item.id)), async (item) => {
-    if (await isConfirmed(item)) stale.delete(item.id);
+    if (!await isConfirmed(item)) return;
+    stale.delete(item.id);
+    if (isHealthyOrSuspended(recorded.get(item.id))) unproven.delete(item.id);
+    else unproven.add(item.id);
   });
   if (stale.size === 0) return undefined;
   cache.healthPolls = stale.size < before ? 0 : cache.healthPolls + 1;

@@ -67,9 +67,10 @@ export async function sendObjects(
         accepted.push([item, outcome.object]);
         const entry = entries.get(item.id);
         const isAssessed = entry?.assessedRenderRef === rendered.renderRef;
-        // Only a health result from before this apply can be stale. An entry marked `unchanged` may still get one,
-        // because the health loop can be assessing it right now from an earlier read.
-        if (!isAssessed && !entry?.unchanged) return;
+        // Only a health result from before this apply can be stale. The health loop may be writing one right now, if the
+        // entry is marked `unchanged` or the previous rollout has applied the same Render.
+        const isRepeated = ctx.status.history?.at(-2)?.renderRef === rendered.renderRef;
+        if (!isAssessed && !entry?.unchanged && !isRepeated) return;
         // Assess the response even if this apply changed nothing. The controller may have changed the object before a
         // restart, and the health loop may not have seen that yet.
         let needsPods = false;

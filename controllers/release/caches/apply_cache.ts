@@ -1,4 +1,7 @@
 /** Cached results of the current apply. @module */
+import type { InventoryEntry } from "../../../shared/api/mod.ts";
+import { entryId } from "../../../shared/status/inventory/mod.ts";
+import { isHealthyOrSuspended } from "../common/queries.ts";
 
 export type ApplyResult =
   /** `modified`: the apply created the object or changed its generation. */
@@ -31,6 +34,8 @@ export class ApplyCache {
   readonly unchanged = new Map<string, string>();
   /** Entry IDs whose health in the inventory may predate the last apply. */
   readonly staleHealth = new Set<string>();
+  /** Entry IDs whose health was confirmed while it was bad. A healthy result from before the apply may still follow. */
+  readonly unprovenHealth = new Set<string>();
   /** Whether an autoscaler that was removed from the Render may move to another Release. */
   hasMovingAutoscaler = false;
   healthPolls = 0;
@@ -52,6 +57,7 @@ export class ApplyCache {
     this.results.clear();
     this.unchanged.clear();
     this.staleHealth.clear();
+    this.unprovenHealth.clear();
     this.healthPolls = 0;
     this.retry = { attempts: 0, dueAt: 0 };
     this.restore = { attempts: 0, dueAt: 0 };
@@ -59,9 +65,16 @@ export class ApplyCache {
   }
 
   retain(ids: ReadonlySet<string>): void {
-    for (const cached of [this.results, this.staleHealth]) {
+    for (const cached of [this.results, this.staleHealth, this.unprovenHealth]) {
       for (const id of cached.keys()) if (!ids.has(id)) cached.delete(id);
     }
+  }
+
+  /** Returns the IDs in `unprovenHealth` that are now recorded as healthy, which the live object has to confirm. */
+  findUnproven(entries: readonly InventoryEntry[]): Set<string> {
+    if (this.unprovenHealth.size === 0) return new Set();
+    const healthy = entries.filter(({ state }) => isHealthyOrSuspended(state));
+    return new Set(healthy.map(entryId)).intersection(this.unprovenHealth);
   }
 
   isAccepted(id: string): boolean {

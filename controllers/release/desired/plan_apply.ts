@@ -105,6 +105,7 @@ export function findSettledRender(ctx: SettledContext, inputs: string, cluster: 
   const { renderRef } = settled;
   const entries = managedEntries(ctx.inventory());
   const isSettled = planApply(ctx, renderRef, cluster.change).scope === "Drifted" &&
+    ctx.applyCache.findUnproven(entries).size === 0 &&
     entries.length === results.size && entries.every((entry) => entry.renderRef === renderRef) &&
     (hasSucceeded(status) || entries.every((entry) => entry.state !== "Missing")) &&
     status.appliedGeneration === release.metadata.generation &&

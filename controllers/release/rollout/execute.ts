@@ -46,11 +46,13 @@ export async function executePlan(
 ): Promise<Execution> {
   const { status, applyCache: { results } } = ctx;
   const isDone = hasSucceeded(status);
-  let healthPoll = await recheckHealth(ctx, items);
+  const inventory = ctx.inventory();
+  // With another inventory, the check could confirm a result that the steps and the verdict do not see.
+  const recheck = (): Promise<number | undefined> => recheckHealth({ ...ctx, inventory: () => inventory }, items);
+  let healthPoll = await recheck();
   let pruned: PruneResult | undefined;
   let budget = isDone ? Infinity : MAX_OBJECTS_PER_RECONCILE;
   const deadline = isDone ? Infinity : ctx.startedAt + MAX_APPLY_MS;
-  const inventory = ctx.inventory();
   const entries = entriesById(inventory);
   for (;;) {
     const state = describeObjects(ctx, items, entries);
@@ -67,8 +69,7 @@ export async function executePlan(
       await sendObjects(ctx, batch, entries, deadline);
       if (ctx.clock.monotonic() >= deadline) budget = 0;
       await awaitPendingHandovers(ctx, items);
-      // A newer inventory could confirm a result that the steps and the verdict do not see.
-      healthPoll = await recheckHealth({ ...ctx, inventory: () => inventory }, items);
+      healthPoll = await recheck();
     } else if (next.do === "hooks") {
       await startHooksInNamespaces(ctx, items, next.start);
     } else if (next.do === "prune") {

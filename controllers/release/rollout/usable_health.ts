@@ -17,13 +17,15 @@ export function findUnusableHealth(
   entries: Iterable<InventoryEntry>,
   renderRef: string,
 ): ReadonlySet<string> {
-  if (!healthOutage || hasSucceeded(status)) return applyCache.staleHealth;
+  if (hasSucceeded(status)) return applyCache.staleHealth;
   const current = [...entries].filter((entry) => entry.renderRef === renderRef);
+  const stale = applyCache.staleHealth.union(applyCache.findUnproven(current));
+  if (!healthOutage) return stale;
   const unhealthyWaves = new Set(
     current.filter((e) => e.assessedRenderRef !== renderRef || !isHealthyOrSuspended(e.state)).map((e) => e.wave),
   );
   const finishedWaves = new Set(status.waves?.filter((wave) => wave.finishedAt).map(({ wave }) => wave));
   const opensGate = ({ wave = 0 }: InventoryEntry) =>
     unhealthyWaves.size === 0 || !(unhealthyWaves.has(wave) || finishedWaves.has(wave));
-  return applyCache.staleHealth.union(new Set(current.filter(opensGate).map(entryId)));
+  return stale.union(new Set(current.filter(opensGate).map(entryId)));
 }
