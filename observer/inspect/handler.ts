@@ -65,7 +65,8 @@ export function createInspectHandler(
       const response = await respond(inspection).catch(async (error) => {
         if (!(error instanceof StatusError) || signal.aborted) throw error;
         if (error.code === 404 && error.status.details?.name) throw error;
-        const message = (await deps.loadMasks(await readRelease(), inventory)).current.text(error.message);
+        const { text: mask } = (await deps.loadMasks(await readRelease(), inventory)).current;
+        const message = mask(error.message);
         throw RELAYED_CODES.includes(error.code) ? failure(error.code, error.reason, message) : unavailable(message);
       });
       if (!masks) return response;

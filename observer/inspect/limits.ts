@@ -7,6 +7,7 @@ import { failure, type KubeClient } from "../../shared/kube/client/mod.ts";
 const MAX_CLUSTER_REQUESTS = 3;
 /** Concurrent requests for the Releases of one namespace on one cluster. */
 const MAX_ACTIVE = { documents: 32, logs: 200 };
+const READ_ONLY = "The inspect role does not change target clusters";
 
 export class InspectLimits {
   readonly #active = new Map<string, number>();
@@ -44,7 +45,7 @@ export class InspectLimits {
 /** Returns a client whose requests wait for a slot, and which sends only reads and dry runs. A log takes no slot. */
 export function limitClient(client: KubeClient, slots: Semaphore, signal: AbortSignal): KubeClient {
   async function limit<T>(send: () => Promise<T>, isAllowed: boolean | undefined): Promise<T> {
-    if (!isAllowed) throw new TypeError("The inspect role does not change target clusters");
+    if (!isAllowed) throw new TypeError(READ_ONLY);
     const release = await slots.acquire(signal);
     return await send().finally(release);
   }
@@ -57,6 +58,6 @@ export function limitClient(client: KubeClient, slots: Semaphore, signal: AbortS
     update: (r, object, options) => limit(() => client.update(r, object, options), options?.dryRun),
     patch: (r, key, patch, options) => limit(() => client.patch(r, key, patch, options), options?.dryRun),
     apply: (r, object, options) => limit(() => client.apply(r, object, options), options.dryRun),
-    delete: (r, key, options) => limit(() => client.delete(r, key, options), false),
+    delete: () => Promise.reject(new TypeError(READ_ONLY)),
   };
 }

@@ -9,6 +9,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   "cannot get ${resource.plural}": "a read sends no object",
   "cannot ${verb} ${this.resource.plural}": "a read sends no object",
   "error: isHidden ?": "a preview is printed by the CLI for a user who can read the Render, and is not stored",
+  "unreadable.push({ group: key.group": "a read sends no object, and the list is masked before it is returned",
   "? error.message : Promise.reject(error)": "the message is only searched for a conflict",
 };
 const LINES_OF_CONTEXT = 12;

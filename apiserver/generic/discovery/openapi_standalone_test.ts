@@ -26,6 +26,8 @@ Deno.test("the standalone server's OpenAPI documents list every subresource of R
           render: ["get"],
           diff: ["get"],
           source: ["get"],
+          objects: ["get"],
+          log: ["get"],
         });
         assert.deepEqual(listSubresources("releasesets"), {
           status: ["get", "patch", "put"],
