@@ -51,6 +51,16 @@ function editReads(edit: (json: string) => string): Tamper {
     });
 }
 
+/** Users read a subresource with this text replaced. */
+function misreport(subresource: string, text: string, replacement: string): Tamper {
+  return (inner, process) =>
+    withRequest(inner, async (request) => {
+      const response = await inner.request(request);
+      if (process !== "user" || parseApiPath(request.path)?.subresource !== subresource) return response;
+      return { ...response, text: async () => (await response.text()).replaceAll(text, replacement) };
+    });
+}
+
 /** A proxy's 404 counts as a missing object, or as a collection without objects. */
 function trustProxy(inner: Transport): Transport {
   return withRequest(inner, async (request) => {
@@ -202,6 +212,34 @@ export const INJECTED_BUGS: Record<string, InjectedBug> = {
     tamper: misread('"onChange":"Queue"', '"onChange":"Restart"'),
     script: "app a soak queue; sleep 55; stream a",
     rule: /^progress\/queue$/,
+  },
+  "stale-images": {
+    description: "the status keeps the image of the previous rollout",
+    tamper: (inner, _process, side) =>
+      withRequest(inner, (request) => {
+        const isStatus = side === "hub" && request.body && request.path.includes("/status");
+        return inner.request(
+          isStatus ? { ...request, body: String(request.body).replaceAll("web:v2", "web:v0") } : request,
+        );
+      }),
+    script: "app a; sleep 18; commit a:image; sleep 8",
+    rule: /^claim\/images$/,
+  },
+  "wrong-live-value": {
+    description: "the live diff shows a value that the cluster does not have",
+    tamper: misreport("diff", '"drifted"', '"other"'),
+    script: "app a; sleep 18; drift a",
+    rule: /^live\/diff$/,
+  },
+  "foreign-log": {
+    description: "a Release serves the log of another Release's Pod",
+    tamper: (inner) =>
+      withRequest(
+        inner,
+        (request) => inner.request({ ...request, path: request.path.replace(/\/a(\/log\?.*pod=b-)/, "/b$1") }),
+      ),
+    script: "app a; app b; sleep 18",
+    rule: /^live\/foreign$/,
   },
   "stuck-connection": {
     description: "the manager's connection to a cluster does not recover from an outage",

@@ -19,7 +19,7 @@ import type { App, Content } from "./model/app.ts";
 import { STAGES } from "./model/cluster.ts";
 import { buildOwner, SOURCE, TARGET_NAMESPACE, WIDGET_DEFINITION, WIDGETS } from "./model/fixtures.ts";
 import { listSteps } from "./model/steps.ts";
-import { PROCESSES } from "./platform/installation.ts";
+import { EDITOR, OUTSIDER, PROCESSES } from "./platform/installation.ts";
 import type { World } from "./world.ts";
 
 const DEFINITIONS: Resource = {
@@ -28,6 +28,15 @@ const DEFINITIONS: Resource = {
   plural: "customresourcedefinitions",
   kind: "CustomResourceDefinition",
   namespaced: false,
+};
+
+const RBAC = "rbac.authorization.k8s.io";
+const ROLE_BINDINGS: Resource = {
+  group: RBAC,
+  version: "v1",
+  plural: "rolebindings",
+  kind: "RoleBinding",
+  namespaced: true,
 };
 
 export async function prepareCluster(world: World, client: KubeClient): Promise<void> {
@@ -77,7 +86,10 @@ export async function install(world: World): Promise<void> {
     await world.apply(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: "team" } });
     await world.apply(GRANTS, GRANT);
   }
+  await world.apply(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: OUTSIDER } });
+  await bindEditor(world, OUTSIDER, OUTSIDER);
   for (const namespace of new Set(apps.map((app) => app.namespace))) {
+    await bindEditor(world, namespace, EDITOR);
     const url = `${receiver.url}/${namespace}`;
     const secretRef = { name: "receiver" };
     const events = ["Failed", "Degraded", "Drifted", "Succeeded"];
@@ -120,4 +132,14 @@ export async function install(world: World): Promise<void> {
   }
   world.updateSteps();
   for (const name of PROCESSES) world.convoy.startProcess(name);
+}
+
+async function bindEditor(world: World, namespace: string, name: string): Promise<void> {
+  await world.apply(ROLE_BINDINGS, {
+    apiVersion: `${RBAC}/v1`,
+    kind: "RoleBinding",
+    metadata: { namespace, name },
+    roleRef: { apiGroup: RBAC, kind: "ClusterRole", name: "edit" },
+    subjects: [{ apiGroup: RBAC, kind: "User", name }],
+  });
 }

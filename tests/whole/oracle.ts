@@ -4,6 +4,8 @@ import type { Release } from "../../shared/api/mod.ts";
 import { checkClaims, type Claim } from "./checks/claims.ts";
 import { checkExpectations } from "./checks/expectations.ts";
 import { checkChanges } from "./checks/holds.ts";
+import { checkImages } from "./checks/images.ts";
+import { checkLiveReads } from "./checks/live_reads.ts";
 import { checkMember } from "./checks/members.ts";
 import { checkStored, checkSubresources, checkText } from "./checks/secrets.ts";
 import { checkSetStatus, probeSet } from "./checks/set_status.ts";
@@ -94,6 +96,7 @@ export class Oracle {
     if (lagMs === 0 && (hasNews || world.now - this.#conditionsReadAt >= 5_000)) {
       this.#conditionsReadAt = world.now;
       checkClaims(world, readConditions(world));
+      for (const release of world.releases) checkImages(world, release);
       for (const app of world.apps) checkSetStatus(world, app, world.readSet(app) ?? {});
     }
     const due = this.#claims.filter(({ madeAt }) => madeAt + lagMs <= world.now);
@@ -149,6 +152,12 @@ export class Oracle {
       if (world.readSet(app) && (isLast || world.step % 4 === 0)) await probeSet(world, app);
     }
     if (isLast || world.step % 8 === 0) await checkSubresources(world);
+    for (const [index, release] of probed.entries()) {
+      // These reads are expensive, so the Releases take turns, except while they have something to show.
+      const isNotable = release.lastRequestStep === world.step &&
+        (release.live.isDrifted || world.crashing.has(release));
+      if (isLast || isNotable || (world.step + index) % 8 === 0) await checkLiveReads(world, release);
+    }
   }
 }
 

@@ -109,7 +109,7 @@ export async function probeFleet(world: World): Promise<Claim[]> {
   if (response.status !== 200) return [];
   return format.decode(JSON.parse(await response.text())).flatMap(({ metadata, words, revision }) => {
     const release = world.releases.find(({ name }) => name === metadata.name);
-    return release ? readState("UI", release, release.app.expandRevision(revision), words) : [];
+    return release ? readState("UI", release, revision, words) : [];
   });
 }
 

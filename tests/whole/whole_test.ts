@@ -19,6 +19,7 @@ test("the oracle reads the successes of every reporter", async () => {
       "commit status",
       "convoy history",
       "deletion",
+      ...["images", "live Pods", "live diff", "live log", "live object"],
       "status",
       "status releaseset",
       "sync --wait",

@@ -264,12 +264,4 @@ export class App {
   findRevision(text: string | undefined): Revision | undefined {
     return this.revisions.find(({ id }) => text?.split(/[@:]/).includes(id));
   }
-
-  /** Completes the abbreviated hash in a table cell, if it has at least 7 digits and identifies one revision. */
-  expandRevision(cell: string): string {
-    return cell.replace(/(?<=\bsha\d+:)[0-9a-f]{7,}$/, (prefix) => {
-      const ids = new Set(this.revisions.map(({ id }) => id).filter((id) => id.startsWith(prefix)));
-      return ids.size === 1 ? [...ids][0]! : prefix;
-    });
-  }
 }

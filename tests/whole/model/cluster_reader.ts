@@ -12,7 +12,7 @@ export const DEPLOYMENTS = {
   kind: "Deployment",
   namespaced: true,
 };
-const JOBS = { group: "batch", version: "v1", plural: "jobs", kind: "Job", namespaced: true };
+export const JOBS = { group: "batch", version: "v1", plural: "jobs", kind: "Job", namespaced: true };
 /** The value with which another client overwrites a field of the ConfigMap. */
 export const DRIFTED = "drifted";
 

@@ -5,14 +5,16 @@ import { resolveIdentity, type RunningApiServer, startApiServer } from "../../..
 import type { Storage, StorageEvent } from "../../../apiserver/storage/mod.ts";
 import { clusterRole } from "../../../controllers/cluster/mod.ts";
 import { notifierRole } from "../../../controllers/notifier/mod.ts";
-import { createInstallRenderer, releaseRole } from "../../../controllers/release/mod.ts";
+import { createInstallRenderer, previewRollout, releaseRole } from "../../../controllers/release/mod.ts";
 import { createReleaseSetRole } from "../../../controllers/releaseset/mod.ts";
 import { driftRole } from "../../../observer/drift/mod.ts";
 import { healthRole } from "../../../observer/health/mod.ts";
+import { createInspectHandler, createInspectRole } from "../../../observer/inspect/mod.ts";
 import { SYSTEM_NAMESPACE } from "../../../shared/api/mod.ts";
 import { HostAllowlist } from "../../../shared/base/net/mod.ts";
 import { createKubeClient, type KubeClient, type Transport } from "../../../shared/kube/client/mod.ts";
 import { DiskArtifactStore } from "../../../shared/render/artifact/mod.ts";
+import type { LocalInspector } from "../../../shared/role/mod.ts";
 import { LogRecorder } from "../../crash/log_recorder.ts";
 import { ConvoyProcess } from "../../crash/process.ts";
 import { Link } from "./link.ts";
@@ -20,14 +22,22 @@ import type { Platform } from "./platform.ts";
 
 export const PROCESSES = ["manager", "observer"] as const;
 export type ProcessName = typeof PROCESSES[number];
+/** The user of the teams that own the Releases. */
+export const EDITOR = "editor";
+/** The user of another team. */
+export const OUTSIDER = "outsider";
 
-/** Changes the requests of a process or their responses. `side` is `hub` or the name of a cluster. */
-export type Tamper = (transport: Transport, process: ProcessName, side: string) => Transport;
+/** Changes the requests of a process or a user, or their responses. `side` is `hub` or the name of a cluster. */
+export type Tamper = (transport: Transport, process: ProcessName | "user", side: string) => Transport;
 
 export class Installation implements AsyncDisposable {
   readonly client: KubeClient;
   /** A connection with the role `view`. */
   readonly viewer: Transport;
+  /** A connection with the role `edit` in the namespaces of the Releases. */
+  readonly editor: Transport;
+  /** A connection with the role `edit` in a namespace of another team. */
+  readonly outsider: Transport;
   /** The networks from the processes to `hub` and to each cluster. */
   readonly links: Record<string, Link>;
   readonly #processes = new Map<ProcessName, ConvoyProcess>();
@@ -38,10 +48,15 @@ export class Installation implements AsyncDisposable {
     readonly storage: Storage,
     readonly logs: LogRecorder,
     private readonly tamper: Tamper,
+    private readonly localInspector: LocalInspector,
   ) {
     const { clock, clusters, noteActivity } = platform;
     this.client = createKubeClient(this.#connect("admin"), { clock });
-    this.viewer = this.#connect("view");
+    const connectUser = (name: string): Transport =>
+      inProcessTransport(server.handler, { name, groups: ["system:authenticated"] });
+    this.viewer = tamper(this.#connect("view"), "user", "hub");
+    this.editor = tamper(connectUser(EDITOR), "user", "hub");
+    this.outsider = tamper(connectUser(OUTSIDER), "user", "hub");
     this.links = Object.fromEntries(
       ["hub", ...Object.keys(clusters)].map((name) => [name, new Link(clock, noteActivity)]),
     );
@@ -51,16 +66,18 @@ export class Installation implements AsyncDisposable {
   static async start(platform: Platform, tamper: Tamper = (transport) => transport): Promise<Installation> {
     const logs = new LogRecorder();
     const storage = Promise.withResolvers<Storage>();
+    const localInspector: LocalInspector = {};
     const server = await startApiServer({
       clock: platform.clock,
       logger: logs.logger,
       monitorObserver: true,
+      localInspector,
       wrapStorage(opened) {
         storage.resolve(opened);
         return opened;
       },
     });
-    return new Installation(platform, server, await storage.promise, logs, tamper);
+    return new Installation(platform, server, await storage.promise, logs, tamper, localInspector);
   }
 
   async watchStorage(onEvent: (event: StorageEvent) => void): Promise<void> {
@@ -83,14 +100,19 @@ export class Installation implements AsyncDisposable {
       name,
       roles: name === "manager"
         ? [clusterRole, ...sources.roles, releaseRole, createReleaseSetRole(createInstallRenderer), notifierRole]
-        : [driftRole, healthRole],
+        : [driftRole, healthRole, createInspectRole((ctx) => createInspectHandler(ctx, previewRollout))],
       clock,
       logger: this.logs.logger,
       injector: { transport: (_process, _side, inner) => inner },
       artifacts: new DiskArtifactStore(dataDir, { clock }),
       resyncMs: 600_000,
       heartbeatNamespace: SYSTEM_NAMESPACE,
-      roleOptions: { dataDir, notificationHosts: new HostAllowlist([receiver.url]), allowFileProtocol: true },
+      roleOptions: {
+        dataDir,
+        notificationHosts: new HostAllowlist([receiver.url]),
+        allowFileProtocol: true,
+        localInspector: this.localInspector,
+      },
       connect: () => connect("hub", this.#connect(name === "manager" ? "controller-manager" : "observer")),
       connectTarget(text) {
         const [side, cluster] = Object.entries(clusters).find(([, { kubeconfig }]) => kubeconfig === text)!;

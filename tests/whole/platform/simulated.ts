@@ -35,8 +35,8 @@ export async function startSimulatedCluster(
     clock,
     logger: silentLogger,
     delays: { ready: 1500, job: 2000, bind: 300, address: 800 },
-    children: false,
-    nodes: 0,
+    children: true,
+    nodes: 1,
     kubeconfig: () => name,
   });
   stack.defer(() => cluster.close());
