@@ -72,6 +72,7 @@ Deno.test("the Fleet page", (t) =>
       await page.getByRole("button", { name: "Grid" }).click();
       await cell(page, "shop-west:").locator("s").getByText("shop:1.3").waitFor();
       assert.deepEqual(await page.locator("td .version").allInnerTexts(), ["shop:1.1", "shop:1.2"]);
+      await checkAccessibility(page, "fleet-versions");
       await page.getByRole("searchbox").fill("shop-0.4 example.com/shop:1.2");
       await cell(page, "shop-west:").waitFor({ state: "detached" });
       assert.equal(await page.locator("td a").count(), 1);

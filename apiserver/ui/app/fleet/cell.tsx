@@ -24,19 +24,23 @@ interface CellProps {
 
 export function Cell({ release, version, density }: CellProps): JSX.Element {
   const { metadata: { namespace = "", name }, statuses, tones, words, chart, images } = release;
+  // The symbol already shows the state, so a narrow cell has room for the flags only.
+  const shownWords = density === "compact" && words.length > 1 ? words.slice(1) : words;
+  const { running, rollout } = version;
+  const shownText = [running, rollout && `→ ${rollout.label}`, shownWords.join(", ")].filter(Boolean).join(" ");
   const label = [
     `${name}: ${SIGNAL_TITLES.map((title, i) => `${title} ${statuses[i]}`).join(", ")}`,
     chart && `Chart ${chart}`,
     images && `Images ${images.replaceAll(",", ", ")}`,
-    words.join(", "),
+    shownWords !== words && words[0],
+    // Speech input finds a link by its visible text.
+    shownText,
   ].filter(Boolean);
   const signals = (density === "wide" ? tones : [getTone(release)]).map((tone, i) => (
     <span key={i} class={`signal tone-${tone}`}>
       <Icon name={tone} />
     </span>
   ));
-  // The symbol already shows the state, so a narrow cell has room for the flags only.
-  const shownWords = density === "compact" && words.length > 1 ? words.slice(1) : words;
   return (
     <a
       class="signals"
@@ -47,8 +51,7 @@ export function Cell({ release, version, density }: CellProps): JSX.Element {
       {signals}
       {density !== "dense" && (
         <span class="details">
-          <Version {...version} />
-          {isNotable(release) && <span class="words truncate">{shownWords.join(", ")}</span>}
+          <Version {...version} /> {isNotable(release) && <span class="words truncate">{shownWords.join(", ")}</span>}
         </span>
       )}
     </a>
@@ -58,8 +61,7 @@ export function Cell({ release, version, density }: CellProps): JSX.Element {
 function Version({ running, rank, rollout }: ShownVersion): JSX.Element {
   return (
     <span class="versions">
-      {running && <span class={versionClass(rank)}>{running}</span>}
-      {rollout && (
+      {running && <span class={versionClass(rank)}>{running}</span>} {rollout && (
         <span class="version-next truncate">
           {"→ "}
           {rollout.phase === "rolling out" ? rollout.label : <s>{rollout.label}</s>}
