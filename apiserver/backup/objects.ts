@@ -4,6 +4,7 @@ import {
   API_VERSION,
   FETCH_REQUESTED_AT,
   HISTORY_GAP_AFTER,
+  type ReleaseSetSpec,
   type ReleaseSetStatus,
   type ReleaseSpec,
   type ReleaseStatus,
@@ -74,11 +75,14 @@ export function markRestored(object: Unstructured, revision: number, aggregated:
   }
 }
 
-function markHistoryGap({ metadata, status }: Unstructured): void {
+function markHistoryGap({ metadata, spec, status }: Unstructured): void {
   const { history = [], revisions = [] } = (status ?? {}) as Pick<ReleaseSetStatus, "history" | "revisions">;
-  const last = [...history.map(({ startedAt }) => startedAt), ...revisions.map(({ createdAt }) => createdAt)].sort().at(
-    -1,
-  );
+  const { pins = [] } = (spec ?? {}) as Pick<ReleaseSetSpec, "pins">;
+  const last = [
+    ...pins.flatMap(({ at }) => at ?? []),
+    ...history.map(({ startedAt }) => startedAt),
+    ...revisions.map(({ createdAt }) => createdAt),
+  ].sort((a, b) => Date.parse(a) - Date.parse(b)).at(-1);
   if (last) metadata.annotations = { ...metadata.annotations, [HISTORY_GAP_AFTER]: last };
 }
 

@@ -159,7 +159,9 @@ export function findFailure(set: ReleaseSet, id: string, step: number): string |
   if (status?.failedRevision === id) {
     return status.retrying ? undefined : `RolledBack: ${entry?.message ?? status.message}`;
   }
-  if (status?.revision === id && status.state === "Failed") return `${status.reason}: ${status.message}`;
+  if (status?.revision === id && (status.state === "Failed" || status.reason === "RestoreBlocked")) {
+    return `${status.reason}: ${status.message}`;
+  }
   // After a revert, the newest revision gets another attempt.
   const isOver = entry === entries.at(-1) || id !== set.status?.revision;
   return entry?.result === "Failed" && entry.trigger === "Promotion" && isOver ? entry.message ?? "Failed" : undefined;
@@ -175,7 +177,9 @@ function confirmPass(set: ReleaseSet, id: string, step: number | undefined): Pro
   const restored = findRestored("RestoreBlocked") ?? findRestored("RestorePending");
   if (restored) {
     const text = `${describeStep(set, restored.step)} is ${restored.reason}: ${restored.message}`;
-    return restored.state === "Failed" ? { failed: `${formatSet(set)} is not rolled out: ${text}` } : { pending: text };
+    return restored.reason === "RestoreBlocked"
+      ? { failed: `${formatSet(set)} is not rolled out: ${text}` }
+      : { pending: text };
   }
   if (step === undefined && id !== set.status?.revision && getRevision(set, id)?.incomplete) {
     const title = `Revision ${describeRevision(set, id)} of ${formatSet(set)}`;

@@ -36,6 +36,8 @@ interface ReleaseWrite {
   /** The user and the reason for the Release's history. */
   cause: { by: string | undefined; reason: string };
   freezeOverride: { id: string; reason: string } | undefined;
+  /** The annotations of a revision that comes from a backup. */
+  backupMarks: Record<string, string>;
 }
 
 /**
@@ -52,6 +54,7 @@ export async function writeRelease(client: KubeClient, input: ReleaseWrite, sign
   const { [CHANGED_BY]: _by, [CHANGES]: _changes, [SET_NEXT]: _next, ...templated } = content.annotations;
   const annotations = {
     ...templated,
+    ...input.backupMarks,
     ...(cause.by !== undefined && { [CHANGED_BY]: cause.by }),
     [CHANGE_REASON]: cause.reason,
     [SET_REVISION]: content.digest,

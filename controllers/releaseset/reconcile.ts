@@ -2,7 +2,7 @@
 import { type Cluster, isRetryPending, type Release, RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
 import { readChanges } from "../../shared/api/history/mod.ts";
 import { nextOpening, selectsCluster, usesExpressions, validateWindow } from "../../shared/api/releaseset/mod.ts";
-import { listActivePins } from "../../shared/api/state/mod.ts";
+import { isFromBackup, listActivePins } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { getOwner } from "../../shared/cluster/target/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
@@ -281,6 +281,7 @@ export class ReleaseSetReconciler {
       spec: restarts ? { ...spec, strategy: { ...spec.strategy, onChange: "Restart" } } : spec,
       status,
       changes: readChanges(set),
+      isFromBackup: (time) => isFromBackup(set, time),
       progress,
       observe: (revision) => fleet.observe(revision),
       readCheck: this.#createCheckReader(pass, fleet),

@@ -1,6 +1,15 @@
 /** Carries out a plan: it updates and deletes the set's Releases, and tells the waiting ones what comes next. @module */
-import { type Release, RELEASES, type ReleaseSet, SET_NEXT, SET_UPDATED_AT } from "../../shared/api/mod.ts";
-import { listActivePins, type StepRevision } from "../../shared/api/state/mod.ts";
+import {
+  type Release,
+  RELEASES,
+  type ReleaseSet,
+  RESTORED,
+  type RestoreState,
+  SET_NEXT,
+  SET_UPDATED_AT,
+  SPEC_FROM_BACKUP,
+} from "../../shared/api/mod.ts";
+import { isFromBackup, listActivePins, type StepRevision } from "../../shared/api/state/mod.ts";
 import { hasReason, StatusError } from "../../shared/kube/client/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { inParallel } from "../../shared/base/runtime/mod.ts";
@@ -67,8 +76,10 @@ export class ReleaseWriter {
         reason: `Pin of step ${pin.step} by ${pin.by}: ${pin.reason}`.slice(0, 1024),
       }
       : undefined;
+    // A user who has pinned the step since the restore has chosen the revision.
+    const backupMarks = pin && !isFromBackup(set, pin.at) ? {} : markIfFromBackup(set, plan, update.revision, live);
     try {
-      const write = { set, cluster, item, content, live, now, update, cause, freezeOverride };
+      const write = { set, cluster, item, content, live, now, update, cause, freezeOverride, backupMarks };
       const { metadata: { resourceVersion = "" } } = await writeRelease(client, write, signal);
       this.written.set(key, { digest, update, resourceVersion, at: clock.monotonic() });
     } catch (error) {
@@ -101,6 +112,24 @@ export class ReleaseWriter {
 
 export function isRejection(error: unknown): error is StatusError {
   return error instanceof StatusError && error.code < 500 && error.code !== 429;
+}
+
+/**
+ * Returns the annotations for a revision that comes from a backup. The Release controller then checks that it undoes no
+ * later change. A Release that the backup lacks may have existed since, so it is checked too if the revision is outdated.
+ */
+function markIfFromBackup(
+  set: ReleaseSet,
+  { progress }: Plan,
+  revision: string,
+  live: Release | undefined,
+): Record<string, string> {
+  const index = progress.revisions.findIndex((other) => other.revision === revision);
+  if (!isFromBackup(set, progress.revisions[index]?.createdAt)) return {};
+  const unchecked = JSON.stringify({ revision: 0 } satisfies RestoreState);
+  // An apply removes the annotation that an earlier one has set, unless it repeats it.
+  const needsCheck = live ? live.metadata.annotations?.[RESTORED] === unchecked : index > 0;
+  return { [SPEC_FROM_BACKUP]: "true", ...needsCheck && { [RESTORED]: unchecked } };
 }
 
 function describeCause(

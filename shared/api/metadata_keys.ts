@@ -6,8 +6,10 @@ export const SYNC_REQUESTED_AT = "convoy.kumodo.io/sync-requested-at";
 export const FETCH_REQUESTED_AT = "convoy.kumodo.io/fetch-requested-at";
 /** Release annotation with a `RestoreState`. The controller removes it when the Release has caught up. */
 export const RESTORED = "convoy.kumodo.io/restored";
-/** Annotation of a restored Release or ReleaseSet: the time of the last entry that its history had in the backup. */
+/** Annotation of a restored Release or ReleaseSet: the time of its last history entry, revision or step pin in the backup. */
 export const HISTORY_GAP_AFTER = "convoy.kumodo.io/history-gap-after";
+/** Release annotation that a restored set adds to a spec from its backup, which may be older than what the cluster runs. */
+export const SPEC_FROM_BACKUP = "convoy.kumodo.io/spec-from-backup";
 /** Release label that names the owning ReleaseSet. Setting it manually makes the ReleaseSet adopt the Release. */
 export const RELEASE_SET = "convoy.kumodo.io/release-set";
 /** Label of a Release: the name of its item, if its ReleaseSet has `spec.items`. */

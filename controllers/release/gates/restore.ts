@@ -30,7 +30,7 @@ import type { DesiredState } from "../desired/select_render.ts";
 import { type ConnectedCluster, getTarget } from "../preconditions.ts";
 import { findUntracked, type Recovery } from "../prune/recover.ts";
 import type { Outcome } from "../status/outcome.ts";
-import { describeReverts, type Risk } from "./reverts.ts";
+import { describeReverts, hasSpecFromBackup, type Risk } from "./reverts.ts";
 
 const APPLY_SPEC = "Apply the current spec";
 
@@ -86,7 +86,7 @@ export async function checkRollout(reconcile: ReconcileContext, desired: Desired
   const find = createManifestFinder(desired.objects, release, { hooks: true });
   // Untracked objects that the Render lacks would be pruned. If the Render is pinned or is the backup's own, they
   // probably come from a newer spec that the backup lacks, so all are at risk. Otherwise, only those with data are.
-  const isOldRender = activePin(release, wallTime) ||
+  const isOldRender = activePin(release, wallTime) || hasSpecFromBackup(release) ||
     desired.rendered.renderRef === getRestoreState(release)?.renderRef;
   const atRisk = untracked.entries.filter((entry) => {
     const { group, version, kind } = entry;
@@ -195,7 +195,8 @@ function describeRemedy(release: Release, { rendered }: DesiredState): string {
   const inputs = [...new Set(listHubReferences(release.spec).map(({ kind, name }) => `${kind} ${name}`))];
   const spec = set ? `${APPLY_SPEC} of ReleaseSet ${set}` : APPLY_SPEC;
   const update = inputs.length > 0 ? `${spec} and bring ${formatList(inputs)} up to date if changed since` : spec;
-  if (!set || rendered.renderRef !== getRestoreState(release)?.renderRef) return update;
+  const isOld = hasSpecFromBackup(release) || rendered.renderRef === getRestoreState(release)?.renderRef;
+  if (!set || !isOld) return update;
   return `Convoy changes nothing on this cluster until its step rolls out the next revision. ${update}, ` +
     "then let that revision pass the step's gates";
 }

@@ -1,5 +1,5 @@
 /** Finds the changes that Convoy made after a backup and that the restored Release would undo. @module */
-import { getRestoreState } from "../../../shared/api/mod.ts";
+import { getRestoreState, type Release, SPEC_FROM_BACKUP } from "../../../shared/api/mod.ts";
 import { equalJson, isObject } from "../../../shared/base/json/mod.ts";
 import {
   checkOwnership,
@@ -51,6 +51,7 @@ export async function describeReverts(
   const { release, status, target, signal } = ctx;
   const { items, rendered } = state;
   const findOld = createManifestFinder(await loadBackupObjects(ctx, state), release);
+  const isOutdated = hasSpecFromBackup(release);
   const reverted: string[] = [];
   const missing: ApplyItem[] = [];
   const moved: ApplyItem[] = [];
@@ -60,14 +61,14 @@ export async function describeReverts(
     if (!found) return void (found === null ? unreadable : missing).push(item);
     if (checkOwnership(found.live, release) === "other") return void moved.push(item);
     const old = findOld(item);
-    if (!old) return;
+    if (!old && !isOutdated) return;
     const { live, resource } = found;
     const desired = desiredObject(item.object, release, resource);
     if (isApplyNoOp(live, desired, release, target)) return;
     const dryRun = await dryRunApply(target, resource, desired, release, { ...impersonation(release), signal, live })
       .catch(ignoreRejection);
-    const versions = [desiredObject(old, release, resource), desired, live, dryRun?.result ?? desired];
-    const paths = findRevertedPaths(live.metadata.managedFields?.find(isOwnEntry)?.fieldsV1, versions);
+    const versions = [old && desiredObject(old, release, resource), desired, live, dryRun?.result ?? desired];
+    const paths = findRevertedPaths(live.metadata.managedFields?.find(isOwnEntry)?.fieldsV1, versions, isOutdated);
     if (paths.length > 0) {
       reverted.push(`${formatObjectRef(item)} (${formatList([...new Set(paths.map(rendered.mask))])})`);
     }
@@ -82,7 +83,9 @@ export async function describeReverts(
     };
   }
   const nameApplied = (found: readonly ApplyItem[]): string | undefined => {
-    const names = found.filter((item) => isReportedAsApplied(ctx, state, item)).map(formatObjectRef);
+    const names = found.filter((item) =>
+      isReportedAsApplied(ctx, state, item, isOutdated && findOld(item) !== undefined)
+    ).map(formatObjectRef);
     return names.length > 0 ? formatList(names.sort()) : undefined;
   };
   const deleted = nameApplied(missing.filter((item) => !hasTtl(item)));
@@ -99,6 +102,11 @@ export async function describeReverts(
   };
 }
 
+/** Whether a restored set has moved the Release to another revision from the same backup, as when a pin expires. */
+export function hasSpecFromBackup({ metadata }: Release): boolean {
+  return metadata.annotations?.[SPEC_FROM_BACKUP] === "true";
+}
+
 /** Returns the objects that the backup would apply. Requests that were made after the restore do not change them. */
 async function loadBackupObjects(
   { release, wallTime, client }: RevertContext,
@@ -113,10 +121,18 @@ async function loadBackupObjects(
   return overridden instanceof Blocked ? objects : overridden.objects;
 }
 
-/** Whether the restored status says that the object of this Render is on the cluster. */
-function isReportedAsApplied({ release, status }: RevertContext, { rendered }: DesiredState, item: ApplyItem): boolean {
-  if (rendered.renderRef !== getRestoreState(release)?.renderRef) return false;
+/**
+ * Whether the restored status says that the object of this Render is on the cluster.
+ * @param isOld whether the Render comes from the backup, whose active Render has the object too
+ */
+function isReportedAsApplied(
+  { release, status }: RevertContext,
+  { rendered }: DesiredState,
+  item: ApplyItem,
+  isOld: boolean,
+): boolean {
   if (findSkip(item.object) || isSyncHook(item.object)) return false;
+  if (rendered.renderRef !== getRestoreState(release)?.renderRef) return isOld && status.renderRef !== undefined;
   const wave = status.waves?.find(({ wave }) => wave === item.wave);
   return wave ? wave.applied === wave.objects : status.renderRef === rendered.renderRef;
 }
@@ -132,16 +148,18 @@ function ignoreRejection(error: unknown): null {
  * desired value is the same as in the backup. List keys are omitted from the paths, because they could come from a
  * Secret.
  * @param versions the value at `path` in the backup, the desired object, the live object and the dry run's result
+ * @param isOutdated whether the desired object comes from the backup too. Any change since the backup then counts.
  */
-function findRevertedPaths(fields: unknown, versions: unknown[], path = ""): string[] {
+function findRevertedPaths(fields: unknown, versions: unknown[], isOutdated: boolean, path = ""): string[] {
   const [old, desired, live, result] = versions;
   if (!isObject(fields) || equalJson(live, result)) return [];
   const steps = Object.keys(fields).filter((step) => /^[fk]:/.test(step));
-  if (steps.length === 0) return equalJson(old, desired) ? [path] : [];
+  if (steps.length === 0) return equalJson(old, desired) || (isOutdated && !equalJson(old, live)) ? [path] : [];
   return steps.flatMap((step) =>
     findRevertedPaths(
       fields[step],
       versions.map((value) => getChild(value, step)),
+      isOutdated,
       step.startsWith("f:") ? `${path}.${step.slice(2)}` : `${path}[*]`,
     )
   );

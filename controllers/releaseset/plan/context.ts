@@ -2,7 +2,7 @@
 import { durationMs } from "../../../shared/api/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { StepRecord } from "./record.ts";
-import type { ClusterState, PlanInput, StepSpec } from "./types.ts";
+import type { ClusterState, PlanInput, StepSpec, Verdict } from "./types.ts";
 
 export interface StepContext {
   /** Its `progress` includes what the earlier steps have recorded in this pass. */
@@ -53,6 +53,18 @@ export function participates(context: StepContext, state: ClusterState): boolean
   if (state.excluded) return false;
   return state.unreachableSince === undefined ||
     (isLost(context, state) && context.input.now < getTimeoutAt(context.input, state));
+}
+
+/** Whether a Release of the cluster waits because of a restore. That says nothing about its revision. */
+export function hasRestore({ members }: ClusterState, reason: "RestorePending" | "RestoreBlocked"): boolean {
+  return members.some(({ restore, excluded }) => restore === reason && !excluded);
+}
+
+export function describeRestoreBlock(blocked: readonly ClusterState[]): Verdict {
+  const message = `Restored from a backup that would undo later changes on ${
+    formatClusters(blocked)
+  }: see status.problems`;
+  return { reason: "RestoreBlocked", message, isStuck: true };
 }
 
 export function formatClusters(states: readonly ClusterState[]): string {

@@ -1,8 +1,10 @@
 /** Decides whether a step's revision has failed on its clusters. @module */
 import { formatCount, formatNames } from "../../../shared/base/format/mod.ts";
 import {
+  describeRestoreBlock,
   finishedEarlier,
   formatClusters,
+  hasRestore,
   hasRolledOut,
   isLost,
   participates,
@@ -22,12 +24,16 @@ export function findFailure(
   const { input, record, isFinal } = context;
   const { revision, finishedAt } = record.revision!;
   const loss = findLoss(context, clusters, group);
-  if (input.spec.strategy.onFailure === "Continue") return loss;
-
   const active = group.filter((state) => participates(context, state));
+  const blocked = new Set(
+    active.filter((state) => hasFailed(state, finishedAt) && hasRestore(state, "RestoreBlocked")),
+  );
+  const block = blocked.size > 0 ? describeRestoreBlock([...blocked]) : undefined;
+  if (input.spec.strategy.onFailure === "Continue") return loss ?? (blocked.size === active.length ? block : undefined);
+
   // No later step relies on the health of the final step's clusters, so it ends when all of them have rolled out.
   const isOver = isFinal && active.every((state) => hasRolledOut(state, finishedAt));
-  const failed = isOver ? [] : active.filter((state) => hasFailed(state, finishedAt));
+  const failed = isOver ? [] : active.filter((state) => hasFailed(state, finishedAt) && !blocked.has(state));
   const hidden = finishedAt === undefined ? listHiddenFailures(context, clusters, group, failed) : [];
   if (loss) return loss;
   if (failed.length > 0) {
@@ -42,7 +48,7 @@ export function findFailure(
       isFinalFailure: failed.some((state) => state.isFailureFinal && state.lastUpdate?.revision === revision),
     };
   }
-  if (hidden.length === 0) return undefined;
+  if (hidden.length === 0) return block;
   const message =
     `Failed or was rolled back on ${formatCount(hidden.length, "cluster")}, and has not succeeded there ` +
     `since: ${formatNames(hidden)}; deploy a fix, or run convoy approve --skip to accept the revision`;

@@ -1,7 +1,7 @@
 /** Deploys a pin or an automatic rollback. Neither passes the gates, and neither promotes its revision. @module */
 import type { StepPin } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
-import { formatClusters, hasRolledOut, participates, type StepContext } from "./context.ts";
+import { formatClusters, hasRestore, hasRolledOut, participates, type StepContext } from "./context.ts";
 import { checkFreeze } from "./gates.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
@@ -35,7 +35,9 @@ function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: bo
   const outdated = active.filter(({ current }) => !current);
   const isBlocked = ({ members }: ClusterState) => members.some(({ excluded }) => excluded === "Blocked");
   const failed = own.filter((state) =>
-    isBlocked(state) || (state.current && !state.excluded && state.health === "Failed" && !hasRolledOut(state))
+    isBlocked(state) ||
+    (state.current && !state.excluded && state.health === "Failed" && !hasRolledOut(state) &&
+      !hasRestore(state, "RestoreBlocked"))
   );
   // A held or unreachable cluster may still run what the user wants to undo, so the result must not hide it.
   const missing = own.filter((state) =>

@@ -137,14 +137,15 @@ export class StepRecord {
   /**
    * Ends a pin. A hotfix stays only if it has passed the earlier steps. Otherwise the step returns to its last passed revision.
    * @param request who removed the pin, or undefined if it has expired
+   * @param keepsHotfix makes the step stay at a hotfix that has not passed. It updates no cluster to it, and promotes it no further.
    */
-  unpin(request: Pick<Details, "by" | "reason"> | undefined): void {
+  unpin(request: Pick<Details, "by" | "reason"> | undefined, keepsHotfix = false): void {
     const { status, revision } = this;
     const { passedRevision } = status;
     const hasEntry = this.entry !== undefined;
     const details = { by: request?.by, reason: request?.reason, ...(!request && { message: "The pin expired" }) };
     const isHotfix = this.isNewer(status.revision, passedRevision);
-    if (revision && isHotfix && this.mayRun(revision) && revision.revision !== status.failedRevision) {
+    if (revision && isHotfix && (keepsHotfix || this.mayRun(revision) && revision.revision !== status.failedRevision)) {
       const { by, reason } = this.entry ?? {};
       this.start(revision.revision, undefined, hasEntry);
       const cause: Details = request ? { ...details, trigger: "Unpin" } : { ...details, trigger: "Pin", by, reason };

@@ -27,11 +27,12 @@ export function planStep(context: StepContext): StepResult {
   const pin = listActivePins(input, input.now).find(({ step }) => step === status.step);
   if (pin) return planPin(context, pin);
   if (status.trigger === "Pin") {
-    const hasExpired = input.spec.pins?.some(({ step }) => step === status.step);
+    const expired = input.spec.pins?.find(({ step }) => step === status.step);
     const request = input.changes?.findLast(({ trigger, detail }) =>
       trigger === "Unpin" && detail?.split(",").includes(String(status.step))
     );
-    record.unpin(hasExpired ? undefined : request ?? {});
+    // The hotfix may have been promoted after the backup, so a restored pin's expiry must not undo it.
+    record.unpin(expired ? undefined : request ?? {}, expired && input.isFromBackup?.(expired.at));
   }
   if (input.isRetryRequested) retry(context);
 

@@ -3,7 +3,7 @@ import type { StepStatus } from "../../../shared/api/mod.ts";
 import { describeStep as formatStep, findApproval } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import type { Updates } from "./budget.ts";
-import { formatClusters, hasRolledOut, participates } from "./context.ts";
+import { describeRestoreBlock, formatClusters, hasRestore, hasRolledOut, participates } from "./context.ts";
 import { hasFailed } from "./failures.ts";
 import { describeLagging } from "./lagging.ts";
 import { mayUpdate } from "./rollout.ts";
@@ -19,29 +19,22 @@ const STATES: Partial<Record<Reason, StepStatus["state"]>> = {
   Soaking: "Soaking",
   WaitingForApproval: "WaitingForApproval",
   Pinned: "Pinned",
+  RestoreBlocked: "Waiting",
   RolledBack: "RolledBack",
 };
 
 /** Returns what the step reports, or undefined if it waits for a newer revision to pass the earlier steps. */
 function selectVerdict(result: StepResult): Verdict | undefined {
   const verdict = selectProgress(result);
-  return verdict?.reason === "Succeeded" ? checkRestored(result) ?? verdict : verdict;
+  return verdict?.reason === "Succeeded" || verdict?.reason === "Pinned" ? checkRestored(result) ?? verdict : verdict;
 }
 
-/** A pass that comes from a backup does not show what the clusters run now. */
+/** A pass or a deployed pin that comes from a backup does not show what the clusters run now. */
 function checkRestored({ context, clusters }: StepResult): Verdict | undefined {
-  const list = (reason: Reason): ClusterState[] =>
-    clusters.own.filter((state) =>
-      participates(context, state) && state.members.some(({ restore, excluded }) => restore === reason && !excluded)
-    );
-  const blocked = list("RestoreBlocked");
-  if (blocked.length > 0) {
-    const message = `Restored from a backup that would undo later changes on ${
-      formatClusters(blocked)
-    }: see status.problems`;
-    return { reason: "RestoreBlocked", message };
-  }
-  const pending = list("RestorePending");
+  const active = clusters.own.filter((state) => participates(context, state));
+  const blocked = active.filter((state) => hasRestore(state, "RestoreBlocked"));
+  if (blocked.length > 0) return describeRestoreBlock(blocked);
+  const pending = active.filter((state) => hasRestore(state, "RestorePending"));
   if (pending.length === 0) return undefined;
   return {
     reason: "RestorePending",
@@ -115,6 +108,7 @@ export function summarize(
   const find = (test: (status: StepStatus) => boolean) => open.find(({ context }) => test(context.record.status));
   // What needs a user comes first, and a fault before a gate. With `onChange: Queue`, that can be in any step.
   const headline = find(({ state }) => state === "Failed") ?? find(({ state }) => state === "RolledBack") ??
+    find(({ reason }) => reason === "RestoreBlocked") ??
     find(({ reason }) => reason === "WaitingForClusters" || reason === "ClustersUnreachable") ??
     find(({ state }) => state === "WaitingForApproval") ?? find(({ state }) => state === "Pinned") ??
     find(({ state }) => state !== "Pending") ?? open[0];
@@ -144,7 +138,10 @@ function formatProgress(result: StepResult, results: readonly StepResult[], unav
   const ownUnavailable = elsewhere.reduce((rest, { count }) => rest - count, unavailable.size);
   const name = step.name ? ` (${step.name})` : "";
   const prefix = isFinal ? "" : `step ${status.step} of ${input.spec.strategy.steps!.length}${name}: `;
-  const failed = clusters.own.filter((state) => !state.excluded && hasFailed(state, revision?.finishedAt)).length;
+  const failed =
+    clusters.own.filter((state) =>
+      !state.excluded && hasFailed(state, revision?.finishedAt) && !hasRestore(state, "RestoreBlocked")
+    ).length;
   const updated = `${Math.max(0, status.updated - earlier)} of ${formatCount(status.clusters - earlier, "cluster")}`;
   return joinMessages(
     `${prefix}${updated} updated, ${ownUnavailable} unavailable${failed > 0 ? `, ${failed} failed` : ""}`,

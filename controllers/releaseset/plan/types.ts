@@ -90,6 +90,8 @@ export interface PlanInput {
   status?: Pick<ReleaseSetStatus, "expired"> | undefined;
   /** Who has changed the set. */
   changes?: readonly Change[];
+  /** Whether a request with this time was restored from a backup. */
+  isFromBackup?(time: string | undefined): boolean;
   /** Has at least one revision. */
   progress: Progress;
   /** Compares the clusters with a revision. Each revision has the same clusters, sorted by name. */

@@ -19,8 +19,13 @@ export function describeRollbackGap(object: Release | ReleaseSet, target: string
   return gap && `${gap}. This rollback also undoes them`;
 }
 
-function describeGap({ metadata }: Release | ReleaseSet, recordedAt = ""): string | undefined {
-  const after = metadata.annotations?.[HISTORY_GAP_AFTER] ?? "";
-  if (!(Date.parse(recordedAt) <= Date.parse(after))) return undefined;
+/** Whether a history entry, a revision or a step's pin with this time was restored from a backup. */
+export function isFromBackup({ metadata }: Release | ReleaseSet, recordedAt = ""): boolean {
+  return Date.parse(recordedAt) <= Date.parse(metadata.annotations?.[HISTORY_GAP_AFTER] ?? "");
+}
+
+function describeGap(object: Release | ReleaseSet, recordedAt: string | undefined): string | undefined {
+  if (!isFromBackup(object, recordedAt)) return undefined;
+  const after = object.metadata.annotations![HISTORY_GAP_AFTER];
   return `the history has a gap after ${after}: it lacks any rollouts between a backup and its restore`;
 }
