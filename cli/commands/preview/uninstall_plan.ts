@@ -67,7 +67,7 @@ async function listDeleteHooks({ client }: ApiConnection, release: Release): Pro
 
 export function formatUninstallPlan({ release, deleted, kept, hooks, unchecked }: UninstallPlan): string {
   const { metadata: { namespace, name }, spec } = release;
-  const unless = unchecked ? ", unless they are protected" : "";
+  const unless = unchecked ? ", unless they are protected or belong to another Release" : "";
   const lines = [
     ...formatSection(`Deletes ${formatCount(deleted.length, "object")}${unless}:`, deleted.map(formatObjectRef)),
     ...formatKept(`Keeps ${formatCount(kept.size, "object")}:`, kept),
@@ -92,11 +92,12 @@ export async function describeRemaining(api: ApiConnection, plan: UninstallPlan)
   );
   const remaining = new Map(kept);
   for (const entry of typeof found === "string" ? [] : found) remaining.set(entry, "");
-  const isUncertain = typeof found === "string" || found.length > 0 || (plan.unchecked && deleted.length === 0);
-  return [
-    ...formatKept(`Still on Cluster ${release.spec.cluster.name}:`, remaining),
-    ...isUncertain ? [`Protected objects were kept: "convoy events ${name} -n ${namespace}" lists them and why.`] : [],
-  ];
+  const lines = formatKept(`Still on Cluster ${release.spec.cluster.name}:`, remaining);
+  const advice = `"convoy events ${name} -n ${namespace}" lists them and why.`;
+  if (typeof found === "string" || (plan.unchecked && deleted.length === 0)) {
+    return [...lines, `The cluster was not checked for remaining objects. If any were kept, ${advice}`];
+  }
+  return found.length > 0 ? [...lines, `Protected objects were kept: ${advice}`] : lines;
 }
 
 function formatKept(title: string, kept: ReadonlyMap<ManagedEntry, string>): string[] {
