@@ -16,7 +16,14 @@ import {
 } from "../../shared/cluster/diff/mod.ts";
 import { isOwned, listByNamespace, type Mask } from "../../shared/cluster/inspect/mod.ts";
 import { withClient } from "../../shared/cluster/target/mod.ts";
-import { failure, type KubeClient, type KubeObject, type Unstructured } from "../../shared/kube/client/mod.ts";
+import {
+  DiscoveryError,
+  failure,
+  type KubeClient,
+  type KubeObject,
+  StatusError,
+  type Unstructured,
+} from "../../shared/kube/client/mod.ts";
 import { getGroupVersionKind, selectManagedObjects } from "../../shared/render/pipeline/mod.ts";
 import { compareLive, findRender, readRender } from "../../shared/rollout/mod.ts";
 import { entryId, type EntryKey, entryKey, toRenderName } from "../../shared/status/inventory/mod.ts";
@@ -156,8 +163,11 @@ async function findSettled(
 ): Promise<Map<Unstructured, string>> {
   const settled = new Map<Unstructured, string>();
   for (const manifests of Map.groupBy(selectManagedObjects(objects), (o) => `${o.apiVersion} ${o.kind}`).values()) {
+    // The comparison reports a failed discovery for each object.
     const resource = manifests.length > MAX_UNLISTED_OBJECTS &&
-      await target.resourceFor(getGroupVersionKind(manifests[0]!));
+      await target.resourceFor(getGroupVersionKind(manifests[0]!)).catch((error) => {
+        if (!(error instanceof DiscoveryError || error instanceof StatusError)) throw error;
+      });
     if (!resource) continue;
     const pairs = manifests.map((manifest) => ({ manifest, desired: desiredObject(manifest, release, resource) }));
     const byId = new Map(pairs.map((pair) => [identify(pair.desired), pair]));

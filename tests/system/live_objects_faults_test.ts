@@ -165,6 +165,14 @@ Deno.test("live objects with inputs that are missing, unreadable or changing", a
     assert.match(await describeFailure(Array.fromAsync(log)), /^404 /);
   });
 
+  await t.step("a failed discovery of a kind with many objects makes each of them Unknown", async () => {
+    await rollOut(
+      configMap("settings", { level: "info" }),
+      ...Array.from({ length: 20 }, (_, i) => configMap(`c${i}`, {})),
+    );
+    assert.equal((await read<ReleaseDiff>({ failsDiscovery: true }, "diff")).summary.unknown, 23);
+  });
+
   await t.step("a Secret input that is rolled out during a request is masked", async () => {
     const metadata = { namespace: NS, name: "inputs" };
     await system.apply(SECRETS, { apiVersion: "v1", kind: "Secret", metadata, stringData: { PASSWORD: "hunter2" } });
