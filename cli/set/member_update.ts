@@ -23,7 +23,7 @@ export async function waitForSetUpdate(client: KubeClient, release: Release, opt
   await poll(async (signal) => {
     const set = await rereadSet(client, owner, signal);
     return checkMember(set, await rereadRelease(client, release, signal)) ?? { done: undefined };
-  }, { ...options, timeoutMessage: `Release "${release.metadata.name}" was not updated, but the request is stored` });
+  }, { ...options, timeoutMessage: `Release "${release.metadata.name}" has stored the request, but was not updated` });
 }
 
 /** Waits until the set has created the Releases that its steps have started on a cluster. @throws Error */

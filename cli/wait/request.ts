@@ -18,7 +18,7 @@ export function waitForRequest(
   return waitForRollout(client, requested, {
     ...options,
     isSynced: true,
-    timeoutMessage: `Release "${requested.metadata.name}" was not rolled out, but the request is stored`,
+    timeoutMessage: `Release "${requested.metadata.name}" has stored the request, but was not rolled out`,
     evaluateFirst: (current) => evaluateRequest(requested, current, field),
   });
 }

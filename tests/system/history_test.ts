@@ -30,7 +30,7 @@ Deno.test("U14: each change adds an entry with its trigger, user and reason", as
   await convoy(`wait web --revision ${await commit("2")}`);
 
   const hotfix = await convoy("mutate web --image c=web:broken --reason incident --wait --timeout 1", 1);
-  assert.match(hotfix, /was not rolled out|Rollout of release "web" failed/);
+  assert.match(hotfix, /was not rolled out within 1 s|Rollout of release "web" failed/);
   await convoy("mutate web --clear --reason wrong --wait");
   const target = await system.cluster().client();
   const live = await target.get<Unstructured>(DEPLOYMENTS, { namespace: "apps", name: "web" })
