@@ -88,7 +88,7 @@ export const releaseStatus = z.object({
       "The version of the latest rollout, if that is in progress or has failed, or if the Release is stopped. It may have partly replaced the running one.",
     ),
   }).optional().describe(
-    "The images and the chart on the cluster. Omitted while the Release is retired or only observes its objects.",
+    "The images and the chart that Convoy has deployed, regardless of drift. Omitted while the Release is retired or only observes its objects.",
   ),
   attemptedRevision: z.string().optional().describe(
     "Newest source revision that the controller tried to render. Applied reports the result, including a render error.",
