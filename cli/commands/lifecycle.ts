@@ -20,7 +20,7 @@ import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from 
 import { addOverrideOption } from "./freeze.ts";
 import { printRequestPreview, printRestartPreview } from "./preview/preview_request.ts";
 import { formatUninstallPlan, planUninstall } from "./preview/uninstall_plan.ts";
-import { warnIfInactive, warnIfRestored, warnIfUnfinished } from "./requests.ts";
+import { warnIfInactive, warnIfMutated, warnIfRestored, warnIfUnfinished } from "./requests.ts";
 import { addConnectOptions, type CommandIo, releasePath } from "./shared.ts";
 
 const ACTIONS = {
@@ -155,6 +155,7 @@ async function runAction(action: Action, args: string[], options: Options, io: C
           io.printError(`warning: the Release is paused, so nothing changes until "convoy unpause ${name}"`);
         } else if (action === "Rollback") warnIfInactive(requested, io);
         else if (!warnIfRestored(requested, io) && action === "Suspend") warnIfUnfinished(requested, io);
+        if (action === "Rollback") warnIfMutated(requested, io);
         const gap = action === "Rollback" && describeRollbackGap(requested, requested.spec.pin?.renderRef);
         if (gap) io.printError(`warning: release "${name}": ${gap}`);
         const set = action === "Rollback" && requested.metadata.labels?.[RELEASE_SET];

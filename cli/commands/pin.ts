@@ -18,7 +18,7 @@ import { addOverrideOption } from "./freeze.ts";
 import { printRequestPreview } from "./preview/preview_request.ts";
 import { addHistory } from "./history.ts";
 import { addMutate } from "./mutate/mutate.ts";
-import { parseExpiry, warnIfInactive } from "./requests.ts";
+import { parseExpiry, warnIfInactive, warnIfMutated } from "./requests.ts";
 
 interface Options extends ChangeOptions, SelectOptions, StepOptions {
   output: string;
@@ -140,6 +140,7 @@ async function updateReleases(
       async request({ namespace, name }) {
         const release = await send(api.client, releasePath(namespace, name));
         warnIfInactive(release, io);
+        if (release.spec.pin) warnIfMutated(release, io);
         const { expiresAt } = release.spec.pin ?? {};
         if (expiresAt) {
           io.printError(`The pin expires at ${expiresAt}. Release "${name}" then follows its source again`);

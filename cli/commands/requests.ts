@@ -1,5 +1,6 @@
 /** Helpers of the commands that store a pin or a mutation. @module */
 import { getRestoreState, parseDuration, type Release } from "../../shared/api/mod.ts";
+import { activeMutations } from "../../shared/cluster/apply/mod.ts";
 import { UsageError } from "../common/output.ts";
 import type { CommandIo } from "./shared.ts";
 
@@ -30,6 +31,19 @@ export function warnIfInactive(
   else if (["Suspended", "ClusterUnreachable", "ClusterNotFound", "NotGranted"].includes(applied?.reason ?? "")) {
     warn(`reports ${applied!.reason}`, "that is resolved");
   } else if (!warnIfRestored(release, io) && unreached) io.printError(`warning: release "${name}": ${unreached}`);
+}
+
+/** Warns that the cluster will not run the pinned Render as it is. */
+export function warnIfMutated(release: Release, { printError }: CommandIo): void {
+  const { name } = release.metadata;
+  const names = activeMutations(release, Date.now()).map((mutation) => mutation.name);
+  if (names.length === 0) return;
+  const subject = names.length === 1
+    ? `mutation ${names[0]} still applies`
+    : `mutations ${names.join(", ")} still apply`;
+  printError(
+    `warning: release "${name}": ${subject}. To deploy the Render unchanged, run "convoy mutate ${name} --clear"`,
+  );
 }
 
 /** Warns and returns true if the Release was restored, and may not change its cluster yet. */

@@ -64,6 +64,7 @@ for (const [obstacle, [files, cause]] of Object.entries(OBSTACLES)) {
 
     const rollback = await convoy("rollback", "web", "--wait", "--timeout", "20");
     assert.equal(rollback.code, 0, rollback.err);
+    assert.match(rollback.err, /mutation \S+ still applies.*"convoy mutate web --clear"/);
     assert.deepEqual(await listImages(system), ["c=nginx:hot"]);
     assert.equal((await convoy("mutate", "web", "--clear")).err, "");
   });
