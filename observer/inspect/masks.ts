@@ -5,7 +5,13 @@ import { stringifyJson } from "../../shared/base/json/mod.ts";
 import { createMask, listRoots, type Mask } from "../../shared/cluster/inspect/mod.ts";
 import { listSecretValues } from "../../shared/cluster/redaction/mod.ts";
 import type { KubeClient, Unstructured } from "../../shared/kube/client/mod.ts";
-import { getRender, hasSecretInputs, RenderStoreError, type StoredRender } from "../../shared/render/pipeline/mod.ts";
+import {
+  getRender,
+  hasSecretInputs,
+  listPublicImages,
+  RenderStoreError,
+  type StoredRender,
+} from "../../shared/render/pipeline/mod.ts";
 
 /** The number of retained Renders that are searched for Secret values, in addition to those in use. */
 const MAX_RECENT_RENDERS = 10;
@@ -87,7 +93,8 @@ function createMasks(
   const isStrict = !isComplete || hasSecretInputs(release, renders) || renders.some((r) => r.secretInputs !== false);
   const objects = [...new Set(renders.flatMap((render) => render.objects))];
   const secrets = [...new Set(renders.flatMap((render) => render.lookedUpSecrets ?? []))];
-  const publicData = [release.metadata.name, release.spec, release.status?.versions];
+  const images = [...byName].map(([renderRef, render]) => listPublicImages(release, renderRef, render.objects));
+  const publicData = [release.metadata.name, release.spec, release.status?.versions, images];
   const current = createMask({ isStrict, objects, secrets, publicData });
   let outdated = isStrict ? current : undefined;
   return {

@@ -186,6 +186,22 @@ Deno.test("live objects with inputs that are missing, unreadable or changing", a
     const { live } = await read({ cluster: delay }, "objects", SETTINGS);
     assert.deepEqual(live?.["data"], { level: "***", url: "***", "***": "***" });
   });
+
+  await t.step("with a Secret input, a diff shows the public images of an earlier Render", async () => {
+    const withImages = (
+      tag: string,
+    ): string[] => [deployment("api", { image: `api:${tag}` }), deployment("db", { image: `db:\${PASSWORD}-${tag}` })];
+    await rollOut(...withImages("1"));
+    await rollOut(...withImages("2"));
+    const path = `/apis/${RELEASES.group}/${RELEASES.version}/namespaces/${NS}/releases/shop/diff`;
+    const diffs = [
+      await read<ReleaseDiff>({}, "diff", { from: "live", to: "previous" }),
+      await system.client.raw<ReleaseDiff>({ method: "GET", path: `${path}?from=applied&to=previous&mask=strict` }),
+    ];
+    for (const { objects } of diffs) {
+      assert.deepEqual(objects.flatMap(({ fields = [] }) => fields.map(({ to }) => to)), ["api:1", "*** (after)"]);
+    }
+  });
   abort.abort();
   cluster.close();
 });

@@ -18,7 +18,7 @@ import {
   unifiedDiff,
 } from "../../../shared/cluster/diff/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
-import type { StoredRender } from "../../../shared/render/pipeline/mod.ts";
+import { listPublicImages, type StoredRender } from "../../../shared/render/pipeline/mod.ts";
 import { explainChanges, previewHooks } from "../../../shared/rollout/mod.ts";
 import { badRequest, type ReadContext, type ServerResponse } from "../../generic/mod.ts";
 import { type OutputFormat, streamResponse } from "./output_format.ts";
@@ -42,7 +42,10 @@ export function respondWithDiff(
 ): Promise<ServerResponse> {
   const valuesHidden = isStrict && [from, to].some((side) => side.secretInputs !== false);
   const compared = compareObjects(from.objects, to.objects, [from, to].flatMap(listKnownSecrets));
-  const changes = valuesHidden ? compared.map(hideValues) : compared;
+  const publicImages = new Set(
+    valuesHidden ? [from, to].flatMap(({ renderRef, objects }) => listPublicImages(release, renderRef, objects)) : [],
+  );
+  const changes = valuesHidden ? compared.map((change) => hideValues(change, publicImages)) : compared;
   if (format === "text") {
     const labels = { from: formatLabel(from), to: formatLabel(to) };
     const header = (index: number) => valuesHidden && index === 0 ? VALUES_HIDDEN : "";

@@ -5,13 +5,13 @@ import { getOwn } from "../../../shared/cluster/drift/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 
 /**
- * Replaces every value except the object's identity. A template can transform a Secret input in any way, so searching
- * for the input would miss some. Changed values are labeled with their side.
+ * Replaces every value except the object's identity and public images. A template can transform a Secret input in any
+ * way, so searching for the input would miss some. Changed values are labeled with their side.
  */
-export function hideValues(change: ObjectChange): ObjectChange {
+export function hideValues(change: ObjectChange, publicImages: ReadonlySet<string>): ObjectChange {
   const { from, to } = change;
   const hideObject = (object: Unstructured, other: Unstructured | undefined, side: string): Unstructured => {
-    const hidden = hide(object as never, other as never, side) as unknown as Unstructured;
+    const hidden = hide(object as never, other as never, side, publicImages) as unknown as Unstructured;
     const { apiVersion, kind, metadata: { name, namespace } } = object;
     return { ...hidden, apiVersion, kind, metadata: { ...hidden.metadata, name, ...(namespace ? { namespace } : {}) } };
   };
@@ -22,14 +22,20 @@ export function hideValues(change: ObjectChange): ObjectChange {
   };
 }
 
-function hide(value: JsonValue, other: JsonValue | undefined, side: string): JsonValue {
+function hide(
+  value: JsonValue,
+  other: JsonValue | undefined,
+  side: string,
+  publicImages: ReadonlySet<string>,
+): JsonValue {
   if (Array.isArray(value)) {
-    return value.map((item, i) => hide(item, Array.isArray(other) ? other[i] : undefined, side));
+    return value.map((item, i) => hide(item, Array.isArray(other) ? other[i] : undefined, side, publicImages));
   }
   if (!isObject(value)) return other === undefined || equalJson(value, other) ? "***" : `*** (${side})`;
   return Object.fromEntries(
-    Object.entries(value).map((
-      [key, item],
-    ) => [key, hide(item, isObject(other) ? getOwn(other, key) : undefined, side)]),
+    Object.entries(value).map(([key, item]) => {
+      const isPublic = key === "image" && typeof item === "string" && publicImages.has(item);
+      return [key, isPublic ? item : hide(item, isObject(other) ? getOwn(other, key) : undefined, side, publicImages)];
+    }),
   );
 }

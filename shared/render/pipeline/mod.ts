@@ -55,7 +55,7 @@ export { listArtifact } from "./files/read_cache.ts";
 export { listValuesPaths } from "./helm/values_files.ts";
 export { decodeEntry } from "./common/text_encoding.ts";
 export { createRenderRedactor, hasSecretInputs, loadRedactor, loadRenderFacts } from "./secrets/secret_redactor.ts";
-export { findPublicImageParts, redactImages } from "./versions/public_images.ts";
+export { findPublicImageParts, listPublicImages, redactImages } from "./versions/public_images.ts";
 export { readChartVersion } from "./versions/chart_version.ts";
 export { type ChartValues, SecretTexts } from "./secrets/secret_texts.ts";
 export {

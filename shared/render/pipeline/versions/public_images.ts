@@ -6,6 +6,7 @@
  * input contains it. A stored Render has no inputs, so the result is recorded in `status.renders[].publicImageParts`.
  * @module
  */
+import type { Release } from "../../../api/mod.ts";
 import { listImages } from "../../../api/preview/mod.ts";
 import { listSecretValues } from "../../../cluster/redaction/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
@@ -85,6 +86,14 @@ export function redactImages(images: readonly string[], origin: ImageOrigin): st
     return image.replace(PART, (part) => isPublic(part) ? part : "[redacted]")
       .replace(/\[redacted\](?:[/:@]\[redacted\])+/g, "[redacted]");
   });
+}
+
+/** Returns the images of a retained Render in which all parts are public, even if it has Secret inputs. */
+export function listPublicImages({ status }: Release, renderRef: string, objects: readonly Unstructured[]): string[] {
+  const publicImageParts = status?.renders?.find((row) => row.renderRef === renderRef)?.publicImageParts;
+  const images = listImages(selectManagedObjects(objects));
+  const redacted = redactImages(images, { objects, hasSecretInputs: true, publicImageParts, publicText: "" });
+  return images.filter((image, i) => image === redacted[i]);
 }
 
 function listParts(objects: readonly Unstructured[]): string[] {
