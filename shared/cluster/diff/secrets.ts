@@ -43,7 +43,8 @@ export function listKnownSecrets(
     lookedUpSecrets?: readonly string[] | undefined;
   },
 ): string[] {
-  return [...lookedUpSecrets, ...listSecretValues(objects)];
+  // Binary data can be copied only as base64, and preparing the search for its decoded form is slow.
+  return [...lookedUpSecrets, ...listSecretValues(objects).filter((value) => !value.includes("\uFFFD"))];
 }
 
 /**

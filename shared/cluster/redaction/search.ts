@@ -132,5 +132,6 @@ function listFragments(text: string): string[] {
 
 /** Unlike `toLowerCase`, never changes the length. */
 function toLowerAscii(text: string): string {
+  if (!/[\u0080-\uffff]/.test(text)) return text.toLowerCase();
   return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
