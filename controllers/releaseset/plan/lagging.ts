@@ -1,7 +1,7 @@
 /** Describes the clusters that do not run their step's revision yet. It has no effect on the plan. @module */
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { Updates } from "./budget.ts";
-import { formatClusters, hasRolledOut, participates } from "./context.ts";
+import { formatClusters, hasRestore, hasRolledOut, participates } from "./context.ts";
 import { isOutdated } from "./gates.ts";
 import { mayUpdate } from "./rollout.ts";
 import type { StepResult } from "./step.ts";
@@ -57,6 +57,7 @@ function describeDelay({ context, running }: StepResult, state: ClusterState): s
   if (!participates(context, state) || (state.current && isOutdated(state))) return "held";
   if (state.current) {
     if (state.awaitsSync) return "waiting for convoy sync";
+    if (hasRestore(state, "RestoreBlocked")) return "blocked after a restore";
     return state.health === "Failed" ? "failed" : state.stallCause ?? "in progress";
   }
   if (input.spec.suspend) return "the set is suspended";
