@@ -1,5 +1,11 @@
 /** Reads what a set would build its Releases from now: its items, ConfigMaps, Clusters and source revisions. @module */
-import { type Cluster, CONFIG_MAPS, type ConfigMap, type ReleaseSet } from "../../../shared/api/mod.ts";
+import {
+  type Cluster,
+  CONFIG_MAPS,
+  type ConfigMap,
+  type ReleaseSet,
+  SYNC_REQUESTED_AT,
+} from "../../../shared/api/mod.ts";
 import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import type { Child } from "../../common/parent/mod.ts";
 import {
@@ -16,7 +22,7 @@ import { describeChild } from "../sources/parent.ts";
 import { resolveSources } from "../sources/resolve_sources.ts";
 import { SourceCache } from "../sources/source_cache.ts";
 
-/** How long the ConfigMaps that overrides reference are cached. */
+/** How long the ConfigMaps that overrides reference are cached, unless a sync is requested. */
 const CONFIG_MAP_TTL_MS = 10_000;
 
 export interface CurrentInputs {
@@ -46,7 +52,7 @@ export class InputReader {
   readonly sourceCache: SourceCache;
   readonly #items = new ItemLister();
   #resolved: ResolvedReleaseSet | undefined;
-  #maps: { at: number; found: Map<string, ConfigMap> } | undefined;
+  #maps: { at: number; sync: string | undefined; found: Map<string, ConfigMap> } | undefined;
 
   constructor(set: ReleaseSet) {
     this.sourceCache = new SourceCache(set);
@@ -65,7 +71,7 @@ export class InputReader {
     const desired = resolved.resolve(selected);
     if (typeof desired === "string") return { reason: "LimitExceeded", message: desired };
     const child = describeChild(deps, set, desired);
-    const sources = await resolveSources({ ...deps, sourceCache: this.sourceCache }, resolved, desired, signal);
+    const sources = await resolveSources({ ...deps, sourceCache: this.sourceCache }, set, resolved, desired, signal);
     if (sources.waiting !== undefined) {
       return {
         reason: "WaitingForSource",
@@ -93,7 +99,8 @@ export class InputReader {
   ): Promise<ResolvedReleaseSet> {
     const now = clock.monotonic();
     const isFresh = this.#resolved?.set.metadata.generation === set.metadata.generation;
-    if (!this.#maps || !isFresh || now - this.#maps.at >= CONFIG_MAP_TTL_MS) {
+    const sync = set.metadata.annotations?.[SYNC_REQUESTED_AT];
+    if (!this.#maps || !isFresh || this.#maps.sync !== sync || now - this.#maps.at >= CONFIG_MAP_TTL_MS) {
       const found = new Map<string, ConfigMap>();
       for (const name of new Set((set.spec.overrides ?? []).flatMap((o) => o.configMap?.name ?? []))) {
         const key = { namespace: set.metadata.namespace ?? "", name };
@@ -101,7 +108,7 @@ export class InputReader {
         if (map) found.set(name, map);
       }
       const isSame = this.#maps && formatVersions(this.#maps.found) === formatVersions(found);
-      this.#maps = { at: now, found: isSame ? this.#maps!.found : found };
+      this.#maps = { at: now, sync, found: isSame ? this.#maps!.found : found };
     }
     if (!isFresh || this.#resolved!.maps !== this.#maps.found || this.#resolved!.items !== items) {
       this.#resolved = new ResolvedReleaseSet(set, this.#maps.found, items);

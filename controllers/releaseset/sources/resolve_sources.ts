@@ -27,14 +27,18 @@ import { groupReferences, pinReferences } from "./references.ts";
 import type { PinDeps } from "./types.ts";
 import { resolveVersions } from "./versions.ts";
 
-/** Resolves the inputs that the set's clusters use. With `strategy.commits: Follow`, nothing is pinned. */
+/**
+ * Resolves the inputs that the set's clusters use. With `strategy.commits: Follow`, nothing is pinned.
+ * @param set the current object. `desired` is cached for each generation, so its set has old annotations and status.
+ */
 export async function resolveSources(
   deps: PinDeps,
+  set: ReleaseSet,
   desired: ResolvedReleaseSet,
   releases: readonly DesiredRelease[],
   signal: AbortSignal,
 ): Promise<ResolvedRevision> {
-  const { set, revision } = desired;
+  const { revision } = desired;
   const { sourceCache: cache } = deps;
   if (set.status?.restoreRevision !== undefined) cache.references.reset();
   if (set.spec.strategy.commits === "Follow") {
