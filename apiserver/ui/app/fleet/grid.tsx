@@ -10,10 +10,13 @@ import { compareVersions } from "./versions.ts";
 /** In pixels, as in fleet.css. */
 const ROW_HEIGHT = 60;
 const MIN_COLUMN_WIDTHS: Record<Density, number> = { wide: 210, compact: 84, dense: 28 };
+/** With more clusters, narrow cells give no overview either, and so many of them make scrolling slow. */
+const MAX_DENSE_COLUMNS = 100;
 
 /** Selects the most detailed cells with which all columns fit. If none do, the grid scrolls. */
 function selectLayout(width: number, columns: number): { density: Density; headerWidth: number; columnWidth: number } {
   const headerWidth = width < 600 ? 100 : 200;
+  if (columns > MAX_DENSE_COLUMNS) return { density: "wide", headerWidth, columnWidth: MIN_COLUMN_WIDTHS.wide };
   const share = Math.floor((width - headerWidth) / columns);
   const density = (["wide", "compact"] as const).find((name) => share >= MIN_COLUMN_WIDTHS[name]) ?? "dense";
   return { density, headerWidth, columnWidth: Math.max(share, MIN_COLUMN_WIDTHS.dense) };
