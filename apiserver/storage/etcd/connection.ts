@@ -19,7 +19,7 @@ import {
   systemClock,
 } from "../../../shared/base/runtime/mod.ts";
 import { StorageClosed } from "../contract.ts";
-import { classifyFailure, isTooLarge, unavailable } from "./errors.ts";
+import { classifyFailure, isDeadlineExceeded, isTooLarge, unavailable } from "./errors.ts";
 import {
   type ChannelOptions,
   Client,
@@ -118,6 +118,7 @@ export class EtcdConnection {
     const deadline = performance.now() + timeoutMs;
     const backoff = new Backoff(RETRY_BACKOFF);
     let lost = false;
+    let cause: unknown;
     for (;;) {
       const endpoint = this.#endpoints[this.#current]!;
       const attemptMs = Math.min(deadline - performance.now(), ATTEMPT_TIMEOUT_MS);
@@ -135,9 +136,11 @@ export class EtcdConnection {
         }
         this.#recordFailure(endpoint, error);
         if (kind === "unknown") lost = true;
+        // The last attempt gets only the remaining time, so its timeout would hide why the others failed.
+        if (cause === undefined || attemptMs === ATTEMPT_TIMEOUT_MS || !isDeadlineExceeded(error)) cause = error;
         const delayMs = backoff.next();
         if (signal.aborted || (once && lost) || deadline - performance.now() < delayMs) {
-          throw unavailable(error, lost && method.mutating);
+          throw unavailable(cause, lost && method.mutating);
         }
         await sleep(systemClock, delayMs, signal).catch(() => {});
       }

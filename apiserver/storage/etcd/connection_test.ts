@@ -67,3 +67,8 @@ test("reports a write as not applied when the handshake fails or never completes
     await assert.rejects(sendWrite(server, { timeoutMs: 200 }), { outcomeUnknown: false });
   }
 });
+
+test("reports the cause of the earlier attempt if the last one runs out of time", async () => {
+  const server = createServer(fail(14, "etcdserver: no leader"), () => {});
+  await assert.rejects(sendWrite(server, { timeoutMs: 3_000 }), /no leader/);
+});

@@ -58,6 +58,10 @@ export function isFuture(error: unknown): boolean {
   return matches(error, /required revision is a future revision/);
 }
 
+export function isDeadlineExceeded(error: unknown): boolean {
+  return (error as Partial<ServiceError> | undefined)?.code === Code.DEADLINE_EXCEEDED;
+}
+
 export function isLeaseNotFound(error: unknown): boolean {
   return matches(error, /requested lease not found/);
 }
