@@ -219,7 +219,9 @@ Deno.test("P10: probes follow what a process can do", async (t) => {
     await using standby = await observe("observer", "observer");
     await using forbidden = await observe("observer", "view");
     await untilReady(standby);
-    assert.doesNotMatch(await probe(standby.ready.metrics, "/metrics"), /convoy_role_running\S* 1/);
+    // No other process has the inspect role, so the standby takes it.
+    const metrics = await probe(standby.ready.metrics, "/metrics");
+    assert.doesNotMatch(metrics, /convoy_role_running\{role="(?!inspect")\S* 1/);
     await until("the denial", async () => /forbidden/.test(await probe(forbidden.ready.metrics)));
     const lease = await server.admin!.get<Lease>(LEASES, { namespace: systemNamespace, name: "convoy-observer" });
     assert.notEqual(findRoleHolder(lease, "drift")!.identity, findRoleHolder(lease, "health")!.identity);

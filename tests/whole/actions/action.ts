@@ -116,6 +116,8 @@ export function request(
     const stored = world.readRelease(release);
     return JSON.stringify([
       stored?.spec.lifecycle,
+      stored?.spec.suspend,
+      stored?.spec.pin,
       stored?.metadata.annotations?.["convoy.kumodo.io/sync-requested-at"],
     ]);
   };
