@@ -37,3 +37,4 @@ export * from "./queries/monitored_entries.ts";
 export * from "./queries/revision.ts";
 export * from "./requests/sync_approval.ts";
 export * from "./buckets.ts";
+export * from "./kinds/plan.ts";

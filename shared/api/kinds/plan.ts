@@ -1,0 +1,45 @@
+/** The Plan kind, which predicts what a change to a Git repository would do to every cluster. @module */
+import * as z from "zod";
+import type { KubeObject, Resource } from "../../kube/client/mod.ts";
+import { GROUP, VERSION } from "../resources.ts";
+import { atomicList, conditions, int, observedGeneration, time } from "../schema/common_schemas.ts";
+import { label, objectName, text } from "../schema/rules.ts";
+
+export const PLANS: Resource = { group: GROUP, version: VERSION, plural: "plans", kind: "Plan", namespaced: true };
+
+export const planSpec = z.object({
+  source: z.object({
+    name: objectName().describe("Name of the GitRepository."),
+    namespace: label().optional().describe("Namespace of the GitRepository. Another namespace needs a Grant."),
+  }).describe("The GitRepository into whose branch the change is merged."),
+  ref: text(255).describe("The change: a branch, a tag, a full ref such as refs/pull/42/head, or a full commit SHA."),
+  files: atomicList(z.object({
+    path: text(4096).describe("Path from the root of the repository."),
+    content: text(1_400_000).optional().describe("The new content in base64. A file without it is deleted."),
+    symlink: z.boolean().optional().describe("Whether the content is the target of a symbolic link."),
+  })).optional().describe("Changes that are not pushed. They are added to ref before the merge."),
+  pullRequest: int(1).optional().describe("Number of the pull request. Only Convoy can set it."),
+  requester: z.object({
+    username: z.string().describe("Name of the user."),
+    groups: atomicList(z.string()).optional().describe("Groups of the user."),
+  }).optional().describe("The user whose permissions limit the plan. The API server sets it."),
+}).describe("The change to plan. It is immutable.");
+
+export const planStatus = z.object({
+  observedGeneration: observedGeneration(),
+  conditions: conditions().optional(),
+  result: z.enum(["Unchanged", "Changed", "Failing", "Incomplete"]).optional().describe(
+    "The outcome. It is set when the plan has finished.",
+  ),
+  baseCommit: z.string().optional().describe("The commit into which the change was merged."),
+  headCommit: z.string().optional().describe("The commit that spec.ref named."),
+  reportRef: z.string().optional().describe("Name of the Render that stores the report. Read it from plans/diff."),
+  completionTime: time().optional().describe("Time when the plan finished."),
+}).describe("Progress and outcome. Written by Convoy.");
+
+export type PlanStatus = z.output<typeof planStatus>;
+
+export interface Plan extends KubeObject {
+  spec: z.output<typeof planSpec>;
+  status?: PlanStatus;
+}

@@ -1,0 +1,2 @@
+/** The report of a Plan, for the controllers, the API server, the CLI and the web UI. @module */
+export * from "./report.ts";

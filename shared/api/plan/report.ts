@@ -1,0 +1,73 @@
+/** The report of a Plan, as `plans/diff` serves it. It contains no Secret data. @module */
+import type { PlanStatus } from "../kinds/plan.ts";
+
+export type PlanResult = NonNullable<PlanStatus["result"]>;
+
+export interface PlanObject {
+  group: string;
+  kind: string;
+  /** Empty for a cluster-scoped object. */
+  namespace: string;
+  name: string;
+}
+
+/** The types of consequences, in the order in which they are shown. `Keep` is a removed object that is not deleted. */
+export const CONSEQUENCE_TYPES = ["Delete", "Recreate", "Reject", "Restart", "Hook", "Image", "Keep", "Note"] as const;
+
+export interface Consequence {
+  type: typeof CONSEQUENCE_TYPES[number];
+  /** Unset if it concerns the whole Release, such as a render that fails. */
+  object?: PlanObject;
+  /** The reason, the phase of a hook, or `CONTAINER: OLD -> NEW` for an image. */
+  message?: string;
+}
+
+export interface PlannedRelease {
+  namespace: string;
+  name: string;
+  cluster: string;
+  /** Name of its ReleaseSet. */
+  set?: string;
+  action: "Install" | "Update" | "Uninstall";
+  consequences: Consequence[];
+  /** Why the merge does not deploy the change immediately, such as a pin or an approval. */
+  holds?: string[];
+  /** The Render that the merge produces. Unset if it depends on Secret inputs or generated values. */
+  renderRef?: string;
+  /** Index into `PlanReport.diffs`. Releases with equal changes share one. */
+  diff?: number;
+}
+
+export interface PlanDiff {
+  objects: (PlanObject & { change: "Added" | "Removed" | "Changed" })[];
+  /** A unified diff. Releases of different namespaces never share it. */
+  text: string;
+  /** Whether `text` omits changes because of a size limit. `objects` is always complete. */
+  truncated?: boolean;
+}
+
+/** A part of the change whose effect is unknown. */
+export interface NotChecked {
+  /** The object in the hub. Unset if it concerns the whole plan, such as a merge conflict. */
+  subject?: { kind: string; namespace: string; name: string };
+  object?: PlanObject;
+  message: string;
+}
+
+export interface PlanReport {
+  baseCommit?: string;
+  headCommit?: string;
+  /** The number of existing Releases that were examined, including those that do not change. */
+  examined: number;
+  /** The Releases that change. */
+  releases: PlannedRelease[];
+  diffs: PlanDiff[];
+  notChecked: NotChecked[];
+}
+
+/** A known rejection ranks first. Otherwise anything unchecked makes the plan incomplete, also if nothing else changes. */
+export function readPlanResult({ releases, notChecked }: PlanReport): PlanResult {
+  if (releases.some(({ consequences }) => consequences.some(({ type }) => type === "Reject"))) return "Failing";
+  if (notChecked.length > 0) return "Incomplete";
+  return releases.length > 0 ? "Changed" : "Unchanged";
+}
