@@ -13,3 +13,4 @@ export * from "./install_previews.ts";
 export * from "./compare_live.ts";
 export * from "./find_render.ts";
 export { assessBase } from "./unknown_base.ts";
+export * from "./plan_report.ts";

@@ -1,0 +1,34 @@
+/** Finds the Plans that Convoy has created for a pull request. @module */
+import type { KubeObject } from "../../kube/client/mod.ts";
+import type { Plan } from "../kinds/plan.ts";
+
+/** Annotation that numbers the Plans of one pull request, starting at 1. */
+export const PLAN_SEQUENCE = "convoy.kumodo.io/plan-sequence";
+
+export function readPlanSequence({ metadata }: Plan): number {
+  return Number(metadata.annotations?.[PLAN_SEQUENCE]) || 0;
+}
+
+/** Returns the Plans of a pull request, newest first. They are in the GitRepository's namespace. */
+export function listPullRequestPlans(plans: readonly Plan[], repository: KubeObject, number: number): Plan[] {
+  return plans.filter(({ metadata, spec }) =>
+    spec.pullRequest === number && spec.source.name === repository.metadata.name &&
+    metadata.namespace === repository.metadata.namespace && !metadata.deletionTimestamp
+  ).sort((a, b) => readPlanSequence(b) - readPlanSequence(a));
+}
+
+/**
+ * Returns the newest finished Plan of a pull request's head commit, or else the one in progress.
+ * @param baseCommit if set, a Plan that merged into another commit does not count
+ */
+export function findPullRequestPlan(
+  plans: readonly Plan[],
+  repository: KubeObject,
+  { number, commit }: { number: number; commit: string },
+  baseCommit?: string,
+): Plan | undefined {
+  const matches = listPullRequestPlans(plans, repository, number).filter(({ spec, status }) =>
+    spec.ref === commit && (!baseCommit || !status?.baseCommit || status.baseCommit === baseCommit)
+  );
+  return matches.find(({ status }) => status?.result) ?? matches[0];
+}
