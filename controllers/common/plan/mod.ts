@@ -1,0 +1,2 @@
+/** The interfaces through which the plan role uses the code of other roles. @module */
+export type * from "./sources.ts";
