@@ -19,6 +19,16 @@ export { PRUNE_CONFIRMED, pruneToken } from "./requests/prune.ts";
 export * from "./requests/restore.ts";
 export { renderSpec } from "./kinds/render.ts";
 export * from "./kinds/sources.ts";
+export {
+  GIT_HOST_TYPES,
+  type GitHostType,
+  MAX_PULL_REQUESTS,
+  type PullRequest,
+  type PullRequestsSpec,
+  type PullRequestsStatus,
+  type RemovedPullRequest,
+} from "./kinds/pull_requests.ts";
+export * from "./queries/pull_requests.ts";
 export * from "./queries/requested_artifact.ts";
 export * from "./queries/references.ts";
 export * from "./kinds/grant.ts";

@@ -79,6 +79,7 @@ export function listReferences(kind: string, object: JsonObject): Reference[] {
   } else {
     add("Secret", "spec.secretRef.name");
     add("Secret", "spec.verify.secretRef.name");
+    add("Secret", "spec.pullRequests.secretRef.name");
   }
   // Validation rejects invalid names. Skip them here so that a name with a slash never becomes part of a storage key.
   return found.filter(({ name }) => NAME.test(name)).slice(0, MAX_REFERENCES);

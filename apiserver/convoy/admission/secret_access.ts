@@ -10,10 +10,10 @@ const ROUTING_FIELDS: Readonly<Record<string, readonly string[]>> = {
   Release: ["source", "render", "healthRules", "pinnedInputs"],
   ReleaseSet: ["clusters", "template", "overrides", "variables", "items", "where"],
   Cluster: ["kubeconfigSecretRef"],
-  GitRepository: ["url", "secretRef"],
+  GitRepository: ["url", "secretRef", "pullRequests"],
   HelmRegistry: ["url", "secretRef", "insecure", "passCredentials"],
   OCIRegistry: ["url", "secretRef", "insecure"],
-  Notification: ["type", "secretRef", "commitStatus"],
+  Notification: ["type", "secretRef", "commitStatus", "pullRequests"],
 };
 
 /** Returns `get` on each referenced Secret, if the write adds the reference or changes where its data ends up. */
@@ -64,6 +64,7 @@ function listSecrets(kind: string, spec: JsonObject): Map<string, string> {
       if (isObject(configMap) && configMap["as"] !== "HelmValues") found.set("", `spec.overrides[${i}].configMap`);
     });
   } else for (const field of ["kubeconfigSecretRef", "secretRef"]) add(spec[field], `spec.${field}`);
+  add(objectField(spec, "pullRequests")["secretRef"], "spec.pullRequests.secretRef");
   return found;
 }
 

@@ -2,6 +2,7 @@
 import * as z from "zod";
 import { atomicList, secretRef, sourceTiming } from "../schema/common_schemas.ts";
 import { forbidPattern, oneOf, pattern, text, url, withRules } from "../schema/rules.ts";
+import { pullRequestsSpec } from "./pull_requests.ts";
 
 /** Rejects names that `git check-ref-format` forbids or that git would parse as an option. */
 const refName = () =>
@@ -59,5 +60,6 @@ export const gitRepositorySpec = z.object({
     "Also fetches submodules. Credentials are sent only to submodules on the same host.",
   ),
   verify,
+  pullRequests: pullRequestsSpec.optional(),
   ...sourceTiming,
 }).describe("Location of the repository and the revision to fetch.");

@@ -1,7 +1,8 @@
 /** Schemas of the HelmRegistry and OCIRegistry kinds, and the types of all source kinds. @module */
 import * as z from "zod";
-import { atomicList, registryStatus, secretRef, sourceStatus, sourceTiming } from "../schema/common_schemas.ts";
+import { atomicList, registryStatus, secretRef, sourceStatusFields, sourceTiming } from "../schema/common_schemas.ts";
 import { gitRepositorySpec } from "./git_repository.ts";
+import { pullRequestsStatus } from "./pull_requests.ts";
 import { forbidPattern, text, url } from "../schema/rules.ts";
 
 const secret = (keys: string) => secretRef.describe(`A Secret in the same namespace with ${keys}.`).optional();
@@ -48,6 +49,9 @@ export const ociRegistrySpec = z.object({
   verify,
   ...sourceTiming,
 }).describe("Location of the registry and how to access it.");
+
+const sourceStatus = z.object({ ...sourceStatusFields, pullRequests: pullRequestsStatus.optional() })
+  .describe("Observed state of the source. Written by Convoy.");
 
 export type GitRepositorySpec = z.output<typeof gitRepositorySpec>;
 export type SourceStatus = z.output<typeof sourceStatus>;

@@ -129,7 +129,7 @@ const handledSyncRequests = () =>
     "IDs of recent sync requests of Releases. This status reflects a fetch that started after each of them.",
   );
 
-export const sourceStatus = z.object({
+export const sourceStatusFields = {
   observedGeneration: observedGeneration(),
   conditions: conditions().optional(),
   artifact: z.object({
@@ -143,7 +143,7 @@ export const sourceStatus = z.object({
   observedRef: z.string().optional().describe("The ref that the artifact came from, such as refs/heads/main."),
   handledSyncRequests: handledSyncRequests(),
   dependencies: dependencies(),
-}).describe("Observed state of the source. Written by Convoy.");
+};
 
 /** The status of a HelmRegistry or OCIRegistry. It has one entry for each artifact that a Release references. */
 export const registryStatus = z.object({

@@ -1,0 +1,63 @@
+/** Schemas of `spec.pullRequests` and `status.pullRequests` of a GitRepository. @module */
+import * as z from "zod";
+import { atomicList, int, observedGeneration, secretRef, time } from "../schema/common_schemas.ts";
+import { duration, pattern, text, url } from "../schema/rules.ts";
+
+export const GIT_HOST_TYPES = ["GitHub", "GitLab", "Gitea"] as const;
+export const MAX_PULL_REQUESTS = 200;
+
+export const repositoryPath = () =>
+  text(
+    255,
+    pattern("^[-A-Za-z0-9_][-A-Za-z0-9_.]*(/[.]?[-A-Za-z0-9_][-A-Za-z0-9_.]*)+$", "must be a path such as team/app"),
+  );
+
+export const apiUrl = () => url("^https?://[^/?#]+(/[^?#]*)?$", "must be a URL such as https://git.example.com/api/v4");
+
+export const pullRequestsSpec = z.object({
+  type: z.enum(GIT_HOST_TYPES).describe("The Git host."),
+  labels: atomicList(z.string().min(1).max(255), 20).optional().describe(
+    "Lists only the pull requests that have all of these labels.",
+  ),
+  maxAge: duration().optional().describe("Lists a pull request only for this long after its last commit."),
+  limit: int(1, MAX_PULL_REQUESTS).default(50).describe(
+    "Maximum number of pull requests. Further ones are skipped, and never replace a listed one.",
+  ),
+  secretRef: secretRef.optional().describe(
+    "A Secret in the same namespace with token or the keys of a GitHub App, and optionally ca.crt. Defaults to spec.secretRef.",
+  ),
+  apiURL: apiUrl().optional().describe("Base URL of the API. Defaults to the API of the host in spec.url."),
+  repository: repositoryPath().optional().describe("Path of the repository. Defaults to the path in spec.url."),
+}).describe("Lists the open pull requests into the followed branch, for plans and environments. Forks are skipped.");
+
+const number = () => int(1).describe("Number of the pull request.");
+
+const pullRequest = z.object({
+  number: number(),
+  commit: z.string().describe("Hash of the head commit."),
+  branch: z.string().describe("Name of the head branch."),
+  labels: atomicList(z.string()).describe("Labels of the pull request, sorted."),
+  url: z.string().optional().describe("Web page of the pull request."),
+  commitTime: time().optional().describe("Time from which maxAge is counted. Unset without maxAge."),
+});
+
+const removedPullRequest = z.object({
+  number: number(),
+  reason: z.enum(["Closed", "Unlabeled", "Retargeted", "Expired"]).describe("What a read of the pull request showed."),
+});
+
+export const pullRequestsStatus = z.object({
+  observedGeneration: observedGeneration(),
+  target: z.string().describe("The listed repository and branch, as HOST/PATH@BRANCH."),
+  items: atomicList(pullRequest).describe("The open pull requests, by ascending number."),
+  removed: atomicList(removedPullRequest).optional().describe(
+    "Pull requests that are no longer listed but still have a Release.",
+  ),
+  skipped: int(1).optional().describe("Number of pull requests that are omitted because of the limit."),
+}).describe("The last successful listing of pull requests. The PullRequestsListed condition reports failures.");
+
+export type GitHostType = typeof GIT_HOST_TYPES[number];
+export type PullRequestsSpec = z.output<typeof pullRequestsSpec>;
+export type PullRequestsStatus = z.output<typeof pullRequestsStatus>;
+export type PullRequest = z.output<typeof pullRequest>;
+export type RemovedPullRequest = z.output<typeof removedPullRequest>;
