@@ -45,6 +45,14 @@ export class TestRepository {
     return await this.head();
   }
 
+  /** Starts `branch` again at `main`, commits files to it, and returns the commit hash. `main` stays checked out. */
+  async commitToBranch(branch: string, files: Record<string, string | null>): Promise<string> {
+    await this.git("checkout", "--quiet", "-B", branch, "main");
+    const commit = await this.commit(files);
+    await this.git("checkout", "--quiet", "main");
+    return commit;
+  }
+
   /** Runs git in the repository. @throws Error with git's stderr if the command fails. */
   async git(...args: string[]): Promise<string> {
     const { success, stdout, stderr } = await new Deno.Command("git", { args, cwd: this.folder }).output();
