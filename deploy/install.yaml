@@ -122,8 +122,15 @@ rules:
     resources: [releases/status]
     verbs: [get, patch]
   - apiGroups: [convoy.kumodo.io]
-    resources: [clusters/status, releasesets/status, gitrepositories/status, helmregistries/status, ociregistries/status, notifications/status]
+    resources: [clusters/status, releasesets/status, gitrepositories/status, helmregistries/status, ociregistries/status, notifications/status, plans/status]
     verbs: [get, update]
+  - apiGroups: [convoy.kumodo.io]
+    resources: [plans]
+    verbs: [get, list, watch, create, delete]
+  # A plan is limited to the permissions of its requester.
+  - apiGroups: [authorization.k8s.io]
+    resources: [subjectaccessreviews]
+    verbs: [create]
   - apiGroups: [""]
     resources: [secrets, configmaps, namespaces]
     verbs: [get, list, watch]
@@ -237,19 +244,19 @@ rules:
       - notifications
       - notifications/status
     verbs: [get, list, watch]
-  # Renders contain Secret data.
+  # Renders and Plans can contain Secret data.
   - apiGroups: [convoy.kumodo.io]
-    resources: [renders]
+    resources: [renders, plans]
     verbs: [get, list, watch]
   - apiGroups: [convoy.kumodo.io]
-    resources: [releases/render, releases/diff, releasesets/diff]
+    resources: [releases/render, releases/diff, releasesets/diff, plans/diff]
     verbs: [get]
   - apiGroups: [convoy.kumodo.io]
     resources: [releases/objects, releases/log]
     verbs: [get]
   # Renders, inventories and status are omitted, because they determine what Convoy applies and deletes.
   - apiGroups: [convoy.kumodo.io]
-    resources: [releases, releasesets, clusters, gitrepositories, helmregistries, ociregistries, notifications]
+    resources: [releases, releasesets, clusters, gitrepositories, helmregistries, ociregistries, notifications, plans]
     verbs: [create, update, patch, delete, deletecollection]
   - apiGroups: [convoy.kumodo.io]
     resources: [releases/sync, releases/lifecycle, releasesets/approve, releasesets/sync]

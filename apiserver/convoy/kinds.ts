@@ -17,6 +17,8 @@ import {
   notificationSpec,
   notificationStatus,
   ociRegistrySpec,
+  planSpec,
+  planStatus,
   registryStatus,
   type Release,
   releaseInventoryFields,
@@ -233,6 +235,22 @@ const entries: KindEntry[] = [
       column("Delivered", ".status.lastDeliveryTime", "date"),
       age,
       conditionMessage("Ready"),
+    ],
+  },
+  {
+    kind: "Plan",
+    description: "Plan predicts what merging a change into a GitRepository's branch would do to every cluster. " +
+      "It changes nothing, and is deleted after a day.",
+    plural: "plans",
+    fields: { spec: planSpec, status: planStatus.optional() },
+    status: true,
+    columns: [
+      column("Repository", ".spec.source.name"),
+      column("Ref", ".spec.ref"),
+      column("Result", ".status.result"),
+      column("Requester", ".spec.requester.username"),
+      age,
+      conditionMessage("Succeeded"),
     ],
   },
   {

@@ -16,7 +16,7 @@ import { completeKeys, dropExpiredKeys, finishRotation, KEY_TYPES, PROPAGATION_M
 import { CA_ENTRY, type Entries, formatKeys, parseKeys, type SharedKeys, SIGNING_ENTRY } from "./shared_keys.ts";
 
 const ROTATE_ANNOTATION = "convoy.kumodo.io/rotate";
-const ENCRYPTED_PREFIXES = ["/core/secrets/", "/convoy.kumodo.io/renders/"];
+const ENCRYPTED_PREFIXES = ["/core/secrets/", "/convoy.kumodo.io/renders/", "/convoy.kumodo.io/plans/"];
 
 interface KeysSecretOptions {
   host: Host;

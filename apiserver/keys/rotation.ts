@@ -9,7 +9,7 @@ export const KEY_TYPES: readonly string[] = ["ca", "signing", "encryption"];
 /** Time for all replicas, the aggregator and Secret volumes to receive a new key. The kubelet can take two minutes. */
 export const PROPAGATION_MS = 5 * 60_000;
 const SIGNING_KEY_LIFETIME_MS = 90 * 86_400_000;
-const ENCRYPTED_RESOURCES = ["secrets", "renders.convoy.kumodo.io"];
+const ENCRYPTED_RESOURCES = ["secrets", "renders.convoy.kumodo.io", "plans.convoy.kumodo.io"];
 
 /**
  * Fills the gaps in `stored` from `fallback`, or else with new keys. The result has the encryption keys of both, because

@@ -12,7 +12,7 @@ const WRITE = ["create", "update", "patch", "delete", "deletecollection"];
 const ALL = ["*"];
 const SOURCES = ["gitrepositories", "helmregistries", "ociregistries"];
 const WITH_STATUS = ["releases", "releasesets", "clusters", "notifications", ...SOURCES];
-/** Resources that viewers can read. Renders are excluded because they contain rendered Secrets. */
+/** Resources that viewers can read. Renders and Plans are excluded because they can contain Secret manifests. */
 const VIEWABLE = [
   "releaseinventories",
   "healthrules",
@@ -111,6 +111,10 @@ const CONTROLLER_MANAGER: JsonObject[] = [
   convoy(SOURCES, READ),
   convoy(["notifications"], READ),
   convoy(["notifications/status"], ["get", "update"]),
+  convoy(["plans"], [...READ, "create", "delete"]),
+  convoy(["plans/status"], ["get", "update"]),
+  // A plan is limited to the permissions of its requester.
+  rule(["authorization.k8s.io"], ["subjectaccessreviews"], ["create"]),
   convoy(["releaseinventories"], [...READ, "create", "patch", "delete"]),
   // A recreated Release adopts its existing Renders by patching their owner references.
   convoy(["renders"], [...READ, "create", "patch", "delete"]),
@@ -192,7 +196,8 @@ export const CLUSTER_ROLES: readonly JsonObject[] = [
   clusterRole("convoy:aggregate-to-edit", [
     convoy(WITH_STATUS, WRITE),
     convoy(["renders"], READ),
-    convoy(["releases/render", "releases/diff", "releasesets/diff"], ["get"]),
+    convoy(["plans"], [...READ, ...WRITE]),
+    convoy(["releases/render", "releases/diff", "releasesets/diff", "plans/diff"], ["get"]),
     convoy(["releases/objects", "releases/log"], ["get"]),
     ...ACTION_RULES,
     // A user who may edit a Cluster could also end its freeze.

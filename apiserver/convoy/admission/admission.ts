@@ -13,6 +13,7 @@ import { checkGrants } from "./grants.ts";
 import { listHubPermissions } from "./hub_access.ts";
 import { admitInCluster } from "./in_cluster.ts";
 import { requirePermissions } from "./permissions.ts";
+import { admitNewPlan, attributePlan } from "./plan.ts";
 import { preserveRateLimit } from "./rate_limit.ts";
 import { describePauses, describeRequests, type RecordEvent } from "./request_events.ts";
 import { listSecretPermissions } from "./secret_access.ts";
@@ -97,8 +98,10 @@ export async function openAdmission(
         ...await admitFreeze(options, object, old, request),
         ...kind === "Cluster" ? admitInCluster(object, old, request) : [],
         ...kind === "Release" ? listHubPermissions(object, old, request) : [],
+        ...kind === "Plan" ? attributePlan(object, old, user) : [],
         ...listSecretPermissions(kind, object, old),
       ]);
+      if (kind === "Plan" && !old) await admitNewPlan(storage, object, request);
       if (kind === "Release" && old) await checkSetMember(storage, object, old, request);
       if (kind === "ReleaseSet") voidPinnedApprovals(object, old);
       const changes = await recordChanges(object, old, request, authorizer, rfc3339(clock.now()));

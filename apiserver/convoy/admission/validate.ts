@@ -23,6 +23,7 @@ import {
 } from "../../../shared/api/releaseset/mod.ts";
 import { Range } from "../../../shared/base/semver/mod.ts";
 import { asArray, type FieldError, objectField } from "../../generic/mod.ts";
+import { checkPlanFiles, checkPlanRef } from "./plan_fields.ts";
 import { checkSetExpressions } from "./set_expressions.ts";
 
 const MAX_ERRORS = 50;
@@ -63,6 +64,7 @@ const CHECKS: Readonly<Record<string, readonly (readonly [string, Check])[]>> = 
   Cluster: IGNORE_CHECKS,
   Grant: [["spec.clusters.selector.matchLabels", checkQualifiedKeys]],
   Notification: [["spec.releases.selector.matchLabels", checkQualifiedKeys]],
+  Plan: [["spec.ref", checkPlanRef], ["spec.files", checkPlanFiles]],
   HealthRule: HEALTH_EXPRESSION_FIELDS.map((field) => [`spec.${field}`, checkExpression]),
   GitRepository: [["spec.ref.semver", checkVersionRange]],
 };

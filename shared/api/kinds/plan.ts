@@ -3,26 +3,54 @@ import * as z from "zod";
 import type { KubeObject, Resource } from "../../kube/client/mod.ts";
 import { GROUP, VERSION } from "../resources.ts";
 import { atomicList, conditions, int, observedGeneration, time } from "../schema/common_schemas.ts";
-import { label, objectName, text } from "../schema/rules.ts";
+import { forbidPattern, label, objectName, text, withRules } from "../schema/rules.ts";
 
 export const PLANS: Resource = { group: GROUP, version: VERSION, plural: "plans", kind: "Plan", namespaced: true };
 
-export const planSpec = z.object({
+/** The names of the Plans for pull requests start with this. Only Convoy can use it. */
+export const PULL_REQUEST_PLAN_PREFIX = "pr.";
+export const MAX_PLAN_FILES = 2000;
+/** The limit for all paths and base64 contents of `spec.files`. It allows 1 MiB, and keeps a Plan within etcd's limit. */
+export const MAX_PLAN_FILES_LENGTH = 1_400_000;
+
+const ref = text(
+  255,
+  forbidPattern(
+    "^$|^@$|^[-+/]|(^|/)[.]|[.][.]|//|[ ~^:?*]|@[{]|[[]|[/.]$|[.]lock(/|$)",
+    "must be a branch, a tag, a full ref such as refs/pull/42/head, or a full commit SHA",
+  ),
+);
+
+const change = z.object({
   source: z.object({
     name: objectName().describe("Name of the GitRepository."),
     namespace: label().optional().describe("Namespace of the GitRepository. Another namespace needs a Grant."),
   }).describe("The GitRepository into whose branch the change is merged."),
-  ref: text(255).describe("The change: a branch, a tag, a full ref such as refs/pull/42/head, or a full commit SHA."),
-  files: atomicList(z.object({
-    path: text(4096).describe("Path from the root of the repository."),
-    content: text(1_400_000).optional().describe("The new content in base64. A file without it is deleted."),
-    symlink: z.boolean().optional().describe("Whether the content is the target of a symbolic link."),
-  })).optional().describe("Changes that are not pushed. They are added to ref before the merge."),
+  ref: ref.describe("The change: a branch, a tag, a full ref such as refs/pull/42/head, or a full commit SHA."),
+  files: atomicList(
+    z.object({
+      path: text(4096).describe("Path from the root of the repository."),
+      content: text(MAX_PLAN_FILES_LENGTH).optional().describe(
+        "The new content in base64. A file without it is deleted.",
+      ),
+      symlink: z.boolean().optional().describe("Whether the content is the target of a symbolic link."),
+    }),
+    MAX_PLAN_FILES,
+  ).optional().describe("Changes that are not pushed, up to 1 MiB. They are added to ref before the merge."),
   pullRequest: int(1).optional().describe("Number of the pull request. Only Convoy can set it."),
   requester: z.object({
     username: z.string().describe("Name of the user."),
     groups: atomicList(z.string()).optional().describe("Groups of the user."),
-  }).optional().describe("The user whose permissions limit the plan. The API server sets it."),
+  }).optional().describe(
+    "The user whose permissions limit the plan. The API server sets it, except for a pull request.",
+  ),
+});
+
+export const planSpec = withRules(change, {
+  rule: "self == oldSelf",
+  message: "a Plan is immutable: create another one",
+  // Other reasons would quote the files.
+  reason: "FieldValueForbidden",
 }).describe("The change to plan. It is immutable.");
 
 export const planStatus = z.object({

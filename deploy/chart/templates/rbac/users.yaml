@@ -25,19 +25,19 @@ rules:
       {{- end }}
     verbs: [get, list, watch]
   {{- if eq $level "edit" }}
-  # Renders contain Secret data.
+  # Renders and Plans can contain Secret data.
   - apiGroups: [convoy.kumodo.io]
-    resources: [renders]
+    resources: [renders, plans]
     verbs: [get, list, watch]
   - apiGroups: [convoy.kumodo.io]
-    resources: [releases/render, releases/diff, releasesets/diff]
+    resources: [releases/render, releases/diff, releasesets/diff, plans/diff]
     verbs: [get]
   - apiGroups: [convoy.kumodo.io]
     resources: [releases/objects, releases/log]
     verbs: [get]
   # Renders, inventories and status are omitted, because they determine what Convoy applies and deletes.
   - apiGroups: [convoy.kumodo.io]
-    resources: [releases, releasesets, clusters, gitrepositories, helmregistries, ociregistries, notifications]
+    resources: [releases, releasesets, clusters, gitrepositories, helmregistries, ociregistries, notifications, plans]
     verbs: [create, update, patch, delete, deletecollection]
   - apiGroups: [convoy.kumodo.io]
     resources: [releases/sync, releases/lifecycle, releasesets/approve, releasesets/sync]
