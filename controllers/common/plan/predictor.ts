@@ -1,31 +1,24 @@
 /** How the plan role uses the Release controller's renderer and checks, without importing that role. @module */
-import type { Dependency, Release } from "../../../shared/api/mod.ts";
+import type { Release } from "../../../shared/api/mod.ts";
 import type { Consequence, NotChecked, PlanDiff } from "../../../shared/api/plan/report.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
-import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
 import type { RoleContext } from "../../../shared/role/mod.ts";
-
-/** The files of a Release on one side of the change. */
-export interface SideSource {
-  artifact: ArtifactRef;
-  path: string;
-  /** The artifact of `helm.valuesRepository`. */
-  values?: ArtifactRef | undefined;
-  /** The fetched chart dependencies and remote bases, as in the `status.dependencies` of a source. */
-  dependencies?: readonly Dependency[] | undefined;
-}
+import type { SourceDeps } from "../source_use/mod.ts";
+import type { NotFetched } from "./sources.ts";
 
 /** A Release at the base commit, or after the merge. */
 export interface ReleaseSide {
   /** With defaults. If the Release exists, this has its UID and its current status. */
   release: Release;
-  /** A string is the reason why the files are unavailable. */
-  source: SideSource | string;
+  /** The result of `OpenChange.resolve`. */
+  sources: SourceDeps | NotFetched;
   /**
    * The ConfigMaps and Secrets in the hub that the change adds, edits or removes, as a parent renders them on this side.
    * The key is `KIND/NAMESPACE/NAME`, and null means that the object does not exist. All others are read from the hub.
    */
   hubObjects?: ReadonlyMap<string, Unstructured | null> | undefined;
+  /** Like `hubObjects`, for the Release's target cluster, from which references with a `clusterNamespace` are read. */
+  targetObjects?: ReadonlyMap<string, Unstructured | null> | undefined;
 }
 
 /** An install has no `before`, and an uninstall has no `after`. */
@@ -48,6 +41,7 @@ export interface PlannedPeer {
   release: Release;
   /** Its objects after the merge: empty if it is uninstalled, and unset if they are unknown. */
   objects: readonly Unstructured[] | undefined;
+  isUninstalled?: boolean;
 }
 
 export interface Prediction {
@@ -59,11 +53,13 @@ export interface Prediction {
   diff?: PlanDiff & { key: string } | undefined;
   renderRef?: string | undefined;
   notChecked: Omit<NotChecked, "subject">[];
+  /** Whether something was not checked because of an outage, so that a later plan may be complete. */
+  isTransient: boolean;
 }
 
 /** Predicts the effect of a change on one Release. It writes nothing, and limits its own use of the processor. */
 export interface Predictor {
-  /** Whether the spec, the files or the hub objects that the Release reads differ. It needs no `dependencies`. */
+  /** Whether the spec, the files or the hub objects that the Release reads differ. True if that is unknown. */
   hasChangedInputs(before: ReleaseSide, after: ReleaseSide): Promise<boolean>;
   /** Bad input and unavailable clusters become part of the prediction. @throws if the hub fails or `signal` aborts */
   render(change: ReleaseChange, signal: AbortSignal): Promise<RenderedChange>;
