@@ -3,7 +3,13 @@ import type { Command, Option } from "commander";
 import { kindDefinitions } from "../apiserver/convoy/mod.ts";
 import { CLUSTERS, NAMESPACES, RELEASE_SETS, type ReleaseSet } from "../shared/api/mod.ts";
 import { FINAL_STEP_NAME } from "../shared/api/state/mod.ts";
-import { collectionPath, type KubeList, type KubeObject, type Resource } from "../shared/kube/client/mod.ts";
+import {
+  collectionPath,
+  type KubeList,
+  type KubeObject,
+  METADATA_ONLY,
+  type Resource,
+} from "../shared/kube/client/mod.ts";
 import { type ConnectOptions, findKubeconfigFiles, withConnection } from "./common/connect.ts";
 import { loadKubeconfig } from "./common/kubeconfig.ts";
 import { findKind, getAcceptedKinds } from "./common/targets.ts";
@@ -15,7 +21,6 @@ export interface Completions {
 }
 
 const TIMEOUT_MS = 3_000;
-const METADATA_ONLY = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
 /** Matches the placeholder of a flag or argument that takes a path. */
 const PATH = /file|dir|folder/i;
 

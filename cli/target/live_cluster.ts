@@ -60,6 +60,7 @@ function createTarget(release: Release, client: KubeClient, hub?: KubeClient): T
     client: hub ? routeClient(client, hub) : client,
     epoch: 0,
     resourceFor: (kind) => (kind.group === GROUP ? hubMapper : mapper).resourceFor(kind),
+    confirmDiscovery: (group) => mapper.confirm(group),
     invalidateDiscovery: () => mapper.invalidate(),
     async capabilities() {
       const version = await client.raw<{ gitVersion: string }>({ method: "GET", path: "/version" });

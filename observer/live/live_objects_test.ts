@@ -22,6 +22,7 @@ class FakeTargets {
       return Promise.resolve({ ...gk, version: "v1", plural: `${gk.kind.toLowerCase()}s`, namespaced: true });
     },
     capabilities: () => Promise.resolve({ kubeVersion: "v1.36.0", apiVersions: [] }),
+    confirmDiscovery: async () => {},
     invalidateDiscovery: () => {},
     watch: (resource: Resource, handler) => {
       const set = this.handlers.get(resource.plural) ?? new Set();

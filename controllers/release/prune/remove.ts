@@ -163,12 +163,7 @@ async function removeEntry(
       await removeObject(target, location.resource, location.key, release, options);
   }
   try {
-    let outcome = await attempt();
-    if (outcome.kind === "gone" && outcome.unserved) {
-      // Refresh discovery and try again, because the CRD may now serve the object in another version.
-      target.invalidateDiscovery();
-      outcome = await attempt();
-    }
+    const outcome = await attempt();
     if (outcome.kind === "deleting") return { ...outcome, holders: await Promise.all(outcome.holders.map(redact)) };
     if (outcome.kind !== "forbidden") return outcome;
     if (await isKnownApplied(entry, release, client)) throw outcome.error;
@@ -191,12 +186,13 @@ async function removeEntry(
  * Resolves an entry's resource and key. Returns undefined if the object cannot exist. That is the case if its kind is
  * not served, or if the entry was recorded before its CRD existed and assumed the wrong scope. A request with the wrong
  * scope would address an unrelated object.
- * @throws DiscoveryError if the kind's API service is unavailable, so that its objects are never assumed to be deleted
+ * @throws DiscoveryError if discovery failed or may be incomplete, so that objects are never assumed to be deleted
  */
 export async function locateEntry(
   { group, kind, namespace, name }: ManagedEntry,
   target: Target,
 ): Promise<{ resource: Resource; key: ObjectKey } | undefined> {
+  if (!await target.resourceFor({ group, kind })) await target.confirmDiscovery(group);
   const resource = await target.resourceFor({ group, kind });
   if (!resource || resource.namespaced !== Boolean(namespace)) return undefined;
   return { resource, key: toObjectKey({ name, namespace }) };

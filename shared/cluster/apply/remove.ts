@@ -3,7 +3,7 @@ import type { Release } from "../../api/mod.ts";
 import { isObject } from "../../base/json/mod.ts";
 import type { DeletionGuard, Denial } from "../deletion/mod.ts";
 import { type ObjectKey, type Resource, StatusError, type Unstructured } from "../../kube/client/mod.ts";
-import { OWNER_ANNOTATION, OWNER_LABEL, type Target, unconfined } from "../target/mod.ts";
+import { confirmUnserved, OWNER_ANNOTATION, OWNER_LABEL, type Target, unconfined } from "../target/mod.ts";
 import { checkOwnership, formatOwner } from "./ownership/owner.ts";
 import { APPLY_MANAGER } from "./common/manager.ts";
 import { getLive, type RequestOptions } from "./write/requests.ts";
@@ -12,8 +12,7 @@ import { getLive, type RequestOptions } from "./write/requests.ts";
 const MAX_ATTEMPTS = 5;
 
 export type RemoveOutcome =
-  /** The object does not exist. `unserved` is set if the server does not serve this version of the resource. */
-  | { kind: "gone"; unserved?: true }
+  | { kind: "gone" }
   /** The object is terminating. `since` is its deletion timestamp, and `holders` lists what delays the deletion. */
   | { kind: "deleting"; since: string; holders: string[] }
   /** The Cluster's credentials may not read the object, so it is unknown whether it exists. */
@@ -38,7 +37,7 @@ interface RemoveOptions {
  * @throws StatusError if the target rejects a request, TransportError or TargetError if it cannot be reached
  */
 export async function removeObject(
-  target: Pick<Target, "client" | "unconfined">,
+  target: Target,
   resource: Resource,
   key: ObjectKey,
   release: Release,
@@ -53,7 +52,8 @@ export async function removeObject(
     } catch (error) {
       if (!(error instanceof StatusError) || ![403, 404].includes(error.code)) throw error;
       if (error.code === 403) return { kind: "forbidden", error };
-      return { kind: "gone", ...(error.status.details?.name ? {} : { unserved: true }) };
+      if (!error.status.details?.name) await confirmUnserved(target, resource);
+      return { kind: "gone" };
     }
     const { uid, deletionTimestamp: since } = live.metadata;
     const owner = checkOwnership(live, release);

@@ -2,6 +2,7 @@
 import { getClusterRef, getSourceRef, goesToHub, GROUP, type Release } from "../../api/mod.ts";
 import { keyOf, parseApiVersion, type Resource, StatusError, type Unstructured } from "../../kube/client/mod.ts";
 import { getOwner } from "../target/mod.ts";
+import { confirmUnserved } from "../target/mod.ts";
 import { checkCrd, checkNamespace } from "./contents.ts";
 import { findDependents } from "./dependents.ts";
 import type { DeleteOptions, DeleteResult, DeletionCause, DeletionScope, Denial } from "./types.ts";
@@ -71,8 +72,9 @@ export class DeletionGuard {
       const isDeleted = field(response, "status") === "Success" && uid && field(response, "details", "uid") === uid;
       return { kind: isDeleted ? "deleted" : "terminating" };
     } catch (error) {
-      if (error instanceof StatusError && error.code === 404) return { kind: "deleted" };
-      throw error;
+      if (!(error instanceof StatusError) || error.code !== 404) throw error;
+      if (!error.status.details?.name) await confirmUnserved(this.scope.target, resource);
+      return { kind: "deleted" };
     }
   }
 

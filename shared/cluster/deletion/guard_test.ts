@@ -40,6 +40,7 @@ async function start() {
   const mapper = createRestMapper(t.client, { clock: systemClock });
   Object.assign(t.target, {
     resourceFor: mapper.resourceFor,
+    confirmDiscovery: mapper.confirm,
     invalidateDiscovery: mapper.invalidate,
     capabilities: async () => ({ apiVersions: await mapper.apiVersions() }),
   });

@@ -5,16 +5,16 @@ import {
   collectionPath,
   type KubeList,
   listQuery,
+  METADATA_ONLY,
   type OwnerReference,
   parseApiVersion,
   type Resource,
   StatusError,
   type Unstructured,
 } from "../../kube/client/mod.ts";
-import { type Target, unconfined } from "../target/mod.ts";
+import { confirmUnserved, type Target, unconfined } from "../target/mod.ts";
 
 const PAGE_SIZE = 500;
-const METADATA_ONLY = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
 
 function builtIn(kind: string, namespaced: boolean, group = ""): Resource {
   return { group, version: "v1", plural: `${kind.toLowerCase()}s`, kind, namespaced };
@@ -72,6 +72,7 @@ export class ClusterReader {
         } while (next);
       } catch (error) {
         if (!(error instanceof StatusError) || ![404, 405].includes(error.code)) throw error;
+        if (error.code === 404) await confirmUnserved(this.target, resource);
       }
       return objects;
     });
@@ -92,6 +93,7 @@ export class ClusterReader {
   namespacedResources(): Promise<Resource[]> {
     return this.#once("discovery", async () => {
       this.target.invalidateDiscovery();
+      await this.target.confirmDiscovery();
       const resources = new Map<string, Resource>();
       for (const entry of (await this.target.capabilities()).apiVersions) {
         const [, group = "", kind] = /^(?:([^/]+)\/)?[^/]+\/([A-Z][^/]*)$/.exec(entry) ?? [];

@@ -70,6 +70,7 @@ export function withClient(target: Target, client: KubeClient): Target {
     resourceFor: (groupKind) => target.resourceFor(groupKind),
     capabilities: () => target.capabilities(),
     identify: () => target.identify(),
+    confirmDiscovery: (group) => target.confirmDiscovery(group),
     invalidateDiscovery: () => target.invalidateDiscovery(),
     watch: () => rejectWatch(),
     cached: () => rejectWatch(),

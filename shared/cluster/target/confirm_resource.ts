@@ -1,5 +1,5 @@
 /** Looks a kind up without trusting a miss in the cached discovery, which may predate a new CRD. @module */
-import { ignoreNotFound, type Resource } from "../../kube/client/mod.ts";
+import { DiscoveryError, ignoreNotFound, type Resource } from "../../kube/client/mod.ts";
 import type { GroupKind, Target } from "./contract.ts";
 
 /**
@@ -20,4 +20,14 @@ export async function confirmResource(
   if (!served?.resources?.some((resource) => resource.kind === kind)) return unserved;
   target.invalidateDiscovery();
   return await target.resourceFor(groupKind) ?? unserved;
+}
+
+/**
+ * Confirms that a kind has no objects, after a request for one of its versions found that version unserved.
+ * @throws DiscoveryError if the kind is served in another version, or soon may be
+ */
+export async function confirmUnserved(target: Target, { group, kind }: GroupKind): Promise<void> {
+  target.invalidateDiscovery();
+  await target.confirmDiscovery(group);
+  if (await target.resourceFor({ group, kind })) throw new DiscoveryError(`the versions of kind ${kind} are changing`);
 }

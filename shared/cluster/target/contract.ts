@@ -71,6 +71,8 @@ export interface Target {
   serverTime?(): number | undefined;
   /** Clears the discovery cache, for example after a CRD was applied. */
   invalidateDiscovery(): void;
+  /** Confirms that the discovery cache lacks no kind of this group, or of any. @throws DiscoveryError until it can */
+  confirmDiscovery(group?: string): Promise<void>;
   /**
    * Subscribes to the objects of a resource that have Convoy's owner label, and returns a function that unsubscribes.
    * The shared watch starts on first use and stops `idleMs` after its last handler is removed.

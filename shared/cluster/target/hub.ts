@@ -79,6 +79,7 @@ function routeTarget(cluster: Target, hub: Target, client: KubeClient): Target {
     capabilities: () => cluster.capabilities(),
     identify: () => cluster.identify(),
     serverTime: () => cluster.serverTime?.(),
+    confirmDiscovery: (group) => select({ group: group ?? "" }).confirmDiscovery(group),
     invalidateDiscovery() {
       cluster.invalidateDiscovery();
       hub.invalidateDiscovery();

@@ -8,5 +8,5 @@ export { getHubName, routeClient, withHub } from "./hub.ts";
 export { isDenied } from "./guarded_client.ts";
 export { getManagedFieldsTime } from "./managed_fields_pool.ts";
 export { SecretWatch } from "./secret_watch.ts";
-export { confirmResource } from "./confirm_resource.ts";
+export { confirmResource, confirmUnserved } from "./confirm_resource.ts";
 export { emptyWhenUnserved } from "./unserved.ts";

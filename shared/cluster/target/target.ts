@@ -169,6 +169,9 @@ export class ClusterTarget implements Target {
     ]);
     return { kubeVersion: version.gitVersion, apiVersions };
   }
+  confirmDiscovery(group?: string): Promise<void> {
+    return this.#mapper.confirm(group);
+  }
   invalidateDiscovery(): void {
     this.#mapper.invalidate();
   }

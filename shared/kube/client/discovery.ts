@@ -4,8 +4,9 @@ import { LRUCache } from "lru-cache";
 import { isObject, type JsonValue } from "../../base/json/mod.ts";
 import type { Clock } from "../../base/runtime/mod.ts";
 import type { KubeClient } from "./contract.ts";
+import { METADATA_ONLY } from "./paths.ts";
 import { StatusError } from "./status.ts";
-import type { Resource } from "./types.ts";
+import type { KubeList, KubeObject, Resource } from "./types.ts";
 
 export interface RestMapper {
   /**
@@ -18,6 +19,13 @@ export interface RestMapper {
   resources(): Promise<Resource[]>;
   /** Returns every group version and every kind in it, such as `apps/v1` and `apps/v1/Deployment`. */
   apiVersions(): Promise<string[]>;
+  /**
+   * Confirms that the cache lacks no kind that has objects. When one update of a CRD replaces its served version,
+   * discovery briefly has neither version, so call this before a missing kind leads to a lasting decision.
+   * @param group limits the check to one API group
+   * @throws DiscoveryError if that is not known yet. A call after a few seconds decides.
+   */
+  confirm(group?: string): Promise<void>;
   /** Discards the cache, so that the next call repeats discovery. */
   invalidate(): void;
 }
@@ -39,8 +47,13 @@ interface Snapshot {
   at: number;
   /** Resources by `GROUP/KIND`, with the preferred version first. */
   byKind: Map<string, Resource[]>;
+  digest: string;
   /** Groups for which discovery failed in at least one version. */
   failed: Set<string>;
+  /** Since when each discovery has had the same result. */
+  unchangedSince: number;
+  /** The names of the CRDs that `byKind` lacks, or undefined if CRDs cannot be listed. Read on first use. */
+  missingCrds?: Promise<string[] | undefined> | undefined;
 }
 
 const AGGREGATED = ["v2", "v2beta1"]
@@ -50,6 +63,9 @@ const AGGREGATED = ["v2", "v2beta1"]
 
 /** Number of concurrent requests to a server that does not support aggregated discovery. */
 const CONCURRENCY = 8;
+
+/** Discovery follows a change of a CRD within milliseconds, so a result that has lasted this long is complete. */
+const SETTLE_MS = 5_000;
 
 /** The clusters of a fleet mostly serve the same resources, so equal results are stored once, by their digest. */
 const sharedResults = new LRUCache<string, Snapshot["byKind"]>({ max: 32 });
@@ -64,7 +80,9 @@ export function createRestMapper(client: KubeClient, options: RestMapperOptions)
     loading ??= (async () => {
       stale = false;
       try {
-        return snapshot = await discover(client, clock.monotonic());
+        const next = await discover(client, clock.monotonic());
+        const isRepeated = snapshot && next.at - snapshot.at < maxAgeMs && next.digest === snapshot.digest;
+        return snapshot = { ...next, unchangedSince: isRepeated ? snapshot!.unchangedSince : clock.monotonic() };
       } catch (error) {
         stale = true;
         throw error;
@@ -113,14 +131,41 @@ export function createRestMapper(client: KubeClient, options: RestMapperOptions)
       }
       return [...known].sort();
     },
+    async confirm(group) {
+      // The group of a CRD always contains a dot.
+      if (group !== undefined && !group.includes(".")) return;
+      let known = await current();
+      if (clock.monotonic() - known.at >= SETTLE_MS) known = await load();
+      known.missingCrds ??= listMissingCrds(client, known).catch((error) => {
+        known.missingCrds = undefined;
+        throw error;
+      });
+      const missing = (await known.missingCrds)?.filter((name) => !group || name.endsWith(`.${group}`));
+      if (missing?.length === 0 || known.at - known.unchangedSince >= SETTLE_MS) return;
+      const cause = missing ? `it lacks ${missing[0]}` : "CustomResourceDefinitions cannot be listed";
+      throw new DiscoveryError(`API discovery must stay unchanged for ${SETTLE_MS / 1000}s first, because ${cause}`);
+    },
     invalidate() {
       stale = true;
     },
   };
 }
 
+async function listMissingCrds(client: KubeClient, { byKind }: Snapshot): Promise<string[] | undefined> {
+  if (!byKind.has("apiextensions.k8s.io/CustomResourceDefinition")) return [];
+  const served = new Set([...byKind.values()].flat().map(({ plural, group }) => `${plural}.${group}`));
+  const path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+  try {
+    const { items } = await client.raw<KubeList<KubeObject>>({ method: "GET", path, accept: METADATA_ONLY });
+    return (items ?? []).map(({ metadata }) => metadata.name).filter((name) => !served.has(name));
+  } catch (error) {
+    if (error instanceof StatusError && error.code === 403) return undefined;
+    throw error;
+  }
+}
+
 async function discover(client: KubeClient, at: number): Promise<Snapshot> {
-  const snapshot: Snapshot = { at, byKind: new Map(), failed: new Set() };
+  const snapshot: Snapshot = { at, byKind: new Map(), digest: "", failed: new Set(), unchangedSince: at };
   const [core, groups] = await Promise.all([
     client.raw<unknown>({ method: "GET", path: "/api", accept: AGGREGATED })
       // An extension API server may not serve the core group.
@@ -137,7 +182,7 @@ async function discover(client: KubeClient, at: number): Promise<Snapshot> {
   const digest = createHash("sha256").update(JSON.stringify([...snapshot.byKind.values()])).digest("hex");
   snapshot.byKind = sharedResults.get(digest) ?? snapshot.byKind;
   sharedResults.set(digest, snapshot.byKind);
-  return snapshot;
+  return { ...snapshot, digest };
 }
 
 function add(snapshot: Snapshot, resource: Resource): void {

@@ -88,3 +88,6 @@ export function parseApiPath(path: string): ApiPath | undefined {
   const [plural, name, subresource] = isNamespaced ? rest.slice(2) : rest;
   return { group, version, namespace: isNamespaced ? rest[1] : undefined, plural, name, subresource };
 }
+
+/** The Accept header for a list whose items need only their metadata. */
+export const METADATA_ONLY = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
