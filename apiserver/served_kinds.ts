@@ -28,11 +28,11 @@ const DELETED_LAST = new Set(["Secret", "Cluster", "Grant", "ReleaseInventory", 
 /**
  * Returns Convoy's kinds with their subresources, and the built-in kinds that Convoy needs.
  * @param token handles the `serviceaccounts/token` subresource
- * @param reads handle the read-only subresources of a Release
+ * @param reads handle the read-only subresources of each kind
  */
 export function servedKinds(
   token?: ActionHandler,
-  reads: Partial<Record<"Release" | "ReleaseSet", Readonly<Record<string, ReadHandler>>>> = {},
+  reads: Partial<Record<"Release" | "ReleaseSet" | "Plan", Readonly<Record<string, ReadHandler>>>> = {},
   systemNamespace?: string,
   eventTtlSeconds = EVENT_TTL_SECONDS,
 ): KindDefinition[] {
@@ -43,6 +43,7 @@ export function servedKinds(
       ...(validate ? { strategy: { validate } } : {}),
       ...(kind.kind === "Release" ? { actions: releaseActions, reads: reads.Release ?? {} } : {}),
       ...(kind.kind === "ReleaseSet" ? { actions: releaseSetActions, reads: reads.ReleaseSet ?? {} } : {}),
+      ...(kind.kind === "Plan" ? { reads: reads.Plan ?? {} } : {}),
     };
   });
   const builtin = builtinKinds(({ group, kind }) => BUILTIN.has(`${group}/${kind}`));

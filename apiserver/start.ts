@@ -45,7 +45,7 @@ import { withStorageWarning } from "./middleware/storage_warning.ts";
 import { awaitStorage } from "./startup/await_storage.ts";
 import { servedKinds } from "./served_kinds.ts";
 import { createNamespaces, maintainDefaultAccounts } from "./maintenance/namespaces.ts";
-import { releaseReads, releaseSetReads } from "./convoy/renders/mod.ts";
+import { planReads, releaseReads, releaseSetReads } from "./convoy/renders/mod.ts";
 import { openAggregation } from "./aggregated/mod.ts";
 import { connectToHost } from "./startup/host.ts";
 import { createLocalCluster } from "./startup/local_cluster.ts";
@@ -182,6 +182,7 @@ async function start(
       clock,
     }),
     ReleaseSet: releaseSetReads(() => api),
+    Plan: planReads(() => api, authorizer),
   };
   const kinds = [
     ...servedKinds(tokens.accounts.action, reads, systemNamespace, options.eventTtlSeconds),

@@ -29,8 +29,6 @@ const SENSITIVE_RESOURCES = new Set([
   "authentication.k8s.io/tokenreviews",
   "convoy.kumodo.io/renders",
   "convoy.kumodo.io/plans",
-  "convoy.kumodo.io/plans/status",
-  "convoy.kumodo.io/plans/diff",
   "convoy.kumodo.io/backups",
   "convoy.kumodo.io/restores",
   "convoy.kumodo.io/clusters/kubeconfig",

@@ -1,4 +1,4 @@
-/** The read-only `releases/render`, `releases/diff` and `releasesets/diff` subresources. @module */
+/** The read-only `releases/render`, `releases/diff`, `releasesets/diff` and `plans/diff` subresources. @module */
 import {
   API_VERSION,
   GROUP,
@@ -9,7 +9,7 @@ import {
 import { assessBase, isDeployedRender } from "../../../shared/rollout/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { createKubeClient, hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
-import { type ApiHandler, inProcessTransport, type ReadHandler } from "../../generic/mod.ts";
+import { type ApiHandler, type Authorizer, inProcessTransport, type ReadHandler } from "../../generic/mod.ts";
 import { LOOPBACK_USER } from "../../serving/mod.ts";
 import { explainRollout, NO_RENDER, readMask, respondWithDiff } from "./diff.ts";
 import { negotiateFormat } from "./output_format.ts";
@@ -17,6 +17,7 @@ import { respondWithLiveDiff } from "./live_diff.ts";
 import { findRender, readRender } from "./refs.ts";
 import { respondWithRender } from "./render.ts";
 import { findOverriddenPaths } from "./overrides.ts";
+import { createPlanDiffRead } from "./plan_diff.ts";
 import { createSetDiffRead } from "./set_diff.ts";
 
 export { findRender } from "./refs.ts";
@@ -24,6 +25,11 @@ export { findRender } from "./refs.ts";
 /** Like {@link releaseReads}, for a ReleaseSet. */
 export function releaseSetReads(api: () => ApiHandler): Readonly<Record<string, ReadHandler>> {
   return { diff: createSetDiffRead(connectLazily(api)) };
+}
+
+/** Like {@link releaseReads}, for a Plan. */
+export function planReads(api: () => ApiHandler, authorizer: Authorizer): Readonly<Record<string, ReadHandler>> {
+  return { diff: createPlanDiffRead(connectLazily(api), authorizer) };
 }
 
 function connectLazily(api: () => ApiHandler): () => KubeClient {

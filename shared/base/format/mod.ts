@@ -1,4 +1,5 @@
-/** Formats counts and lists for messages. The web UI uses this module, so it imports nothing. @module */
+/** Formats counts, lists and names for messages. The web UI uses this module, so it imports no other. @module */
+export { escapeControls } from "./escape_controls.ts";
 
 /** Returns "1 object" or "2 objects". */
 export function formatCount(count: number, noun: string): string {
@@ -22,4 +23,12 @@ export function formatList(texts: readonly string[], max = 3): string {
 /** Returns "10,000". */
 export function formatNumber(count: number): string {
   return String(count).replace(/\B(?=(\d{3})+$)/g, ",");
+}
+
+/** Returns `Kind namespace/name`, with the group for custom kinds. */
+export function formatObjectRef(
+  { group, kind, namespace, name }: Record<"group" | "kind" | "namespace" | "name", string>,
+): string {
+  const isBuiltIn = !group || group.endsWith("k8s.io") || group === "apps" || group === "batch";
+  return `${isBuiltIn ? kind : `${kind}.${group}`} ${namespace ? `${namespace}/` : ""}${name}`;
 }

@@ -1,5 +1,5 @@
 /** Structured logging as text or JSON lines. @module */
-import { escapeControls } from "./escape_controls.ts";
+import { escapeControls } from "../format/mod.ts";
 import { describeError, isSecretName, redact, redactText } from "./redact.ts";
 
 /** The key-value pairs of a log entry. Never include Secret data, tokens or entire objects. */

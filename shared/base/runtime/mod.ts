@@ -4,7 +4,7 @@ export * from "./logger.ts";
 export * from "./metrics.ts";
 export { Backoff, backoffDelay, type BackoffOptions } from "./backoff.ts";
 export { forEachLimit, inParallel } from "./concurrency.ts";
-export { escapeControls } from "./escape_controls.ts";
+export { escapeControls } from "../format/mod.ts";
 export { redactText } from "./redact.ts";
 export { Semaphore } from "./semaphore.ts";
 export { parseListenAddress, serveHealth } from "./serve_health.ts";

@@ -76,8 +76,4 @@ export function recordedHooks(inventory: ReleaseInventory | undefined): (HookRec
   return (inventory?.hooks ?? []).filter((h): h is HookRecord & { renderRef: string } => h.renderRef !== undefined);
 }
 
-/** Returns `Kind namespace/name`, with the group for custom kinds. */
-export function formatObjectRef({ group, kind, namespace, name }: EntryKey): string {
-  const isBuiltIn = !group || group.endsWith("k8s.io") || group === "apps" || group === "batch";
-  return `${isBuiltIn ? kind : `${kind}.${group}`} ${namespace ? `${namespace}/` : ""}${name}`;
-}
+export { formatObjectRef } from "../../base/format/mod.ts";

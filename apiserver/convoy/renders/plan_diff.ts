@@ -1,0 +1,73 @@
+/** The read-only `plans/diff` subresource, which serves the report of a Plan. @module */
+import { API_VERSION, GROUP, type Plan, PLANS, RELEASES, VERSION } from "../../../shared/api/mod.ts";
+import {
+  formatPlanText,
+  formatSubject,
+  listSubjects,
+  type PlanReport,
+  readPlanResult,
+  restrictReport,
+  type ServedPlanReport,
+} from "../../../shared/api/plan/mod.ts";
+import { stringifyJson } from "../../../shared/base/json/mod.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
+import { toYaml } from "../../../shared/base/yaml/mod.ts";
+import { failure, hasReason, type KubeClient, type StatusError } from "../../../shared/kube/client/mod.ts";
+import { RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
+import { getPlanReport } from "../../../shared/rollout/mod.ts";
+import { authorize, type Authorizer, type ReadHandler, type UserInfo } from "../../generic/mod.ts";
+import { negotiateFormat, streamResponse } from "./output_format.ts";
+
+const FORMATTERS = {
+  json: stringifyJson,
+  yaml: toYaml,
+  text: (report: PlanReport) => `${formatPlanText(report)}\n`,
+};
+
+export function createPlanDiffRead(client: () => KubeClient, authorizer: Authorizer): ReadHandler {
+  return {
+    kind: { group: GROUP, version: VERSION, kind: "PlanReport" },
+    async run(ctx) {
+      const plan = ctx.object as unknown as Plan;
+      const { name, namespace = "" } = plan.metadata;
+      const format = negotiateFormat(ctx, ["json", "yaml", "text"]);
+      const stored = await getPlanReport(client(), plan).catch((error) => {
+        throw error instanceof RenderStoreError ? notFound(name, "it is no longer stored. Plan again") : error;
+      });
+      if (!stored) throw notFound(name, "it has not finished. Wait until status.result is set");
+      const report = await restrictToUser(stored, authorizer, ctx.user);
+      const served: ServedPlanReport = {
+        apiVersion: API_VERSION,
+        kind: "PlanReport",
+        metadata: { name, namespace },
+        result: readPlanResult(report),
+        ...report,
+      };
+      return await streamResponse(format, [FORMATTERS[format](served)]);
+    },
+  };
+}
+
+/** A permission for some names covers only those Releases. One for a namespace also covers its sets and sources. */
+async function restrictToUser(report: PlanReport, authorizer: Authorizer, user: UserInfo): Promise<PlanReport> {
+  const request = { isResourceRequest: true, path: "", verb: "get", group: GROUP, version: VERSION };
+  const mayDiff = (namespace: string, name = ""): Promise<boolean> =>
+    authorize(authorizer, user, { ...request, resource: RELEASES.plural, subresource: "diff", namespace, name })
+      .then(() => true, (error) => hasReason(error, "Forbidden") ? false : Promise.reject(error));
+  if (await mayDiff("")) return report;
+  const namespaces = new Map<string, Promise<boolean>>();
+  const readable = new Set<string>();
+  await forEachLimit(listSubjects(report), async (subject) => {
+    const { kind, namespace, name } = subject;
+    if (!namespaces.has(namespace)) namespaces.set(namespace, mayDiff(namespace));
+    if (await namespaces.get(namespace) || (kind === RELEASES.kind && await mayDiff(namespace, name))) {
+      readable.add(formatSubject(subject));
+    }
+  });
+  const why = "that you may not see without the permission to get releases/diff";
+  return restrictReport(report, (subject) => readable.has(formatSubject(subject)), why);
+}
+
+function notFound(name: string, cause: string): StatusError {
+  return failure(404, "NotFound", `Plan "${name}" has no report: ${cause}`, { name, group: GROUP, kind: PLANS.plural });
+}

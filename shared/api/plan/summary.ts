@@ -1,0 +1,179 @@
+/** Groups and orders a report for people. The terminal, Markdown and the web UI all show this model. @module */
+import { formatObjectRef } from "../../base/format/mod.ts";
+import { formatHeadline } from "./headline.ts";
+import {
+  type Consequence,
+  type PlanDiff,
+  type PlannedRelease,
+  type PlanObject,
+  type PlanReport,
+  type PlanResult,
+  readPlanResult,
+} from "./report.ts";
+import { formatSubject, listSubjects } from "./restrict.ts";
+import { compareNames, describeScope, getApplication, type Member } from "./scope.ts";
+
+export type SectionType = Consequence["type"] | PlannedRelease["action"] | "Hold" | "NotChecked";
+
+/** Only `headline`, `title` and `counts` are free of text from the change. */
+export interface PlanSummary {
+  result: PlanResult;
+  headline: string;
+  sections: SummarySection[];
+  diffs: SummaryDiff[];
+}
+
+export interface SummarySection {
+  type: SectionType;
+  title: string;
+  entries: SummaryEntry[];
+}
+
+export interface SummaryEntry {
+  /** Such as `web on prod`. Empty if the entry concerns the whole plan. */
+  scope: string;
+  releases: PlannedRelease[];
+  object?: string | undefined;
+  message?: string | undefined;
+}
+
+export interface SummaryDiff {
+  scope: string;
+  releases: PlannedRelease[];
+  /** Such as `1 added, 2 changed`. */
+  counts: string;
+  diff: PlanDiff;
+}
+
+/** The sections, in order. */
+const TITLES: Record<SectionType, string> = {
+  Uninstall: "Releases that are uninstalled",
+  Delete: "Objects that are deleted",
+  Recreate: "Objects that are deleted and created again",
+  Reject: "Rejected",
+  Restart: "Pods that restart",
+  Hook: "Hooks that run",
+  Image: "Images",
+  Install: "Releases that are installed",
+  Keep: "Removed objects that stay on the cluster",
+  Note: "Notes",
+  Update: "Releases that change without a diff",
+  Hold: "Not deployed immediately",
+  NotChecked: "Not checked",
+};
+
+/** One statement about some members. */
+interface Finding extends Pick<SummaryEntry, "object" | "message"> {
+  type: SectionType;
+  members: Member[];
+}
+
+export function summarizePlan(report: PlanReport): PlanSummary {
+  const withNamespace = new Set(listSubjects(report).map(({ namespace }) => namespace)).size > 1;
+  const describe = (members: Member[]): Pick<SummaryEntry, "scope" | "releases"> => ({
+    scope: describeScope(members, withNamespace),
+    releases: members.flatMap(({ release }) => release ?? []),
+  });
+  const findings = Map.groupBy(mergeSimilar(mergeEqual(listFindings(report))), ({ type }) => type);
+  const sections = (Object.keys(TITLES) as SectionType[]).filter((type) => findings.has(type)).map((type) => ({
+    type,
+    title: TITLES[type],
+    entries: findings.get(type)!.map(({ members, object, message }) => ({ ...describe(members), object, message }))
+      .sort(compareReach),
+  }));
+  const byDiff = Map.groupBy(report.releases, ({ diff }) => diff);
+  const diffs = report.diffs.map((diff, index) => ({
+    ...describe((byDiff.get(index) ?? []).map(toMember)),
+    counts: countChanges(diff),
+    diff,
+  })).sort(compareReach);
+  return { result: readPlanResult(report), headline: formatHeadline(report), sections, diffs };
+}
+
+/** Returns a sentence such as `Based on commit 1a2b3c4d.`, if the commits are known. */
+export function describeMerge(
+  { headCommit, baseCommit }: PlanReport,
+  quote: (text: string) => string = String,
+): string | undefined {
+  if (!headCommit || !baseCommit) return undefined;
+  const [head, base] = [headCommit, baseCommit].map((commit) => quote(commit.slice(0, 8)));
+  return headCommit === baseCommit ? `Based on commit ${base}.` : `Based on merging commit ${head} into ${base}.`;
+}
+
+/** Groups the entries that concern the same Releases. A scope alone can be ambiguous, because it omits names. */
+export function groupByScope(entries: readonly SummaryEntry[]): SummaryEntry[][] {
+  const identify = ({ scope, releases }: SummaryEntry): string => [scope, ...releases.map(({ name }) => name)].join();
+  return [...Map.groupBy(entries, identify).values()];
+}
+
+function toMember(release: PlannedRelease): Member {
+  return { kind: "Release", namespace: release.namespace, name: release.name, release };
+}
+
+function listFindings({ releases, notChecked }: PlanReport): Finding[] {
+  const findings: Finding[] = [];
+  const add = (type: SectionType, member?: Member, message?: string, object?: PlanObject): void =>
+    void findings.push({ type, members: member ? [member] : [], message, object: object && formatObjectRef(object) });
+  const members = new Map<string, Member>();
+  for (const release of releases) {
+    const { action, consequences, diff, holds = [] } = release;
+    const member = toMember(release);
+    members.set(formatSubject(member), member);
+    if (action !== "Update" || (diff === undefined && consequences.length === 0)) add(action, member);
+    for (const { type, message, object } of consequences) add(type, member, message, object);
+    for (const hold of holds) add("Hold", member, hold);
+  }
+  for (const { subject, message, object } of notChecked) {
+    add("NotChecked", subject && (members.get(formatSubject(subject)) ?? subject), message, object);
+  }
+  return findings;
+}
+
+function getKey({ type, object, message, members: [member] }: Finding): string {
+  // An install or an uninstall has no text, so each application keeps its own line.
+  const release = object || message ? undefined : member?.release;
+  return JSON.stringify([type, object, message, member?.kind, release && [release.namespace, getApplication(release)]]);
+}
+
+function merge(findings: Finding[]): Finding {
+  const members = findings.flatMap((finding) => finding.members);
+  return { ...findings[0]!, members: [...new Map(members.map((member) => [formatSubject(member), member])).values()] };
+}
+
+function mergeEqual(findings: Finding[]): Finding[] {
+  return [...Map.groupBy(findings, getKey).values()].map(merge);
+}
+
+/** Merges the findings that differ only in the name of their own Release or cluster. A few are clearer as they are. */
+function mergeSimilar(findings: Finding[]): Finding[] {
+  return [...Map.groupBy(findings, (finding) => getKey(generalize(finding))).values()]
+    .flatMap((group) => group.length > 3 ? merge(group.map(generalize)) : group);
+}
+
+function generalize(finding: Finding): Finding {
+  if (finding.members.length !== 1) return finding;
+  const { name, kind, release } = finding.members[0]!;
+  const replace = (text: string | undefined): string | undefined =>
+    text && replaceWord(replaceWord(text, name, `<${kind.toLowerCase()}>`), release?.cluster, "<cluster>");
+  // The objects of different applications keep their names, because the scope lists only some applications.
+  const keepsNames = finding.object !== undefined && release?.set === undefined;
+  return keepsNames ? finding : { ...finding, object: replace(finding.object), message: replace(finding.message) };
+}
+
+function replaceWord(text: string, word: string | undefined, replacement: string): string {
+  if (!word) return text;
+  const isInsideWord = (index: number): boolean => /\w/.test(text.charAt(index - 1) + text.charAt(index + word.length));
+  return text.replaceAll(word, (found, index: number) => isInsideWord(index) ? found : replacement);
+}
+
+/** Puts the entries about the whole plan first, and then those that concern the most Releases. */
+function compareReach(a: SummaryEntry, b: SummaryEntry): number {
+  return Number(!b.scope) - Number(!a.scope) || b.releases.length - a.releases.length || compareNames(a.scope, b.scope);
+}
+
+function countChanges({ objects }: PlanDiff): string {
+  return ["Added", "Changed", "Removed"].flatMap((type) => {
+    const { length } = objects.filter(({ change }) => change === type);
+    return length > 0 ? `${length} ${type.toLowerCase()}` : [];
+  }).join(", ") || "no objects";
+}
