@@ -31,6 +31,7 @@ import { addStorageMigrate } from "./commands/storage/storage_migrate.ts";
 import { addSync } from "./commands/sync.ts";
 import { addUi } from "./commands/ui.ts";
 import { addUp } from "./commands/up.ts";
+import { addValidate } from "./commands/validate.ts";
 import { addWait } from "./commands/wait.ts";
 import { ExitCodeError, formatError, UsageError } from "./common/output.ts";
 import { addCommand, type CommandHelp, GROUPS, sortByGroup } from "./common/help.ts";
@@ -85,6 +86,7 @@ export function createProgram(io: ProgramIo): Command {
   addUi(program, io.print);
   addEvents(program, io.print);
   addRender(program, io.print, io.printError);
+  addValidate(program, io.print);
   addDiff(program, io.print, io.printError);
   addHealth(program, io.print);
   addCheck(program, io.print);

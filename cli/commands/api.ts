@@ -1,7 +1,10 @@
+import { join } from "node:path";
 import type { Command } from "commander";
-import { customResourceDefinitions } from "../../apiserver/convoy/mod.ts";
+import { customResourceDefinitions, kindDefinitions } from "../../apiserver/convoy/mod.ts";
+import { VERSION } from "../../shared/api/mod.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { parseFormat, serialize, serializeManifests, UsageError } from "../common/output.ts";
+import { buildCombinedSchema, buildKindSchema } from "../validate/json_schema.ts";
 import type { Print } from "./shared.ts";
 
 const API_HELP: CommandHelp = {
@@ -16,6 +19,14 @@ const CRDS_HELP: CommandHelp = {
   summary: "Print the CustomResourceDefinitions",
   examples: {
     "Print the definition of Release": "convoy api crds releases",
+  },
+};
+
+const SCHEMAS_HELP: CommandHelp = {
+  summary: "Print JSON Schemas for editors and kubeconform",
+  examples: {
+    "Print the schema of Release": "convoy api schemas releases",
+    "Write a file for each kind, and all.json": "convoy api schemas --output-dir schemas",
   },
 };
 
@@ -43,6 +54,29 @@ export function addApi(program: Command, print: Print): void {
       if (format === "name") return print(selected.map((c) => (c.metadata as { name: string }).name).join("\n"));
       print(serializeManifests(selected, format));
     });
+  addCommand(api, "schemas", SCHEMAS_HELP).alias("schema")
+    .description("Print a JSON Schema of Convoy's kinds that rejects unknown fields.")
+    .argument("[kind]", "kind or plural name, such as Release or releases (default: one schema for all kinds)")
+    .option("--output-dir <dir>", "folder in which to write KIND_VERSION.json for each kind, and all.json")
+    .action((name: string | undefined, options: { outputDir?: string }) =>
+      printSchemas(name, options.outputDir, print)
+    );
+}
+
+async function printSchemas(name: string | undefined, folder: string | undefined, print: Print): Promise<void> {
+  const all = kindDefinitions();
+  const kinds = all.filter(({ kind, plural }) => !name || [kind.toLowerCase(), plural].includes(name.toLowerCase()));
+  if (kinds.length === 0) {
+    throw new UsageError(`Cannot find the kind "${name}": use one of ${all.map(({ kind }) => kind).join(", ")}`);
+  }
+  if (!folder) return print(serialize(name ? buildKindSchema(kinds[0]!) : buildCombinedSchema(all), "json"));
+  const files = new Map(kinds.map((kind) => [`${kind.kind.toLowerCase()}_${VERSION}.json`, buildKindSchema(kind)]));
+  if (!name) files.set("all.json", buildCombinedSchema(all));
+  await Deno.mkdir(folder, { recursive: true });
+  for (const [file, schema] of files) {
+    await Deno.writeTextFile(join(folder, file), `${serialize(schema, "json")}\n`);
+    print(join(folder, file));
+  }
 }
 
 export interface Version {

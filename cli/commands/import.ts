@@ -6,7 +6,7 @@ import { argocd } from "../import/argocd/mod.ts";
 import { flux } from "../import/flux/mod.ts";
 import { Importer, type ImportOptions, type Tool } from "../import/importer.ts";
 import { readCluster, readFiles } from "../import/input.ts";
-import { Validator } from "../import/validator.ts";
+import { Validator } from "../validate/validator.ts";
 import { ExitCodeError, serializeManifests, UsageError } from "../common/output.ts";
 import type { CommandIo } from "./shared.ts";
 

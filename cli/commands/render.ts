@@ -23,6 +23,7 @@ import { addCommand, type CommandHelp } from "../common/help.ts";
 import { parseFormat, serializeManifests, UsageError } from "../common/output.ts";
 import { completeNames } from "../common/targets.ts";
 import { readVariables } from "../local/variables.ts";
+import { checkRenderedObjects } from "../validate/rendered_objects.ts";
 import { KUBECONFIG_HELP, type Print, releasePath } from "./shared.ts";
 import { collect } from "../common/flags.ts";
 
@@ -63,7 +64,7 @@ export function addRender(program: Command, print: Print, printError: Print): vo
   completeNames(addCommand(program, "render", HELP))
     .description(
       "Render a local Helm chart, kustomization or directory of manifests without a server. " +
-        "The output includes hooks but not chart tests. Warnings and notes about hooks go to standard error. " +
+        "The output includes hooks but not chart tests. Warnings, such as for invalid Convoy objects, and notes about hooks go to standard error. " +
         "If the argument is not a directory, print the objects applied for the Release of that name, including Secrets.",
     )
     .argument("<dir|release>", "directory or Release name; release/NAME always selects a Release")
@@ -203,10 +204,11 @@ async function renderDirectory(dir: string, options: RenderOptions): Promise<Ren
     const { objects, hooks, notes } = await renderObjects(job, { engines, limits: { timeoutMs: 120_000 } });
     // This call only validates the objects as a set. They are printed as rendered.
     finishObjects([...objects, ...hooks], { targetNamespace: namespace });
+    const mayHaveSecrets = varsFile.length > 0 || ageKeys !== undefined || pgpKeys !== undefined;
     const unwrap = (located: readonly LocatedObject[]) => located.map((p) => p.object);
     return {
       objects: [...(job.type === "Helm" ? applyOrder(unwrap(objects)) : unwrap(objects)), ...unwrap(hooks)],
-      notes,
+      notes: [...notes, ...await checkRenderedObjects([...objects, ...hooks], mayHaveSecrets)],
       hooks: [...objects, ...hooks].flatMap(({ object, file, line }): RenderProblem[] => {
         const description = describeHook(object);
         return description

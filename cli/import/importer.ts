@@ -9,7 +9,7 @@ import type { GroupKind, Input } from "./input.ts";
 import { Names } from "./names.ts";
 import { RemoteChecker } from "./remotes.ts";
 import { Report } from "./report.ts";
-import type { Validator } from "./validator.ts";
+import type { Validator } from "../validate/validator.ts";
 
 export interface ImportOptions {
   /** The files and folders that were read. */

@@ -9,6 +9,15 @@ interface FileItem {
   value: JsonValue;
   /** The file, line and list position, for use in messages. */
   location: string;
+  /** The position in its document, such as `.items[2]`. Empty for the document itself. */
+  path: string;
+}
+
+/** Reads a file, or standard input for `-`. */
+export function readInput(path: string): Promise<string> {
+  return path === "-"
+    ? readTextStream(Deno.stdin.readable, "stdin", MAX_SOURCE_BYTES)
+    : readTextFile(path, MAX_SOURCE_BYTES);
 }
 
 /** Returns the documents of YAML or JSON files in order, with Lists and arrays expanded. The file `-` is stdin. */
@@ -16,10 +25,7 @@ export async function readObjectFiles(paths: readonly string[]): Promise<FileIte
   const items: FileItem[][] = [];
   for (const path of paths) {
     const file = path === "-" ? "stdin" : path;
-    const reading = path === "-"
-      ? readTextStream(Deno.stdin.readable, file, MAX_SOURCE_BYTES)
-      : readTextFile(path, MAX_SOURCE_BYTES);
-    const text = await reading.catch((cause) => {
+    const text = await readInput(path).catch((cause) => {
       throw new Error(`Cannot read ${file}: ${describeReadError(cause)}`, { cause });
     });
     for (const { value, line } of parseDocuments(separateDocuments(text), { file })) {
@@ -29,13 +35,15 @@ export async function readObjectFiles(paths: readonly string[]): Promise<FileIte
   return items.flat();
 }
 
-function expandLists(value: JsonValue, location: string): FileItem[] {
-  if (Array.isArray(value)) return value.flatMap((item, i) => expandLists(item, `${location}, item ${i + 1}`));
+export function expandLists(value: JsonValue, location: string, path = ""): FileItem[] {
+  if (Array.isArray(value)) {
+    return value.flatMap((item, i) => expandLists(item, `${location}, item ${i + 1}`, `${path}[${i}]`));
+  }
   const kind = getString(value, "kind");
   const items = getField(value, "items");
   if (!isObject(value) || !kind.endsWith("List") || !(items === null || Array.isArray(items))) {
-    return [{ value, location }];
+    return [{ value, location, path }];
   }
   const typed = items?.map((item) => isObject(item) && kind !== "List" ? withListKind(item, value, kind) : item);
-  return expandLists(typed ?? [], location);
+  return expandLists(typed ?? [], location, `${path}.items`);
 }

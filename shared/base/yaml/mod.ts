@@ -3,6 +3,7 @@ export { ParseBudget } from "./budget.ts";
 export { YamlError } from "./error.ts";
 export { parseDocuments, parseYaml } from "./parse.ts";
 export { type LocatedScalar, locateScalars } from "./locate_scalars.ts";
+export { locateFields } from "./locate_fields.ts";
 export { toYaml } from "./print.ts";
 export { findSyntaxHint } from "./hints.ts";
 export { formatYamlString } from "./format_string.ts";

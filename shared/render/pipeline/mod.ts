@@ -66,6 +66,7 @@ export {
   readMissingDependencies,
 } from "./helm/missing_dependencies.ts";
 export { MissingDependencyCache } from "./job/missing_dependency_cache.ts";
+export { KUSTOMIZATION_NAMES } from "./kustomize/kustomization_file.ts";
 export { MissingRemoteError } from "./kustomize/localizer.ts";
 export { findRemotes, getRemoteSettings, type RemoteSettings } from "./job/remote_finder.ts";
 export { type FetchedRemote, getDownloadPath, mountRemotes } from "./kustomize/remote_mounts.ts";

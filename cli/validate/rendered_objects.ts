@@ -1,0 +1,30 @@
+import type { JsonObject } from "../../shared/base/json/mod.ts";
+import type { LocatedObject, RenderProblem } from "../../shared/render/pipeline/mod.ts";
+import { describeObject, isMeantForConvoy } from "./object_type.ts";
+import { Validator } from "./validator.ts";
+
+/**
+ * Returns the problems of the Convoy objects in a render.
+ * @param mayHaveSecrets omits the messages that can quote a value
+ */
+export async function checkRenderedObjects(
+  objects: readonly LocatedObject[],
+  mayHaveSecrets: boolean,
+): Promise<RenderProblem[]> {
+  const problems: RenderProblem[] = [];
+  let validator: Validator | undefined;
+  try {
+    for (const { file, line, object: rendered } of objects) {
+      const object = rendered as unknown as JsonObject;
+      if (!isMeantForConvoy(object)) continue;
+      for (const { field, message, isUnknown } of await (validator ??= new Validator()).listProblems(object)) {
+        const cause = mayHaveSecrets && !isUnknown ? 'pass the output to "convoy validate -" for the cause' : message;
+        const parts = [`${describeObject(object)} is invalid`, field, cause];
+        problems.push({ file, line, column: 0, message: parts.filter(Boolean).join(": ") });
+      }
+    }
+    return problems;
+  } finally {
+    await validator?.close();
+  }
+}

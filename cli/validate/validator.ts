@@ -1,0 +1,105 @@
+import { type ApiHandler, createApiHandler, inProcessTransport } from "../../apiserver/generic/mod.ts";
+import { openAdmission } from "../../apiserver/convoy/mod.ts";
+import { servedKinds } from "../../apiserver/mod.ts";
+import { MemoryStorage } from "../../apiserver/storage/mod.ts";
+import type { JsonObject } from "../../shared/base/json/mod.ts";
+import { silentLogger, systemClock } from "../../shared/base/runtime/mod.ts";
+import { getString } from "../../shared/cluster/health/mod.ts";
+import { createKubeClient, type KubeClient, StatusError } from "../../shared/kube/client/mod.ts";
+import { checkType, type FieldProblem } from "./object_type.ts";
+
+interface Server {
+  client: KubeClient;
+  handler: ApiHandler;
+  admission: { close(): Promise<void> };
+}
+
+/** kube-apiserver's warning, whose end is cut off if there are too many. */
+const UNKNOWN_FIELD = /^unknown field "(.*?)"?$/s;
+
+/** Validates objects with a dry run against an API server in this process, which has no listener and no data. */
+export class Validator {
+  readonly #kinds = servedKinds();
+  #server: Promise<Server> | undefined;
+
+  /** Returns the API server's error, or undefined if it accepts the object. */
+  async findError(object: JsonObject, namespace: string): Promise<string | undefined> {
+    return (await this.#create(object, namespace, "Strict")).error?.message;
+  }
+
+  /** Returns all problems of an object that is meant for Convoy, with the server's suggestions. */
+  async listProblems(object: JsonObject): Promise<FieldProblem[]> {
+    const typeProblems = checkType(object);
+    if (typeProblems.length > 0) return typeProblems;
+    // With Strict, an unknown field would hide all other errors.
+    const { error, warnings } = await this.#create(object, getString(object.metadata, "namespace"), "Warn");
+    const findHint = (field: string): string | undefined =>
+      warnings.find((warning) => warning.startsWith(`${field}: `))?.slice(field.length + 2);
+    const unknown = warnings.flatMap((warning) => UNKNOWN_FIELD.exec(warning)?.[1] ?? []).map((field) => ({
+      field,
+      message: `unknown field: ${findHint(field) ?? "remove it, or check its spelling and indentation"}`,
+      isUnknown: true,
+    }));
+    if (!error) return unknown;
+    const causes = error.status.details?.causes ?? [];
+    if (causes.length === 0) return [...unknown, { field: "", message: error.message }];
+    const invalid = causes.map(({ field = "", message = "" }): FieldProblem => {
+      if (field === "<nil>") return { field: "", message: message.replace(/^Invalid value: null: /, "") };
+      const hint = findHint(field) ?? suggestFix(message);
+      return { field, message: hint ? `${message}: ${hint}` : message };
+    });
+    return [...unknown, ...invalid];
+  }
+
+  async close(): Promise<void> {
+    const server = await this.#server;
+    server?.client.close();
+    await server?.handler.close();
+    await server?.admission.close();
+  }
+
+  async #create(
+    object: JsonObject,
+    namespace: string,
+    fieldValidation: "Strict" | "Warn",
+  ): Promise<{ error?: StatusError; warnings: string[] }> {
+    const { client } = await (this.#server ??= this.#start());
+    const { namespaced, plural } = this.#kinds.find(({ kind }) => kind === object.kind)!;
+    const group = `${object.apiVersion === "v1" ? "/api" : "/apis"}/${object.apiVersion}`;
+    const scope = namespaced ? `/namespaces/${encodeURIComponent(namespace.toWellFormed() || "default")}` : "";
+    const path = `${group}${scope}/${plural}?dryRun=All&fieldValidation=${fieldValidation}`;
+    const warnings: string[] = [];
+    try {
+      await client.raw({ method: "POST", path, body: object, onWarning: (text) => void warnings.push(text) });
+      return { warnings };
+    } catch (error) {
+      if (error instanceof StatusError) return { error, warnings };
+      throw error;
+    }
+  }
+
+  async #start(): Promise<Server> {
+    const storage = new MemoryStorage();
+    const admission = await openAdmission({ storage, clock: systemClock, logger: silentLogger });
+    const handler = createApiHandler({
+      kinds: this.#kinds,
+      storage,
+      // The admission of a Plan is about its requester and its GitRepository, which are not known here.
+      admit: (object, old, request) => request.kind === "Plan" ? undefined : admission.admit(object, old, request),
+      explainUnknown: admission.explainUnknown,
+      checkNamespaces: false,
+      workers: false,
+    });
+    const client = createKubeClient(inProcessTransport(handler, { name: "convoy-validate", groups: [] }));
+    return { client, handler, admission };
+  }
+}
+
+/** Adds the fix to those messages of kube-apiserver that have none. */
+function suggestFix(message: string): string | undefined {
+  if (message === "Required value") return "add this field";
+  if (/must be of type string: "(integer|number|boolean)"$/.test(message)) return "put quotes around the value";
+  if (/must be of type (integer|boolean): "string"$/.test(message)) return "write the value without quotes";
+  if (/\$\{\w/.test(message)) return 'to substitute variables first, validate the output of "convoy render --set-var"';
+  return undefined;
+}
