@@ -17,7 +17,7 @@ const LAYERS: Record<string, string[]> = {
 };
 
 /** Subfolders that combine the layers of their parent, as the files directly in the parent do. */
-const COMPOSING = ["apiserver/startup", "apiserver/middleware"];
+const COMPOSING = ["apiserver/startup", "apiserver/middleware", "controllers/sources/plan"];
 
 /** For each top-level entry of the product, the other top-level folders that it may import. */
 const TOP_LEVEL: Record<string, string[]> = {

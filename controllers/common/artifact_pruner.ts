@@ -43,8 +43,9 @@ export function referencedDigests({ repositories, registries, releases }: Artifa
 /**
  * Creates the pruner of a role. The roles in a process share one artifact store, so each pruner considers all
  * source kinds. Pruning waits until all informers have synced, because an incomplete cache would miss references.
+ * @param listRetained returns the digests that the role uses although no object references them
  */
-export function createPruner(ctx: PrunerContext): Pruner {
+export function createPruner(ctx: PrunerContext, listRetained?: () => string[]): Pruner {
   const repositories = ctx.informers.for<GitRepository>(GIT_REPOSITORIES);
   const charts = ctx.informers.for<HelmRegistry>(HELM_REGISTRIES);
   const artifacts = ctx.informers.for<OCIRegistry>(OCI_REGISTRIES);
@@ -58,7 +59,7 @@ export function createPruner(ctx: PrunerContext): Pruner {
           repositories: repositories.list(),
           registries: [...charts.list(), ...artifacts.list()],
           releases: releases.list(),
-        })
+        }).union(new Set(listRetained?.()))
         : undefined,
   });
 }

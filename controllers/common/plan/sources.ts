@@ -19,6 +19,8 @@ export interface PlanSources {
 /** Why files are not available, such as a merge conflict or a new address. It makes the plan incomplete. */
 export interface NotFetched {
   notFetched: string;
+  /** Whether another attempt may succeed, as after a timeout. */
+  isTransient?: boolean;
 }
 
 export interface ChangeCommits {
@@ -57,6 +59,8 @@ export interface OpenChange extends ChangeCommits {
    * @throws the abort reason, or an error of the API server
    */
   resolve(release: Release, side: PlanSide, edited?: EditedSources): Promise<ResolvedPlanSources | NotFetched>;
+  /** Like {@link resolve}, for one GitRepository by `namespace/name`. The caller must check the Grant. */
+  getRepository(key: string, side: PlanSide, edited?: EditedSources): Promise<GitRepository | NotFetched | undefined>;
   /** Allows the artifacts to be pruned. */
   close(): void;
 }
@@ -64,7 +68,7 @@ export interface OpenChange extends ChangeCommits {
 /**
  * Replaces the informers of sources for one Release. Its source objects have the status that their controllers would
  * report, so the Release controller's code finds artifacts and dependencies in them. That code also reports a missing
- * source object, a missing Grant and an invalid Chart.yaml.
+ * source object and an invalid Chart.yaml.
  */
 export interface ResolvedPlanSources extends SourceDeps {
   /** The holds of the repositories that the Release reads. */

@@ -1,5 +1,4 @@
 /** Runs the dependency controller alongside the main controller of a source role. @module */
-import { join } from "node:path";
 import {
   GIT_REPOSITORIES,
   type GitRepository,
@@ -23,8 +22,7 @@ import {
   type SourceRole,
   watchFetchRequests,
 } from "../common/mod.ts";
-import { ChartIndexes } from "../charts/mod.ts";
-import { GitHubApps } from "../git/mod.ts";
+import { createRemoteDeps } from "./remote_deps.ts";
 import { listDependencies } from "./list_dependencies.ts";
 import { findOrigin } from "./origin.ts";
 import { DependencyReconciler } from "./dependency_reconciler.ts";
@@ -55,7 +53,7 @@ async function fetchDependencies(
   ctx: RoleContext,
   reports: DependencyReports,
 ): Promise<void> {
-  const { client, artifacts, events, clock, options, signal } = ctx;
+  const { artifacts, events, clock, options, signal } = ctx;
   const name = `${role}-dependencies`;
   const logger = ctx.logger.with({ role });
   const resource = RESOURCES[kind];
@@ -70,23 +68,8 @@ async function fetchDependencies(
   const grants = followSourceGrants(ctx, resource);
   const locations = new ChartLocations(releases, kind, grants.mayUse, sets);
   const needs = new MissingDependencyCache(artifacts);
-  const workDir = join(options.dataDir, name);
-  await cleanWorkDir(workDir);
-  // A version range is resolved only once, so always revalidate the index to see the latest versions.
-  const indexes = new ChartIndexes(clock, 0);
-  const { credentialPlugins, allowFileProtocol: allowFile = false } = options;
-  const githubApps = new GitHubApps(clock);
-  const deps = {
-    client,
-    artifacts,
-    workDir,
-    indexes,
-    logger,
-    credentialPlugins,
-    githubApps,
-    allowFile,
-    isRestricted: true,
-  };
+  const deps = createRemoteDeps({ ...ctx, logger }, name);
+  await cleanWorkDir(deps.workDir);
   let enqueue: Enqueue | undefined;
   const reconciler = new DependencyReconciler({
     artifacts,

@@ -7,7 +7,7 @@ import { type NewEntry, sha256 } from "../../../shared/render/artifact/mod.ts";
 import { getDownloadPath, isCommit, type MissingDependency } from "../../../shared/render/pipeline/mod.ts";
 import type { SessionDeps } from "../charts/mod.ts";
 import { type FetchedArtifact, type PreviousArtifact, readSecret, SecretValues, SourceFailure } from "../common/mod.ts";
-import { type Address, fetchSource, type GitHubApps, parseRevision } from "../git/mod.ts";
+import { type Address, fetchSource, type GitHubApps, parseRevision, type SubmoduleCheck } from "../git/mod.ts";
 import { basicAuthHeader, HttpClient, readBody, readCredentials, requireOk } from "../registry/mod.ts";
 
 const MAX_FILE_BYTES = 32 * 2 ** 20;
@@ -18,6 +18,7 @@ export interface RemoteDeps extends SessionDeps {
   allowFile: boolean;
   /** Whether a URL without a matching source must be on a public HTTPS server. */
   isRestricted: boolean;
+  checkSubmodule?: SubmoduleCheck | undefined;
 }
 
 /** Fetches a ref, or the commit in `previous.version`. @throws SourceFailure */
@@ -37,7 +38,8 @@ export async function fetchRepository(
   const secret = await readOwnSecret(deps, owner, owner?.spec.secretRef, "spec.secretRef", signal);
   const isPublicOnly = ({ protocol, host }: Address, root: Address) =>
     deps.isRestricted && !(owner && protocol === root.protocol && host === root.host);
-  const context = { artifacts: deps.artifacts, workDir: deps.workDir, allowFile: deps.allowFile, isPublicOnly };
+  const { artifacts, workDir, allowFile, checkSubmodule } = deps;
+  const context = { artifacts, workDir, allowFile, isPublicOnly, checkSubmodule };
   const stored = revision && digest ? { revision, digest, message: "", sameSpec, sameKeys: true } : undefined;
   for (const ref of listRefs(isPinned ? version : reference)) {
     const spec = { url, ref, verify, recurseSubmodules: !skipSubmodules };
@@ -120,7 +122,7 @@ function hasObjects(data: Uint8Array): boolean {
   }
 }
 
-async function readOwnSecret(
+export async function readOwnSecret(
   { client }: RemoteDeps,
   owner: GitRepository | HelmRegistry | undefined,
   ref: { name: string } | undefined,

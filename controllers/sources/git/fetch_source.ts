@@ -5,11 +5,13 @@ import { type Address, parseAddress } from "./address.ts";
 import { printable, SourceFailure } from "../common/mod.ts";
 import { pathFilter } from "./globs.ts";
 import { readCommit } from "./read_commit.ts";
-import { isPartial, readFiles } from "./read_files.ts";
+import { isPartial, readFiles, type ReadOptions, type SubmoduleCheck } from "./read_files.ts";
 import { formatRevision, parseRevision, type ResolvedRef } from "./remote_refs.ts";
 import { defaultFetchLimits, type FetchedCommit, type FetchLimits, RemoteRepository } from "./repository.ts";
 import { writePublicKeys } from "./signature/public_keys.ts";
 import { verifySignatures } from "./signature/verify.ts";
+
+export type FetchSpec = Omit<GitRepositorySpec, "interval" | "timeout" | "suspend">;
 
 export interface FetchContext {
   artifacts: ArtifactStore;
@@ -18,6 +20,7 @@ export interface FetchContext {
   allowFile: boolean;
   /** Whether the repository (`root`) or a submodule must be on a public HTTPS server. @default never */
   isPublicOnly?(address: Address, root: Address): boolean;
+  checkSubmodule?: SubmoduleCheck | undefined;
   limits?: Partial<FetchLimits & ArtifactLimits>;
 }
 
@@ -64,18 +67,13 @@ const MAX_LISTED_POINTERS = 3;
 
 /** Resolves `spec.ref` and fetches the commit if it changed. @throws SourceFailure, or the abort reason. */
 export async function fetchSource(
-  spec: Omit<GitRepositorySpec, "interval" | "timeout" | "suspend">,
+  spec: FetchSpec,
   secrets: Secrets,
   previous: PreviousFetch | undefined,
   ctx: FetchContext,
   signal: AbortSignal,
 ): Promise<FetchResult> {
-  const include = pathFilter(spec.include, spec.exclude);
-  const limits = { ...defaultFetchLimits, ...defaultLimits, ...ctx.limits };
-  const address = parseAddress(spec.url, ctx);
-  const isPublicOnly = (other: Address) => ctx.isPublicOnly?.(other, address) ?? false;
-  const options = { workDir: ctx.workDir, secret: secrets.login, signal, limits, isPublicOnly };
-  const remote = await RemoteRepository.open({ ...options, address });
+  const { remote, options } = await openRemote(spec, secrets, ctx, signal);
   try {
     const resolved = await remote.resolve(spec.ref ?? {});
     if (
@@ -85,15 +83,15 @@ export async function fetchSource(
       if (!previous.sameKeys) await verify(remote, await fetchCommitOnly(remote, resolved), spec, secrets);
       return { ...previous, ref: resolved.ref, pointers: [] };
     }
-    const fetched = await remote.fetch(resolved, isPartial({ include }) ? "content" : undefined);
+    const fetched = await remote.fetch(resolved, isPartial(options) ? "content" : undefined);
     const signer = await verify(remote, fetched, spec, secrets);
     const pointers: string[] = [];
     const onPointer = (path: string) => void pointers.push(path);
     const storing = ctx.artifacts.putEntries(
-      readFiles(remote, fetched.commit, { ...options, spec, include, onPointer }),
+      readFiles(remote, fetched.commit, { ...options, onPointer }),
     );
     // Reading a partial clone changes the repository, so no other command may run at the same time.
-    if (isPartial({ include })) await storing;
+    if (isPartial(options)) await storing;
     const steps = [
       storing,
       readCommit(remote.git, fetched.commit),
@@ -110,6 +108,22 @@ export async function fetchSource(
   }
 }
 
+/** Returns the remote, which the caller must close, and the options for reading its files. @throws SourceFailure */
+export async function openRemote(
+  spec: FetchSpec,
+  secrets: Secrets,
+  ctx: FetchContext,
+  signal: AbortSignal,
+): Promise<{ remote: RemoteRepository; options: ReadOptions }> {
+  const include = pathFilter(spec.include, spec.exclude);
+  const limits = { ...defaultFetchLimits, ...defaultLimits, ...ctx.limits };
+  const address = parseAddress(spec.url, ctx);
+  const isPublicOnly = (other: Address) => ctx.isPublicOnly?.(other, address) ?? false;
+  const options = { workDir: ctx.workDir, secret: secrets.login, signal, limits, isPublicOnly };
+  const remote = await RemoteRepository.open({ ...options, address });
+  return { remote, options: { ...options, spec, include, checkSubmodule: ctx.checkSubmodule } };
+}
+
 /** Fetches the resolved commit without its files. @throws SourceFailure if the ref has moved since it was resolved. */
 async function fetchCommitOnly(remote: RemoteRepository, resolved: ResolvedRef): Promise<FetchedCommit> {
   const fetched = await remote.fetch(resolved, "files");
@@ -121,7 +135,7 @@ async function fetchCommitOnly(remote: RemoteRepository, resolved: ResolvedRef):
 }
 
 /** Verifies signatures and returns the signers, or undefined if `spec.verify` is unset. @throws SourceFailure */
-async function verify(
+export async function verify(
   remote: RemoteRepository,
   fetched: FetchedCommit,
   { verify }: Pick<GitRepositorySpec, "verify">,

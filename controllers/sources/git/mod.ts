@@ -8,5 +8,7 @@ export {
   type PreviousFetch,
   type Secrets,
 } from "./fetch_source.ts";
+export { type Change, fetchChange, type FetchedChange, newAddressFailure } from "./change/fetch_change.ts";
+export type { SubmoduleCheck } from "./read_files.ts";
 export { GitHubApps } from "./github_app.ts";
 export { parseRevision } from "./remote_refs.ts";

@@ -103,7 +103,7 @@ export function runGit(
   args: readonly string[],
   options: GitOptions,
   maxBytes?: number,
-  input?: string,
+  input?: string | Uint8Array,
 ): Promise<GitResult> {
   return run("git", args, options, maxBytes, input);
 }
@@ -125,7 +125,7 @@ async function run(
   args: readonly string[],
   options: GitOptions,
   maxBytes = 1024 * 1024,
-  input = "",
+  input: string | Uint8Array = "",
 ): Promise<GitResult> {
   options.signal.throwIfAborted();
   const overflow = new AbortController();

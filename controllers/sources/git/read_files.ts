@@ -8,7 +8,11 @@ import { type RemoteOptions, RemoteRepository } from "./repository.ts";
 import { GITMODULES, listSubmodules, type Submodule, SubmoduleFailure } from "./submodules.ts";
 import { listTree, readEntries, SUBMODULE, type TreeLimits } from "./tree_reader.ts";
 
-interface ReadOptions extends Pick<RemoteOptions, "isPublicOnly"> {
+/** Runs before a submodule's server is contacted. @throws SourceFailure to prevent that */
+export type SubmoduleCheck = (address: Address) => void | Promise<void>;
+
+export interface ReadOptions extends Pick<RemoteOptions, "isPublicOnly"> {
+  checkSubmodule?: SubmoduleCheck | undefined;
   spec: Pick<GitRepositorySpec, "recurseSubmodules">;
   include: PathFilter;
   limits: TreeLimits & RemoteOptions["limits"];
@@ -17,7 +21,7 @@ interface ReadOptions extends Pick<RemoteOptions, "isPublicOnly"> {
   workDir: string;
   signal: AbortSignal;
   /** Called with the path of each Git LFS pointer. */
-  onPointer(path: string): void;
+  onPointer?(path: string): void;
 }
 
 /** Limits on the nesting depth and the total number of submodules. */
@@ -57,7 +61,7 @@ async function* readCommit(
   }
   for await (const entry of readEntries(entries.filter(isIncluded), options.limits, remote.git)) {
     const path = prefix + entry.path;
-    if ("data" in entry && isLfsPointer(entry.data)) options.onPointer(path);
+    if ("data" in entry && isLfsPointer(entry.data)) options.onPointer?.(path);
     yield { ...entry, path };
   }
   if (!recurse) return;
@@ -84,6 +88,7 @@ async function* readSubmodule(
   const trusted = address.protocol === parent.protocol && address.host === parent.host;
   let child: RemoteRepository | undefined;
   try {
+    await options.checkSubmodule?.(address);
     child = await RemoteRepository.open({ ...options, address, secret: trusted ? options.secret : undefined });
     await child.fetch({ name: "", ref: "", commit }, isPartial(options) ? "content" : undefined);
     yield* readCommit(child, commit, `${path}/`, trusted ? options : { ...options, secret: undefined }, seen);

@@ -33,11 +33,14 @@ export function refPatterns(ref: RefSpec): string[] | undefined {
 }
 
 /** Applies the rules of git-check-ref-format, so that git cannot interpret a name as an option or refspec. */
-function checkName(name: string, field: string): string {
-  const bad = name === "" || name.length > 512 || name.startsWith("-") || name.endsWith(".") || name.includes("@{") ||
+export function isInvalidName(name: string): boolean {
+  return name === "" || name.length > 512 || name.startsWith("-") || name.endsWith(".") || name.includes("@{") ||
     // deno-lint-ignore no-control-regex
     /[\x00-\x20\x7f~^:?*[\\]|\.\.|^\/|\/$|\/\/|(^|\/)\.|\.lock(\/|$)/.test(name);
-  if (bad) throw invalidRef(name, field, field === "name" ? "ref" : `${field} name`);
+}
+
+function checkName(name: string, field: string): string {
+  if (isInvalidName(name)) throw invalidRef(name, field, field === "name" ? "ref" : `${field} name`);
   return name;
 }
 
@@ -67,6 +70,7 @@ function parseRefs(text: string): { refs: Map<string, string>; head: string | un
  * @throws SourceFailure (RefNotFound, InvalidReference)
  */
 export function pickRef(ref: RefSpec, text: string): ResolvedRef[] {
+  if (ref.commit !== undefined) return [{ name: "", ref: "", commit: ref.commit }];
   const { refs, head } = parseRefs(text);
   if (ref.branch !== undefined) {
     const commit = refs.get(`refs/heads/${ref.branch}`);

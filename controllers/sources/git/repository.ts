@@ -51,13 +51,14 @@ export interface FetchedCommit extends ResolvedRef {
 
 /** Matches the errors of servers that do not allow fetching objects by ID. */
 const FETCH_BY_ID_DENIED = /unadvertised|not our ref|not allow/;
-/** The local ref that receives the fetched commit. */
+/** The prefix of the local refs that receive the fetched commits. */
 const TARGET = "refs/convoy/target";
 
 /** A Git remote with a temporary directory. The caller must call {@link close} to delete the credentials in it. */
 export class RemoteRepository {
   readonly #git: GitOptions;
   readonly #initialized = new Set<string>();
+  #lastFetch: { commits: FetchedCommit[]; depth: number } | undefined;
 
   private constructor(private readonly folder: string, private readonly options: RemoteOptions) {
     const { address, limits, signal } = options;
@@ -111,16 +112,21 @@ export class RemoteRepository {
     return { ...this.#git, cwd: join(this.folder, name) };
   }
 
-  /** Resolves a ref to its current commit. A commit hash needs no request. @throws SourceFailure */
-  async resolve(ref: RefSpec): Promise<ResolvedRef> {
-    const patterns = refPatterns(ref);
-    if (!patterns) return { name: "", ref: "", commit: ref.commit! };
+  /** Returns the output of `git ls-remote` for the refs. Commit hashes need no request. @throws SourceFailure */
+  async listRefs(refs: readonly RefSpec[]): Promise<string> {
+    const patterns = refs.flatMap((ref) => refPatterns(ref) ?? []);
+    if (patterns.length === 0) return "";
     const args = ["ls-remote", "--symref", "--", "origin", ...patterns];
     const result = await runGit(args, this.#git, this.options.limits.refBytes);
     this.#throwIfFailed(result);
     // Git reads a web page without tabs as an empty list of refs.
     if (result.stdout.length === 0 && isHtml(result.headers)) throw webPageFailure("RefNotFound", this.address.host);
-    const candidates = pickRef(ref, result.stdout.toString("utf8"));
+    return result.stdout.toString("utf8");
+  }
+
+  /** Resolves a ref to its current commit. @param listing a result of {@link listRefs} @throws SourceFailure */
+  async resolve(ref: RefSpec, listing?: string): Promise<ResolvedRef> {
+    const candidates = pickRef(ref, listing ?? await this.listRefs([ref]));
     const commits = new Set(candidates.map((c) => c.commit));
     if (commits.size === 1) return candidates[0]!;
     return await this.#selectNewest(candidates);
@@ -145,20 +151,34 @@ export class RemoteRepository {
    * @throws SourceFailure
    */
   async fetch(resolved: ResolvedRef, omit?: "content" | "files"): Promise<FetchedCommit> {
-    await this.#init("repo", resolved.commit);
+    return (await this.fetchHistory([resolved], 1, omit))[0]!;
+  }
+
+  /** Like {@link fetch}, for the last `depth` commits of several refs. Another call can increase the depth. */
+  async fetchHistory(refs: ResolvedRef[], depth: number, omit?: "content" | "files"): Promise<FetchedCommit[]> {
+    await this.#init("repo", refs[0]!.commit);
     const filter = omit ? [`--filter=${omit === "content" ? "blob:none" : "tree:0"}`] : [];
-    let result = await this.#fetch(this.git, ["--depth=1", ...filter], [
-      `${resolved.ref || resolved.commit}:${TARGET}`,
-    ]);
-    if (result.code !== 0 && resolved.ref === "" && FETCH_BY_ID_DENIED.test(result.stderr)) {
+    const specs = refs.map(({ ref, commit }, i) => `${ref || commit}:${TARGET}${i}`);
+    let result = await this.#fetch(this.git, [`--depth=${depth}`, ...filter], specs);
+    if (result.code !== 0 && refs.some(({ ref }) => ref === "") && FETCH_BY_ID_DENIED.test(result.stderr)) {
       // The server does not allow fetching a commit by hash, so fetch all branches and tags to find it.
-      result = await this.#fetch(this.git, [], ["refs/heads/*:refs/convoy/heads/*", "refs/tags/*:refs/convoy/tags/*"]);
-      if (result.code === 0) await runGit(["update-ref", TARGET, resolved.commit], this.git);
+      const all = ["refs/heads/*:refs/convoy/heads/*", "refs/tags/*:refs/convoy/tags/*"];
+      result = await this.#fetch(this.git, [], [...all, ...specs.filter((_, i) => refs[i]!.ref !== "")]);
+      for (const [i, { ref, commit }] of refs.entries()) {
+        if (result.code === 0 && ref === "") await runGit(["update-ref", `${TARGET}${i}`, commit], this.git);
+      }
     }
     this.#throwIfFailed(result);
     if (omit) await this.#disableLazyFetch();
+    const commits: FetchedCommit[] = [];
+    for (const [i, resolved] of refs.entries()) commits.push(await this.#readFetched(resolved, `${TARGET}${i}`));
+    this.#lastFetch = { commits, depth };
+    return commits;
+  }
+
+  async #readFetched(resolved: ResolvedRef, localRef: string): Promise<FetchedCommit> {
     const [commit, target] = await Promise.all(
-      [`${TARGET}^{commit}`, TARGET].map((name) => this.#resolveObjectId(name)),
+      [`${localRef}^{commit}`, localRef].map((name) => this.#resolveObjectId(name)),
     );
     if (!commit || !target || (resolved.ref === "" && commit !== resolved.commit)) {
       const subject = resolved.ref
@@ -181,10 +201,10 @@ export class RemoteRepository {
     if (!FETCH_BY_ID_DENIED.test(result.stderr)) this.#throwIfFailed(result);
     else {
       // The server supports filters but not fetching blobs by ID, so fetch the complete commit instead.
-      const commit = await this.#resolveObjectId(`${TARGET}^{commit}`);
+      const { commits, depth } = this.#lastFetch!;
       await rm(this.git.cwd, { recursive: true, force: true });
       this.#initialized.delete("repo");
-      await this.fetch({ name: "", ref: "", commit: commit! });
+      await this.fetchHistory(commits.map(({ commit }) => ({ name: "", ref: "", commit })), depth);
     }
     await this.#disableLazyFetch();
   }

@@ -1,2 +1,3 @@
 /** The `ociregistry` role, which fetches OCI artifacts. @module */
 export { ociRegistryRole } from "./role.ts";
+export { openSession as openOciSession } from "./session.ts";

@@ -12,8 +12,11 @@ export interface GitHttp {
   close(): Promise<void>;
 }
 
-/** Serves the repositories in `root`. */
-export async function startGitHttp(root: string, options: { user?: string; password?: string } = {}): Promise<GitHttp> {
+/** Serves the repositories in `root`. With protocol 0, objects cannot be fetched by ID. */
+export async function startGitHttp(
+  root: string,
+  options: { user?: string; password?: string; protocol?: "0" | "2" } = {},
+): Promise<GitHttp> {
   const requests: string[] = [];
   const expectedAuth = options.user === undefined
     ? undefined
@@ -35,7 +38,7 @@ export async function startGitHttp(root: string, options: { user?: string; passw
         REQUEST_METHOD: request.method ?? "GET",
         CONTENT_TYPE: request.headers["content-type"] ?? "",
         HTTP_CONTENT_ENCODING: request.headers["content-encoding"] ?? "",
-        GIT_PROTOCOL: String(request.headers["git-protocol"] ?? ""),
+        GIT_PROTOCOL: options.protocol === "0" ? "" : String(request.headers["git-protocol"] ?? ""),
         REMOTE_USER: options.user ?? "",
         // Disable git's ownership check so that the tests work under any user.
         GIT_CONFIG_COUNT: "1",

@@ -1,0 +1,118 @@
+/** Fetches the chart dependencies and remotes of a planned Release, only from addresses that are already in use. @module */
+import type { Dependency, HelmRegistry, Release } from "../../../shared/api/mod.ts";
+import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
+import {
+  describeDependency,
+  getDependencyKey,
+  type MissingDependency,
+  type MissingDependencyCache,
+  parseGitUrl,
+  RenderError,
+} from "../../../shared/render/pipeline/mod.ts";
+import type { EditedSources, SourceObject } from "../../common/plan/mod.ts";
+import { findDependencies } from "../../common/source_use/mod.ts";
+import { SourceFailure } from "../common/mod.ts";
+import { findOrigin, type NamespaceSources, toDependency } from "../dependencies/mod.ts";
+import { newAddressFailure } from "../git/mod.ts";
+import { getSourceId, isRepository, type SourceCatalog } from "./catalog.ts";
+import type { PlanFetcher } from "./fetcher.ts";
+
+export interface DependencyContext {
+  catalog: SourceCatalog;
+  fetcher: PlanFetcher;
+  missingDependencies: MissingDependencyCache;
+}
+
+interface SourceUse {
+  release: Release;
+  source: SourceObject;
+  edited: EditedSources | undefined;
+}
+
+/** Returns the entries of `status.dependencies` that the Release reads. @throws as {@link PlanFetcher} does */
+export async function fetchDependencies(
+  ctx: DependencyContext,
+  use: SourceUse,
+  artifact: ArtifactRef,
+): Promise<Dependency[]> {
+  const { source: { git, oci }, render } = use.release.spec;
+  const location = { artifact, path: git?.path ?? oci?.path ?? "." };
+  const entries: Dependency[] = [];
+  try {
+    // A fetched remote can reference more remotes.
+    while (true) {
+      const found = await findDependencies(ctx.missingDependencies, location, render, () => entries);
+      const missing = [...found.subcharts, ...found.remotes].filter((dependency) => !found.findEntry(dependency));
+      if (missing.length === 0) return entries;
+      for (const dependency of missing) entries.push(await fetchDependency(ctx, use, dependency));
+    }
+  } catch (error) {
+    // The render fails with the same error.
+    if (error instanceof RenderError) return entries;
+    throw error;
+  }
+}
+
+async function fetchDependency(
+  { catalog, fetcher }: DependencyContext,
+  { release, source, edited }: SourceUse,
+  dependency: MissingDependency,
+): Promise<Dependency> {
+  const { namespace = "" } = source.metadata;
+  const findOriginId = (sources: readonly SourceObject[]): string =>
+    findOrigin(dependency, groupSources(namespace, sources), fetcher.deps).id;
+  const existing = catalog.listExisting(namespace);
+  const sources = catalog.listEdited(namespace, edited);
+  const origin = findOrigin(dependency, groupSources(namespace, sources), fetcher.deps);
+
+  // The source controller keeps the version that it has resolved, even if a range now has a newer one.
+  const key = getDependencyKey(dependency);
+  const stored = catalog.get(getSourceId(source))?.status?.dependencies?.find((entry) =>
+    getDependencyKey(entry) === key
+  );
+  if (stored?.digest && !stored.reason && (sources === existing || origin.id === findOriginId(existing))) {
+    await fetcher.copyArtifact({
+      digest: stored.digest,
+      revision: stored.revision ?? "",
+      url: stored.url,
+      lastUpdateTime: "",
+    });
+    return stored;
+  }
+
+  // A Grant for one source must not give a change the credentials of the other sources in that namespace.
+  const mayUse = ({ kind, metadata }: SourceObject): boolean =>
+    !catalog.checkGrant(release.metadata.namespace ?? "", kind, metadata);
+  const address = getAddress(dependency);
+  const used = existing.filter(mayUse).flatMap(({ status }) => status?.dependencies ?? [])
+    .find((entry) => entry.digest && getAddress(entry) === address);
+  try {
+    if (origin.failure) throw new SourceFailure("Unsupported", origin.failure.message);
+    const hasOwner = origin.id !== "" && origin.id === findOriginId(sources.filter(mayUse));
+    if (!used && !hasOwner) throw newAddressFailure(dependency.repository);
+    return {
+      ...toDependency(dependency),
+      ...await fetcher.fetchDependency(dependency, groupSources(namespace, sources), used),
+    };
+  } catch (error) {
+    if (!(error instanceof SourceFailure)) throw error;
+    throw new SourceFailure(error.reason, `${describeDependency(dependency)}: ${error.message}`, { cause: error });
+  }
+}
+
+/** Identifies what a fetch contacts, without the version. The `reference` of a file is the digest of its query. */
+function getAddress({ type, repository, reference }: MissingDependency): string {
+  if (type === "Git") return `Git ${repository.replace(/\.git$/, "")}`;
+  return type ? `File ${repository.split("?")[0]} ${reference}` : `Chart ${repository}`;
+}
+
+/** Returns the URL of the Git repository from which an entry was fetched, if any. */
+export function getCloneUrl({ type, repository, version }: Dependency): string | undefined {
+  if (type === "Resource" && version) return parseGitUrl(repository)?.url;
+  return type === "Git" ? repository : undefined;
+}
+
+function groupSources(namespace: string, sources: readonly SourceObject[]): NamespaceSources {
+  const registries = sources.filter((source): source is HelmRegistry => source.kind === "HelmRegistry");
+  return { namespace, registries, repositories: sources.filter(isRepository) };
+}

@@ -1,0 +1,198 @@
+/** Runs the downloads of one Plan: each once, a few at a time, and protected from pruning. @module */
+import {
+  type Dependency,
+  durationMs,
+  type GitRepository,
+  type HelmRegistry,
+  type OCIRegistry,
+} from "../../../shared/api/mod.ts";
+import { canonicalJson } from "../../../shared/base/json/mod.ts";
+import { type Clock, Semaphore, sleep } from "../../../shared/base/runtime/mod.ts";
+import { ArtifactPendingError, type ArtifactRef } from "../../../shared/render/artifact/mod.ts";
+import { getDependencyKey, type MissingDependency } from "../../../shared/render/pipeline/mod.ts";
+import { sha256 } from "../../common/mod.ts";
+import {
+  type ArtifactRequest,
+  type FetchedArtifact,
+  type RegistrySession,
+  SourceFailure,
+  withTimeLimit,
+} from "../common/mod.ts";
+import { findOrigin, type NamespaceSources, readOwnSecret, type RemoteDeps } from "../dependencies/mod.ts";
+import {
+  type Change,
+  type fetchChange,
+  type FetchedChange,
+  type fetchSource,
+  newAddressFailure,
+  type Secrets,
+  type SubmoduleCheck,
+} from "../git/mod.ts";
+
+const MAX_CONCURRENT_FETCHES = 4;
+const MAX_FETCHES = 200;
+
+/** The functions that contact Git servers and registries. */
+export interface SourceClients {
+  fetchChange: typeof fetchChange;
+  fetchSource: typeof fetchSource;
+  openRegistry(
+    registry: HelmRegistry | OCIRegistry,
+    requests: readonly ArtifactRequest[],
+    signal: AbortSignal,
+  ): Promise<RegistrySession>;
+}
+
+interface FetcherDeps extends RemoteDeps, SourceClients {
+  clock: Clock;
+  signal: AbortSignal;
+  /** Receives the digests that must not be pruned. */
+  retained: Set<string>;
+}
+
+/** Its methods throw a SourceFailure, an ArtifactError, an error of the API server or the abort reason. */
+export class PlanFetcher {
+  readonly #results = new Map<string, Promise<unknown>>();
+  readonly #semaphore = new Semaphore(MAX_CONCURRENT_FETCHES);
+  #count = 0;
+
+  constructor(readonly deps: FetcherDeps, private readonly change: Change) {}
+
+  /** @param existing for an edited repository, the existing one whose submodules may be contacted */
+  async fetchChange(repository: GitRepository, existing?: GitRepository): Promise<FetchedChange> {
+    const fetched = await this.#fetchGit(
+      "change",
+      repository,
+      existing,
+      (secrets, checkSubmodule, signal) =>
+        this.deps.fetchChange(repository.spec, secrets, this.change, { ...this.#gitContext, checkSubmodule }, signal),
+    );
+    this.deps.retained.add(fetched.base.digest).add(fetched.merged.digest);
+    return fetched;
+  }
+
+  /** Fetches the ref of an edited repository, without the change. */
+  async fetchRef(repository: GitRepository, existing: GitRepository): Promise<FetchedArtifact & { ref: string }> {
+    const fetched = await this.#fetchGit(
+      "ref",
+      repository,
+      existing,
+      (secrets, checkSubmodule, signal) =>
+        this.deps.fetchSource(repository.spec, secrets, undefined, { ...this.#gitContext, checkSubmodule }, signal),
+    );
+    return this.#retain(fetched);
+  }
+
+  fetchArtifact(registry: HelmRegistry | OCIRegistry, request: ArtifactRequest): Promise<FetchedArtifact> {
+    const key = ["artifact", registry.metadata.uid, request];
+    return this.#fetchOnce(key, durationMs(registry.spec.timeout), async (signal) => {
+      const session = await this.deps.openRegistry(registry, [request], signal);
+      return this.#retain(await session.fetch(request, undefined, signal).finally(() => session.close()));
+    });
+  }
+
+  /** @param used a version of the dependency that is in use, whose submodules may be contacted */
+  fetchDependency(
+    dependency: MissingDependency,
+    sources: NamespaceSources,
+    used: Dependency | undefined,
+  ): Promise<FetchedArtifact> {
+    const { id, timeoutMs } = findOrigin(dependency, sources, this.deps);
+    // Without `content`, both sides resolve a version range or a branch to the same files.
+    const key = ["dependency", sources.namespace, id, getDependencyKey({ ...dependency, content: undefined })];
+    return this.#fetchOnce(key, timeoutMs, async (signal) => {
+      const download = async (wanted: Dependency, checkSubmodule: SubmoduleCheck): Promise<FetchedArtifact> => {
+        const session = await findOrigin(wanted, sources, { ...this.deps, checkSubmodule }).open([wanted], signal);
+        return await session.fetch(wanted, { version: wanted.version }, signal).finally(() => session.close());
+      };
+      return this.#retain(await download(dependency, allowSubmodulesOf((record) => used && download(used, record))));
+    });
+  }
+
+  /** Waits until an artifact of a source controller, which may run in another process, is in the local store. */
+  copyArtifact(artifact: ArtifactRef): Promise<void> {
+    const { artifacts, clock, signal } = this.deps;
+    return this.#once(["copy", artifact.digest], async () => {
+      this.#retain(artifact);
+      while (!await artifacts.has(artifact.digest)) {
+        await artifacts.files(artifact, ".").catch((error) => {
+          if (error instanceof ArtifactPendingError) return sleep(clock, error.retryMs, signal);
+          throw error;
+        });
+      }
+    });
+  }
+
+  get #gitContext(): Pick<RemoteDeps, "artifacts" | "workDir" | "allowFile"> {
+    const { artifacts, workDir, allowFile } = this.deps;
+    return { artifacts, workDir, allowFile };
+  }
+
+  /** Repositories share a fetch only if their credentials are equal, so that knowing a URL gives no access to it. */
+  async #fetchGit<T>(
+    operation: string,
+    repository: GitRepository,
+    existing: GitRepository | undefined,
+    download: (secrets: Secrets, checkSubmodule: SubmoduleCheck | undefined, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const { url, ref, include, exclude, recurseSubmodules, secretRef, verify, timeout } = repository.spec;
+    const { login, keys } = await this.#once(["secrets", repository.metadata.uid], async (): Promise<Secrets> => ({
+      login: await readOwnSecret(this.deps, repository, secretRef, "spec.secretRef", this.deps.signal),
+      keys: await readOwnSecret(this.deps, repository, verify?.secretRef, "spec.verify.secretRef", this.deps.signal),
+    }));
+    const access = [url, login?.data, verify?.mode, keys?.metadata.uid, existing?.metadata.uid];
+    const key = [operation, ...access, ref, include, exclude, recurseSubmodules];
+    return await this.#fetchOnce(
+      key,
+      durationMs(timeout),
+      (signal) =>
+        this.deps.githubApps.withLogin(login, url, signal, (login) => {
+          const check = existing && allowSubmodulesOf((checkSubmodule) =>
+            this.deps.fetchSource(
+              existing.spec,
+              { login, keys },
+              undefined,
+              { ...this.#gitContext, checkSubmodule },
+              signal,
+            )
+          );
+          return download({ login, keys }, check, signal);
+        }),
+    );
+  }
+
+  #retain<T extends { digest: string }>(artifact: T): T {
+    this.deps.retained.add(artifact.digest);
+    return artifact;
+  }
+
+  #fetchOnce<T>(key: unknown[], timeoutMs: number, download: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const { clock, signal } = this.deps;
+    return this.#once(key, async () => {
+      if (++this.#count > MAX_FETCHES) {
+        throw new SourceFailure(
+          "TooMany",
+          `Cannot fetch: a plan is limited to ${MAX_FETCHES} fetches; split the change`,
+        );
+      }
+      const release = await this.#semaphore.acquire(signal);
+      return await withTimeLimit(timeoutMs, clock, signal, download).finally(release);
+    });
+  }
+
+  #once<T>(key: unknown[], run: () => Promise<T>): Promise<T> {
+    const id = sha256(canonicalJson(key.map((part) => part ?? null)));
+    if (!this.#results.has(id)) this.#results.set(id, run());
+    return this.#results.get(id) as Promise<T>;
+  }
+}
+
+/** Allows only the submodule URLs of a revision that is in use. That revision is fetched when the first one is checked. */
+function allowSubmodulesOf(fetchUsed: (record: SubmoduleCheck) => Promise<unknown> | undefined): SubmoduleCheck {
+  const urls = new Set<string>();
+  let fetching: Promise<unknown> | undefined;
+  return async ({ url }) => {
+    await (fetching ??= fetchUsed((used) => void urls.add(used.url)));
+    if (!urls.has(url)) throw newAddressFailure(url);
+  };
+}

@@ -1,0 +1,68 @@
+/** Finds the GitRepositories that receive a merge, and fetches it for each with its own filters and credentials. @module */
+import type { GitRepository } from "../../../shared/api/mod.ts";
+import { isCurrent } from "../../../shared/api/state/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
+import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
+import type { ChangedRepository } from "../../common/plan/mod.ts";
+import { normalizeRemote } from "../../common/source_use/mod.ts";
+import { type FetchedArtifact, SourceFailure } from "../common/mod.ts";
+import { type FetchedChange, parseRevision } from "../git/mod.ts";
+import { getSourceId } from "./catalog.ts";
+import type { PlanFetcher } from "./fetcher.ts";
+
+export class MergedRepositories {
+  /** @param planned the GitRepository that the Plan names, for which `change` was fetched */
+  constructor(
+    private readonly fetcher: PlanFetcher,
+    private readonly planned: GitRepository,
+    private readonly change: FetchedChange,
+  ) {}
+
+  /**
+   * Returns undefined if the repository does not receive the merge.
+   * @param existing for an edited repository, the existing one with the same URL and Secrets
+   * @throws as {@link PlanFetcher} does
+   */
+  async fetch(repository: GitRepository, existing?: GitRepository): Promise<ChangedRepository | undefined> {
+    if (!await this.#receivesMerge(repository, existing)) return undefined;
+    const { base, merged, headCommit, holds } = await this.fetcher.fetchChange(repository, existing);
+    const isSameBase = parseRevision(base.revision).commit === parseRevision(this.change.base.revision).commit;
+    if (!isSameBase || headCommit !== this.change.headCommit) {
+      throw new SourceFailure("FetchFailed", "A commit was pushed while the change was being fetched; plan it again");
+    }
+    return {
+      base: toArtifactRef(base),
+      merged: toArtifactRef(merged),
+      holds: [...holds, ...repository.spec.suspend ? ["is suspended (spec.suspend)"] : []]
+        .map((hold) => `${getSourceId(repository)} ${hold}`),
+    };
+  }
+
+  /** Whether a revision of the repository at `url` was resolved from the branch that receives the merge. */
+  isMergedBranch(url: string, revision: string): boolean {
+    return this.#isSameRemote(url) && `refs/heads/${parseRevision(revision).name}` === this.change.ref;
+  }
+
+  #isSameRemote(url: string): boolean {
+    return normalizeRemote(url) === normalizeRemote(this.planned.spec.url);
+  }
+
+  async #receivesMerge(repository: GitRepository, existing: GitRepository | undefined): Promise<boolean> {
+    const { planned, change } = this;
+    const { spec: { url, ref = {} }, status } = repository;
+    if (!this.#isSameRemote(url)) return false;
+    const hasSameRef = equalJson(ref, planned.spec.ref ?? {});
+    if (hasSameRef && keyOf(repository) === keyOf(planned)) return true;
+    if (ref.commit || ref.tag || ref.name?.startsWith("refs/tags/")) return false;
+    if (hasSameRef || ref.semver) return hasSameRef;
+    const named = ref.branch ? `refs/heads/${ref.branch}` : ref.name;
+    const ready = status?.conditions?.find(({ type }) => type === "Ready");
+    const observed = ready?.status === "True" && isCurrent(ready, repository) ? status?.observedRef : undefined;
+    return change.ref === (named ?? observed ?? (await this.fetcher.fetchRef(repository, existing ?? repository)).ref);
+  }
+}
+
+export function toArtifactRef({ digest, revision }: FetchedArtifact): ArtifactRef {
+  return { digest, revision, lastUpdateTime: "" };
+}
