@@ -1,6 +1,7 @@
 /** Finds the Releases and ReleaseSets that use a Cluster or a source, also from other namespaces. @module */
 import {
   clusterKey,
+  getItemsRepository,
   getSourceRef,
   getValuesUse,
   type Grant,
@@ -77,7 +78,7 @@ function isSourceOf(user: Parameters<typeof getSourceRef>[0], source: KubeObject
 
 function setUsesSource({ metadata, spec, status }: ReleaseSet, source: KubeObject): boolean {
   const template = { metadata, spec: spec.template.spec } as Release;
-  const items = spec.items?.git;
+  const items = getItemsRepository({ spec });
   const others = [
     ...status?.sources ?? [],
     ...items ? [{ ...items, kind: "GitRepository", name: items.repository }] : [],

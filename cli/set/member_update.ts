@@ -68,6 +68,7 @@ function mayInclude({ clusterNames = [], ownClusters = 0 }: StepStatus, cluster:
 function describeWait(set: ReleaseSet, { step, state, message }: StepStatus, revision: string): Progress<never> {
   const cause = `${describeStep(set, step)} of ${formatSet(set)} has not brought revision ` +
     `${describeRevision(set, revision)}: ${message ?? state}`;
-  if (!set.spec.suspend && state !== "Failed") return { pending: cause };
+  // The failure of one pull request does not stop the updates of the others.
+  if (!set.spec.suspend && (state !== "Failed" || set.spec.items?.pullRequests)) return { pending: cause };
   return { pending: cause, failsIfLasting: `The request is stored, but ${cause}` };
 }

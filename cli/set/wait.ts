@@ -29,6 +29,7 @@ import type { WaitContext } from "../common/target_action.ts";
 import { poll, type PollOptions, type Progress } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
 import { listMembers, rereadSet } from "./client.ts";
+import { waitForEnvironments } from "./environments.ts";
 import {
   checkStatus,
   describeOtherRevisions,
@@ -55,6 +56,7 @@ export interface SetWaitResult {
 
 /** @throws Error with the cause of a failure or timeout */
 export async function waitForSet(client: KubeClient, set: ReleaseSet, options: SetWaitOptions): Promise<SetWaitResult> {
+  if (set.spec.items?.pullRequests) return await waitForEnvironments(client, set, options);
   let result = await waitForPass(client, set, options, false);
   const { step, revision } = options;
   const { onFailure } = result.set.spec.strategy;

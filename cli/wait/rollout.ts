@@ -2,6 +2,7 @@
 import {
   activeRender,
   describeRemediation,
+  isHeadCommit,
   isRenderName,
   matchesRevision,
   type Release,
@@ -145,7 +146,9 @@ export function evaluateRollout(
   const isWithheld = applied.reason === "WaitingForSync" || (applied.reason === "Frozen" && status.next);
   if (isWithheld) return evaluateUnapproved(release, applied, expected) ?? conclude();
   const revision = status.pin ? pinnedRevision(release) : status.attemptedRevision;
-  const mismatch = expected.revision === undefined || isValuesCommit(release, source, expected.revision)
+  // The spec belongs to the head of its pull request, even if it uses that commit only as an image tag.
+  const isHead = !status.pin && isHeadCommit(release, expected.revision ?? "");
+  const mismatch = expected.revision === undefined || isHead || isValuesCommit(release, source, expected.revision)
     ? checkCurrent(release, revision, source, expected) ?? checkValues(release, source?.values, expected)
     : isRenderName(expected.revision)
     ? checkRender(release, applied, expected.revision)

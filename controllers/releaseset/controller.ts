@@ -171,6 +171,7 @@ function addEventHandlers(
         const isSame = old.metadata.generation === repository.metadata.generation &&
           old.status?.artifact?.digest === repository.status?.artifact?.digest &&
           equalJson(old.status?.dependencies, repository.status?.dependencies) &&
+          equalJson(old.status?.pullRequests, repository.status?.pullRequests) &&
           equalJson(old.status?.conditions, repository.status?.conditions) &&
           equalJson(old.status?.handledSyncRequests, repository.status?.handledSyncRequests);
         if (!isSame) enqueueNamespace(repository);

@@ -13,6 +13,8 @@ export class Fleet {
   readonly members: readonly ObservedMember[];
   /** The Releases that the newest revision does not have. */
   readonly unmatched: readonly Release[];
+  /** The Releases of pull requests that have ended. They are not in `unmatched`. */
+  readonly ended: readonly Release[];
   /** The deletions that the set's guards allow. Clusters wait for them, so set this before `observe` is called. */
   removal: Removal = { delete: [] };
   readonly #newest: RemovedItems;
@@ -23,11 +25,18 @@ export class Fleet {
     private readonly input: ObserveInput,
     private readonly revisions: ReadonlyMap<string, SetRevision>,
     private readonly repositories: Pick<Informer<GitRepository>, "get">,
+    hasEnded: (release: Release) => boolean = () => false,
   ) {
     const { members, unmatched } = this.#observeMembers(input.revisions[0]!);
     this.members = members;
-    this.unmatched = unmatched;
-    this.#newest = this.#findRemovedItems(groupByCluster(members), unmatched);
+    const ended = new Set(unmatched.filter(hasEnded));
+    this.ended = [...ended];
+    this.unmatched = unmatched.filter((release) => !ended.has(release));
+    this.#newest = this.#findRemovedItems(groupByCluster(members), this.unmatched);
+  }
+
+  get hasClusters(): boolean {
+    return this.input.clusters.length > 0;
   }
 
   /** Returns the clusters of the newest revision, compared with any revision. */

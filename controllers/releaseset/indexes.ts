@@ -1,6 +1,7 @@
 /** Informer indexes of the ReleaseSet controller, and lookups that use them. @module */
 import {
   type Cluster,
+  getItemsRepository,
   type GitRepository,
   listSourceUses,
   type Release,
@@ -44,7 +45,7 @@ export function addIndexes(informers: {
           metadata.namespace,
           spec.clusters.namespace,
           spec.template.spec.source.namespace,
-          spec.items?.git?.namespace,
+          getItemsRepository({ spec })?.namespace,
         ]),
       ]
         .filter((namespace) => namespace !== undefined),

@@ -1,5 +1,12 @@
 /** Reconciles a ReleaseSet: resolves its newest revision, observes its Releases, plans, then writes. @module */
-import { type Cluster, isRetryPending, type Release, RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
+import {
+  type Cluster,
+  clusterKey,
+  isRetryPending,
+  type Release,
+  RELEASE_SETS,
+  type ReleaseSet,
+} from "../../shared/api/mod.ts";
 import { readChanges } from "../../shared/api/history/mod.ts";
 import { nextOpening, selectsCluster, usesExpressions, validateWindow } from "../../shared/api/releaseset/mod.ts";
 import { isFromBackup, listActivePins } from "../../shared/api/state/mod.ts";
@@ -11,6 +18,8 @@ import { findParentWait } from "../common/parent/mod.ts";
 import type { SourcePins } from "../common/release_set/mod.ts";
 import { getSourceArtifact } from "../common/source_use/mod.ts";
 import type { SetDeps } from "./deps.ts";
+import { planEnvironments } from "./environments/plan.ts";
+import { describeUnconfirmed, hasEnded, planEndedRemoval } from "./environments/removal.ts";
 import { emitEvents } from "./events.ts";
 import { Fleet } from "./fleet.ts";
 import { checkClusterGrant, listUsableClusters } from "./granted.ts";
@@ -19,7 +28,7 @@ import { InstallPreviews } from "./install_previews.ts";
 import type { ObservedCluster } from "./observe/cluster_state.ts";
 import { awaitsHeartbeat, getObservedSince, recordOutage } from "./observe/observed_health.ts";
 import { StepCycles } from "./observe/step_cycles.ts";
-import { type CheckReader, type Plan, planRollout, SoakTimer } from "./plan/mod.ts";
+import { type CheckReader, type Plan, type PlanInput, planRollout, SoakTimer } from "./plan/mod.ts";
 import { DelayTimer } from "./removal/delay_timer.ts";
 import { describeDisplaced, listDisplaced } from "./removal/displaced.ts";
 import { describeParentLimit } from "./removal/parent_limit.ts";
@@ -78,6 +87,7 @@ interface Pass {
 export class ReleaseSetReconciler {
   readonly #caches = new Map<string, SetCache>();
   readonly #cycles: StepCycles;
+  readonly #findCluster = (release: Release): Cluster | undefined => this.deps.clusters.get(clusterKey(release));
 
   constructor(private readonly deps: SetDeps) {
     this.#cycles = new StepCycles(deps);
@@ -171,7 +181,9 @@ export class ReleaseSetReconciler {
     const assigned = fleet.assign(plan);
     const removals = fleet.findRemovedItems(assigned).plan(fleet.removal, plan);
     const displaced = listDisplaced(set, fleet.members, assigned, this.deps.repositories);
-    removals.delete.push(...displaced);
+    const isWindowOpen = fleet.ended.length > 0 && findNextWindow(set, now) === now;
+    const ended = planEndedRemoval(set, fleet.ended, { findCluster: this.#findCluster, now, isWindowOpen });
+    removals.delete.push(...displaced, ended);
     const clusters = fleet.observe(plan.progress.revisions[0]!.revision);
     const installs = listPendingInstalls(set, fleet, plan);
     const steps = await cache.previews.update(set, addPendingChanges(set, fleet, plan), installs);
@@ -193,7 +205,7 @@ export class ReleaseSetReconciler {
       itemsRevision: inputs ? inputs.itemsRevision : set.status?.itemsRevision,
       removal: fleet.removal,
       addedSince,
-      pending: describeDisplaced(displaced) ?? removals.pending,
+      pending: describeDisplaced(displaced) ?? removals.pending ?? ended.pending,
       sync: inputs || pass.sync?.error ? pass.sync : undefined,
       wait: "message" in newest ? newest : undefined,
       now,
@@ -239,7 +251,9 @@ export class ReleaseSetReconciler {
       monotonicNow: clock.monotonic(),
     };
     // The current inputs yield the same Releases as the newest revision, and also know the latest commit.
-    return new Fleet(input, inputs ? new Map(loaded).set(ids[0]!, inputs.candidate) : loaded, repositories);
+    const revisions = inputs ? new Map(loaded).set(ids[0]!, inputs.candidate) : loaded;
+    const isEnded = inputs && ((release: Release) => hasEnded(set, inputs, release, this.#findCluster));
+    return new Fleet(input, revisions, repositories, isEnded);
   }
 
   async #planRemoval(
@@ -266,6 +280,7 @@ export class ReleaseSetReconciler {
       unmatched,
       addedSince: delayTimer.getAddedSince(set, now),
     }, signal);
+    if (uninstalls) uninstalls.doubt ??= describeUnconfirmed(inputs, unmatched);
     const guards = { before, restored, isOutdated, parentLimit, uninstalls };
     return planRemoval({ ...guards, spec: set.spec, unmatched, matched, measure, now });
   }
@@ -276,7 +291,7 @@ export class ReleaseSetReconciler {
     const restarts = set.spec.strategy.commits === "Follow" &&
       (getOwner(set) ?? set.spec.items?.git?.files) !== undefined;
     const { spec, status } = set;
-    return planRollout({
+    const input: PlanInput = {
       name: set.metadata.name,
       spec: restarts ? { ...spec, strategy: { ...spec.strategy, onChange: "Restart" } } : spec,
       status,
@@ -292,7 +307,8 @@ export class ReleaseSetReconciler {
       isRetryRequested: !isNewestUncertain && sync !== undefined && sync.error === undefined && isRetryPending(set),
       isNewestUncertain,
       finishedBeforeUpgrade,
-    });
+    };
+    return spec.items?.pullRequests ? planEnvironments(input, fleet) : planRollout(input);
   }
 
   #createCheckReader({ set, selected, revisions }: Pass, fleet: Fleet): CheckReader {

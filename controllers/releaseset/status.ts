@@ -130,7 +130,7 @@ function describeWait({ reason, message }: InputWait): Result {
 }
 
 function describeResult({ spec }: ReleaseSet, { plan, clusters }: StatusInput, emptySteps: string | undefined): Result {
-  if (clusters.length === 0) {
+  if (clusters.length === 0 && !spec.items?.pullRequests) {
     const message = spec.items ?? spec.where
       ? "spec.clusters, spec.items and spec.where select nothing"
       : "No Cluster matches spec.clusters";
@@ -187,6 +187,8 @@ function countClusters(
       counts.updated++;
     }
     let category = state.members.some(({ excluded }) => excluded === "Blocked") ? "failed" : classify(state);
+    const isFetching = state.members.some(({ excluded }) => excluded === "Fetching");
+    if (isFetching && category === "succeeded") category = "progressing";
     // A step can be busy with an older revision.
     const step = progress.steps[(assignments.get(state.cluster)?.step ?? 0) - 1];
     const own = step && step.state !== "Pending" && !step.nextRevision && classify(assigned.get(state.cluster)!);

@@ -9,7 +9,7 @@ export {
   releaseStatus,
   type ReleaseVersion,
 } from "./kinds/release_status.ts";
-export { type ReleaseSetSpec, releaseSetSpec } from "./kinds/release_set.ts";
+export { ENVIRONMENT_PIN_ERROR, type ReleaseSetSpec, releaseSetSpec } from "./kinds/release_set.ts";
 export type { CheckStatus, StepCheck } from "./kinds/release_set_check.ts";
 export * from "./kinds/release_set_status.ts";
 export { type HookRecord, type InventoryEntry, releaseInventoryFields } from "./kinds/release_inventory.ts";
@@ -28,6 +28,7 @@ export {
   type PullRequestsStatus,
   type RemovedPullRequest,
 } from "./kinds/pull_requests.ts";
+export * from "./queries/environments.ts";
 export * from "./queries/pull_requests.ts";
 export * from "./queries/requested_artifact.ts";
 export * from "./queries/references.ts";

@@ -1,5 +1,5 @@
 /** Implements `convoy pin`, `unpin` and `rollback` for ReleaseSets. @module */
-import { type Release, RELEASES, type ReleaseSet } from "../../../shared/api/mod.ts";
+import { ENVIRONMENT_PIN_ERROR, type Release, RELEASES, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { describeUnshownRevision } from "../../../shared/api/preview/mod.ts";
 import {
   activePin,
@@ -49,6 +49,7 @@ const MAX_NAMES = 5;
 export function pinSets(selection: Selection, options: PinOptions, io: CommandIo): Promise<void> {
   const expiry = parseExpiry("pin", options.for);
   return runSetRequest(selection, options, io, async (set, context) => {
+    requirePinnable(set);
     const step = resolveStep(set, options);
     const targets = options.revision === undefined
       ? listCurrentRevisions(set, step)
@@ -67,6 +68,7 @@ export function pinSets(selection: Selection, options: PinOptions, io: CommandIo
 export function rollBackSets(selection: Selection, options: PinOptions, io: CommandIo): Promise<void> {
   const expiry = parseExpiry("roll back", options.for);
   return runSetRequest(selection, options, io, async (set, context) => {
+    requirePinnable(set);
     const step = resolveStep(set, options);
     const subject = `${step ? `${describeStep(set, step)} of ` : ""}${formatSet(set)}`;
     const target = findRollbackTarget(set, step, Date.now());
@@ -120,6 +122,10 @@ export function unpinSets(selection: Selection, options: PinOptions, io: Command
       },
     };
   });
+}
+
+function requirePinnable(set: ReleaseSet): void {
+  if (set.spec.items?.pullRequests) throw new Error(`Cannot hold ${formatSet(set)}: ${ENVIRONMENT_PIN_ERROR}`);
 }
 
 /** Holds each step at the revision that it has. */

@@ -5,6 +5,7 @@ import {
   type GitRepository,
   type Release,
   type ReleaseSet,
+  SET_ITEM,
   SET_NEXT,
   SET_ROLLOUT,
   type SetRevisionStatus,
@@ -26,6 +27,7 @@ import { hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { sendAction, sendPatch, toWaitOptions } from "../change.ts";
 import { describePendingSteps } from "../preview/set_request.ts";
 import type { CommandIo } from "../shared.ts";
+import { checkEnvironmentUpdate } from "../../set/environments.ts";
 import { withConnection } from "../../common/connect.ts";
 import { formatError, parseFormat } from "../../common/output.ts";
 import { runTargetAction, type WaitContext } from "../../common/target_action.ts";
@@ -131,6 +133,7 @@ export class MemberFetcher {
       tracker ??= new RevisionTracker(newest!);
       const failure = findObstacle(set, current);
       if (failure) return { failed: `Release "${release.metadata.name}" does not get the newest revision: ${failure}` };
+      if (set.spec.items?.pullRequests) return checkEnvironmentUpdate(set, current) ?? { done: current };
       if (hasSourcesOf(set, current, tracker.revision)) return { done: current };
       const { annotations = {} } = current.metadata;
       const progress = tracker.evaluate(set, findReleaseStep(set, current), Date.now());
@@ -176,8 +179,9 @@ function findObstacle(set: ReleaseSet, release: Release): string | undefined {
     const end = hold.end ? `Run "${hold.end.command}", or use` : "Use";
     return `it is ${hold.hold.toLowerCase()}. ${end} --no-fetch to reapply the current revision`;
   }
-  const problem = status?.problems?.find(({ cluster, reason }) =>
-    cluster === spec.cluster.name && ["InvalidTemplate", "SourceNotReady"].includes(reason)
+  const problem = status?.problems?.find(({ cluster, item, reason }) =>
+    cluster === spec.cluster.name && item === release.metadata.labels?.[SET_ITEM] &&
+    ["InvalidTemplate", "SourceNotReady"].includes(reason)
   );
   return problem && `${problem.reason}: ${problem.message}`;
 }

@@ -36,6 +36,7 @@ export interface ContentProblem {
   message: string;
   /** Several items have this name. One of them may be the item of a Release that is now unmatched. */
   isCollision?: boolean;
+  isPending?: boolean;
 }
 
 /** One desired Release, and which steps select its cluster. */
@@ -184,10 +185,12 @@ export class ResolvedReleaseSet {
       }
     }
     expander?.define("vars", expandStrings(expander, variables, "spec.variables"));
-    const name = item ? truncateName(item.name, MAX_HELM_RELEASE_NAME) : metadata.name;
+    // Charts name Services after the Helm release, so that name cannot start with the number of a pull request.
+    const prefix = item?.head ? `${metadata.name}-` : "";
+    const name = item ? truncateName(prefix + item.name, MAX_HELM_RELEASE_NAME) : metadata.name;
     const set = { name, template: spec.template, clusterNamespace: spec.clusters.namespace };
     const content = buildReleaseContent(set, cluster.metadata.name, parts, expander);
-    if (!Array.isArray(content)) return content;
+    if (!Array.isArray(content)) return item?.head ? addPullRequest(content, item, metadata.namespace) : content;
     return { reason: expander ? "InvalidTemplate" : "InvalidOverride", message: content.join("; ") };
   }
 
@@ -222,4 +225,14 @@ export class ResolvedReleaseSet {
     this.#parsedEntries.set(id, value);
     return value;
   }
+}
+
+function addPullRequest(content: ReleaseContent, { head, annotations }: Item, namespace = ""): ReleaseContent {
+  return {
+    ...content,
+    annotations: { ...content.annotations, ...annotations },
+    digest: sha256(canonicalJson([content.digest, annotations])).slice(0, 16),
+    head: head!,
+    isInHeadNamespace: head!.repository.startsWith(`${content.spec.source.namespace ?? namespace}/`),
+  };
 }

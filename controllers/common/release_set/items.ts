@@ -1,7 +1,13 @@
-/** Lists the items of a ReleaseSet: the entries of a list, or the directories or files of a Git repository. @module */
+/** Lists the items of a ReleaseSet: the entries of a list, or the directories, files or pull requests of a Git repository. @module */
 import { posix } from "node:path";
 import { decodeText, describeReadError } from "../../../shared/base/text/mod.ts";
-import { GIT_REPOSITORIES, type GitRepository, type GrantLister, type ReleaseSet } from "../../../shared/api/mod.ts";
+import {
+  getItemsRepository,
+  GIT_REPOSITORIES,
+  type GitRepository,
+  type GrantLister,
+  type ReleaseSet,
+} from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { Expander, ExpressionError } from "../../../shared/api/releaseset/mod.ts";
 import { compilePathPatterns, GlobError } from "../../../shared/base/globs/mod.ts";
@@ -10,6 +16,13 @@ import { parseYaml } from "../../../shared/base/yaml/mod.ts";
 import type { Informer } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { ArtifactError, type ArtifactFile, type ArtifactStore } from "../../../shared/render/artifact/mod.ts";
+import {
+  type PullRequestItem,
+  type PullRequestSelection,
+  readListing,
+  selectPullRequests,
+  toPullRequestItems,
+} from "./pull_requests.ts";
 import { findUsableSource } from "./usable_source.ts";
 import { setLabel } from "../names.ts";
 
@@ -19,7 +32,7 @@ const MAX_TOTAL_BYTES = 4 * 2 ** 20;
 
 type Items = NonNullable<ReleaseSet["spec"]["items"]>;
 
-export interface Item {
+export interface Item extends Partial<PullRequestItem> {
   /** Identifies the item, and is part of the names of its Releases. */
   name: string;
   /** Its path or list index, for messages. */
@@ -40,6 +53,7 @@ export type ItemListing = { error: string } | {
   isOutdated?: boolean;
   /** The revision of that artifact. */
   revision?: string;
+  pullRequests?: PullRequestSelection;
 };
 
 interface ItemDeps {
@@ -71,11 +85,19 @@ export class ItemLister {
         return { error: `Cannot list spec.items: ${(error as Error).message}` };
       }
     };
-    if (!git) return await load("", () => Promise.resolve(list.map((value) => ({ value: value as JsonObject }))));
+    const from = getItemsRepository(set);
+    if (!from) return await load("", () => Promise.resolve(list.map((value) => ({ value: value as JsonObject }))));
 
-    const ref = { resource: GIT_REPOSITORIES, namespace: git.namespace ?? namespace, name: git.repository };
+    const ref = { resource: GIT_REPOSITORIES, namespace: from.namespace ?? namespace, name: from.repository };
     const source = findUsableSource(listGrants, set, repositories, ref);
     if (typeof source === "string") return { error: `Cannot list spec.items: ${source}` };
+    if (!git) {
+      const listing = readListing(source);
+      if (typeof listing === "string") return { error: listing };
+      const pullRequests = selectPullRequests(set, source, listing);
+      const found = toPullRequestItems(pullRequests);
+      return { ...await load(JSON.stringify(found), () => Promise.resolve(found)), pullRequests };
+    }
     const { artifact, conditions } = source.status ?? {};
     const ready = findCondition(conditions, "Ready");
     if (!artifact) {
@@ -133,11 +155,11 @@ function checkCount<T>(matches: T[]): T[] {
 }
 
 /** Names the items, and sorts them by name. A name never depends on other items, so it may not be unique. */
-function nameItems({ name: template = "${{ item.name }}" }: Items, found: UnnamedItem[]): Item[] {
+export function nameItems({ name: template = "${{ item.name }}" }: Items, found: UnnamedItem[]): Item[] {
   const describe = ({ value }: UnnamedItem, index: number): string =>
     typeof value["path"] === "string" ? posix.join(value["path"], String(value["file"] ?? "")) : `list[${index}]`;
   return found.map((item, index) => {
-    const from = describe(item, index);
+    const from = item.head ? `pull request ${item.head.number}` : describe(item, index);
     const field = `spec.items.name of ${from}`;
     try {
       const name = toItemName(
@@ -146,6 +168,8 @@ function nameItems({ name: template = "${{ item.name }}" }: Items, found: Unname
       if (!name) throw new ListingError(`${field} has no letter or digit`);
       return { ...item, name, from };
     } catch (error) {
+      // One pull request must not block the others.
+      if (item.head) return { ...item, name: String(item.head.number), from, error: (error as Error).message };
       // The name may come from the content of a file that cannot be parsed.
       throw item.error && error instanceof ExpressionError ? new ListingError(item.error) : error;
     }

@@ -1,7 +1,8 @@
 /** Resolves a ReleaseSet to its Releases, for its own controller, for previews and for the deletion limit of a parent. @module */
 export { type DesiredRelease, readClusterFacts, ResolvedReleaseSet } from "./desired.ts";
-export { type Item, ItemLister } from "./items.ts";
+export { type Item, ItemLister, nameItems } from "./items.ts";
 export { findUsableSource } from "./usable_source.ts";
 export * from "./source_pins.ts";
 export { loadRevision, type PinnedRelease, SetRevision } from "./revision.ts";
 export type { CreateInstallRenderer, InstallRenderer } from "./install_renderer.ts";
+export { type PullRequestSelection, selectPullRequests, toPullRequestItems } from "./pull_requests.ts";

@@ -36,6 +36,10 @@ export interface SourcePin {
 export interface SourceProblem {
   reason: "SourceNotReady";
   message: string;
+  /** The fetch has not failed, but is still running. */
+  isPending?: boolean;
+  /** The name of the Git snapshot that is being fetched, which must not be deleted. */
+  snapshot?: string;
 }
 
 /** Pins by the keys of {@link listPinKeys}. */
@@ -58,22 +62,50 @@ export interface ResolvedRevision extends ResolvedSources {
   legacyRevision: string;
 }
 
+/** Returns the head commit of the Release's pull request, if the Release reads this GitRepository at that commit. */
+export function getHeadIn(
+  { head, isInHeadNamespace }: ReleaseContent,
+  repository: string | undefined,
+): string | undefined {
+  return isInHeadNamespace && head!.repository.split("/")[1] === repository ? head!.commit : undefined;
+}
+
+function identifyRepository(content: ReleaseContent, repository: string): string {
+  const commit = getHeadIn(content, repository);
+  return commit ? `${repository}@${commit}` : repository;
+}
+
+/** Records an unfinished fetch. A set waits for it as a whole, but a pull request waits alone. */
+export function waitForFetch(
+  result: { pins: Map<string, SourcePin | SourceProblem>; waiting?: string | undefined },
+  key: string,
+  { head }: ReleaseContent,
+  message: string,
+): void {
+  if (head) result.pins.set(key, { reason: "SourceNotReady", message, isPending: true });
+  else result.waiting ??= message;
+}
+
 /** Identifies what a Release reads. The key is part of `status.revision`, so its format must stay stable. */
-export function pinKey({ spec }: ReleaseContent): string {
+export function pinKey(content: ReleaseContent): string {
+  const { spec } = content;
   const { git, namespace } = spec.source;
   const { helm, kustomize } = spec.render;
   const prefix = namespace ? `${namespace}/` : "";
   if (git) {
-    return [prefix + git.repository, git.path, ...kustomize?.components ?? [], ...helm?.valuesFiles ?? []].join("\n");
+    const repository = prefix + identifyRepository(content, git.repository);
+    return [repository, git.path, ...kustomize?.components ?? [], ...helm?.valuesFiles ?? []].join("\n");
   }
   const { kind, registry, name, reference } = followedArtifact(spec)!;
   return [kind, prefix + registry, name, reference].join("\n");
 }
 
 /** Identifies what a Release reads from its values repository, if it has one. */
-export function valuesPinKey({ spec: { source, render: { helm } } }: ReleaseContent): string | undefined {
+export function valuesPinKey(content: ReleaseContent): string | undefined {
+  const { source, render: { helm } } = content.spec;
   if (helm?.valuesRepository === undefined) return undefined;
-  return ["$values", source.namespace ?? "", helm.valuesRepository, ...listValuesPaths(helm)].join("\n");
+  const repository = identifyRepository(content, helm.valuesRepository);
+  return ["$values", source.namespace ?? "", repository, ...listValuesPaths(helm)].join("\n");
 }
 
 /** Identifies what a Release reads from ConfigMaps and Secrets in the hub, if anything. */

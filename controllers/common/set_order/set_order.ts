@@ -9,6 +9,8 @@ import {
   type Cluster,
   clusterKey,
   CLUSTERS,
+  getEnvironment,
+  getHeadCommit,
   type Release,
   RELEASE_SET,
   type ReleaseSet,
@@ -24,6 +26,7 @@ import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { releaseName, setLabel } from "../names.ts";
 import { loadRevision, type PinnedRelease, type SetRevision } from "../release_set/mod.ts";
 import { isSameRevision, type SourceDeps } from "../source_use/mod.ts";
+import { listEnvironmentReleases } from "./environment.ts";
 import { type Followed, getItemsSource, isSameSource, listFollowed, qualify, readHead } from "./followed.ts";
 import { findRequiredRevision, type Position } from "./required_revision.ts";
 
@@ -109,6 +112,9 @@ export class SetOrder {
   async describeBehind(other: Release, release: Release, needsNewest = false): Promise<string | undefined> {
     const set = this.findSet(other, release);
     if (!set) return undefined;
+    if (getEnvironment(other) === getEnvironment(release) && getHeadCommit(other) !== getHeadCommit(release)) {
+      return `ReleaseSet ${set.metadata.name} has it at another commit of the pull request`;
+    }
     const index = findRequiredRevision(this.deps, set, needsNewest ? undefined : this.#locate(release));
     if (index === undefined) return `ReleaseSet ${set.metadata.name} has not read its newest inputs yet`;
     const accepted = set.status!.revisions!.slice(0, index + 1).map(({ revision }) => revision);
@@ -150,6 +156,10 @@ export class SetOrder {
       this.#subscribe(set, release);
       const items = bySet.get(setLabel(metadata.name))?.map((other) => other.metadata.labels?.[SET_ITEM]) ?? [];
       if (!spec.items && items.length > 0) continue;
+      if (spec.items?.pullRequests) {
+        found.push(...listEnvironmentReleases(this.deps, set, cluster, release).filter(({ name }) => !names.has(name)));
+        continue;
+      }
       const index = findRequiredRevision(this.deps, set, this.#locate(release));
       if (index === undefined) {
         if (!spec.template.spec.observeOnly) found.push({ set });

@@ -1,5 +1,5 @@
 /** Cluster waves order the rollout and the deletion of the Releases on one cluster. @module */
-import { FINALIZER, type Release } from "../../../shared/api/mod.ts";
+import { FINALIZER, isInOtherEnvironment, type Release } from "../../../shared/api/mod.ts";
 import { describeNotReady, type Milestone, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { Blocked } from "../common/blocked.ts";
@@ -22,9 +22,11 @@ interface BlockingRelease {
   needsPolling: boolean;
 }
 
-/** Returns the Releases of lower waves, except those that are being deleted, retired or observe-only. */
+/** Returns the Releases of lower waves, except those that are being deleted, retired, observe-only or of another pull request. */
 export function listLowerWaves(release: Release, others: readonly Release[]): Release[] {
-  return others.filter((other) => other.spec.clusterWave < release.spec.clusterWave && !isPassive(other));
+  return others.filter((other) =>
+    other.spec.clusterWave < release.spec.clusterWave && !isPassive(other) && !isInOtherEnvironment(other, release)
+  );
 }
 
 /**
@@ -65,7 +67,7 @@ export function findTerminatingHigherWaves(release: Release, others: readonly Re
   return others
     .filter((other) =>
       other.spec.clusterWave > release.spec.clusterWave && other.metadata.deletionTimestamp !== undefined &&
-      other.metadata.finalizers?.includes(FINALIZER)
+      other.metadata.finalizers?.includes(FINALIZER) && !isInOtherEnvironment(other, release)
     )
     .sort((a, b) => b.spec.clusterWave - a.spec.clusterWave || (a.metadata.name < b.metadata.name ? -1 : 1));
 }

@@ -1,5 +1,5 @@
 /** Finds the Releases that take over from one that is deleted or retired. @module */
-import type { Release } from "../../../shared/api/mod.ts";
+import { isInOtherEnvironment, type Release } from "../../../shared/api/mod.ts";
 import { activePin, isCurrent } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
@@ -38,7 +38,8 @@ export function waitForSuccessors(
   const unrendered = others.filter(isUnrendered).map((peer) => peer.release);
   const isCopy = (other: Release) => equalJson([spec.source, spec.render], [other.spec.source, other.spec.render]);
   const certain = unrendered.filter((other) => isSameHelmRelease(release, other) || isCopy(other)).map(keyOf);
-  const possible = unrendered.filter(({ status = {} }) => conditionStatus(status, "Applied") !== "False").map(keyOf);
+  const possible = unrendered.filter(({ status = {} }) => conditionStatus(status, "Applied") !== "False")
+    .filter((other) => !isInOtherEnvironment(other, release)).map(keyOf);
   // The peers in `possible` may be unrelated to this Release, so the wait for them times out. The timeout counts from
   // the first check, so that downtime of the controller cannot use it up.
   if (!hookCache.successorWait || hookCache.successorWait.generation !== generation) {

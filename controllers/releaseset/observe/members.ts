@@ -158,7 +158,14 @@ function observeMember(
   const { key } = member;
   const { unreachableSince, isSuspended, message: outage } = readReachability(object);
   Object.assign(member, { unreachableSince, isFrozen: readFreeze(object, input.now) !== undefined });
-  if (!("digest" in content)) return block(member, content.reason, content.message);
+  if (!("digest" in content)) {
+    return content.isPending ? { ...member, excluded: "Fetching" } : block(member, content.reason, content.message);
+  }
+  // A Release without a Grant cannot be uninstalled, so it would outlive its pull request.
+  const denied = content.head && input.checkGrant(
+    { metadata: { ...input.set.metadata, annotations: content.annotations }, spec: content.spec } as Release,
+  );
+  if (denied) return block(member, "NotGranted", denied);
   Object.assign(member, { content, deploys: !content.spec.observeOnly });
 
   const written = input.written.get(key);

@@ -55,6 +55,8 @@ export function awaitsHeartbeat(
   { progress: { steps, revisions }, assignments, toUpdate }: Plan,
   observe: (revision: string) => readonly ObservedCluster[],
 ): boolean {
+  // No pull request relies on the health of another.
+  if (set.spec.items?.pullRequests) return false;
   // A restart of Convoy must not change the status.
   if (steps.some(({ reason }) => reason === "WaitingForObserver") && heartbeats.isStarting) return true;
   const before = listSteps(set);

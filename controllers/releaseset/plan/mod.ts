@@ -1,6 +1,9 @@
 /** The planner of a ReleaseSet. It sends no request and reads no clock. @module */
 export type * from "./check_reader.ts";
-export { resolveCount } from "./context.ts";
-export { planRollout } from "./plan.ts";
+export { hasRolledOut, resolveCount, type StepContext } from "./context.ts";
+export { checkUpdate } from "./gates.ts";
+export { FINAL_STEP, planRollout } from "./plan.ts";
+export { StepRecord } from "./record.ts";
+export { describeStep } from "./summary.ts";
 export { SoakTimer } from "./soak_timer.ts";
-export type * from "./types.ts";
+export * from "./types.ts";

@@ -10,7 +10,7 @@ import { describeStep, summarize } from "./summary.ts";
 import { type Assignment, type Plan, type PlanInput, type Progress, REASONS, type StepSpec } from "./types.ts";
 
 /** The implicit final step, which updates all remaining clusters. */
-const FINAL_STEP: StepSpec = { upTo: "100%", approval: "None" };
+export const FINAL_STEP: StepSpec = { upTo: "100%", approval: "None" };
 
 export function planRollout(stored: PlanInput): Plan {
   const steps = [...stored.spec.strategy.steps ?? [], FINAL_STEP];

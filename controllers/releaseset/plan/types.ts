@@ -46,9 +46,10 @@ export interface RolloutState {
   lastUpdate?: StepRevision | undefined;
   /**
    * Why the set neither updates nor waits for it. Blocked means that the Release cannot be written, Observing that it is
-   * up to date and observe-only, and Absent that the revision has no Release for the cluster.
+   * up to date and observe-only, and Absent that the revision has no Release for the cluster. Fetching means that
+   * the inputs of its pull request are being fetched.
    */
-  excluded?: "Held" | "Observing" | "Blocked" | "ClusterSuspended" | "Absent" | undefined;
+  excluded?: "Held" | "Observing" | "Blocked" | "ClusterSuspended" | "Absent" | "Fetching" | undefined;
 }
 
 export interface ReleaseEvidence extends Pick<RolloutState, "current" | "excluded" | "lastUpdate"> {

@@ -25,7 +25,21 @@ export function findMissedProtection(
     release.spec[field] !== PROTECTIONS[field] &&
     candidates.some((spec) => spec[field] === PROTECTIONS[field] || String(spec[field]).includes("${{"))
   );
-  return missed && `${missed}: ${PROTECTIONS[missed]}`;
+  if (missed) return `${missed}: ${PROTECTIONS[missed]}`;
+  const missesOrphan = getNamespacePolicy(release.spec) === "Delete" && keepsNamespace(resolved, candidates);
+  return missesOrphan ? "createNamespace.deletionPolicy: Orphan" : undefined;
+}
+
+/** Orphan is the default, so it also applies once nothing in the set can specify Delete. */
+function keepsNamespace({ set }: ResolvedReleaseSet, candidates: readonly Settings[]): boolean {
+  const { template, overrides = [] } = set.spec;
+  const mayDelete = getNamespacePolicy(template.spec) === "Delete" ||
+    overrides.some(({ spec, configMap }) => getNamespacePolicy(spec) !== undefined || configMap?.as === "Spec");
+  return !mayDelete || candidates.some((spec) => getNamespacePolicy(spec) === "Orphan");
+}
+
+function getNamespacePolicy(spec: object | undefined): string | undefined {
+  return (spec as Partial<Release["spec"]> | undefined)?.createNamespace?.deletionPolicy;
 }
 
 /** Returns the specs that the Release might have if it were still selected. */

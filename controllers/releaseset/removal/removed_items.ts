@@ -31,7 +31,7 @@ export const REMOVED = "removed";
 const REASONS = ["WaitingForSuccessor", "ReleaseHeld", "DeletionDelay", "DeletionPaused", "WaitingForStep"] as const;
 const MAX_LISTED_WAITS = 3;
 
-interface Wait {
+export interface Wait {
   reason: typeof REASONS[number];
   message: string;
   /** Whether only a user can end the wait. The rollout then continues without the deletion. */
@@ -219,7 +219,7 @@ function describeGuard({ requeueAt, undecided }: Removal): Wait {
     : { reason: "DeletionDelay", message: `waits until ${rfc3339(requeueAt)} (spec.deletionDelay)` };
 }
 
-function summarizeWaits(waits: Wait[]): ItemRemovalPlan["pending"] {
+export function summarizeWaits(waits: Wait[]): ItemRemovalPlan["pending"] {
   if (waits.length === 0) return undefined;
   waits.sort((a, b) => REASONS.indexOf(a.reason) - REASONS.indexOf(b.reason));
   const messages = waits.slice(0, MAX_LISTED_WAITS).map(({ message }) => message);

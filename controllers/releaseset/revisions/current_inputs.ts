@@ -12,6 +12,7 @@ import {
   type DesiredRelease,
   type Item,
   ItemLister,
+  type PullRequestSelection,
   ResolvedReleaseSet,
   type ResolvedRevision,
   type ResolvedSources,
@@ -35,6 +36,7 @@ export interface CurrentInputs {
   /** The items may be outdated or have the same name, so nothing may be deleted. */
   isOutdated: boolean;
   itemsRevision: string | undefined;
+  pullRequests?: PullRequestSelection | undefined;
 }
 
 /** Why the set cannot record a new revision. */
@@ -87,6 +89,7 @@ export class InputReader {
       sources,
       child,
       itemsRevision: listing.revision,
+      pullRequests: listing.pullRequests,
       isOutdated: listing.isOutdated === true || desired.some(({ content }) => "isCollision" in content),
     };
   }

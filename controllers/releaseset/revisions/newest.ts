@@ -1,5 +1,11 @@
 /** Decides whether the current inputs form a new revision, and describes it for the status. @module */
-import type { Cluster, ReleaseSet, ReleaseSetStatus, SetRevisionStatus } from "../../../shared/api/mod.ts";
+import {
+  type Cluster,
+  type ReleaseSet,
+  type ReleaseSetStatus,
+  type SetRevisionStatus,
+  toCommitRevision,
+} from "../../../shared/api/mod.ts";
 import { readChanges } from "../../../shared/api/history/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
@@ -26,13 +32,40 @@ export function digestLayout({ spec }: ReleaseSet): string {
 
 /**
  * Whether both revisions yield the same Releases on these Clusters. A Cluster that joins is resolved with both, so it
- * causes no new revision by itself.
+ * causes no new revision by itself. Neither does a pull request that is still being fetched.
  */
 export function yieldsSameReleases(stored: SetRevision, candidate: SetRevision, clusters: readonly Cluster[]): boolean {
   return stored.inputs.deletesItems === candidate.inputs.deletesItems &&
-    clusters.every((cluster) =>
-      describe(stored.resolveCluster(cluster)) === describe(candidate.resolveCluster(cluster))
+    clusters.every((cluster) => {
+      const releases = candidate.resolveCluster(cluster);
+      const pending = new Set(
+        releases.filter(({ content }) => "reason" in content && content.isPending).map(({ item }) => item),
+      );
+      const isKnown = ({ item }: PinnedRelease): boolean => !pending.has(item);
+      return describe(stored.resolveCluster(cluster).filter(isKnown)) === describe(releases.filter(isKnown));
+    });
+}
+
+/** Describes the head commits of pull requests that the candidate deploys and the previous revision does not. */
+export function listNewHeads(
+  { repositories }: Pick<SetDeps, "repositories">,
+  previous: SetRevision | undefined,
+  candidate: SetRevision,
+  clusters: readonly Cluster[],
+): NonNullable<SetRevisionStatus["sources"]> {
+  const listByCommit = (revision: SetRevision | undefined) =>
+    new Map(
+      clusters.flatMap((cluster) => revision?.resolveCluster(cluster) ?? [])
+        .flatMap(({ content }) => "head" in content ? [[content.head!.commit, content] as const] : []),
     );
+  const known = listByCommit(previous);
+  return [...listByCommit(candidate)].filter(([commit]) => !known.has(commit)).map(([commit, { head, spec }]) => {
+    const [namespace, name] = head!.repository.split("/") as [string, string];
+    const revision = toCommitRevision(commit);
+    const artifact = repositories.get(`${namespace}/${spec.source.git?.repository}`)?.status?.artifact;
+    const details = artifact?.revision === revision && artifact.commit && { commit: artifact.commit };
+    return { kind: "GitRepository", namespace, name, reference: `#${head!.number}`, revision, ...details };
+  });
 }
 
 /** Computes the ID of a revision. A revert yields the same ID again. */

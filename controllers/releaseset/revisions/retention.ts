@@ -22,7 +22,7 @@ export function applyRetention(spec: ReleaseSetSpec, { revisions, steps, history
       .filter(({ passedSteps, renderRef }) => passedSteps >= index && renderRef)
       .slice(0, WAITING).map(({ revision }) => revision);
   const needsApproval = (index: number) => spec.strategy.steps?.[index]?.approval === "Required";
-  const retained = new Set([
+  const restorable = [
     ...ids.slice(0, NEWEST),
     ...[...new Set(history.map(({ revision }) => revision).reverse())].slice(0, DEPLOYED),
     ...revisions.filter(({ finishedAt }) => finishedAt).slice(0, 2).map(({ revision }) => revision),
@@ -33,7 +33,9 @@ export function applyRetention(spec: ReleaseSetSpec, { revisions, steps, history
       )
       : [],
     ...[...spec.pins ?? [], ...spec.approvals?.steps ?? []].map(({ revision }) => revision),
-  ]);
+  ];
+  // A set of pull requests never returns to an older revision.
+  const retained = new Set(spec.items?.pullRequests ? ids.slice(0, 1) : restorable);
   // A busy first step must not push the entries of the later ones out.
   const perStep = Math.max(2, Math.floor(MAX_HISTORY / new Set(history.map(({ step }) => step)).size));
   const recent = new Set([...Map.groupBy(history, ({ step }) => step).values()].flatMap((own) => own.slice(-perStep)));

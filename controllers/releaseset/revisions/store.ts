@@ -7,7 +7,15 @@ import type { SetDeps } from "../deps.ts";
 import type { Progress } from "../plan/mod.ts";
 import type { CurrentInputs } from "./current_inputs.ts";
 import { continuesLegacyRollout, convertLegacySteps } from "./legacy.ts";
-import { addRevision, digestLayout, identify, noteSources, restartSteps, yieldsSameReleases } from "./newest.ts";
+import {
+  addRevision,
+  digestLayout,
+  identify,
+  listNewHeads,
+  noteSources,
+  restartSteps,
+  yieldsSameReleases,
+} from "./newest.ts";
 
 /** The revisions of a set during one reconcile. */
 export interface Revisions {
@@ -58,10 +66,13 @@ export class RevisionStore {
     const isLegacy = continuesLegacyRollout(set, inputs);
     const revision = isLegacy ? set.status!.revision! : identify(inputs.candidate, clusters, layout);
     const renderRef = await this.#put(revision, inputs.candidate);
+    const previous = loaded.get(progress.revisions[0]?.revision ?? "");
+    const heads = inputs.pullRequests ? listNewHeads(this.deps, previous, inputs.candidate, clusters) : [];
+    const sources = [...heads, ...inputs.sources.sources];
     loaded.set(revision, inputs.candidate);
     // The newest revision is stored again if its Render was lost.
     if (progress.revisions[0]?.revision === revision) progress.revisions[0].renderRef = renderRef;
-    else addRevision(this.deps, set, progress, { revision, renderRef, sources: inputs.sources.sources, now });
+    else addRevision(this.deps, set, progress, { revision, renderRef, sources, now });
     if (isLegacy) {
       const { startedAt, finishedAt, steps = [] } = set.status!;
       progress.revisions[0]!.createdAt = startedAt ?? progress.revisions[0]!.createdAt;

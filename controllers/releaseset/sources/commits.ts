@@ -21,11 +21,13 @@ import { type Condition, hasReason, keyOf, type KubeClient } from "../../../shar
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import {
   findUsableSource,
+  getHeadIn,
   pinKey,
   type ResolvedSources,
   type SourcePin,
   type SourceProblem,
   valuesPinKey,
+  waitForFetch,
 } from "../../common/release_set/mod.ts";
 import { listSnapshots } from "../indexes.ts";
 import { SNAPSHOT_OWNER, truncateName } from "../names.ts";
@@ -76,10 +78,21 @@ export async function resolveCommits(
     });
   const sources = new Map<string, ResolvedSources["sources"][number]>();
   const pins = new Map<string, SourcePin | SourceProblem>();
-  const requested = new Set<GitRepository>();
-  let waiting: string | undefined;
+  const result = { pins };
+  const requested = new Set<string>();
+  /** Creates the snapshot of a commit unless it exists. */
+  const request = async (source: GitRepository, commit: string): Promise<RequestedSnapshot> => {
+    const candidates = snapshotsByOriginal.get(keyOf(source)) ?? [];
+    const existing = candidates.find((r) => r.spec.ref?.commit === commit && hasSameFiles(r, source));
+    const name = existing?.metadata.name ?? chooseSnapshotName(set, source, commit, candidates);
+    const id = `${keyOf(source)} ${commit}`;
+    if (!existing && !requested.has(id)) await writeSnapshot(client, set, source, commit, name, undefined, signal);
+    requested.add(id);
+    return { name, existing, waiting: `Waiting for GitRepository ${source.metadata.name} at ${commit.slice(0, 12)}` };
+  };
 
-  for (const [key, { spec: { source: { git, namespace }, render } }] of [...contents, ...values]) {
+  for (const [key, content] of [...contents, ...values]) {
+    const { source: { git, namespace }, render } = content.spec;
     if (!git) continue;
     const isValues = values.has(key);
     const variants = listFileSettings(readers.get(key) ?? []);
@@ -96,12 +109,19 @@ export async function resolveCommits(
     const waitFor = (repository: GitRepository | undefined, message: string) => {
       const ready = repository && findReadyCondition(repository);
       if (ready?.status === "False") block(`${message}: ${ready.reason}: ${ready.message}`);
-      else waiting ??= message;
+      else waitForFetch(result, key, content, message);
     };
     const source = findFollowed(namespace, git.repository);
     const title = `GitRepository ${git.repository}`;
     if (typeof source === "string") {
       block(source);
+      continue;
+    }
+    const head = getHeadIn(content, git.repository);
+    if (head) {
+      if (verifiesTag(source)) {
+        block(`${title} requires a signed tag, which a pull request lacks: use verify.mode HEAD`);
+      } else pins.set(key, pinHead(await request(source, head)));
       continue;
     }
     const revision = source.status?.artifact?.revision ?? "";
@@ -146,12 +166,9 @@ export async function resolveCommits(
     else if (match) {
       pins.set(key, { value: match.metadata.name, revision, ...(isFixed && { fixedIn: git.repository }) });
     } else {
-      const existing = candidates.find((r) => r.spec.ref?.commit === commit && hasSameFiles(r, source));
-      waitFor(existing, `Waiting for ${title} at ${commit.slice(0, 12)}`);
-      if (existing || requested.has(source)) continue;
-      requested.add(source);
-      const name = chooseSnapshotName(set, source, commit, candidates);
-      await writeSnapshot(client, set, source, commit, name, undefined, signal);
+      const snapshot = await request(source, commit);
+      if (content.head) pins.set(key, describeUnfetched(snapshot));
+      else waitFor(snapshot.existing, snapshot.waiting);
     }
   }
 
@@ -167,7 +184,27 @@ export async function resolveCommits(
       await writeSnapshot(client, set, source, commit, snapshot.metadata.name, snapshot, signal);
     }
   }
-  return { pins, sources: [...sources.values()], waiting };
+  return { ...result, sources: [...sources.values()] };
+}
+
+interface RequestedSnapshot {
+  name: string;
+  existing: GitRepository | undefined;
+  /** Describes the wait for its fetch. */
+  waiting: string;
+}
+
+/** A pull request never shares the snapshot of another commit, so that its Releases report its head. */
+function pinHead(snapshot: RequestedSnapshot): SourcePin | SourceProblem {
+  const revision = snapshot.existing?.status?.artifact?.revision;
+  return revision ? { value: snapshot.name, revision } : describeUnfetched(snapshot);
+}
+
+function describeUnfetched({ name, existing, waiting }: RequestedSnapshot): SourceProblem {
+  const ready = existing && findReadyCondition(existing);
+  const isPending = ready?.status !== "False";
+  const message = isPending ? waiting : `${waiting}: ${ready.reason}: ${ready.message}`;
+  return { reason: "SourceNotReady", message, isPending, snapshot: name };
 }
 
 /** Returns one content per `valuesPinKey`, with the values repository as its source. */
@@ -235,7 +272,8 @@ async function writeSnapshot(
  * the fields that select its files.
  */
 function snapshotSpec(source: GitRepository, commit: string, live: GitRepository | undefined): GitRepository["spec"] {
-  const { verify, include: _include, exclude: _exclude, recurseSubmodules: _submodules, ...spec } = source.spec;
+  const { verify, include: _include, exclude: _exclude, recurseSubmodules: _submodules, pullRequests: _, ...spec } =
+    source.spec;
   const snapshot = { ...spec, ...getFileSpec(live ?? source), suspend: false, ref: { commit } };
   if (!verify || verify.mode === "Tag") return snapshot;
   return { ...snapshot, verify: verify.mode === "TagAndHEAD" ? { ...verify, mode: "HEAD" } : verify };

@@ -19,7 +19,7 @@ export async function deleteUnusedPins(
 ): Promise<void> {
   const { client, repositories, releases, sourceCache: { references, inPlace } } = deps;
   const pins = [...retained, ...inPlace ? [inPlace.pins] : []].flatMap((all) => [...all.values()]);
-  const pinned = new Set(pins.flatMap((pin) => "value" in pin ? pin.value : []));
+  const pinned = new Set(pins.flatMap((pin) => "value" in pin ? pin.value : pin.snapshot ?? []));
   const snapshots = listSnapshots(repositories, set).filter((snapshot) =>
     !pinned.has(snapshot.metadata.name) && listRepositoryReleases(releases, keyOf(snapshot)).length === 0
   );

@@ -30,6 +30,7 @@ import {
   type SourcePin,
   type SourcePins,
   type SourceProblem,
+  waitForFetch,
 } from "../../common/release_set/mod.ts";
 import {
   digestDependencies,
@@ -60,7 +61,7 @@ export async function pinDependencies(
   const cache = caches.get(deps.artifacts) ?? new MissingDependencyCache(deps.artifacts);
   caches.set(deps.artifacts, cache);
   const pins = new Map<string, SourcePin | SourceProblem>();
-  const result: DependencyPins = { pins, artifacts: [] };
+  const result: DependencyPins & { pins: typeof pins } = { pins, artifacts: [] };
   for (const [key, content] of new Map(contents.map((content) => [dependenciesPinKey(content), content]))) {
     const pin = findPin(sourcePins, content);
     if (pin && "message" in pin) continue;
@@ -98,7 +99,7 @@ export async function pinDependencies(
     if (reason) block(`${waiting}: ${reason}: ${message}`);
     else if (source.spec.suspend) block(`${waiting}: the source is suspended (spec.suspend)`);
     else if (entries.length >= MAX_DEPENDENCIES) block(`${waiting}: it has more than ${MAX_DEPENDENCIES} dependencies`);
-    else result.waiting ??= waiting;
+    else waitForFetch(result, key, content, waiting);
   }
   return result;
 }

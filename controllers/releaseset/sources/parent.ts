@@ -7,7 +7,7 @@ import { listSourceUses, type Release, type ReleaseSet } from "../../../shared/a
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import type { Child } from "../../common/parent/mod.ts";
-import type { DesiredRelease } from "../../common/release_set/mod.ts";
+import { type DesiredRelease, getHeadIn } from "../../common/release_set/mod.ts";
 import { getSourceArtifact, type SourceDeps, sourceKey } from "../../common/source_use/mod.ts";
 
 /** Returns the set with the current revisions of its sources, or undefined if no Release manages it. */
@@ -23,7 +23,11 @@ export function describeChild(
 
 /** Lists the distinct sources of the contents with their current revisions. */
 export function listReads(sources: SourceDeps, set: ReleaseSet, contents: readonly ReleaseContent[]): Child["reads"] {
-  const uses = contents.flatMap(({ spec }) => listSourceUses({ ...set, spec, status: {} } as Release));
+  const uses = contents.flatMap((content) =>
+    listSourceUses({ ...set, spec: content.spec, status: {} } as Release)
+      // No parent applies the commit of a pull request.
+      .filter(({ spec }) => !getHeadIn(content, spec.source.git?.repository))
+  );
   const distinct = new Map(uses.map((use) => [`${sourceKey(use)} ${JSON.stringify(use.spec.source.oci)}`, use]));
   return [...distinct.values()].map((use) => ({ use, revision: getSourceArtifact(use, sources)?.revision }));
 }

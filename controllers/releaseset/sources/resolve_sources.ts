@@ -76,7 +76,11 @@ export async function resolveSources(
     } else waiting = objects.message;
   }
   const problems = [...pins.values()].flatMap((pin) => "message" in pin ? pin.message : []);
-  if (problems.length > 0 && all.every((content) => "message" in (findPin(pins, content) ?? {}))) {
+  // A set of pull requests still has to remove the closed ones.
+  if (
+    problems.length > 0 && !set.spec.items?.pullRequests &&
+    all.every((content) => "message" in (findPin(pins, content) ?? {}))
+  ) {
     waiting ??= problems[0];
   }
   const result = { pins, sources: [...git.sources, ...versions.sources], artifacts, waiting, ...revisions };

@@ -18,6 +18,7 @@ import {
   type ResolvedSources,
   type SourcePin,
   type SourceProblem,
+  waitForFetch,
 } from "../../common/release_set/mod.ts";
 import type { PinDeps } from "./types.ts";
 
@@ -28,7 +29,7 @@ export function resolveVersions(
   contents: ReadonlyMap<string, ReleaseContent>,
 ): ResolvedSources {
   const pins = new Map<string, SourcePin | SourceProblem>();
-  const result: ResolvedSources = { pins, sources: [] };
+  const result: ResolvedSources & { pins: typeof pins } = { pins, sources: [] };
   for (const [key, content] of contents) {
     const { spec } = content;
     const { namespace, git, chart, oci } = spec.source;
@@ -59,7 +60,7 @@ export function resolveVersions(
     } else if (typeof found === "string") block(found);
     else if (entry?.reason) block(`${waiting}: ${entry.reason}: ${entry.message}`);
     else if (found.spec.suspend) block(`${waiting}: the registry is suspended (spec.suspend)`);
-    else result.waiting ??= waiting;
+    else waitForFetch(result, key, content, waiting);
   }
   return result;
 }

@@ -3,6 +3,7 @@ import { keyOf, type KubeObject } from "../../kube/client/mod.ts";
 import type { Grant } from "../kinds/grant.ts";
 import { isHubOnly } from "../kinds/hub.ts";
 import { matchesLabels } from "../schema/label_selector.ts";
+import { getEnvironment } from "../queries/environments.ts";
 import { getClusterRef, getSourceRef, sourceObjectKey, type SourceRef } from "../queries/references.ts";
 import { ORIGINAL_REPOSITORY_ANNOTATION } from "../resources.ts";
 import type { Cluster, Release } from "../kinds/types.ts";
@@ -56,11 +57,28 @@ export function getClusterAccess(listGrants: GrantLister, release: Release, clus
   const { namespace = "" } = release.metadata;
   const grants = listClusterGrants(listGrants, namespace, cluster ?? { metadata });
   if (grants.length === 0) {
-    if (metadata.namespace === namespace && !cluster?.spec.requireGrant) return {};
+    if (metadata.namespace === namespace && !cluster?.spec.requireGrant) return checkEnvironment(release) ?? {};
     return { denied: describeMissingGrant("Cluster", metadata, namespace) };
   }
   const grant = grants.find((grant) => !checkSpec(grant, release));
-  return grant ? { grant } : { denied: checkSpec(grants[0]!, release)! };
+  return grant ? checkEnvironment(release, grant) ?? { grant } : { denied: checkSpec(grants[0]!, release)! };
+}
+
+/** The code of a pull request is not reviewed, so it gets neither the Cluster's credentials nor Convoy's cloud identity. */
+function checkEnvironment(release: Release, grant?: Grant): { denied: string } | undefined {
+  if (getEnvironment(release) === undefined) return undefined;
+  const { serviceAccountName, render: { decryption } } = release.spec;
+  if (!serviceAccountName && !grant?.spec.serviceAccounts?.length) {
+    return {
+      denied: "A pull request may not use the Cluster's own credentials: set serviceAccountName in the ReleaseSet's " +
+        "template, or create a Grant with serviceAccounts",
+    };
+  }
+  if (!decryption || decryption.secretRef) return undefined;
+  return {
+    denied: "A pull request may not decrypt with Convoy's own identity: set render.decryption.secretRef in the " +
+      "ReleaseSet's template, to a key that is used only for such environments",
+  };
 }
 
 function checkSpec(grant: Grant, release: Release): string | undefined {

@@ -47,6 +47,9 @@ export const releaseSpec = z.object({
       "Labels to set on the namespace.",
     ),
     annotations: z.record(z.string(), z.string()).optional().describe("Annotations to set on the namespace."),
+    deletionPolicy: z.enum(["Orphan", "Delete"]).optional().describe(
+      "With Delete, deleting the Release also deletes the namespace that it created, with its volume claims, once no other Release uses it. Defaults to Orphan.",
+    ),
   }).optional().describe(
     "Creates render.targetNamespace if it does not exist. Releases can share this namespace, and it is never pruned.",
   ),

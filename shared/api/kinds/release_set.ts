@@ -58,11 +58,20 @@ const items = withRules(
       }),
       oneOf(["directories", "files"], 1),
     ).optional().describe("Items from the directories or files of a Git repository."),
+    pullRequests: z.object({
+      repository: objectName().describe("Name of a GitRepository with spec.pullRequests."),
+      namespace: label().optional().describe("Namespace of the GitRepository. Another namespace needs a Grant."),
+      labels: atomicList(z.string().min(1).max(255), 20).optional().describe(
+        "Selects only the pull requests that have all of these labels.",
+      ),
+    }).optional().describe(
+      "One independent item for each open pull request, with number, commit, shortCommit, branch, branchSlug and labels.",
+    ),
     name: text(1024).optional().describe(
       "Name of an item, with expressions over item. It identifies the item's Releases. Defaults to item.name.",
     ),
   }),
-  oneOf(["list", "git"], 1),
+  oneOf(["list", "git", "pullRequests"], 1),
 );
 
 const override = withRules(
@@ -170,7 +179,7 @@ const strategy = z.object({
   ),
 });
 
-export const releaseSetSpec = z.object({
+const fields = z.object({
   clusters: withRules(
     clusters.extend({
       namespace: label().optional().describe(
@@ -247,5 +256,26 @@ export const releaseSetSpec = z.object({
     "Holds steps at a revision, for a rollback or a hotfix. Set by PUT …/pin.",
   ),
 }).describe("Desired state of the ReleaseSet.");
+
+export const ENVIRONMENT_PIN_ERROR =
+  "a set with items.pullRequests cannot be pinned or rolled back: pin or roll back one of its Releases, or pause the set";
+
+const NO_PULL_REQUESTS = "!has(self.items) || !has(self.items.pullRequests)";
+
+export const releaseSetSpec = withRules(fields, {
+  rule: `${NO_PULL_REQUESTS} || !has(self.strategy.steps) || self.strategy.steps.size() == 0`,
+  message: "pull requests are independent of each other: remove strategy.steps from a set with items.pullRequests",
+  ok: ({ items, strategy }) => !items?.pullRequests || !strategy.steps?.length,
+}, {
+  rule: `${NO_PULL_REQUESTS} || (self.strategy.commits != 'Follow' && self.strategy.onFailure != 'Rollback')`,
+  message: "each pull request runs its head commit: remove strategy.commits: Follow and strategy.onFailure: Rollback " +
+    "from a set with items.pullRequests",
+  ok: ({ items, strategy }) =>
+    !items?.pullRequests || (strategy.commits !== "Follow" && strategy.onFailure !== "Rollback"),
+}, {
+  rule: `${NO_PULL_REQUESTS} || !has(self.pins) || self.pins.size() == 0`,
+  message: ENVIRONMENT_PIN_ERROR,
+  ok: ({ items, pins }) => !items?.pullRequests || !pins?.length,
+});
 
 export type ReleaseSetSpec = z.output<typeof releaseSetSpec>;

@@ -32,6 +32,10 @@ export interface ReleaseContent {
   spec: Spec;
   /** Digest of the other fields. It excludes defaults, so a default added by a later version does not change it. */
   digest: string;
+  /** The Release's pull request. The GitRepository `repository`, as `namespace/name`, is read at `commit`. */
+  head?: { repository: string; number: number; commit: string };
+  /** Whether the source is in the namespace of that GitRepository. */
+  isInHeadNamespace?: boolean;
 }
 
 /** Spec fields that an override must not set. */

@@ -11,6 +11,7 @@
  * @module
  */
 import { createHash } from "node:crypto";
+import { getItemsRepository } from "../queries/environments.ts";
 import { listSourceUses } from "../queries/references.ts";
 import { type RequestedArtifact, requestedArtifact } from "../queries/requested_artifact.ts";
 import { FETCH_REQUESTED_AT, SYNC_REQUESTED_AT } from "../resources.ts";
@@ -83,7 +84,8 @@ export function listSetFetches(set: ReleaseSet, listMembers: () => readonly Rele
     const id = toRequestId(metadata.uid, request, kind, key, artifact?.name, artifact?.reference);
     fetches.set(id, { id, kind, key, artifact });
   };
-  if (spec.items?.git) add(spec.items.git.namespace, spec.items.git.repository);
+  const items = getItemsRepository(set);
+  if (items) add(items.namespace, items.repository);
   for (const { kind, namespace, name, artifact = "", reference = "" } of status?.sources ?? []) {
     add(namespace, kind === "GitRepository" ? name : { kind, registry: name, name: artifact, reference });
   }

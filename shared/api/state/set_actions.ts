@@ -145,7 +145,7 @@ export function findRollbackTarget(
   const pins = listActivePins(set, now);
   const steps = listSteps(set).filter((status) => step === undefined ? status.ownClusters !== 0 : status.step === step);
   const last = steps.at(-1);
-  if (!last) return undefined;
+  if (!last || set.spec.items?.pullRequests) return undefined;
   // The spec comes first, because the status may not show the last request yet.
   const getPinned = (status: StepStatus): string | undefined => pins.find((pin) => pin.step === status.step)?.revision;
   const getUndone = (status: StepStatus): string | undefined =>

@@ -1,0 +1,104 @@
+/**
+ * Plans a set of pull requests. Its Releases are no evidence for each other, so its only step always has the newest
+ * revision, and neither a failure nor `maxUnavailable` delays an update. The gates of a step still apply.
+ * @module
+ */
+import { formatCount, formatNames } from "../../../shared/base/format/mod.ts";
+import type { Fleet } from "../fleet.ts";
+import { releaseName } from "../names.ts";
+import type { ObservedMember } from "../observe/members.ts";
+import {
+  checkUpdate,
+  describeStep,
+  FINAL_STEP,
+  hasRolledOut,
+  type Plan,
+  type PlanInput,
+  type Reason,
+  REASONS,
+  type StepContext,
+  StepRecord,
+  type Verdict,
+} from "../plan/mod.ts";
+
+export function planEnvironments(stored: PlanInput, fleet: Fleet): Plan {
+  const progress = structuredClone(stored.progress);
+  const record = new StepRecord(progress, 0, stored.now);
+  const input = { ...stored, progress };
+  const context: StepContext = { input, step: FINAL_STEP, index: 0, isFinal: true, record, taken: new Set() };
+  const { revision } = progress.revisions[0]!;
+  if (record.status.revision !== revision) record.start(revision, undefined, true);
+
+  const own = fleet.observe(revision);
+  const outdated = own.filter((state) => !state.current && !state.excluded && state.unreachableSince === undefined);
+  const gate = checkUpdate(context, outdated);
+  const wanted = gate || input.isNewestUncertain ? [] : outdated.filter(({ isFrozen }) => !isFrozen);
+  const toUpdate = wanted.map(({ cluster }) => cluster);
+  const running = gate ?? evaluate(context, fleet);
+  if (!record.status.passed && !input.isNewestUncertain) recordResult(record, running);
+  const clusters = { own, shared: [], earlier: [], later: [], reserved: [] };
+  describeStep({ context, clusters, running }, { chosen: toUpdate, unavailable: [] });
+
+  const reason = record.status.reason as Reason;
+  const isStepRunning = toUpdate.length > 0 || fleet.members.some(({ excluded }) => excluded === "Fetching");
+  return {
+    toUpdate,
+    assignments: new Map(own.map(({ cluster }) => [cluster, { step: 1, revision, next: undefined, isStepRunning }])),
+    // Fields are cleared by setting them to undefined, which the stored form omits.
+    progress: JSON.parse(JSON.stringify(progress)),
+    status: REASONS[reason],
+    reason,
+    message: record.status.message ?? "",
+    ...(gate?.requeueAt !== undefined && { requeueAt: gate.requeueAt }),
+  };
+}
+
+function recordResult(record: StepRecord, { reason, message }: Verdict): void {
+  if (reason === "Failed") return record.conclude("Failed", message);
+  if (reason !== "Succeeded") return record.conclude("Progressing");
+  record.pass([]);
+  record.promote(true);
+}
+
+/** Summarizes the Releases. The result only describes them, and blocks nothing. */
+function evaluate({ input }: StepContext, { members, ended, hasClusters }: Fleet): Verdict {
+  if (!hasClusters && members.length === 0) {
+    return { reason: "NoClusters", message: "No Cluster matches spec.clusters" };
+  }
+  const open = members.filter((member) => member.excluded || !hasRolledOut({ ...member, members: [] }));
+  const groups = Map.groupBy(open, classify);
+  const done = members.length - open.length;
+  const count = `${done} of ${formatCount(members.length, "Release")} rolled out`;
+  const describe = (reason: Reason, text: string): Verdict | undefined => {
+    const names = groups.get(reason)?.map(({ cluster, item }) => releaseName(input.name, cluster, item));
+    return names && { reason, message: `${text} ${formatNames(names)}; ${count}` };
+  };
+  const unfinished = describe("Failed", "Failed:") ?? describe("Progressing", "Waiting for") ??
+    describe("RestoreBlocked", "Restored from a backup that would undo later changes of") ??
+    describe("WaitingForSync", "Waiting for convoy sync of") ??
+    describe("ClustersUnreachable", "Cannot reach the clusters of");
+  if (unfinished) return unfinished;
+  if (ended.length > 0) {
+    const names = formatNames(ended.map(({ metadata }) => metadata.name).sort());
+    return { reason: "Progressing", message: `Waiting for the deletion of ${names}; ${count}` };
+  }
+  const passive = describe("WaitingForClusters", "Held (suspended, pinned or retired):") ??
+    describe("ObserveOnly", "Only observed:");
+  if (passive && done === 0) return passive;
+  return {
+    reason: "Succeeded",
+    message: members.length > 0 ? passive?.message ?? count : "No pull request is selected",
+  };
+}
+
+/** Returns why a Release has not rolled out. */
+function classify({ excluded, current, health, live, restore, awaitsSync, unreachableSince }: ObservedMember): Reason {
+  if (excluded === "Blocked") return "Failed";
+  if (unreachableSince !== undefined) return "ClustersUnreachable";
+  // The Release of a reopened pull request is created again when its deletion has finished.
+  if (excluded === "Held") return live?.metadata.deletionTimestamp ? "Progressing" : "WaitingForClusters";
+  if (excluded === "Observing") return "ObserveOnly";
+  if (!current) return "Progressing";
+  if (restore === "RestoreBlocked") return restore;
+  return health === "Failed" ? "Failed" : awaitsSync ? "WaitingForSync" : "Progressing";
+}
