@@ -1,6 +1,6 @@
 /** Serves the UI on the loopback interface, and forwards its API requests with the user's credentials. @module */
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
-import { GROUP, RENDERS } from "../../shared/api/mod.ts";
+import { GROUP, PLANS, RENDERS } from "../../shared/api/mod.ts";
 import {
   failure,
   parseErrorResponse,
@@ -124,7 +124,7 @@ export function isUsedByUi(method: string, url: URL): boolean {
   if (resource === RENDERS.plural) return false;
   if (method === "GET") return !subresource || ["diff", "source", "objects", "log"].includes(subresource);
   if (subresource) return ["releases", "releasesets"].includes(resource) && ACTIONS.includes(subresource);
-  return method === "PATCH";
+  return method === "PATCH" || (method === "POST" && resource === PLANS.plural);
 }
 
 /** Reads a log only as fast as the browser does. A log that breaks also breaks the response. */

@@ -3,6 +3,8 @@ import type { JSX } from "preact";
 import { ClusterPage, ClustersPage } from "./pages/clusters.tsx";
 import type { ObjectKey } from "./pages/common/layout.tsx";
 import { FleetPage } from "./pages/fleet.tsx";
+import { PlansPage } from "./pages/plan/plan_list.tsx";
+import { PlanPage } from "./pages/plan/plan_page.tsx";
 import { ReleasePage } from "./pages/release/release_page.tsx";
 import { ReleaseSetsPage } from "./pages/release_set/set_list.tsx";
 import { ReleaseSetPage } from "./pages/release_set/set_page.tsx";
@@ -12,7 +14,7 @@ export interface Route {
   /** A pattern such as `/ui/releases/:namespace/:name`. */
   path: string;
   /** The navigation entry that the page belongs to. The first route of a section is the entry's target. */
-  section: "Fleet" | "ReleaseSets" | "Clusters" | "Sources";
+  section: "Fleet" | "ReleaseSets" | "Plans" | "Clusters" | "Sources";
   render(params: Record<string, string>): JSX.Element;
 }
 
@@ -29,6 +31,8 @@ export const ROUTES: Route[] = [
   objectRoute("releases", "Fleet", (key) => <ReleasePage {...key} />),
   { path: "/ui/releasesets", section: "ReleaseSets", render: () => <ReleaseSetsPage /> },
   objectRoute("releasesets", "ReleaseSets", (key) => <ReleaseSetPage {...key} />),
+  { path: "/ui/plans", section: "Plans", render: () => <PlansPage /> },
+  objectRoute("plans", "Plans", (key) => <PlanPage {...key} />),
   { path: "/ui/clusters", section: "Clusters", render: () => <ClustersPage /> },
   objectRoute("clusters", "Clusters", (key) => <ClusterPage {...key} />),
   { path: "/ui/sources", section: "Sources", render: () => <SourcesPage /> },

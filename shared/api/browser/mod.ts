@@ -3,3 +3,4 @@ export { activeRender, type RenderRow, rollbackRender } from "../queries/active_
 export { describeRemediation } from "../queries/remediation.ts";
 export { isObserved, monitoredEntries } from "../queries/monitored_entries.ts";
 export { isHubOnly } from "../hub_cluster.ts";
+export { getPullRequests, PULL_REQUESTS_LISTED } from "../queries/pull_requests.ts";

@@ -16,6 +16,7 @@ const convoy = (plural: string, kind: string): Resource => ({
 export const RELEASES = convoy("releases", "Release");
 export const RELEASE_INVENTORIES = convoy("releaseinventories", "ReleaseInventory");
 export const RELEASE_SETS = convoy("releasesets", "ReleaseSet");
+export const PLANS = convoy("plans", "Plan");
 export const CLUSTERS = convoy("clusters", "Cluster");
 export const GIT_REPOSITORIES = convoy("gitrepositories", "GitRepository");
 export const HELM_REGISTRIES = convoy("helmregistries", "HelmRegistry");

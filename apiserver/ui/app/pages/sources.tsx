@@ -18,6 +18,8 @@ import { getSourceRef } from "./common/links.tsx";
 import { ObjectList } from "./common/object_list.tsx";
 import { ReleaseList } from "./common/release_list.tsx";
 import { Time } from "./common/time.tsx";
+import { planAction } from "./plan/plan_action.tsx";
+import { PullRequests, RepositoryPlans } from "./plan/repository_plans.tsx";
 
 /** Has the fields of all source kinds. Those of the other kinds are unset. */
 type Source = GitRepository & HelmRegistry;
@@ -102,6 +104,7 @@ export function SourcesPage(): JSX.Element {
 }
 
 export function SourcePage({ resource, namespace, name }: ObjectKey & { resource: Resource }): JSX.Element {
+  const isGit = resource === GIT_REPOSITORIES;
   function usesSource({ metadata, spec }: Release): boolean {
     const ref = getSourceRef(spec.source, metadata.namespace!);
     return ref.resource === resource && ref.namespace === namespace && ref.name === name;
@@ -111,7 +114,9 @@ export function SourcePage({ resource, namespace, name }: ObjectKey & { resource
       {(source) => (
         <>
           <PageHeader title={name} subtitle={`${resource.kind} in ${namespace}`}>
-            <ActionBar actions={sourceActions(resource, source)} />
+            <ActionBar
+              actions={[...isGit ? [planAction({ namespace, name })] : [], ...sourceActions(resource, source)]}
+            />
           </PageHeader>
           {source.spec.suspend && (
             <Banner tone="paused">Paused: nothing is fetched. Existing artifacts remain available.</Banner>
@@ -120,6 +125,8 @@ export function SourcePage({ resource, namespace, name }: ObjectKey & { resource
             tabs={{
               Overview: () => <Overview source={source} />,
               Releases: () => <ReleaseList namespace={namespace} filter={usesSource} />,
+              ...source.spec.pullRequests && { "Pull requests": () => <PullRequests repository={source} /> },
+              ...isGit && { Plans: () => <RepositoryPlans namespace={namespace} name={name} /> },
               Events: () => <Events kind={resource.kind} namespace={namespace} name={name} />,
             }}
           />

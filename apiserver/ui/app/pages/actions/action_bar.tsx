@@ -40,6 +40,8 @@ export interface Action {
   preview(form: Form): Preview;
   query?(form: Form): Record<string, string>;
   body?(form: Form): unknown;
+  /** Receives the JSON of a successful response. */
+  onResponse?(body: unknown): void;
 }
 
 const METHODS = { create: "POST", update: "PUT", patch: "PATCH", delete: "DELETE" } satisfies Record<
@@ -155,13 +157,14 @@ function ActionForm({ shown, current, onReview, onCancel, onDone }: ActionFormPr
   async function submit(event: Event): Promise<void> {
     event.preventDefault();
     if (isBlocked) return;
-    const { access: { resource, namespace, name, subresource, verb }, query, body } = current!;
+    const { access: { resource, namespace, name, subresource, verb }, query, body, onResponse } = current!;
     const path = apiPath(resource, namespace, name, subresource) +
       (query ? `?${new URLSearchParams(query(form))}` : "");
     setSending(true);
     try {
-      await (await request(path, { method: METHODS[verb], body: body?.(form) })).text();
+      const text = await (await request(path, { method: METHODS[verb], body: body?.(form) })).text();
       onDone();
+      onResponse?.(JSON.parse(text));
     } catch (cause) {
       setError((cause as Error).message);
       setSending(false);

@@ -18,6 +18,7 @@ export const SIGNAL_TITLES: Partial<Record<string, string>> = {
   InSync: "In sync",
   RolloutSucceeded: "Rollout",
   LifecycleSucceeded: "Last action",
+  PullRequestsListed: "Pull requests",
 };
 
 /** These conditions report a problem when they are True. */

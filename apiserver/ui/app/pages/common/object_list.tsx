@@ -17,6 +17,10 @@ export interface ObjectListProps<T> {
   resourceOf(object: T): Resource;
   /** The columns after the name and namespace. */
   columns: Column<T>[];
+  /** Lower ranks come first. By default, the worst condition decides. */
+  rankOf?(object: T): number;
+  /** Further text that the search matches. */
+  keywordsOf?(object: T): string;
   /** Explains an empty list. */
   children: ComponentChildren;
 }
@@ -27,19 +31,19 @@ function rank({ status }: WithConditions): number {
   return Math.min(...(status?.conditions ?? [undefined]).map((condition) => ORDER.indexOf(toneOf(condition))));
 }
 
+function describe({ metadata: { namespace, name, labels = {} } }: KubeObject): string {
+  return `${namespace}/${name} ${Object.entries(labels).map((label) => label.join("=")).join(" ")}`;
+}
+
 export function ObjectList<T extends KubeObject & WithConditions>(props: ObjectListProps<T>): JSX.Element {
-  const { label, value, resourceOf, columns, children } = props;
+  const { label, value, resourceOf, columns, rankOf = rank, keywordsOf, children } = props;
   const [search] = useQuery("q");
   const href = (object: T) => objectHref(resourceOf(object), object.metadata.namespace!, object.metadata.name);
   const rows = useMemo(
     () =>
-      (value.data ?? []).filter(({ metadata: { namespace, name, labels = {} } }) =>
-        matchesSearch(
-          search,
-          `${namespace}/${name} ${Object.entries(labels).map((label) => label.join("=")).join(" ")}`,
-        )
-      ).map((object) => ({ object, key: `${rank(object)} ${object.metadata.name}` }))
-        .sort((a, b) => a.key < b.key ? -1 : 1).map(({ object }) => object),
+      (value.data ?? []).filter((object) => matchesSearch(search, `${describe(object)} ${keywordsOf?.(object) ?? ""}`))
+        .map((object) => ({ object, rank: rankOf(object), name: object.metadata.name }))
+        .sort((a, b) => a.rank - b.rank || (a.name < b.name ? -1 : 1)).map(({ object }) => object),
     [value.data, search],
   );
   const all: Column<T>[] = [

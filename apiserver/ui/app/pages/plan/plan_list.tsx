@@ -1,0 +1,43 @@
+/** The list of Plans, newest first. @module */
+import type { JSX } from "preact";
+import type { Plan } from "../../../../../shared/api/mod.ts";
+import { type Loaded, useList } from "../../api/hooks.ts";
+import { PLANS } from "../../api/resources.ts";
+import { PageHeader } from "../../components/page_header.tsx";
+import type { Column } from "../../components/table.tsx";
+import { useNamespace } from "../../namespace.ts";
+import { ObjectList } from "../common/object_list.tsx";
+import { Time } from "../common/time.tsx";
+import { describeChange, PlanBadge } from "./plan_state.tsx";
+
+const COLUMNS: Column<Plan>[] = [
+  { title: "Change", cell: describeChange },
+  { title: "Result", width: "9rem", cell: (plan) => <PlanBadge plan={plan} /> },
+  { title: "Repository", width: "14%", isSecondary: true, cell: ({ spec }) => spec.source.name },
+  { title: "Requested by", width: "15%", isSecondary: true, cell: ({ spec }) => spec.requester?.username ?? "Convoy" },
+  { title: "Created", width: "8rem", isSecondary: true, cell: (plan) => <Time at={plan.metadata.creationTimestamp} /> },
+];
+
+export function PlansPage(): JSX.Element {
+  return (
+    <>
+      <PageHeader title="Plans" subtitle="What a branch or a pull request would do to every cluster" />
+      <PlanList plans={useList<Plan>(PLANS, { namespace: useNamespace() })} />
+    </>
+  );
+}
+
+export function PlanList({ plans }: { plans: Loaded<Plan[]> }): JSX.Element {
+  return (
+    <ObjectList
+      label="Plans"
+      value={plans}
+      resourceOf={() => PLANS}
+      columns={COLUMNS}
+      rankOf={({ metadata }) => -Date.parse(metadata.creationTimestamp!)}
+      keywordsOf={(plan) => `${describeChange(plan)} ${plan.spec.source.name}`}
+    >
+      Run <code>convoy plan</code>, or select Plan on the page of a GitRepository. Plans are deleted after a day.
+    </ObjectList>
+  );
+}

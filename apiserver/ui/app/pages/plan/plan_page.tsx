@@ -1,0 +1,81 @@
+/** The page of one Plan. @module */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { GitRepository, Plan } from "../../../../../shared/api/mod.ts";
+import type { PlanReport } from "../../../../../shared/api/plan/mod.ts";
+import { useGet, useObject } from "../../api/hooks.ts";
+import { apiPath, GIT_REPOSITORIES, PLANS } from "../../api/resources.ts";
+import { PageHeader } from "../../components/page_header.tsx";
+import { Await, Empty } from "../../components/states.tsx";
+import { findCondition } from "../common/conditions.tsx";
+import { Banner, type ObjectKey, ObjectPage } from "../common/layout.tsx";
+import { ObjectLink } from "../common/links.tsx";
+import { Time } from "../common/time.tsx";
+import { describeChange, formatCommit, isOutdated } from "./plan_state.tsx";
+import { Report } from "./report.tsx";
+
+export function PlanPage({ namespace, name }: ObjectKey): JSX.Element {
+  const plan = useObject<Plan>(PLANS, namespace, name);
+  if (plan.error?.code !== 404) {
+    return (
+      <ObjectPage name={name} value={plan}>{(data) => <Details key={data.metadata.uid} plan={data} />}</ObjectPage>
+    );
+  }
+  return (
+    <>
+      <PageHeader title={name} />
+      <Empty icon="stale" title="This plan has expired or does not exist">
+        A plan is deleted after a day, or when a newer plan of its pull request replaces it.{" "}
+        <a href={`/ui/plans?${new URLSearchParams({ namespace })}`}>View the current plans</a>.
+      </Empty>
+    </>
+  );
+}
+
+function Details({ plan }: { plan: Plan }): JSX.Element {
+  const { metadata: { namespace = "", name, creationTimestamp }, spec, status } = plan;
+  const source = { resource: GIT_REPOSITORIES, namespace: spec.source.namespace ?? namespace, name: spec.source.name };
+  const repository = useObject<GitRepository>(GIT_REPOSITORIES, source.namespace, source.name).data;
+  const [attempt, setAttempt] = useState(0);
+  const report = useGet<PlanReport>(status?.result && apiPath(PLANS, namespace, name, "diff"), attempt);
+  const subtitle = (
+    <div class="origin message">
+      <span>Plan {name} in {namespace}</span>
+      <span>
+        Repository <ObjectLink {...source} />
+      </span>
+      {status?.headCommit && (
+        <span>
+          Commit <code>{formatCommit(status.headCommit)}</code>
+        </span>
+      )}
+      {status?.baseCommit && (
+        <span>
+          Base <code>{formatCommit(status.baseCommit)}</code>
+        </span>
+      )}
+      <span>
+        Created <Time at={creationTimestamp} /> by {spec.requester?.username ?? "Convoy"}
+      </span>
+    </div>
+  );
+  return (
+    <>
+      <PageHeader title={`Plan for ${describeChange(plan)}`} subtitle={subtitle}>
+        {report.error && <button type="button" onClick={() => setAttempt(attempt + 1)}>Try again</button>}
+      </PageHeader>
+      {isOutdated(plan, repository) && (
+        <Banner tone="stale">
+          Outdated: the repository is no longer at the base commit of this plan, so a merge can have another effect.
+        </Banner>
+      )}
+      {status?.result
+        ? <Await value={report}>{(data) => <Report report={data} />}</Await>
+        : (
+          <Empty icon="progress" title="The plan has not finished">
+            {findCondition(plan, "Succeeded")?.message ?? "It is waiting for the controller manager's plan role."}
+          </Empty>
+        )}
+    </>
+  );
+}

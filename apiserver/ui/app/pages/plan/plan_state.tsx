@@ -1,0 +1,36 @@
+/** Shows what a Plan is about and how it ended. @module */
+import type { JSX } from "preact";
+import type { GitRepository, Plan } from "../../../../../shared/api/mod.ts";
+import type { PlanResult } from "../../../../../shared/api/plan/mod.ts";
+import { Badge, type Tone } from "../../components/badge.tsx";
+import { findCondition } from "../common/conditions.tsx";
+import { formatCount } from "../common/format.ts";
+
+/** Only a complete plan has a check mark. */
+export const RESULT_TONES: Record<PlanResult, Tone> = {
+  Unchanged: "ok",
+  Changed: "ok",
+  Failing: "bad",
+  Incomplete: "warn",
+};
+
+export function PlanBadge({ plan }: { plan: Plan }): JSX.Element {
+  const result = plan.status?.result;
+  if (result) return <Badge tone={RESULT_TONES[result]}>{result}</Badge>;
+  return <Badge tone="progress">{findCondition(plan, "Succeeded")?.reason ?? "Pending"}</Badge>;
+}
+
+export function formatCommit(ref: string): string {
+  return /^[0-9a-f]{40,}$/.test(ref) ? ref.slice(0, 7) : ref;
+}
+
+export function describeChange({ spec: { pullRequest, ref, files } }: Plan): string {
+  if (pullRequest) return `pull request #${pullRequest}`;
+  return formatCommit(ref) + (files?.length ? ` with ${formatCount(files.length, "local file")}` : "");
+}
+
+/** Whether the repository has another commit than the one into which the plan merged the change. */
+export function isOutdated({ status }: Plan, repository: GitRepository | undefined): boolean {
+  const revision = repository?.status?.artifact?.revision;
+  return !!revision && !!status?.baseCommit && !revision.endsWith(status.baseCommit);
+}

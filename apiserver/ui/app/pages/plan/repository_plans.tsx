@@ -1,0 +1,73 @@
+/** The pull requests and the Plans of a GitRepository. @module */
+import type { JSX } from "preact";
+import { getPullRequests, PULL_REQUESTS_LISTED } from "../../../../../shared/api/browser/mod.ts";
+import type { GitRepository, Plan, PullRequest } from "../../../../../shared/api/mod.ts";
+import { findPullRequestPlan } from "../../../../../shared/api/plan/mod.ts";
+import { useList } from "../../api/hooks.ts";
+import { PLANS } from "../../api/resources.ts";
+import { Badge } from "../../components/badge.tsx";
+import { Empty } from "../../components/states.tsx";
+import { type Column, Table } from "../../components/table.tsx";
+import { objectHref } from "../../router.ts";
+import { findCondition } from "../common/conditions.tsx";
+import { formatCount } from "../common/format.ts";
+import { Banner, type ObjectKey } from "../common/layout.tsx";
+import { PlanList } from "./plan_list.tsx";
+import { formatCommit, isOutdated, PlanBadge } from "./plan_state.tsx";
+
+const COLUMNS: Column<PullRequest>[] = [
+  {
+    title: "Pull request",
+    width: "8rem",
+    // The address comes from the Git host.
+    cell: ({ number, url = "" }) =>
+      /^https?:\/\//.test(url) ? <a href={url} target="_blank" rel="noreferrer">#{number}</a> : `#${number}`,
+  },
+  { title: "Branch", cell: ({ branch }) => <code class="message">{branch}</code> },
+  { title: "Commit", isSecondary: true, cell: ({ commit }) => <code>{formatCommit(commit)}</code> },
+  { title: "Labels", isSecondary: true, cell: ({ labels }) => <span class="message">{labels.join(", ")}</span> },
+];
+
+export function RepositoryPlans({ namespace, name }: ObjectKey): JSX.Element {
+  const { data, error } = useList<Plan>(PLANS, { namespace });
+  const isOwn = ({ spec: { source } }: Plan) => source.name === name && (source.namespace ?? namespace) === namespace;
+  return <PlanList plans={{ data: data?.filter(isOwn), error }} />;
+}
+
+export function PullRequests({ repository }: { repository: GitRepository }): JSX.Element {
+  const { namespace = "" } = repository.metadata;
+  const plans = useList<Plan>(PLANS, { namespace });
+  const listing = getPullRequests(repository);
+  const condition = findCondition(repository, PULL_REQUESTS_LISTED);
+  function showPlan(pullRequest: PullRequest): JSX.Element {
+    if (!plans.data) return <span class="muted">{plans.error ? "Unknown" : "Loading"}</span>;
+    const plan = findPullRequestPlan(plans.data, repository, pullRequest);
+    if (!plan) return <span class="muted">No plan for this commit</span>;
+    return (
+      <a class="toolbar" href={objectHref(PLANS, namespace, plan.metadata.name)}>
+        {isOutdated(plan, repository) ? <Badge tone="stale">Outdated</Badge> : <PlanBadge plan={plan} />}
+        View plan
+      </a>
+    );
+  }
+  return (
+    <>
+      {condition?.status === "False" && <Banner tone="warn">The list may be outdated: {condition.message}</Banner>}
+      {plans.error && <Banner tone="warn">The plans cannot be shown: {plans.error.message}</Banner>}
+      {listing?.skipped && (
+        <Banner tone="warn">spec.pullRequests.limit omits {formatCount(listing.skipped, "pull request")}.</Banner>
+      )}
+      {!listing && <Empty icon="unknown" title="The pull requests have not been listed yet" />}
+      {listing?.items.length === 0 && <Empty title="No open pull requests match">Forks are not listed.</Empty>}
+      {!!listing?.items.length && (
+        <Table
+          stacked
+          label="Pull requests"
+          columns={[...COLUMNS, { title: "Plan", cell: showPlan }]}
+          rows={listing.items.toReversed()}
+          rowKey={({ number }) => String(number)}
+        />
+      )}
+    </>
+  );
+}
