@@ -88,8 +88,13 @@ async function fetchDependency(
     .find((entry) => entry.digest && getAddress(entry) === address);
   try {
     if (origin.failure) throw new SourceFailure("Unsupported", origin.failure.message);
-    const hasOwner = origin.id !== "" && origin.id === findOriginId(sources.filter(mayUse));
-    if (!used && !hasOwner) throw newAddressFailure(dependency.repository);
+    // Each file has its own address. Otherwise a change could read any URL below a source's with its credentials.
+    const isFile = dependency.type === "File" || dependency.type === "Resource";
+    if (!used && (origin.id === "" || isFile)) throw newAddressFailure(dependency.repository);
+    if (!used && origin.id !== findOriginId(sources.filter(mayUse))) {
+      const problem = `No Grant allows namespace ${release.metadata.namespace} to use the source that provides it`;
+      throw new SourceFailure("HostNotAllowed", problem);
+    }
     return {
       ...toDependency(dependency),
       ...await fetcher.fetchDependency(dependency, groupSources(namespace, sources), used),
