@@ -93,7 +93,9 @@ async function completeValue(option: Option, { args, values }: Line): Promise<Co
   if (option.long === "--step" || option.long === "--waive") {
     return toCompletions(await listStepValues(option, args.at(-1), values));
   }
-  if (option.long === "--namespace") return toCompletions(await listNames(NAMESPACES, values));
+  if (option.long === "--namespace" || option.long === "--source-namespace") {
+    return toCompletions(await listNames(NAMESPACES, values));
+  }
   if (option.long === "--cluster") return toCompletions(await listNames(CLUSTERS, values));
   if (option.long === "--context") {
     return toCompletions((await loadKubeconfig(await findKubeconfigFiles(values.kubeconfig))).contexts);

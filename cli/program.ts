@@ -22,6 +22,7 @@ import { addImport } from "./commands/import.ts";
 import { addLifecycle } from "./commands/lifecycle.ts";
 import { addPause } from "./commands/pause.ts";
 import { addPin } from "./commands/pin.ts";
+import { addPlan } from "./commands/plan.ts";
 import { addRender } from "./commands/render.ts";
 import { addRestore } from "./commands/storage/restore.ts";
 import { addRun } from "./commands/run.ts";
@@ -38,7 +39,7 @@ import { addCommand, type CommandHelp, GROUPS, sortByGroup } from "./common/help
 import { moveLeadingFlags } from "./common/leading_flags.ts";
 
 /**
- * 0 is success, 1 a failure and 2 a usage error. `diff` uses 1 for differences and 2 for every failure. `check` uses 3
+ * 0 is success, 1 a failure and 2 a usage error. `diff` and `plan` use 1 for differences and 2 for every failure. `check` uses 3
  * for a check that it could not make.
  */
 type ExitCode = 0 | 1 | 2 | 3;
@@ -76,6 +77,7 @@ export function createProgram(io: ProgramIo): Command {
   addTree(program, io.print, io.printError);
   addLogs(program, io.print, io.printError);
   addGet(program, io.print, io.printError);
+  addPlan(program, io);
   addSync(program, io);
   addWait(program, io);
   addApprove(program, io);

@@ -18,11 +18,13 @@ export interface Suite {
 export const LONG_FILES: readonly string[] = [
   "apiserver/auth/server_test.ts",
   "apiserver/auth/tokens/oidc_test.ts",
+  "apiserver/convoy/plans_test.ts",
   "apiserver/generic/codec/bombs_test.ts",
   "apiserver/keys/keys_secret_test.ts",
   "apiserver/maintenance/rewrite_stale_test.ts",
   "apiserver/serving/http2_test.ts",
   "apiserver/storage/sqlite/check_test.ts",
+  "cli/commands/plan_test.ts",
   "cli/commands/storage/backup_test.ts",
   "cli/commands/storage/storage_migrate_test.ts",
   "controllers/notifier/messages_test.ts",

@@ -6,6 +6,8 @@ import type { KubeObject, ObjectKey, Resource } from "../../shared/kube/client/m
 import { ENCRYPTED, plainCodec, type Storage, type ValueCodec } from "../storage/mod.ts";
 
 export const CONVOY_PREFIX = `/${GROUP}/`;
+/** Plans are neither backed up nor restored, because only admission may name the user whose permissions they use. */
+export const PLAN_PREFIX = `${CONVOY_PREFIX}plans/`;
 
 /** The store that is backed up or restored. */
 export interface BackupStore {

@@ -24,6 +24,7 @@ import {
   encodeRecord,
   getConvoyNamespace,
   getKeyName,
+  PLAN_PREFIX,
 } from "./record.ts";
 import { findReferences } from "./snapshot.ts";
 
@@ -137,6 +138,7 @@ async function writeRecord(
   revision: number,
   { aggregated }: RestoreRequest,
 ): Promise<void> {
+  if (record.key.startsWith(PLAN_PREFIX)) return;
   if (isProcessCredential(record.key) && await store.storage.get(record.key)) return;
   const object = decodeObject(store, record);
   const currentSet = object.kind === "ReleaseSet" && await store.storage.get(record.key);

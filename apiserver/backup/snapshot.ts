@@ -5,12 +5,12 @@ import { isObject, type JsonObject, type JsonValue, parseJson } from "../../shar
 import { failure, type Resource } from "../../shared/kube/client/mod.ts";
 import { NAMESPACE_BINDINGS, RESTORING, StorageCompacted } from "../storage/mod.ts";
 import { RESTORE_KEY } from "./gate.ts";
-import { type BackupRecord, type BackupStore, encodeRecord, getConvoyNamespace } from "./record.ts";
+import { type BackupRecord, type BackupStore, encodeRecord, getConvoyNamespace, PLAN_PREFIX } from "./record.ts";
 
 const PAGE_OBJECTS = 200;
 const PAGE_BYTES = 8 * 2 ** 20;
 /** Keys that expire, or that the server recreates. */
-const OMITTED = ["/core/events/", "/coordination.k8s.io/leases/", NAMESPACE_BINDINGS];
+const OMITTED = ["/core/events/", "/coordination.k8s.io/leases/", PLAN_PREFIX, NAMESPACE_BINDINGS];
 const KUBECONFIG_COPY = /^\/core\/secrets\/[^/]+\/convoy-retained\./;
 
 export const backupRequest = z.object({

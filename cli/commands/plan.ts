@@ -1,0 +1,113 @@
+/** Implements `convoy plan`. @module */
+import { type Command, Option } from "commander";
+import { GIT_REPOSITORIES, PLANS } from "../../shared/api/mod.ts";
+import { formatPlanMarkdown, formatPlanText, type ServedPlanReport } from "../../shared/api/plan/mod.ts";
+import { withConnection } from "../common/connect.ts";
+import { formatFlag } from "../common/flags.ts";
+import { addCommand, type CommandHelp } from "../common/help.ts";
+import { ExitCodeError, serialize, UsageError } from "../common/output.ts";
+import { completeNames, parseName } from "../common/targets.ts";
+import { awaitReport } from "../plan/await_report.ts";
+import { type ChangeOptions, createPlan } from "../plan/create_plan.ts";
+import { parseTimeout } from "../wait/poll.ts";
+import { addConnectOptions, type CommandIo } from "./shared.ts";
+
+const FORMATS = ["text", "markdown", "json", "yaml"] as const;
+const KINDS = [GIT_REPOSITORIES, PLANS];
+const CHANGE_FLAGS = ["ref", "folder", "sourceNamespace"] as const;
+/** GitHub's limit for a comment, without the final line break. */
+const MAX_MARKDOWN_LENGTH = 65_535;
+
+interface PlanOptions extends ChangeOptions {
+  output: typeof FORMATS[number];
+  summary?: boolean;
+  timeout: string;
+}
+
+const HELP: CommandHelp = {
+  group: "deploy",
+  summary: "Show what a Git change would do to every cluster",
+  examples: {
+    "Plan the current checkout, with its uncommitted changes": "convoy plan",
+    "Plan a pushed branch of the GitRepository apps": "convoy plan apps --ref upgrade-db",
+    "Write a comment for a pull request": "convoy plan apps --ref refs/pull/42/head -o markdown",
+    "Print an earlier plan without its diffs": "convoy plan plan/apps-x7k2p --summary",
+  },
+};
+
+export function addPlan(program: Command, io: CommandIo): void {
+  addConnectOptions(completeNames(addCommand(program, "plan", HELP), KINDS))
+    .description(
+      "Show what merging a change into a GitRepository's branch would do to every cluster. " +
+        "The server renders the affected Releases and sends dry runs to their clusters. It deploys nothing. " +
+        "Deletions, rejections, restarts, hooks and images come first, followed by the diffs. " +
+        "The command exits with 0 if nothing changes, 1 if something does, " +
+        "and 2 if the change is rejected, the plan is incomplete or the command fails.",
+    )
+    .argument(
+      "[repository]",
+      "name of a GitRepository, or plan/NAME to print an existing Plan " +
+        "(default: the only GitRepository, or the one that matches a remote of the checkout)",
+    )
+    .addOption(
+      new Option("--ref <ref>", "pushed change: a branch, a tag, a ref such as refs/pull/42/head, or a full commit SHA")
+        .conflicts("folder"),
+    )
+    .option(
+      "-f, --folder <dir>",
+      "any folder of the checkout to plan, with all its unpushed and uncommitted changes (default: the current folder)",
+    )
+    .option("--source-namespace <name>", "namespace of a GitRepository that a Grant shares (default: the same as -n)")
+    .addOption(new Option("-o, --output <format>", "output format").choices(FORMATS).default("text"))
+    .option("--summary", "list the changed objects instead of their diffs, in text and Markdown")
+    .option("--timeout <seconds>", "time limit, in seconds or as a duration such as 10m", "300")
+    .action(async (argument: string | undefined, options: PlanOptions) => {
+      // Exit code 1 means that there are changes, so no failure may have it.
+      const { result } = await printPlan(argument, options, io).catch((error) => {
+        throw new ExitCodeError(2, error);
+      });
+      if (result !== "Unchanged") throw new ExitCodeError(result === "Changed" ? 1 : 2);
+    });
+}
+
+async function printPlan(
+  argument: string | undefined,
+  options: PlanOptions,
+  { print, printError }: CommandIo,
+): Promise<ServedPlanReport> {
+  if (argument !== undefined && /^[./]/.test(argument)) {
+    throw new UsageError(`Cannot use "${argument}" as the name of a GitRepository: pass a folder with -f`);
+  }
+  const target = argument === undefined ? undefined : parseName(argument, KINDS);
+  const existing = target?.resource === PLANS ? target.name : undefined;
+  checkFlags(options, existing);
+  const limit = { timeoutMs: parseTimeout(options.timeout), startedAt: performance.now() };
+  const signal = AbortSignal.timeout(limit.timeoutMs);
+  const report = await withConnection(options, async (api) => {
+    if (existing) return await awaitReport(api, existing, limit);
+    const { metadata } = await createPlan(api, target?.name, { ...options, signal, printError }).catch((error) => {
+      throw signal.aborted ? new Error(`Cannot create the Plan within ${limit.timeoutMs / 1000} s`) : error;
+    });
+    printError(`Waiting for plan/${metadata.name}`);
+    return await awaitReport(api, metadata.name, limit);
+  });
+  print(formatReport(report, options));
+  return report;
+}
+
+function checkFlags(options: PlanOptions, existing: string | undefined): void {
+  for (const name of CHANGE_FLAGS.filter((name) => options[name] !== undefined)) {
+    const flag = formatFlag(name);
+    if (existing) throw new UsageError(`Cannot use ${flag} with plan/${existing}: name a GitRepository to plan again`);
+    if (options[name] === "") throw new UsageError(`Cannot use an empty ${flag}: pass a value, or omit the flag`);
+  }
+  // The server would plan the remote's default branch, and find no changes.
+  if (options.ref === "HEAD") throw new UsageError("Cannot use --ref HEAD: omit --ref to plan the current checkout");
+}
+
+function formatReport(report: ServedPlanReport, { output, summary }: PlanOptions): string {
+  const withDiffs = !summary;
+  if (output === "text") return formatPlanText(report, { withDiffs });
+  if (output === "markdown") return formatPlanMarkdown(report, { withDiffs, maxLength: MAX_MARKDOWN_LENGTH });
+  return serialize(report, output);
+}

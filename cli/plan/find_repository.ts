@@ -1,0 +1,42 @@
+/** Selects the GitRepository for a `convoy plan` that names none. @module */
+import { GIT_REPOSITORIES, type GitRepository, ORIGINAL_REPOSITORY_ANNOTATION } from "../../shared/api/mod.ts";
+import { formatNames } from "../../shared/base/format/mod.ts";
+import { equalJson } from "../../shared/base/json/mod.ts";
+import type { KubeClient } from "../../shared/kube/client/mod.ts";
+import { listAll } from "../common/list_all.ts";
+import { Checkout } from "./checkout.ts";
+import { isSameRepository, listRemotes } from "./remotes.ts";
+
+/** Returns the only GitRepository, or the one that the checkout is a clone of. @throws Error if that is ambiguous */
+export async function findRepository(
+  client: KubeClient,
+  namespace: string,
+  folder: string,
+  signal: AbortSignal,
+): Promise<GitRepository> {
+  const all = (await Array.fromAsync(listAll<GitRepository>(client, GIT_REPOSITORIES, { namespace, signal })))
+    .filter(({ metadata }) => !metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]);
+  if (all.length === 0) {
+    throw new Error(`Cannot plan: namespace "${namespace}" has no GitRepository. Select another with -n`);
+  }
+  if (all.length === 1) return all[0]!;
+  const checkout = await Checkout.open(folder, signal).catch(() => undefined);
+  const matches = checkout ? await filterByRemotes(checkout, all) : [];
+  // A plan covers all GitRepositories that follow the same branch.
+  const [first] = matches;
+  if (first && matches.every(({ spec }) => spec.url === first.spec.url && equalJson(spec.ref, first.spec.ref))) {
+    return first;
+  }
+  const names = (first ? matches : all).map(({ metadata }) => metadata.name);
+  const cause = first ? "several match the checkout's remotes" : "none matches a remote of a checkout in this folder";
+  throw new Error(
+    `Cannot select a GitRepository in namespace "${namespace}": ${cause}. ` +
+      `Run "convoy plan NAME" with one of ${formatNames(names, 10)}`,
+  );
+}
+
+/** Returns the GitRepositories whose URL is a remote of the checkout, or the checkout itself. */
+export async function filterByRemotes(checkout: Checkout, repositories: GitRepository[]): Promise<GitRepository[]> {
+  const urls = [".", ...(await listRemotes(checkout)).map(({ url }) => url)];
+  return repositories.filter(({ spec }) => urls.some((url) => isSameRepository(checkout, url, spec.url)));
+}

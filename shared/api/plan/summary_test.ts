@@ -1,0 +1,110 @@
+import assert from "node:assert/strict";
+import {
+  formatHeadline,
+  formatPlanMarkdown,
+  formatPlanText,
+  type PlanDiff,
+  type PlannedRelease,
+  type PlanReport,
+  summarizePlan,
+} from "./mod.ts";
+
+const WEB = { group: "apps", kind: "Deployment", namespace: "shop", name: "web" };
+const DIFF: PlanDiff = { objects: [{ ...WEB, change: "Changed" }], text: "-image: web:1\n+image: web:2\n" };
+
+function buildFleet(length: number, edit: (i: number) => Partial<PlannedRelease> = () => ({})): PlanReport {
+  const releases = Array.from({ length }, (_, i): PlannedRelease => ({
+    namespace: "default",
+    name: `web-eu-${i}`,
+    cluster: `eu-${i}`,
+    set: "web",
+    action: "Update",
+    consequences: [{ type: "Restart", object: WEB }],
+    diff: 0,
+    ...edit(i),
+  }));
+  return { examined: length + 2, releases, diffs: [DIFF], notChecked: [] };
+}
+
+Deno.test("formatPlanText: 1,000 clusters take a few lines, and the exceptions stand out", () => {
+  const report = buildFleet(1000, (i) => ({ holds: i < 5 ? [`Cluster eu-${i} is frozen`] : [] }));
+  report.releases[30]!.consequences.push({ type: "Reject", object: WEB, message: "denied" });
+  report.notChecked.push({ subject: { kind: "Release", namespace: "default", name: "web-eu-7" }, message: "timeout" });
+  assert.equal(
+    formatPlanText(report),
+    `Failing: 1 rejection, 1 part not checked. 1000 of 1002 Releases change: 1000 restarts.
+
+Rejected:
+  web on eu-30
+    - Deployment shop/web: denied
+
+Pods that restart:
+  web on 1000 clusters (eu-0, eu-1, eu-2 and 997 more)
+    - Deployment shop/web
+
+Not deployed immediately:
+  web on 5 clusters (eu-0, eu-1, eu-2 and 2 more)
+    - Cluster <cluster> is frozen
+
+Not checked:
+  web on eu-7
+    - timeout
+
+=== web on 1000 clusters (eu-0, eu-1, eu-2 and 997 more): 1 changed
+-image: web:1
++image: web:2
+
+Failing: 1 rejection, 1 part not checked. 1000 of 1002 Releases change: 1000 restarts.`,
+  );
+});
+
+Deno.test("summarizePlan: a scope never places an application on a cluster where it does not change", () => {
+  const readScope = (report: PlanReport) => summarizePlan(report).diffs[0]!.scope;
+  assert.equal(readScope(buildFleet(2, (i) => ({ name: `web-${"ab"[i]}-eu`, cluster: "eu" }))), "web-a, web-b on eu");
+  assert.equal(readScope(buildFleet(2, (i) => ({ name: `${"ab"[i]}-eu-${i}` }))), "2 Releases (a-eu-0, b-eu-1)");
+  assert.equal(readScope(buildFleet(2, (i) => ({ namespace: "ab"[i]! }))), "2 Releases (a/web-eu-0, b/web-eu-1)");
+});
+
+Deno.test("an incomplete plan never reads as no changes", () => {
+  const empty = { examined: 3, releases: [], diffs: [], notChecked: [] };
+  assert.equal(formatHeadline(empty), "No changes: 3 Releases examined.");
+  for (const format of [formatPlanText, formatPlanMarkdown]) {
+    const text = format({ ...empty, notChecked: [{ message: "merge conflict" }] });
+    assert.match(text, /Incomplete: 1 part not checked. The effect of the change is unknown[^]*merge conflict/);
+    assert.doesNotMatch(text, /no change|0 of/i);
+  }
+});
+
+Deno.test("text from the change stays text", () => {
+  const text = "`` @all #1 <img> [a](b)\n```\n/merge\r/close\x1b[2J\u202e";
+  const report = buildFleet(1, () => ({ consequences: [{ type: "Note", message: text }] }));
+  report.diffs = [{ ...DIFF, text }];
+  const end = "/merge\\u000d/close\\u001b[2J\\u202e";
+  const markdown = formatPlanMarkdown(report, { url: "https://convoy.example.com/a)b" });
+  assert.ok(markdown.includes("\n  - ```` `` @all #1 <img> [a](b) ``` " + end + " ````\n"), markdown);
+  assert.ok(markdown.includes("\n````diff\n `` @all #1 <img> [a](b)\n ```\n " + end + "\n````\n"), markdown);
+  assert.ok(markdown.includes("(https://convoy.example.com/a%29b)"));
+  assert.doesNotMatch(formatPlanText(report), /^\/|[^\n -~]/m);
+});
+
+Deno.test("formatPlanMarkdown: cuts long diffs, then omits diffs, and shortens the summary last", () => {
+  const report = buildFleet(100, (i) => ({
+    diff: i,
+    consequences: [{ type: "Delete", object: { ...WEB, name: `old${i}` } }],
+  }));
+  report.diffs = report.releases.map((_, i) => i === 0 ? { ...DIFF, text: "+日本語\n".repeat(10_000) } : DIFF);
+  report.notChecked = [{ message: "unreachable" }];
+  const format = (maxLength?: number): string => {
+    const markdown = formatPlanMarkdown(report, { maxLength, url: "https://convoy.example.com/" });
+    assert.ok(new TextEncoder().encode(markdown).length <= (maxLength ?? 65_536));
+    assert.match(markdown, /100 deletions[^]*convoy.example.com[^]*unreachable[^]*is shortened/);
+    assert.equal(markdown.match(/^```diff$/gm)?.length, markdown.match(/^```$/gm)?.length);
+    return markdown;
+  };
+  assert.equal(format().match(/web:2/g)!.length, 99);
+  assert.match(format(), /日本語\n# \d+ more characters not shown/);
+  assert.equal(format(10_000).match(/shop\/old/g)!.length, 100);
+  assert.match(format(10_000), /Diffs[^]*\d+ of 100 not shown/);
+  assert.match(format(2000), /old0[^]*\d+ of 100 not shown/);
+  assert.doesNotMatch(format(2000), /Diffs/);
+});
