@@ -20,9 +20,7 @@ const MAX_VALUES = 1_000_000;
  * @throws SyntaxError if the body is invalid, or RangeError if it has too many values
  */
 export function readBody(text: string, contentType: string | undefined): JsonObject {
-  const isForm = contentType?.split(";")[0]?.trim().toLowerCase() === "application/x-www-form-urlencoded";
-  // `curl -d` labels any data as a form.
-  const json = isForm && !/^\s*\{/.test(text) ? readPayloadField(text) : text;
+  const json = readJsonText(text, contentType);
   for (let values = 0, separator = /[,[{]/g; separator.test(json);) {
     if (++values > MAX_VALUES) throw new RangeError(`The request body exceeds the limit of ${MAX_VALUES} values`);
   }
@@ -31,8 +29,12 @@ export function readBody(text: string, contentType: string | undefined): JsonObj
   return value;
 }
 
-function readPayloadField(form: string): string {
-  return unescape((/(?:^|&)payload=([^&]*)/.exec(form)?.[1] ?? "").replaceAll("+", " "));
+/** Returns the `payload` field of a form, or else the body itself. */
+export function readJsonText(text: string, contentType: string | undefined): string {
+  const isForm = contentType?.split(";")[0]?.trim().toLowerCase() === "application/x-www-form-urlencoded";
+  // `curl -d` labels any data as a form.
+  if (!isForm || /^\s*\{/.test(text)) return text;
+  return unescape((/(?:^|&)payload=([^&]*)/.exec(text)?.[1] ?? "").replaceAll("+", " "));
 }
 
 export function readPush(event: JsonObject): Push {

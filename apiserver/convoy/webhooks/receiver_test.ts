@@ -1,6 +1,7 @@
 /** Tests the webhook receiver over TLS with requests in each Git provider's format. */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
+import { createHmac } from "node:crypto";
 import { request } from "node:https";
 import {
   API_VERSION,
@@ -225,4 +226,35 @@ Deno.test("readPush parses pull requests and system hooks, and normalizeGitUrl u
     const url of ["https://H:8443/A/b.git", "ssh://git@h:22/a/b", "git@h:a/b.git", "git@h:/a/b", "http://u:p@h/a/b/"]
   ) assert.equal(normalizeGitUrl(url), "h/a/b", url);
   for (const url of ["", "x", "https://h", "/srv/a"]) assert.equal(normalizeGitUrl(url), undefined, url);
+});
+
+test("pull request events and pushes to other branches reach the repositories that list pull requests", async (fixture) => {
+  const url = "https://git.example.com/team/apps";
+  await fixture.add("plain", { url, ref: { branch: "main" } });
+  await fixture.add("listing", { url, ref: { branch: "main" }, pullRequests: { type: "GitHub", limit: 1 } });
+  await eventually(async () => /of 2/.test(await fixture.call({ body: JSON.stringify({ url }) })));
+  await fixture.fetchRequests();
+  const events = [
+    { action: "closed", number: 4, pull_request: {}, repository: { html_url: url } },
+    { object_kind: "merge_request", object_attributes: { iid: 4 }, project: { web_url: url } },
+    { ref: "refs/heads/feature", repository: { html_url: url } },
+  ];
+  for (const event of events) {
+    await fixture.call({ body: JSON.stringify(event) });
+    assert.deepEqual(await fixture.fetchRequests(), ["listing"]);
+  }
+});
+
+test("Gitea signs only the payload field of a form", async ({ call, secret }) => {
+  const payload = JSON.stringify({ url: "https://git.example.com/team/apps", message: "a+b & ü" });
+  const headers = {
+    "content-type": "application/x-www-form-urlencoded",
+    "x-gitea-signature": createHmac("sha256", secret).update(payload).digest("hex"),
+  };
+  const body = new URLSearchParams({ payload }).toString();
+  assert.match(await call({ headers, body }), /^200/);
+  // The signed text must be the one that is parsed.
+  for (const other of [`payload={}&${body}`, `{"url": "https://git.example.com/a/b", "a": "&${body}&"}`]) {
+    assert.match(await call({ headers, body: other }), /^401/);
+  }
 });

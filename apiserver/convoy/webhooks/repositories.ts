@@ -9,6 +9,7 @@ interface Entry {
   name: string;
   address: string;
   ref: NonNullable<GitRepositorySpec["ref"]>;
+  listsPullRequests: boolean;
 }
 
 /** An index of GitRepositories that is updated by a storage watch and may lag behind it. */
@@ -31,8 +32,8 @@ export class RepositoryIndex implements Follower {
   }
 
   findMatching(push: Push): { namespace: string; name: string }[] {
-    return [...this.#entries.values()].filter(({ address, ref }) =>
-      matchesRepository(address, push) && affectsRef(ref, push)
+    return [...this.#entries.values()].filter(({ address, ref, listsPullRequests }) =>
+      matchesRepository(address, push) && (affectsRef(ref, push) || listsPullRequests && affectsPullRequests(push))
     );
   }
 }
@@ -43,11 +44,17 @@ function parseEntry(value: string): Entry | undefined {
     const { metadata, spec } = object as unknown as { metadata: Entry; spec: GitRepositorySpec };
     const address = typeof spec.url === "string" && !spec.suspend ? normalizeGitUrl(spec.url) : undefined;
     const ref = isObject(spec.ref) ? spec.ref as Entry["ref"] : {};
-    return address === undefined ? undefined : { namespace: metadata.namespace, name: metadata.name, address, ref };
+    if (address === undefined) return undefined;
+    return { namespace: metadata.namespace, name: metadata.name, address, ref, listsPullRequests: !!spec.pullRequests };
   } catch {
     // A GitRepository that cannot be parsed cannot be fetched either, so it is not indexed.
     return undefined;
   }
+}
+
+/** Any branch can be the head of a pull request. */
+function affectsPullRequests({ refs }: Push): boolean {
+  return [...refs ?? []].some((name) => /^refs\/(heads|pull|merge-requests)\//.test(name));
 }
 
 /** Reports whether the push may have changed the commit that `spec.ref` resolves to. */

@@ -1,6 +1,7 @@
 /** Verifies webhook signatures and tokens with constant-time comparisons. @module */
 import { Buffer } from "node:buffer";
 import { createHash, createHmac, timingSafeEqual } from "node:crypto";
+import { readJsonText } from "./push.ts";
 
 /** Headers that carry a hex HMAC-SHA256 of the body, optionally prefixed with `sha256=`. */
 const SIGNATURE_HEADERS = [
@@ -49,8 +50,14 @@ export function verifySignature(
     const value = headers[name];
     if (value === undefined || value.startsWith("sha1=")) continue;
     const actual = Buffer.from(value.replace(/^sha256=/, ""), "hex");
-    const expected = createHmac("sha256", secret).update(body).digest();
-    return actual.length === expected.length && timingSafeEqual(actual, expected) ? "valid" : "invalid";
+    const signs = (data: Uint8Array | string): boolean => {
+      const expected = createHmac("sha256", secret).update(data).digest();
+      return actual.length === expected.length && timingSafeEqual(actual, expected);
+    };
+    if (signs(body)) return "valid";
+    // Of a form, Gitea signs only the JSON.
+    const text = typeof body === "string" ? body : new TextDecoder().decode(body);
+    return signs(readJsonText(text, headers["content-type"])) ? "valid" : "invalid";
   }
   return PROVIDER_HEADERS.some((name) => headers[name] !== undefined) ? "unsigned" : "valid";
 }
