@@ -1,5 +1,5 @@
 /** Checks the conditions of Clusters, sources and Notifications. @module */
-import { CLUSTERS, NOTIFICATIONS } from "../../shared/api/mod.ts";
+import { CLUSTERS, NOTIFICATIONS, PULL_REQUESTS_LISTED } from "../../shared/api/mod.ts";
 import { isCurrent } from "../../shared/api/state/mod.ts";
 import { type Condition, hasReason, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
@@ -91,6 +91,11 @@ function checkObject(check: string, { metadata, spec, status }: Checked, type: s
     return report("unknown", "no result for its current spec yet", "If this persists, check the controller's log");
   }
   if (condition.status === "False") return explain("failed", condition);
+  const listed = findCondition(status?.conditions, PULL_REQUESTS_LISTED);
+  if (listed && listed.reason !== "Succeeded") {
+    const fix = `Check spec.pullRequests. See "convoy get ${target} -o yaml"`;
+    return report(listed.status === "False" ? "failed" : "warning", `${listed.reason}: ${listed.message}`, fix);
+  }
   const warning = status?.conditions?.find((c) =>
     ["CredentialsExpiring", "InClusterUnapproved"].includes(c.type) && c.status === "True"
   );

@@ -10,6 +10,7 @@ import {
   NOTIFICATIONS,
   OCI_REGISTRIES,
   ORIGINAL_REPOSITORY_ANNOTATION,
+  PULL_REQUESTS_LISTED,
   type Release,
   RELEASE_SETS,
   RELEASES,
@@ -248,5 +249,8 @@ function inspectSource(source: HelmRegistry): Finding[] {
   if (source.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]) return ready.filter((f) => f.state === "Failing");
   if (ready.length > 0) return ready;
   const failed = [...source.status?.artifacts ?? [], ...source.status?.dependencies ?? []].find((a) => a.reason);
-  return failed ? [{ state: "Failing", reason: failed.reason!, message: `${failed.name}: ${failed.message}` }] : [];
+  if (failed) return [{ state: "Failing", reason: failed.reason!, message: `${failed.name}: ${failed.message}` }];
+  const listed = findCondition(source.status?.conditions, PULL_REQUESTS_LISTED);
+  if (!listed || listed.reason === "Succeeded") return [];
+  return [{ state: listed.status === "False" ? "Failing" : "Waiting", reason: listed.reason, message: listed.message }];
 }

@@ -19,7 +19,11 @@ export class DependencyReports {
     const key = keyOf(source);
     const known = [source.status?.dependencies ?? [], this.get(source) ?? dependencies];
     this.#reports.set(key, { uid: source.metadata.uid, dependencies });
-    if (known.every((entries) => equalJson(entries, dependencies))) return;
+    if (!known.every((entries) => equalJson(entries, dependencies))) this.requestWrite(key);
+  }
+
+  /** Has the status of a source written, without a fetch and without waiting for one. */
+  requestWrite(key: string): void {
     const listener = this.#listeners.get(key);
     if (listener) return listener();
     this.#enqueued.add(key);

@@ -1,5 +1,5 @@
 /** Writes the status of a source with UpdateStatus. Only the main loop of the source's role does so. @module */
-import type { Dependency } from "../../../shared/api/mod.ts";
+import type { Dependency, PullRequestsStatus } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import {
@@ -10,13 +10,14 @@ import {
   type KubeObject,
   type Resource,
 } from "../../../shared/kube/client/mod.ts";
-import { setCondition } from "../../../shared/kube/controller/mod.ts";
+import { findCondition, setCondition } from "../../../shared/kube/controller/mod.ts";
 import type { DependencyReports } from "./dependency_reports.ts";
 
 interface CommonStatus {
   observedGeneration?: number | undefined;
   conditions?: Condition[] | undefined;
   dependencies?: Dependency[] | undefined;
+  pullRequests?: PullRequestsStatus | undefined;
 }
 
 export interface Ready {
@@ -32,6 +33,8 @@ interface WriterDeps<T> {
   /** Returns the cached source. */
   get(key: string): T | undefined;
   dependencies?: DependencyReports | undefined;
+  /** Adds the results of the pull request loop to a status that is about to be written. */
+  amendStatus?: ((source: T, status: CommonStatus) => CommonStatus) | undefined;
 }
 
 const MAX_MESSAGE = 4096;
@@ -65,7 +68,7 @@ export class SourceStatusWriter<T extends KubeObject & { status?: CommonStatus |
     const { generation = 0 } = reconciled.metadata;
     // A result that is based on an earlier spec or status must conflict.
     const source = latest && equalJson(describeBasis(latest), describeBasis(reconciled)) ? latest : reconciled;
-    const next: CommonStatus = {
+    let next: CommonStatus = {
       ...status,
       dependencies: this.deps.dependencies?.get(source) ?? source.status?.dependencies,
     };
@@ -76,6 +79,7 @@ export class SourceStatusWriter<T extends KubeObject & { status?: CommonStatus |
       next.observedGeneration = generation;
       next.conditions = setCondition(source.status?.conditions, condition, clock.now());
     }
+    next = this.deps.amendStatus?.(source, next) ?? next;
     if (equalJson(next, source.status ?? {})) return false;
     try {
       const stored = await client.update<T>(resource, { ...source, status: next }, { subresource: "status", signal });
@@ -91,7 +95,7 @@ export class SourceStatusWriter<T extends KubeObject & { status?: CommonStatus |
     }
   }
 
-  /** Writes only the reported dependencies, if they changed. */
+  /** Writes only the reported dependencies and pull requests, if they changed. */
   async writeDependencies(key: string, signal: AbortSignal): Promise<void> {
     const source = this.get(key);
     if (source && !source.metadata.deletionTimestamp) await this.write(source, source.status ?? {}, undefined, signal);
@@ -122,8 +126,8 @@ export class SourceStatusWriter<T extends KubeObject & { status?: CommonStatus |
   }
 }
 
-/** Returns what a reconcile's result depends on. Dependencies and annotations may change during its fetch. */
+/** Returns what a reconcile's result depends on. Dependencies, pull requests and annotations may change during its fetch. */
 function describeBasis({ metadata, status }: KubeObject & { status?: CommonStatus | undefined }): unknown {
-  const { dependencies: _, ...own } = status ?? {};
-  return [metadata.uid ?? "", metadata.generation ?? 0, own];
+  const { dependencies: _dependencies, pullRequests: _pullRequests, conditions, ...own } = status ?? {};
+  return [metadata.uid ?? "", metadata.generation ?? 0, own, findCondition(conditions, "Ready") ?? null];
 }

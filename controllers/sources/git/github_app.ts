@@ -14,6 +14,8 @@ import { printable, SecretValues, SourceFailure } from "../common/mod.ts";
 const LIFETIME_MS = 3_600_000;
 const RENEW_BEFORE_MS = 600_000;
 
+type Permissions = Readonly<Record<string, "read">>;
+
 interface App {
   id: string;
   privateKey: string;
@@ -27,7 +29,8 @@ interface App {
 export class GitHubApps {
   readonly #tokens = new LRUCache<string, { token: Promise<string>; renewAt: number }>({ max: 10_000 });
 
-  constructor(private readonly clock: Clock) {}
+  /** @param permissions what the tokens may do */
+  constructor(private readonly clock: Clock, private readonly permissions: Permissions = { contents: "read" }) {}
 
   /**
    * Calls `fetch` with the Secret to use for a repository. A GitHub App's Secret is given a token as its password.
@@ -63,7 +66,7 @@ export class GitHubApps {
     if (cached && now < cached.renewAt) return cached.token;
     const entry = {
       renewAt: now + LIFETIME_MS - RENEW_BEFORE_MS,
-      token: requestToken(app, this.clock).then(({ token, expiresAt }) => {
+      token: requestToken(app, this.permissions, this.clock).then(({ token, expiresAt }) => {
         const renewAt = this.clock.monotonic() + expiresAt - this.clock.now() - RENEW_BEFORE_MS;
         if (renewAt < entry.renewAt) entry.renewAt = renewAt;
         return token;
@@ -120,8 +123,12 @@ function isRsaKey(pem: string): boolean {
   }
 }
 
-/** Requests a token that can only read repository contents. `expiresAt` is NaN if the response omits it. */
-async function requestToken(app: App, clock: Clock): Promise<{ token: string; expiresAt: number }> {
+/** Requests a token with only these permissions. `expiresAt` is NaN if the response omits it. */
+async function requestToken(
+  app: App,
+  permissions: Permissions,
+  clock: Clock,
+): Promise<{ token: string; expiresAt: number }> {
   const now = Math.floor(clock.now() / 1000);
   const { installation } = app;
   // GitHub recommends backdating for clock drift, and rejects an expiry that is more than 10 minutes ahead.
@@ -148,7 +155,7 @@ async function requestToken(app: App, clock: Clock): Promise<{ token: string; ex
     if (response.status === 404) response = await send(`users/${installation.owner}/installation`);
     id = Number(readResponse(app, response)["id"]);
   }
-  const response = await send(`app/installations/${id}/access_tokens`, { permissions: { contents: "read" } });
+  const response = await send(`app/installations/${id}/access_tokens`, { permissions });
   const { token, expires_at } = readResponse(app, response);
   if (typeof token !== "string" || !/^[\x21-\x7e]+$/.test(token)) {
     throw failure(app, "FetchFailed", "the response contains no token; check githubAppBaseURL");
@@ -160,7 +167,7 @@ const STATUS_HINTS: Record<number, string> = {
   401: "check githubAppID, githubAppPrivateKey and this machine's clock",
   403: "check that the installation is not suspended or rate limited",
   404: "check githubAppInstallationID or githubAppInstallationOwner, and that the app is installed",
-  422: "give the app read access to repository contents",
+  422: "give the app read access to repository contents, and to pull requests for spec.pullRequests",
 };
 
 /** Returns the JSON object of a successful response. Errors never quote the body, since the server is user-chosen. */

@@ -49,6 +49,8 @@ interface GitSourceDeps extends SourceDeps {
   /** Reads a repository. @default the function that runs git */
   fetchSource?: typeof fetchSource | undefined;
   dependencies?: DependencyReports;
+  /** Adds the listed pull requests to a status. */
+  amendStatus?(repository: GitRepository, status: SourceStatus): SourceStatus;
   /** Called after the artifact of a source has changed. */
   onNewArtifact?: () => void;
 }
@@ -89,7 +91,7 @@ export class GitSourceReconciler {
     const ownRequest = getOwnSyncRequest(repository);
     if (ownRequest) requests.push(ownRequest);
     const handled = stringifyJson([generationKey(repository), requestedAt(repository), requests]);
-    // New dependencies are no reason to contact the server.
+    // New dependencies and pull requests are no reason to contact the server.
     if (hasReport && poll?.handled === handled && poll.dueAt > clock.monotonic()) {
       this.#polls.set(key, poll);
       return { after: poll.dueAt - clock.monotonic() };

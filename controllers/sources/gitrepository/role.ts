@@ -18,6 +18,7 @@ import {
   watchFetchRequests,
 } from "../common/mod.ts";
 import type { fetchSource } from "../git/mod.ts";
+import { startPullRequestLoop } from "./pull_requests/loop.ts";
 import { GitSourceReconciler } from "./reconcile.ts";
 
 export const gitRepositoryRole: Role = createGitRepositoryRole();
@@ -37,7 +38,8 @@ export function createGitRepositoryRole(fetch?: typeof fetchSource): Role {
       const syncRequests = new SyncRequests(releases, GIT_REPOSITORIES.kind, grants.mayUse, sets);
       const workDir = join(options.dataDir, "git");
       await cleanWorkDir(workDir);
-      await runSourceController({ ...ctx, logger }, {
+      const { lister, done } = startPullRequestLoop({ ...ctx, logger }, (key) => dependencies.requestWrite(key));
+      const fetching = runSourceController({ ...ctx, logger }, {
         name: "gitrepository",
         informer: repositories,
         waitForInformers: [grants.informer],
@@ -58,8 +60,10 @@ export function createGitRepositoryRole(fetch?: typeof fetchSource): Role {
           artifactUrl: options.artifactUrl,
           fetchSource: fetch,
           dependencies,
+          amendStatus: (repository, status) => lister.amendStatus(repository, status),
           onNewArtifact,
         }));
+      await Promise.all([fetching, done]);
     },
   }, "GitRepository");
 }

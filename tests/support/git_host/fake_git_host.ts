@@ -19,7 +19,6 @@ export interface FakeStatus {
   context: string;
   state: string;
   description: string;
-  url: string | undefined;
   pipeline: number;
 }
 
@@ -172,14 +171,14 @@ export class FakeGitHost {
   }
 
   #addStatus(sha: string, body: Record<string, string>): Response {
-    const { state = "", description = "", name = "default", context = name, target_url: url } = body;
+    const { state = "", description = "", name = "default", context = name } = body;
     const pipeline = Number(body.pipeline_id ?? this.pipeline);
     const last = this.statuses.findLast((s) => s.sha === sha && s.context === context && s.pipeline === pipeline);
     if (state === "running" && last?.state === state) {
       return fail(400, "Cannot transition status via :run from :running");
     }
     if (description.length > 140) return fail(422, "Description is too long");
-    this.statuses.push({ sha, context, state, description, url, pipeline });
+    this.statuses.push({ sha, context, state, description, pipeline });
     return Response.json(this.type === "GitLab" ? { pipeline_id: pipeline } : {}, { status: 201 });
   }
 

@@ -16,6 +16,7 @@ const ENVIRONMENTS = {
   prometheus: ["prometheus=2.34.0"],
   sops: ["go-sops=3.13.1"],
   age: ["age=1.3.1"],
+  gitea: ["gitea=1.25.5"],
   traefik: ["traefik=3.7.1"],
   actionlint: ["actionlint=1.7.12"],
 };

@@ -1,0 +1,31 @@
+/** Sets the status of a commit. @module */
+import * as z from "zod";
+import type { GitHostClient } from "./client.ts";
+
+const GITHUB_STATES = { Pending: "pending", Success: "success", Failure: "failure", Superseded: "error" };
+const GITLAB_STATES = { Pending: "running", Success: "success", Failure: "failed", Superseded: "canceled" };
+const created = z.object({ pipeline_id: z.int().min(1).optional() }).catch({});
+
+export interface CommitStatus {
+  sha: string;
+  state: keyof typeof GITHUB_STATES;
+  context: string;
+  description: string;
+  /** The result of the last call for this commit. Without it, GitLab uses the commit's newest pipeline. */
+  pipeline?: number | undefined;
+}
+
+/** Returns the ID of the GitLab pipeline that has the status. */
+export async function setCommitStatus(client: GitHostClient, status: CommitStatus): Promise<number | undefined> {
+  const { sha, state, context, description, pipeline } = status;
+  const isGitLab = client.type === "GitLab";
+  const fields = isGitLab
+    ? { state: GITLAB_STATES[state], name: context, pipeline_id: pipeline }
+    : { state: GITHUB_STATES[state], context };
+  const response = await client.send("POST", `${client.root}/statuses/${sha}`, { ...fields, description });
+  // GitLab refuses to repeat a running status, which happens when the first response was lost.
+  if (isGitLab && state === "Pending" && response.text.includes("Cannot transition status")) return pipeline;
+  // The pipeline may have been deleted.
+  if (pipeline && response.status === 404) return setCommitStatus(client, { ...status, pipeline: undefined });
+  return client.parse(response, created).pipeline_id;
+}

@@ -1,0 +1,181 @@
+/** Polls the pull requests of GitRepositories. The role's main loop writes the results to the status. @module */
+import { Buffer } from "node:buffer";
+import { LRUCache } from "lru-cache";
+import {
+  durationMs,
+  getPullRequests,
+  type GitRepository,
+  PULL_REQUESTS_LISTED,
+  type PullRequestRef,
+  type PullRequestsStatus,
+  type SourceStatus,
+} from "../../../../shared/api/mod.ts";
+import { isCurrent } from "../../../../shared/api/state/mod.ts";
+import { equalJson } from "../../../../shared/base/json/mod.ts";
+import { keyOf } from "../../../../shared/kube/client/mod.ts";
+import { type Action, findCondition, setCondition } from "../../../../shared/kube/controller/mod.ts";
+import type { RoleContext } from "../../../../shared/role/mod.ts";
+import { createResponseCache, GitHostClient, GitHostError, type ResponseCache } from "../../../common/git_host/mod.ts";
+import { getAllowedHosts } from "../../../common/mod.ts";
+import { nextFetchDelay, readSecret, SecretValues, SourceFailure, withTimeLimit } from "../../common/mod.ts";
+import { GitHubApps } from "../../git/mod.ts";
+import { readAuthorization, readTls, resolveAddress } from "./access.ts";
+import { describeHostError, describeListing, type ListingCondition } from "./condition.ts";
+import { listPullRequests } from "./listing.ts";
+
+/** A status that the API server rejects for its size would also block new commits. */
+const MAX_LISTING_BYTES = 256 * 1024;
+
+interface ListerInputs {
+  get(key: string): GitRepository | undefined;
+  /** Returns the pull requests of this repository that Releases name. */
+  listDeployed(key: string): PullRequestRef[];
+  /** Has the main loop write the status. */
+  requestWrite(key: string): void;
+}
+
+/** What is known about one generation of a GitRepository. */
+interface Poll {
+  uid: string | undefined;
+  generation: number;
+  responses: ResponseCache;
+  failures: number;
+  listing?: PullRequestsStatus;
+  condition?: ListingCondition;
+  commitTimes: LRUCache<string, number>;
+}
+
+export class PullRequestLister {
+  readonly #polls = new Map<string, Poll>();
+  readonly #githubApps: GitHubApps;
+
+  constructor(private readonly ctx: RoleContext, private readonly inputs: ListerInputs) {
+    this.#githubApps = new GitHubApps(ctx.clock, { contents: "read", pull_requests: "read" });
+  }
+
+  async reconcile(key: string, signal: AbortSignal): Promise<Action> {
+    const { clock, events } = this.ctx;
+    const repository = this.inputs.get(key);
+    if (!repository || !isListed(repository) || repository.spec.suspend || repository.metadata.deletionTimestamp) {
+      this.#polls.delete(key);
+      return { await: "change" };
+    }
+    const { spec, metadata: { uid, generation = 0 } } = repository;
+    const poll: Poll = this.#findPoll(repository) ??
+      { uid, generation, responses: createResponseCache(), failures: 0, commitTimes: new LRUCache({ max: 5000 }) };
+    this.#polls.set(key, poll);
+    const getRateLimitWait = (): number => poll.responses.notBefore - clock.monotonic();
+    if (getRateLimitWait() > 0) return { after: getRateLimitWait() };
+
+    const before = { ...poll };
+    const list = (limited: AbortSignal): Promise<ListingCondition> => this.#list(repository, poll, limited);
+    poll.condition = await withTimeLimit(durationMs(spec.timeout), clock, signal, list).catch(
+      (error): ListingCondition => {
+        if (error instanceof GitHostError) return describeHostError("Cannot list pull requests", error);
+        if (!(error instanceof SourceFailure)) throw error;
+        if (error.retryAfterMs) poll.responses.notBefore = clock.monotonic() + error.retryAfterMs;
+        return { status: "False", reason: error.reason, message: error.message };
+      },
+    );
+    const { status, message } = poll.condition;
+    poll.failures = status === "False" ? poll.failures + 1 : 0;
+    if (status === "False" && message !== before.condition?.message) {
+      events.event(repository, "Warning", "FetchFailed", message);
+    }
+    if (!equalJson([poll.listing, poll.condition], [before.listing, before.condition])) this.inputs.requestWrite(key);
+    return { after: Math.max(nextFetchDelay(durationMs(spec.interval), poll.failures), getRateLimitWait()) };
+  }
+
+  /** Returns `status` with the newest listing and its condition. Without a result, the stored ones stay. */
+  amendStatus(repository: GitRepository, { pullRequests: _, ...status }: SourceStatus): SourceStatus {
+    if (!isListed(repository)) {
+      const conditions = status.conditions?.filter(({ type }) => type !== PULL_REQUESTS_LISTED);
+      return { ...status, ...(conditions && { conditions }) };
+    }
+    const poll = this.#findPoll(repository);
+    const pullRequests = poll?.listing ?? repository.status?.pullRequests;
+    if (poll?.condition) {
+      const condition = { type: PULL_REQUESTS_LISTED, ...poll.condition, observedGeneration: poll.generation };
+      status.conditions = setCondition(status.conditions, condition, this.ctx.clock.now());
+    }
+    return { ...status, ...(pullRequests && { pullRequests }) };
+  }
+
+  #findPoll(repository: GitRepository): Poll | undefined {
+    const poll = this.#polls.get(keyOf(repository));
+    const { uid, generation } = repository.metadata;
+    return poll?.uid === uid && poll?.generation === generation ? poll : undefined;
+  }
+
+  /** Updates `poll.listing`. @throws SourceFailure or GitHostError */
+  async #list(repository: GitRepository, poll: Poll, signal: AbortSignal): Promise<ListingCondition> {
+    const address = resolveAddress(repository.spec, getAllowedHosts(this.ctx.options));
+    const ref = findFollowedRef(repository);
+    if (ref === undefined) return { status: "Unknown", reason: "Pending", message: "Waiting for the first fetch" };
+    const branch = /^refs\/heads\/(.+)$/.exec(ref)?.[1];
+    if (!branch) throw new SourceFailure("InvalidReference", "spec.pullRequests needs a branch: set spec.ref.branch");
+    const target = `${new URL(address.apiURL).host}/${address.repository}@${branch}`;
+    const last = poll.listing ?? repository.status?.pullRequests;
+    const previous = last?.target === target ? last : undefined;
+    const deployed = this.inputs.listDeployed(keyOf(repository)).filter((ref) => ref.target === target);
+    const result = await this.#withClient(
+      repository,
+      { ...address, cache: poll.responses, signal },
+      (client) =>
+        listPullRequests({
+          client,
+          spec: repository.spec.pullRequests!,
+          branch,
+          previous: previous?.items ?? [],
+          removed: isCurrent(previous, repository) ? previous?.removed ?? [] : [],
+          deployed: new Set(deployed.map(({ number }) => number)),
+          commitTimes: poll.commitTimes,
+          now: this.ctx.clock.now(),
+        }),
+    );
+    const { unread: _, ...listing } = result;
+    if (Buffer.byteLength(JSON.stringify(listing)) > MAX_LISTING_BYTES) {
+      const size = `${MAX_LISTING_BYTES / 1024} KiB`;
+      throw new SourceFailure(
+        "TooLarge",
+        `The list of pull requests exceeds ${size}: narrow it with spec.pullRequests.labels`,
+      );
+    }
+    poll.listing = { observedGeneration: poll.generation, target, ...listing };
+    return describeListing(result, branch);
+  }
+
+  async #withClient<T>(
+    { spec, metadata: { namespace = "" } }: GitRepository,
+    options: { apiURL: string; repository: string; cache: ResponseCache; signal: AbortSignal },
+    use: (client: GitHostClient) => Promise<T>,
+  ): Promise<T> {
+    const { client, clock } = this.ctx;
+    const { type, secretRef = spec.secretRef } = spec.pullRequests!;
+    const field = secretRef === spec.secretRef ? "spec.secretRef" : "spec.pullRequests.secretRef";
+    const secret = secretRef && await readSecret(client, { namespace, ...secretRef }, field, options.signal);
+    return await this.#githubApps.withLogin(secret, options.apiURL, options.signal, (login) => {
+      const values = new SecretValues(login);
+      const authorization = readAuthorization(spec, values);
+      return use(new GitHostClient({ ...options, type, clock, authorization, tls: readTls(values) })).catch((error) => {
+        if (!(error instanceof GitHostError) || error.status !== 401) throw error;
+        // This failure makes a GitHub App renew its token.
+        throw new SourceFailure("AuthFailed", describeHostError("Cannot list pull requests", error).message);
+      });
+    });
+  }
+}
+
+/** A repository at a fixed commit, such as a ReleaseSet's snapshot, has no pull requests. */
+function isListed({ spec }: GitRepository): boolean {
+  return spec.pullRequests !== undefined && spec.ref?.commit === undefined;
+}
+
+/** Returns the full name of the followed ref, or undefined until a fetch for the current spec has resolved it. */
+export function findFollowedRef(repository: GitRepository): string | undefined {
+  const { spec, status } = repository;
+  if (spec.ref?.branch) return `refs/heads/${spec.ref.branch}`;
+  const ready = findCondition(status?.conditions, "Ready");
+  const isResolved = ready?.status === "True" && isCurrent(ready, repository) || getPullRequests(repository);
+  return isResolved ? status?.observedRef ?? "HEAD" : undefined;
+}
