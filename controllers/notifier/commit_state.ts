@@ -1,6 +1,7 @@
 /** Derives the status of a commit from all the Releases that deploy it. @module */
 import {
   checkSourceGrant,
+  getPullRequestRef,
   getSourceRef,
   GIT_REPOSITORIES,
   type GitRepository,
@@ -15,7 +16,7 @@ import {
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
 import { activePin, findReleaseStep, findRevisions, isCurrent, listSteps } from "../../shared/api/state/mod.ts";
-import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
+import { type Informer, keyOf, type Resource } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { sha256 } from "../common/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
@@ -29,6 +30,11 @@ export interface CommitUpdate {
   description: string;
 }
 
+export interface CommitSummary {
+  state: Commit["state"];
+  description: string;
+}
+
 export interface CommitInputs {
   repositories: Pick<Informer<GitRepository>, "get">;
   /** Returns the ReleaseSet that a Release belongs to. */
@@ -38,7 +44,7 @@ export interface CommitInputs {
 }
 
 /** `Unverified` means that the commit was rolled out, but the Release is not known to be healthy now. */
-type Progress = "Waiting" | "Unverified" | "Degraded" | "Failed" | "Succeeded";
+export type Progress = "Waiting" | "Unverified" | "Degraded" | "Failed" | "Succeeded";
 
 /**
  * Returns the next status to send, or undefined if the last one stands.
@@ -47,32 +53,24 @@ type Progress = "Waiting" | "Unverified" | "Degraded" | "Failed" | "Succeeded";
  */
 export function planCommitStatus(
   inputs: CommitInputs,
-  { metadata, spec, status }: Notification,
+  notification: Notification,
   selected: readonly Release[],
   all: readonly Release[],
 ): CommitUpdate | undefined {
-  const { source, repository, apiURL, context } = spec.commitStatus!;
-  const own = metadata.namespace!;
-  const ref = { resource: GIT_REPOSITORIES, namespace: source.namespace ?? own, name: source.name };
-  const key = keyOf({ metadata: ref });
-  const followed = inputs.repositories.get(key);
-  const problem = checkSourceGrant(inputs.listGrants, own, ref) ??
-    (followed ? undefined : `GitRepository ${key} not found: create it or correct spec.commitStatus.source`);
-  if (problem) throw new NotificationFailure("SourceNotReady", problem);
-
-  const sha = parseCommit(followed!.status?.artifact?.revision);
+  const { status } = notification;
+  const ref = getFollowedRef(notification);
+  const sha = parseCommit(getFollowedRepository(inputs, notification).status?.artifact?.revision);
   const releases = selected.filter((release) => {
     const used = getSourceRef(release);
     if (used.resource !== GIT_REPOSITORIES || used.namespace !== ref.namespace) return false;
-    if (release.spec.desiredState === "Retired" || release.metadata.deletionTimestamp) return false;
-    if (release.spec.observeOnly) return false;
+    if (!deploysCommits(release) || getPullRequestRef(release)) return false;
     // A ReleaseSet's Releases use a snapshot of the GitRepository.
     const snapshot = inputs.repositories.get(keyOf({ metadata: used }));
     return used.name === ref.name || snapshot?.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] === ref.name ||
       (!snapshot && inputs.findSet(release)?.status?.sources?.some(({ name }) => name === ref.name));
   });
   if (!sha || releases.length === 0) return undefined;
-  const target = sha256([spec.type, key, repository, apiURL, context].join("\n")).slice(0, 16);
+  const target = getTargetDigest(notification);
   const last = status?.commit?.target === target ? status.commit : undefined;
   if (last?.state === "Pending" && last.sha !== sha) return closeCommit(last, releases);
 
@@ -86,22 +84,64 @@ export function planCommitStatus(
     const isIncomplete = (set?.status?.clusters?.total ?? 0) > (members.get(set)?.length ?? 0);
     return isIncomplete && progress === "Succeeded" ? "Waiting" : progress;
   });
-  const before = last?.sha === sha ? last.state : undefined;
+  const known = last?.sha === sha ? last : undefined;
+  const { state, description } = summarizeProgress(byProgress, known?.state);
+  return state === known?.state ? undefined : { commit: { ...known, sha, state, target }, description };
+}
+
+function getFollowedRef({ metadata, spec }: Notification): { resource: Resource; namespace: string; name: string } {
+  const { name, namespace = metadata.namespace! } = spec.commitStatus!.source;
+  return { resource: GIT_REPOSITORIES, namespace, name };
+}
+
+/** @throws NotificationFailure (SourceNotReady) */
+export function getFollowedRepository(inputs: CommitInputs, notification: Notification): GitRepository {
+  const ref = getFollowedRef(notification);
+  const key = keyOf({ metadata: ref });
+  const followed = inputs.repositories.get(key);
+  const problem = checkSourceGrant(inputs.listGrants, notification.metadata.namespace!, ref) ??
+    (followed ? undefined : `GitRepository ${key} not found: create it or correct spec.commitStatus.source`);
+  if (problem) throw new NotificationFailure("SourceNotReady", problem);
+  return followed!;
+}
+
+/** Identifies where statuses go. It is stored in the status, so its inputs must stay stable. */
+export function getTargetDigest(notification: Notification): string {
+  const { repository, apiURL, context } = notification.spec.commitStatus!;
+  const key = keyOf({ metadata: getFollowedRef(notification) });
+  return sha256([notification.spec.type, key, repository, apiURL, context].join("\n")).slice(0, 16);
+}
+
+export function deploysCommits({ metadata, spec }: Release): boolean {
+  return spec.desiredState !== "Retired" && !metadata.deletionTimestamp && !spec.observeOnly;
+}
+
+/** @param before the state that was last sent for the commit. If it stands, the description does not apply. */
+export function summarizeProgress(
+  byProgress: ReadonlyMap<Progress, Release[]>,
+  before: Commit["state"] | undefined,
+): CommitSummary {
+  const releases = [...byProgress.values()].flat();
   const total = formatCount(releases.length, "Release");
-  const update = (state: Commit["state"], description: string): CommitUpdate | undefined =>
-    state === before ? undefined : { commit: { sha, state, target }, description };
   // An outage after a successful rollout is not the commit's result.
   const failed = byProgress.get("Failed") ?? (before === "Success" ? undefined : byProgress.get("Degraded"));
   if (failed) {
     const names = formatNames(failed.map(({ metadata }) => metadata.name).sort());
-    return update("Failure", `${failed.length} of ${total} failed: ${names}`);
+    return { state: "Failure", description: `${failed.length} of ${total} failed: ${names}` };
   }
-  if (byProgress.get("Succeeded")?.length === releases.length) return update("Success", `Rolled out to ${total}`);
+  if (byProgress.get("Succeeded")?.length === releases.length) {
+    return { state: "Success", description: `Rolled out to ${total}` };
+  }
   const isSettled = before === "Failure" || (before === "Success" && !byProgress.has("Waiting"));
-  return isSettled ? undefined : update("Pending", `Rolling out to ${total}`);
+  return { state: isSettled ? before : "Pending", description: `Rolling out to ${total}` };
 }
 
-function readProgress(inputs: CommitInputs, release: Release, set: ReleaseSet | undefined, sha: string): Progress {
+export function readProgress(
+  inputs: CommitInputs,
+  release: Release,
+  set: ReleaseSet | undefined,
+  sha: string,
+): Progress {
   const { Failed, Degraded } = readSignals(release, inputs.heartbeats);
   const { status } = release;
   const applied = findCondition(status?.conditions, "Applied");

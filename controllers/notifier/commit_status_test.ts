@@ -177,3 +177,16 @@ Deno.test("a commit is pending while a Release waits for a sync, and an observe-
   await h.setRelease("a", {}, { spec: { syncPolicy: "Manual" }, status: { source: { revision: revision("2") } } });
   await expectStatuses(h, "github", "2 success");
 });
+
+Deno.test("GitLab: the result goes to the pipeline that has the running status", async () => {
+  await using h = await NotifierHarness.start();
+  h.receiver.respond = () => Response.json({ pipeline_id: 12 }, { status: 201 });
+  await fetchCommit(h, "2");
+  await deploy(h, "a", "1");
+  await addNotification(h, "GitLab");
+  await deploy(h, "a", "2");
+  await h.until(() => h.receiver.requests.length === 2);
+  await fetchCommit(h, "3");
+  await h.until(() => h.receiver.requests.length === 3);
+  assert.deepEqual(h.receiver.requests.map(({ body }) => body.pipeline_id), [undefined, 12, undefined]);
+});

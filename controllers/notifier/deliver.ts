@@ -1,39 +1,63 @@
-/** Sends one message or commit status, and classifies the response. @module */
-import { type Notification, type NotificationMessage, type Secret, SECRETS } from "../../shared/api/mod.ts";
-import { type HostAllowlist, type HttpResponse, MAX_RETRY_AFTER_MS, sendRequest } from "../../shared/base/net/mod.ts";
+/** Sends one message, commit status or comment, and classifies the response. @module */
+import {
+  type GitHostType,
+  type Notification,
+  type NotificationMessage,
+  type Secret,
+  SECRETS,
+} from "../../shared/api/mod.ts";
+import { type HostAllowlist, sendRequest } from "../../shared/base/net/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
+import { getRequestedDelay, GitHostClient, GitHostError, setCommitStatus } from "../common/git_host/mod.ts";
 import { describeRequestError } from "../common/mod.ts";
 import { ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import type { CommitUpdate } from "./commit_state.ts";
-import { readDestination } from "./destination.ts";
+import { type Destination, readDestination } from "./destination.ts";
 import { NotificationFailure } from "./failure.ts";
-import { buildCommitRequest, buildMessageRequest } from "./requests.ts";
+import { sendPost } from "./pull_request_posts.ts";
+import type { PostUpdate } from "./pull_request_state.ts";
+import { buildCommitStatus, buildMessageRequest } from "./requests.ts";
 
 const TIMEOUT_MS = 15_000;
-const RATE_LIMIT_MS = 60_000;
 /** Responses that refer to the content, so that sending it again cannot help. */
 const REJECTIONS = [400, 413, 422];
 
-/** With neither field, only the Secret and the host are checked. */
+type Context = Pick<RoleContext, "client" | "clock" | "signal">;
+
+/** At most one field is set. With none, only the Secret and the host are checked. */
 export interface Delivery {
   message?: NotificationMessage | undefined;
   update?: CommitUpdate | undefined;
+  pullRequest?: PostUpdate | undefined;
 }
 
-/** @throws NotificationFailure, or an error of the API server */
+/**
+ * Returns the delivery with the IDs that the Git host has assigned.
+ * @throws NotificationFailure, or an error of the API server
+ */
 export async function deliver(
-  { client, clock, signal }: Pick<RoleContext, "client" | "clock" | "signal">,
+  ctx: Context,
   hosts: HostAllowlist,
   notification: Notification,
-  { message, update }: Delivery,
-): Promise<void> {
-  const { metadata: { namespace = "" }, spec: { type, secretRef: { name } } } = notification;
+  delivery: Delivery,
+): Promise<Delivery> {
+  const { client, signal } = ctx;
+  const { metadata: { namespace = "" }, spec: { commitStatus, secretRef: { name } } } = notification;
   const secret = await ignoreNotFound(client.get<Secret>(SECRETS, { namespace, name }, { signal }));
   const destination = readDestination(notification, secret, hosts);
-  const request = message
-    ? buildMessageRequest(notification, destination, message, clock.now())
-    : update && buildCommitRequest(notification, destination, update);
-  if (!request) return;
+  if (commitStatus) return await sendToGitHost(ctx, notification, destination, delivery);
+  if (delivery.message) await sendMessage(ctx, notification, destination, delivery.message);
+  return delivery;
+}
+
+async function sendMessage(
+  { clock, signal }: Context,
+  notification: Notification,
+  destination: Destination,
+  message: NotificationMessage,
+): Promise<void> {
+  const { type } = notification.spec;
+  const request = buildMessageRequest(notification, destination, message, clock.now());
   const response = await sendRequest(request.url, {
     method: "POST",
     headers: { "content-type": "application/json", ...request.headers },
@@ -48,27 +72,62 @@ export async function deliver(
       `Cannot reach the ${type} endpoint: ${describeRequestError(error)}`,
     );
   });
-  const { status, text } = response;
+  const { status } = response;
   if (status < 300) return;
-  // GitLab refuses to repeat a running status, which happens when the first response was lost.
-  if (type === "GitLab" && update?.commit.state === "Pending" && text.includes("Cannot transition status")) return;
-  const summary = `The ${type} endpoint responded with status ${status}`;
-  // A commit that a force push removed must not block the statuses of later ones.
-  if (REJECTIONS.includes(status) || (status === 404 && update?.commit.state === "Superseded")) {
-    throw new NotificationFailure("DeliveryRejected", `${summary}, so the update was dropped: check the endpoint`);
+  const retryAfterMs = getRequestedDelay(response, clock.now());
+  throw toFailure(
+    { message: `The ${type} endpoint responded with status ${status}`, status, retryAfterMs },
+    REJECTIONS,
+  );
+}
+
+async function sendToGitHost(
+  { client, clock, signal }: Context,
+  notification: Notification,
+  { url, token, ca }: Destination,
+  { update, pullRequest }: Delivery,
+): Promise<Delivery> {
+  const host = new GitHostClient({
+    type: notification.spec.type as GitHostType,
+    apiURL: url.href,
+    repository: notification.spec.commitStatus!.repository,
+    authorization: `Bearer ${token}`,
+    tls: { ca },
+    clock,
+    signal,
+  });
+  try {
+    if (pullRequest) {
+      return { pullRequest: { ...pullRequest, post: await sendPost(client, host, notification, pullRequest) } };
+    }
+    if (!update) return {};
+    const { commit, description } = update;
+    const pipeline = await setCommitStatus(host, buildCommitStatus(notification, { ...commit, description }));
+    return { update: { description, commit: { ...commit, ...(pipeline && { pipeline }) } } };
+  } catch (error) {
+    if (!(error instanceof GitHostError)) throw error;
+    // A commit that a force push removed must not block the statuses of later ones.
+    if ((update?.commit ?? pullRequest?.post)?.state === "Superseded") throw toFailure(error, [...REJECTIONS, 404]);
+    // A post on a pull request blocks nothing, so it is never dropped.
+    throw toFailure(error, pullRequest ? [] : REJECTIONS);
   }
-  const delay = getRequestedDelay(response, clock.now());
-  throw new NotificationFailure("DeliveryFailed", summary + (delay > 0 ? "" : suggestFix(status)), delay);
+}
+
+function toFailure(
+  { message, status, retryAfterMs }: Pick<GitHostError, "message" | "status" | "retryAfterMs">,
+  rejections: readonly number[],
+): NotificationFailure {
+  if (rejections.includes(status)) {
+    return new NotificationFailure("DeliveryRejected", `${message}, so the update was dropped: check the endpoint`);
+  }
+  return new NotificationFailure(
+    "DeliveryFailed",
+    message + (retryAfterMs > 0 ? "" : suggestFix(status)),
+    retryAfterMs,
+  );
 }
 
 function suggestFix(status: number): string {
-  if (status < 400) return ": redirects are not followed, so use the final URL or repository path";
+  if (status >= 300 && status < 400) return ": redirects are not followed, so use the final URL or repository path";
   return [401, 403, 404, 410].includes(status) ? ": check the address and the credentials in the Secret" : "";
-}
-
-/** Returns the delay in ms from Retry-After, or from GitHub's rules for its primary and secondary rate limits. */
-function getRequestedDelay({ status, text, retryAfterMs, headers }: HttpResponse, now: number): number {
-  const reset = headers.get("x-ratelimit-remaining") === "0" ? Number(headers.get("x-ratelimit-reset")) * 1000 : 0;
-  const minimum = status === 429 || (status === 403 && /rate limit/i.test(text)) ? RATE_LIMIT_MS : 0;
-  return retryAfterMs ?? Math.min(Math.max(reset - now || 0, minimum), MAX_RETRY_AFTER_MS);
 }

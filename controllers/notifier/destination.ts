@@ -5,7 +5,10 @@ import type { HostAllowlist } from "../../shared/base/net/mod.ts";
 import { tryDecodeText } from "../../shared/base/text/mod.ts";
 import { NotificationFailure } from "./failure.ts";
 
-const API_URLS = { GitHub: "https://api.github.com", GitLab: "https://gitlab.com/api/v4" };
+const API_URLS: Partial<Record<string, string>> = {
+  GitHub: "https://api.github.com",
+  GitLab: "https://gitlab.com/api/v4",
+};
 /** The minimum of the Standard Webhooks specification. */
 const MIN_KEY_BYTES = 24;
 
@@ -46,10 +49,10 @@ export function readDestination(
     );
   };
 
-  if (spec.type === "GitHub" || spec.type === "GitLab") {
+  if (spec.commitStatus) {
     const token = readRequired("token");
     if (!/^[!-~]+$/.test(token)) throw invalid("token", "one line of ASCII without spaces");
-    return { ...allow(URL.parse(spec.commitStatus!.apiURL ?? API_URLS[spec.type]), "spec.commitStatus.apiURL"), token };
+    return { ...allow(URL.parse(spec.commitStatus.apiURL ?? API_URLS[spec.type]!), "spec.commitStatus.apiURL"), token };
   }
   const url = URL.parse(readRequired("url"));
   if (!url || url.username || url.password) throw invalid("url", "a URL without a user name or password");

@@ -6,6 +6,7 @@ export type NotificationReason =
   | "HostNotAllowed"
   | "SourceNotReady"
   | "TooManyReleases"
+  | "PullRequestFailed"
   | "DeliveryFailed"
   | "DeliveryRejected";
 

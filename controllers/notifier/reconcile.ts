@@ -13,24 +13,24 @@ import {
 } from "../../shared/api/mod.ts";
 import { isCurrent } from "../../shared/api/state/mod.ts";
 import type { HostAllowlist } from "../../shared/base/net/mod.ts";
-import { backoffDelay, rfc3339 } from "../../shared/base/runtime/mod.ts";
+import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { type Informer, isOlder, keyOf } from "../../shared/kube/client/mod.ts";
-import { type Action, findCondition, setCondition } from "../../shared/kube/controller/mod.ts";
+import { type Action, findCondition } from "../../shared/kube/controller/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
 import { sha256, updateStatus } from "../common/mod.ts";
 import { formatCount } from "../../shared/base/format/mod.ts";
-import { type CommitInputs, type CommitUpdate, planCommitStatus } from "./commit_state.ts";
+import { type CommitUpdate, planCommitStatus } from "./commit_state.ts";
 import { deliver, type Delivery } from "./deliver.ts";
 import { NotificationFailure } from "./failure.ts";
+import { MAX_RETRY_MS, type Outcome, recordOutcome, reportPostProblem, setReady } from "./outcome.ts";
+import { planPosts, type PostUpdate, type PullRequestInputs } from "./pull_request_state.ts";
 import { findTransitions, groupTransitions, MAX_RELEASES } from "./transitions.ts";
 
 /** Continuous transitions postpone a message for at most this multiple of `spec.groupWait`. */
 const MAX_GROUP_WAITS = 10;
-const MAX_RETRY_MS = 300_000;
-const MAX_SETUP_RETRY_MS = 20_000;
 const CACHE_POLL_MS = 1_000;
 
-export interface NotifierInputs extends CommitInputs {
+export interface NotifierInputs extends PullRequestInputs {
   notifications: Informer<Notification>;
   hosts: HostAllowlist;
   listReleases(namespace: string): Release[];
@@ -50,7 +50,7 @@ interface CacheEntry {
   retry?: { notBefore: string; dueAt: number } | undefined;
   isSending?: boolean;
   /** The result of a delivery, until the status records it. */
-  outcome?: Delivery & { generation: number; failure?: NotificationFailure } | undefined;
+  outcome?: Outcome | undefined;
 }
 
 export function isSelected({ spec: { releases } }: Notification, { metadata }: Release): boolean {
@@ -109,13 +109,22 @@ export class NotificationReconciler {
   ): { delivery?: Delivery; after?: number | undefined } {
     let after: number | undefined;
     let update: CommitUpdate | undefined;
+    let pullRequest: PostUpdate | undefined;
     try {
       if (this.inputs.isCacheLost()) after = CACHE_POLL_MS;
       else {
         const all = this.inputs.listReleases(notification.metadata.namespace!);
         const selected = all.filter((release) => isSelected(notification, release));
-        if (notification.spec.commitStatus) update = planCommitStatus(this.inputs, notification, selected, all);
-        else if (!status.pending) after = this.#collect(notification, status, entry, selected, now);
+        if (notification.spec.commitStatus) {
+          update = planCommitStatus(this.inputs, notification, selected, all);
+          const { posts, updates, problem } = planPosts(this.inputs, notification, selected, all);
+          if (posts.length > 0) status.pullRequests = posts;
+          else delete status.pullRequests;
+          reportPostProblem(status, problem, now);
+          const waits = updates.map((post) => getPostBackoff(post, now));
+          if (!update) pullRequest = updates[waits.indexOf(Math.min(0, ...waits))];
+          if (!update && !pullRequest && waits.length > 0) after = Math.min(...waits);
+        } else if (!status.pending) after = this.#collect(notification, status, entry, selected, now);
       }
     } catch (error) {
       if (!(error instanceof NotificationFailure)) throw error;
@@ -126,15 +135,17 @@ export class NotificationReconciler {
     const message = status.pending;
     // A rejection stays visible until the next delivery.
     const isChecked = ready?.observedGeneration === status.observedGeneration &&
-      (ready?.status === "True" || ready?.reason === "DeliveryRejected");
-    if (!message && !update && isChecked) return { after };
+      (ready?.status === "True" || ready?.reason === "DeliveryRejected" || ready?.reason === "PullRequestFailed");
+    if (!message && !update && !pullRequest && isChecked) return { after };
     const elapsed = this.ctx.clock.monotonic();
     const notBefore = status.retry?.notBefore;
     if (entry.retry?.notBefore !== notBefore) {
       entry.retry = notBefore === undefined ? undefined : { notBefore, dueAt: elapsed + Date.parse(notBefore) - now };
     }
     const backoff = entry.retry ? entry.retry.dueAt - elapsed : 0;
-    return backoff > 0 ? { after: Math.min(backoff, after ?? Infinity) } : { delivery: { message, update } };
+    return backoff > 0
+      ? { after: Math.min(backoff, after ?? Infinity) }
+      : { delivery: { message, update, pullRequest } };
   }
 
   /** Queues a message once the transitions have settled. Returns the ms that remain until then. */
@@ -183,21 +194,31 @@ export class NotificationReconciler {
       ["type", "result"],
     );
     entry.isSending = true;
-    const sending = deliver(this.ctx, this.inputs.hosts, notification, delivery).then(() => undefined, (error) => {
-      if (error instanceof NotificationFailure) return error;
+    const fail = (error: unknown): Omit<Outcome, "generation"> => {
+      if (error instanceof NotificationFailure) return { ...delivery, failure: error };
       if (!signal.aborted) logger.error("Cannot read the Secret of a Notification", error, { key });
-      return new NotificationFailure("DeliveryFailed", "Cannot read the Secret: see the log of the notifier");
-    }).then((failure) => {
-      if (delivery.message || delivery.update) {
-        deliveries.inc({ type: notification.spec.type, result: failure?.reason ?? "Delivered" });
+      const failure = new NotificationFailure("DeliveryFailed", "Cannot read the Secret: see the log of the notifier");
+      return { ...delivery, failure };
+    };
+    const sending = deliver(this.ctx, this.inputs.hosts, notification, delivery).catch(fail).then((result) => {
+      entry.outcome = { ...result, generation: notification.metadata.generation! };
+      if (delivery.message || delivery.update || delivery.pullRequest) {
+        deliveries.inc({ type: notification.spec.type, result: entry.outcome.failure?.reason ?? "Delivered" });
       }
-      entry.outcome = { ...delivery, generation: notification.metadata.generation!, ...(failure && { failure }) };
       entry.isSending = false;
       this.#sending.delete(sending);
       this.inputs.enqueue(key);
     });
     this.#sending.add(sending);
   }
+}
+
+/** Returns the ms until a post is due, or less than 0 if it is overdue. New content precedes all retries. */
+function getPostBackoff({ post, last }: PostUpdate, now: number): number {
+  if (!last?.retry || last.sha !== post.sha || last.version !== post.version) return -Infinity;
+  const wait = Date.parse(last.retry.notBefore) - now;
+  // A longer wait means that the clock was set back.
+  return wait > 2 * MAX_RETRY_MS ? 0 : wait;
 }
 
 /** Returns a copy of the status for the current spec. */
@@ -211,41 +232,7 @@ function startStatus({ metadata, spec, status: old }: Notification, now: number)
     delete status.reported;
     delete status.pending;
   }
+  if (!spec.commitStatus) delete status.pullRequests;
   if (spec.suspend) setReady(status, "Suspended", now);
   return status;
-}
-
-function recordOutcome(
-  status: NotificationStatus,
-  { message, update, generation, failure }: NonNullable<CacheEntry["outcome"]>,
-  now: number,
-): void {
-  // The result for an earlier spec says nothing about the current destination.
-  if (generation === status.observedGeneration) setReady(status, failure, now);
-  else if (failure) return;
-  if (failure && failure.reason !== "DeliveryRejected") {
-    const attempts = status.retry?.attempts ?? 0;
-    const maxMs = failure.reason === "DeliveryFailed" ? MAX_RETRY_MS : MAX_SETUP_RETRY_MS;
-    const delay = Math.max(backoffDelay(attempts, { minMs: 1_000, maxMs, jitter: 0.2 }), failure.retryAfterMs);
-    status.retry = { attempts: attempts + 1, notBefore: rfc3339(Math.ceil((now + delay) / 1000) * 1000) };
-    return;
-  }
-  delete status.retry;
-  if (message && message.id === status.pending?.id) delete status.pending;
-  if (update) status.commit = update.commit;
-  if (!failure && (message || update)) status.lastDeliveryTime = rfc3339(now);
-}
-
-function setReady(
-  status: NotificationStatus,
-  problem: NotificationFailure | "Suspended" | undefined,
-  now: number,
-): void {
-  const result = problem === "Suspended"
-    ? { status: "Unknown", reason: "Suspended", message: "Nothing is sent while spec.suspend is true" } as const
-    : problem
-    ? { status: "False", reason: problem.reason, message: problem.message } as const
-    : { status: "True", reason: "Ready", message: "The Secret is valid and the host is allowed" } as const;
-  const condition = { type: "Ready", ...result, observedGeneration: status.observedGeneration! };
-  status.conditions = setCondition(status.conditions, condition, now);
 }

@@ -1,8 +1,8 @@
 /** Builds the HTTP request for each type of Notification. @module */
 import { createHmac } from "node:crypto";
 import type { Notification, NotificationMessage } from "../../shared/api/mod.ts";
+import type { CommitStatus } from "../common/git_host/mod.ts";
 import { buildSlackPayload, buildTeamsPayload } from "./chat.ts";
-import type { CommitUpdate } from "./commit_state.ts";
 import type { Destination } from "./destination.ts";
 import { truncate } from "./text.ts";
 
@@ -15,8 +15,6 @@ export interface OutgoingRequest {
 /** GitHub's limit. GitLab allows 255 characters. */
 const MAX_DESCRIPTION = 140;
 const MAX_CONTEXT = 255;
-const GITHUB_STATES = { Pending: "pending", Success: "success", Failure: "failure", Superseded: "error" };
-const GITLAB_STATES = { Pending: "running", Success: "success", Failure: "failed", Superseded: "canceled" };
 
 export function buildMessageRequest(
   { metadata: { namespace = "", name }, spec }: Notification,
@@ -36,25 +34,16 @@ export function buildMessageRequest(
   return { url, headers, body };
 }
 
-export function buildCommitRequest(
-  { metadata, spec }: Notification,
-  { url, token }: Destination,
-  { commit: { sha, state }, description: text }: CommitUpdate,
-): OutgoingRequest {
-  const { repository, context = truncate(`convoy/${metadata.namespace}/${metadata.name}`, MAX_CONTEXT) } = spec
-    .commitStatus!;
-  const base = url.href.replace(/\/$/, "");
-  const description = truncate(text, MAX_DESCRIPTION);
-  const authorization = `Bearer ${token}`;
-  return spec.type === "GitHub"
-    ? {
-      url: new URL(`${base}/repos/${repository}/statuses/${sha}`),
-      headers: { authorization, accept: "application/vnd.github+json" },
-      body: JSON.stringify({ state: GITHUB_STATES[state], context, description }),
-    }
-    : {
-      url: new URL(`${base}/projects/${encodeURIComponent(repository)}/statuses/${sha}`),
-      headers: { authorization },
-      body: JSON.stringify({ state: GITLAB_STATES[state], name: context, description }),
-    };
+export function getContext({ metadata, spec }: Notification): string {
+  return spec.commitStatus!.context ?? truncate(`convoy/${metadata.namespace}/${metadata.name}`, MAX_CONTEXT);
+}
+
+/** @param suffix distinguishes a pull request's statuses from that of the followed branch, which can reach the same commit */
+export function buildCommitStatus(
+  notification: Notification,
+  status: Omit<CommitStatus, "context">,
+  suffix = "",
+): CommitStatus {
+  const context = getContext(notification).slice(0, MAX_CONTEXT - suffix.length) + suffix;
+  return { ...status, context, description: truncate(status.description, MAX_DESCRIPTION) };
 }

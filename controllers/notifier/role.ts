@@ -7,6 +7,8 @@ import {
   GRANTS,
   type Notification,
   NOTIFICATIONS,
+  type Plan,
+  PLANS,
   type Release,
   RELEASE_SET,
   RELEASE_SETS,
@@ -28,6 +30,11 @@ const COALESCE_MS = 1_000;
 
 export const notifierRole: Role = { name: "notifier", group: "controller-manager", run };
 
+/** Returns the key of the GitRepository, if the Plan belongs to one of its pull requests. */
+function listPlannedSources({ metadata, spec }: Plan): string[] {
+  return spec.pullRequest ? [`${metadata.namespace}/${spec.source.name}`] : [];
+}
+
 async function run(ctx: RoleContext): Promise<void> {
   const { informers, heartbeats } = ctx;
   const notifications = informers.for<Notification>(NOTIFICATIONS);
@@ -35,11 +42,13 @@ async function run(ctx: RoleContext): Promise<void> {
   const repositories = informers.for<GitRepository>(GIT_REPOSITORIES);
   const sets = informers.for<ReleaseSet>(RELEASE_SETS);
   const grants = informers.for<Grant>(GRANTS);
-  const watched = [releases, repositories, sets, grants];
+  const plans = informers.for<Plan>(PLANS);
+  const watched = [releases, repositories, sets, grants, plans];
   for (const informer of [notifications, releases]) {
     informer.addIndex(BY_NAMESPACE, ({ metadata }: KubeObject) => [metadata.namespace ?? ""]);
   }
   sets.addIndex(BY_LABEL, ({ metadata }) => [`${metadata.namespace}/${setLabel(metadata.name)}`]);
+  plans.addIndex(BY_SOURCE, listPlannedSources);
   notifications.addIndex(BY_SOURCE, ({ metadata, spec }) => {
     const source = spec.commitStatus?.source;
     return source ? [`${source.namespace ?? metadata.namespace}/${source.name}`] : [];
@@ -55,6 +64,7 @@ async function run(ctx: RoleContext): Promise<void> {
     hosts: getAllowedHosts(ctx.options),
     listGrants: createGrantLister(grants),
     listReleases: (namespace) => releases.byIndex(BY_NAMESPACE, namespace),
+    listPlans: (key) => plans.byIndex(BY_SOURCE, key),
     isCacheLost: () => watched.some(({ isLost }) => isLost),
     enqueue: (key) => queue?.add(key),
   });
@@ -79,6 +89,7 @@ async function run(ctx: RoleContext): Promise<void> {
         follow(releases, inNamespace),
         follow(sets, inNamespace),
         follow(repositories, (repository) => notifications.byIndex(BY_SOURCE, keyOf(repository))),
+        follow(plans, (plan) => listPlannedSources(plan).flatMap((key) => notifications.byIndex(BY_SOURCE, key))),
         watchGrants(grants, () => enqueueAll(notifications.list())),
         heartbeats?.onChange(() => enqueueAll(notifications.list())) ?? (() => {}),
         exportConditions(ctx.metrics, notifications),

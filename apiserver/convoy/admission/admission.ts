@@ -14,6 +14,7 @@ import { listHubPermissions } from "./hub_access.ts";
 import { admitInCluster } from "./in_cluster.ts";
 import { requirePermissions } from "./permissions.ts";
 import { admitNewPlan, attributePlan } from "./plan.ts";
+import { listCommentPermissions } from "./plan_comments.ts";
 import { preserveRateLimit } from "./rate_limit.ts";
 import { describePauses, describeRequests, type RecordEvent } from "./request_events.ts";
 import { listSecretPermissions } from "./secret_access.ts";
@@ -99,6 +100,7 @@ export async function openAdmission(
         ...kind === "Cluster" ? admitInCluster(object, old, request) : [],
         ...kind === "Release" ? listHubPermissions(object, old, request) : [],
         ...kind === "Plan" ? attributePlan(object, old, user) : [],
+        ...kind === "Notification" ? listCommentPermissions(object, old) : [],
         ...listSecretPermissions(kind, object, old),
       ]);
       if (kind === "Plan" && !old) await admitNewPlan(storage, object, request);

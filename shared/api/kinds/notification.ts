@@ -5,6 +5,7 @@ import { atomicList, conditions, int, observedGeneration, secretRef, set, time }
 import { labelSelector } from "../schema/label_selector.ts";
 import { GROUP, VERSION } from "../resources.ts";
 import { duration, label, objectName, pattern, text, url, withRules } from "../schema/rules.ts";
+import { apiUrl, GIT_HOST_TYPES, repositoryPath } from "./pull_requests.ts";
 
 export const NOTIFICATIONS: Resource = {
   group: GROUP,
@@ -21,21 +22,30 @@ const commitStatus = z.object({
     name: objectName().describe("Name of the GitRepository."),
     namespace: label().optional().describe("Namespace of the GitRepository. Another namespace needs a Grant."),
   }).describe("The GitRepository whose commits receive a status. Releases of other sources are ignored."),
-  repository: text(
-    255,
-    pattern("^[-A-Za-z0-9_][-A-Za-z0-9_.]*(/[.]?[-A-Za-z0-9_][-A-Za-z0-9_.]*)+$", "must be a path such as team/app"),
-  ).describe("Path of the repository on GitHub or GitLab, such as team/app."),
-  apiURL: url("^https?://[^/?#]+(/[^?#]*)?$", "must be a URL such as https://git.example.com/api/v4").optional()
-    .describe("Base URL of the API. Defaults to https://api.github.com or https://gitlab.com/api/v4."),
+  repository: repositoryPath().describe("Path of the repository on the Git host, such as team/app."),
+  apiURL: apiUrl().optional().describe(
+    "Base URL of the API. Defaults to https://api.github.com or https://gitlab.com/api/v4. Required for Gitea.",
+  ),
   context: text(255, pattern("^[A-Za-z0-9][-A-Za-z0-9_./: ]*$", "must be a name such as convoy/production")).optional()
     .describe("Name of the status. Defaults to convoy/NAMESPACE/NAME."),
+  plans: z.object({
+    namespaces: atomicList(
+      text(63, pattern("^([a-z0-9]([-a-z0-9]*[a-z0-9])?|[*])$", "must be a namespace, or * for all")),
+      100,
+    )
+      .optional().describe("Further namespaces whose Releases a comment may show, or * for all."),
+    uiURL: url("^https?://[^/?#]+(/[^?#]*)?$", "must be a URL such as https://convoy.example.com").optional()
+      .describe("Address of the web UI, for a link in the comment."),
+  }).optional().describe(
+    "Posts the plan of each pull request that the GitRepository lists, as a comment and a status.",
+  ),
 });
 
 export const notificationSpec = withRules(
   z.object({
-    type: z.enum(["Slack", "Teams", "Webhook", "GitHub", "GitLab"]).describe("The service to notify."),
+    type: z.enum(["Slack", "Teams", "Webhook", ...GIT_HOST_TYPES]).describe("The service to notify."),
     secretRef: secretRef.describe(
-      "A Secret with url (Slack, Teams), url and signingKey (Webhook), or token (GitHub, GitLab), and optionally ca.crt.",
+      "A Secret with url (Slack, Teams), url and signingKey (Webhook), or token (GitHub, GitLab, Gitea), and optionally ca.crt.",
     ),
     releases: z.object({
       names: atomicList(objectName(), 1000).optional().describe("Selects Releases by name."),
@@ -47,13 +57,18 @@ export const notificationSpec = withRules(
     groupWait: duration().default("30s").describe(
       "A message is sent when no further transition has occurred for this long, or after ten times as long.",
     ),
-    commitStatus: commitStatus.optional().describe("Required for the types GitHub and GitLab."),
+    commitStatus: commitStatus.optional().describe("Required for the types GitHub, GitLab and Gitea."),
     suspend: z.boolean().default(false).describe("Stops sending. Transitions during that time are never sent."),
   }),
   {
-    rule: "(self.type in ['GitHub', 'GitLab']) == has(self.commitStatus)",
-    message: "commitStatus is required for the types GitHub and GitLab, and not allowed for the others",
-    ok: (spec) => ["GitHub", "GitLab"].includes(spec.type) === (spec.commitStatus !== undefined),
+    rule: "(self.type in ['GitHub', 'GitLab', 'Gitea']) == has(self.commitStatus)",
+    message: "commitStatus is required for the types GitHub, GitLab and Gitea, and not allowed for the others",
+    ok: (spec) => GIT_HOST_TYPES.some((type) => type === spec.type) === (spec.commitStatus !== undefined),
+  },
+  {
+    rule: "self.type != 'Gitea' || !has(self.commitStatus) || has(self.commitStatus.apiURL)",
+    message: "commitStatus.apiURL is required for the type Gitea, such as https://git.example.com/api/v1",
+    ok: ({ type, commitStatus }) => type !== "Gitea" || !commitStatus || commitStatus.apiURL !== undefined,
   },
 ).describe("Which transitions of which Releases go where.");
 
@@ -74,26 +89,46 @@ const message = z.object({
   })).describe("The Releases, grouped by transition."),
 });
 
+const commit = z.object({
+  sha: z.string().describe("Hash of the commit."),
+  state: z.enum(["Pending", "Success", "Failure", "Superseded"]).describe("The status of the commit."),
+  target: z.string().describe("Digest of spec.commitStatus."),
+});
+
+const retry = z.object({
+  attempts: int(1).describe("Number of consecutive failures."),
+  notBefore: time().describe("Earliest time of the next attempt."),
+});
+
+const post = commit.extend({
+  number: int(1).describe("Number of the pull request."),
+  type: z.enum(["Comment", "Plan", "Environment"]).describe(
+    "The comment, or the status of the plan or the environment.",
+  ),
+  version: z.string().describe("Identifies the reported Plan or state."),
+  digest: z.string().optional().describe("Digest of the status that was sent."),
+  id: int(1).optional().describe("ID of the comment, or of the GitLab pipeline that has the status."),
+  retry: retry.extend({ message: z.string().describe("Why the last attempt failed.") }).optional().describe(
+    "Backoff after a failure.",
+  ),
+});
+
 export const notificationStatus = z.object({
   observedGeneration: observedGeneration(),
   conditions: conditions().optional(),
   since: time().optional().describe("Earlier transitions of a newly selected Release are not sent."),
   reported: z.string().optional().describe("The last reported state of each Release, in an internal format."),
   pending: message.optional().describe("The message that has not been delivered yet. Later transitions wait for it."),
-  commit: z.object({
-    sha: z.string().describe("Hash of the commit."),
-    state: z.enum(["Pending", "Success", "Failure", "Superseded"]).describe("The status of the commit."),
-    target: z.string().describe("Digest of spec.commitStatus."),
-  }).optional().describe("The last commit status that was sent."),
-  retry: z.object({
-    attempts: int(1).describe("Number of consecutive failures."),
-    notBefore: time().describe("Earliest time of the next attempt."),
-  }).optional().describe("Backoff after a failure."),
+  commit: commit.extend({ pipeline: int(1).optional().describe("ID of the GitLab pipeline that has the status.") })
+    .optional().describe("The last commit status that was sent."),
+  pullRequests: atomicList(post).optional().describe("The comments and statuses of pull requests."),
+  retry: retry.optional().describe("Backoff after a failure."),
   lastDeliveryTime: time().optional().describe("Time of the last successful delivery."),
 }).describe("Delivery state. Written by Convoy.");
 
 export type NotificationEvent = z.output<ReturnType<typeof event>>;
 export type NotificationMessage = z.output<typeof message>;
+export type PullRequestPost = z.output<typeof post>;
 export type NotificationStatus = z.output<typeof notificationStatus>;
 
 export interface Notification extends KubeObject {

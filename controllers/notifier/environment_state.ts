@@ -1,0 +1,65 @@
+/** Derives the status of a pull request's head commit from the Releases of its environment. @module */
+import {
+  getHeadCommit,
+  getPullRequestRef,
+  type PullRequest,
+  type Release,
+  type ReleaseSet,
+  sourceObjectKey,
+} from "../../shared/api/mod.ts";
+import { activePin, isCurrent } from "../../shared/api/state/mod.ts";
+import {
+  type Commit,
+  type CommitInputs,
+  type CommitSummary,
+  deploysCommits,
+  type Progress,
+  readProgress,
+  summarizeProgress,
+} from "./commit_state.ts";
+import { readSignals } from "./signals.ts";
+
+/**
+ * Returns undefined if the pull request has no environment.
+ * @param members all Releases of each set
+ * @param before the state that was last sent for the commit
+ */
+export function readEnvironmentState(
+  inputs: CommitInputs,
+  { number, commit }: PullRequest,
+  environment: readonly Release[],
+  members: ReadonlyMap<ReleaseSet | undefined, Release[]>,
+  before: Commit["state"] | undefined,
+): CommitSummary | undefined {
+  const releases = environment.filter(deploysCommits);
+  if (releases.length === 0) return undefined;
+  const isComplete = before === "Success" ||
+    new Set(releases.map(inputs.findSet)).values().every((set) =>
+      set && hasAllReleases(set, members.get(set) ?? [], number)
+    );
+  const byProgress = Map.groupBy(releases, (release): Progress => {
+    const progress = readHeadProgress(inputs, release, commit);
+    return progress === "Succeeded" && !isComplete ? "Waiting" : progress;
+  });
+  return summarizeProgress(byProgress, before);
+}
+
+/** Whether the pull request has a Release on every cluster of the set, or the set lacks no Release at all. */
+function hasAllReleases({ status }: ReleaseSet, members: readonly Release[], number: number): boolean {
+  const live = members.filter(({ metadata }) => !metadata.deletionTimestamp);
+  return live.filter((release) => getPullRequestRef(release)?.number === number).length >=
+      (status?.clusters?.total || Infinity) ||
+    live.length - (status?.unmatched?.count ?? 0) === status?.releases?.total;
+}
+
+function readHeadProgress(inputs: CommitInputs, release: Release, sha: string): Progress {
+  if (getHeadCommit(release) !== sha) return "Waiting";
+  const readsCommit = release.spec.source.git &&
+    inputs.repositories.get(sourceObjectKey(release))?.spec.ref?.commit === sha;
+  if (readsCommit) return readProgress(inputs, release, undefined, sha);
+  // With another source, the commit is only in the spec, for example as an image tag.
+  if (activePin(release) || release.spec.suspend) return "Waiting";
+  const { Failed } = readSignals(release, inputs.heartbeats);
+  if (isCurrent(Failed.present, release)) return "Failed";
+  return Failed.absent ? "Succeeded" : "Unverified";
+}

@@ -1,0 +1,88 @@
+/** Sends a comment or a status of a pull request. @module */
+import type { Notification, Plan, PullRequestPost } from "../../shared/api/mod.ts";
+import {
+  formatHeadline,
+  formatPlanMarkdown,
+  type PlanReport,
+  readPlanResult,
+  restrictReport,
+} from "../../shared/api/plan/mod.ts";
+import type { KubeClient } from "../../shared/kube/client/mod.ts";
+import { getPlanReport } from "../../shared/rollout/mod.ts";
+import { type GitHostClient, putComment, setCommitStatus } from "../common/git_host/mod.ts";
+import { sha256 } from "../common/mod.ts";
+import { NotificationFailure } from "./failure.ts";
+import type { PostUpdate } from "./pull_request_state.ts";
+import { buildCommitStatus, getContext } from "./requests.ts";
+
+/** GitHub allows 65,536 characters. The rest is for the marker and the last line. */
+const MAX_REPORT_BYTES = 64_000;
+const SUFFIXES = { Plan: "/plan", Environment: "/preview" };
+
+/** Returns the new record. @throws GitHostError or NotificationFailure */
+export async function sendPost(
+  client: KubeClient,
+  host: GitHostClient,
+  notification: Notification,
+  update: PostUpdate,
+): Promise<PullRequestPost> {
+  const { post: { number, type, target, sha, version }, last, plan } = update;
+  const report = plan && await loadReport(client, notification, plan);
+  const state = report ? readReportState(report, sha) : update.post.state;
+  const record = { number, type, target, sha, version, state };
+  if (type === "Comment") {
+    const url = plan && getPlanUrl(notification, plan);
+    const markdown = report
+      ? `${formatPlanMarkdown(report, { maxLength: MAX_REPORT_BYTES, url, title: getContext(notification) })}\n\n` +
+        `_This plan applies only to commit \`${sha}\`._`
+      : `### Convoy plan\n\n${update.description}: commit \`${sha}\` has no result.`;
+    // Subscribers get an email only for a new comment, so the first one waits for a result.
+    const comment = {
+      number,
+      id: last?.id,
+      marker: getMarker(notification),
+      markdown,
+      mayCreate: report !== undefined,
+    };
+    const id = await putComment(host, comment);
+    return { ...record, ...(id && { id }) };
+  }
+  const description = report ? formatHeadline(report) : update.description;
+  const known = last?.sha === sha ? last : undefined;
+  const status = buildCommitStatus(notification, { sha, state, description, pipeline: known?.id }, SUFFIXES[type]);
+  // Each commit to the base branch causes a new Plan, but GitHub accepts only 1,000 statuses per commit and context.
+  const digest = sha256(JSON.stringify([state, description])).slice(0, 16);
+  const id = known?.digest === digest ? known.id : await setCommitStatus(host, status);
+  return { ...record, digest, ...(id && { id }) };
+}
+
+/** Admission has checked that the Notification's author may read the diffs of these namespaces. */
+async function loadReport(client: KubeClient, { metadata, spec }: Notification, plan: Plan): Promise<PlanReport> {
+  const report = await getPlanReport(client, plan).catch(() => undefined);
+  if (!report) {
+    throw new NotificationFailure(
+      "DeliveryFailed",
+      `Cannot read the report of Plan ${plan.metadata.name}: if this persists, delete the Plan`,
+    );
+  }
+  const namespaces = [metadata.namespace, ...spec.commitStatus!.plans?.namespaces ?? []];
+  return restrictReport(
+    report,
+    ({ namespace }) => namespaces.includes("*") || namespaces.includes(namespace),
+    "outside the Notification's spec.commitStatus.plans.namespaces",
+  );
+}
+
+function readReportState(report: PlanReport, sha: string): "Success" | "Failure" {
+  return report.headCommit === sha && ["Unchanged", "Changed"].includes(readPlanResult(report)) ? "Success" : "Failure";
+}
+
+function getPlanUrl({ spec }: Notification, { metadata: { namespace, name } }: Plan): string | undefined {
+  const base = spec.commitStatus!.plans?.uiURL;
+  return base && `${base.replace(/(\/ui)?\/*$/, "")}/ui/plans/${namespace}/${name}`;
+}
+
+/** Like a status, a comment is identified by the context. Its characters cannot end an HTML comment. */
+function getMarker(notification: Notification): string {
+  return `<!-- convoy plan: ${getContext(notification)} -->`;
+}
