@@ -22,6 +22,7 @@ import { requireGrant } from "../../shared/cluster/target/mod.ts";
 import { keyOf, StatusError, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
 import { deleteRender, putRender } from "../../shared/render/pipeline/mod.ts";
+import { previewUpdate } from "../common/plan/mod.ts";
 import { getSourceObject } from "../common/source_use/mod.ts";
 import { Blocked, catchTargetErrors } from "./common/blocked.ts";
 import type { TargetDeps, Uses } from "./context.ts";
@@ -38,8 +39,6 @@ type RenderDeps =
   & TargetDeps
   & Uses<"client" | "artifacts" | "missingDependencies" | "renderer" | "repositories" | "registries">;
 
-/** The field manager of the ReleaseSet controller. A dry run as that manager preserves and removes the same fields. */
-const SET_MANAGER = "convoy-releaseset";
 const MAX_SETTINGS = 50;
 const MAX_VALUE_LENGTH = 200;
 const MAX_ERROR_LENGTH = 1024;
@@ -155,23 +154,6 @@ function describeError(error: unknown): { error: string } {
   if (error instanceof StatusError) return { error: `a request failed with status ${error.code}` };
   if (error instanceof ArtifactPendingError) return { error: error.message };
   throw error;
-}
-
-/** Returns the Release as it would be stored, with its defaults and with the fields that users have set on it. */
-async function previewUpdate(
-  { client }: RenderDeps,
-  current: Pick<Release, "metadata" | "status">,
-  { labels, annotations, spec }: ReleaseContent,
-  signal: AbortSignal,
-): Promise<Release> {
-  const { name, namespace = "", uid, labels: { [RELEASE_SET]: set = "", [SET_ITEM]: item } = {} } = current.metadata;
-  const own = { [RELEASE_SET]: set, ...item !== undefined && { [SET_ITEM]: item } };
-  const metadata = { name, namespace, ...uid && { uid }, labels: { ...labels, ...own }, annotations };
-  const body = { apiVersion: API_VERSION, kind: RELEASES.kind, metadata, spec };
-  const options = { fieldManager: SET_MANAGER, force: true, dryRun: true, signal };
-  const next = await client.apply<Release>(RELEASES, body, options);
-  // The renderer caches by UID, and each dry run of a creation generates another one.
-  return { ...next, metadata: { ...next.metadata, uid: uid ?? keyOf(next) }, status: current.status ?? {} };
 }
 
 /**

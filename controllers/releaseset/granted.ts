@@ -16,11 +16,16 @@ interface GrantedDeps {
   listGrants: GrantLister;
 }
 
-export function listUsableClusters({ clusters, listGrants }: GrantedDeps, { metadata, spec }: ReleaseSet): Cluster[] {
+export function listUsableClusters({ clusters, listGrants }: GrantedDeps, set: ReleaseSet): Cluster[] {
+  return listInNamespace(clusters, set.spec.clusters.namespace ?? set.metadata.namespace ?? "")
+    .filter((cluster) => mayUseCluster(listGrants, set, cluster));
+}
+
+export function mayUseCluster(listGrants: GrantLister, { metadata, spec }: ReleaseSet, cluster: Cluster): boolean {
   const { namespace = "" } = metadata;
   const owner = spec.clusters.namespace ?? namespace;
-  return listInNamespace(clusters, owner)
-    .filter((cluster) => owner === namespace || listClusterGrants(listGrants, namespace, cluster).length > 0);
+  return cluster.metadata.namespace === owner &&
+    (owner === namespace || listClusterGrants(listGrants, namespace, cluster).length > 0);
 }
 
 /** Returns why one of the set's Releases may not use its Cluster, or undefined if it may. */

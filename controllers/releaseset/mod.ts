@@ -1,2 +1,3 @@
 /** The ReleaseSet controller: role `releaseset`. @module */
 export { createReleaseSetRole } from "./controller.ts";
+export { previewSet } from "./predict.ts";

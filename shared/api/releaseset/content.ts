@@ -39,7 +39,7 @@ export interface ReleaseContent {
 }
 
 /** Spec fields that an override must not set. */
-const PER_RELEASE_FIELDS = [
+export const PER_RELEASE_FIELDS: readonly string[] = [
   "cluster",
   "hub",
   "suspend",

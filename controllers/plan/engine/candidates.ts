@@ -1,0 +1,63 @@
+/** Fetches the files of a Release on both sides of the change, and decides whether it has to be rendered. @module */
+import { parseCommit, type Release } from "../../../shared/api/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import type { PlanSide, ReleaseChange, ReleaseSide } from "../../common/plan/mod.ts";
+import type { HubView } from "./hub_view.ts";
+import { readsChangedRepository } from "./inputs.ts";
+import type { PlanContext, Subject } from "./types.ts";
+
+export interface Candidate {
+  subject: Subject;
+  exists: boolean;
+  /** Unset if the Release must not be rendered. */
+  change: ReleaseChange | undefined;
+  isAffected: boolean;
+  /** Whether it has yet to apply the base commit. */
+  isBehind: boolean;
+  /** What it waits for because of its sources, its set and its parents. */
+  holds: string[];
+}
+
+export async function loadCandidate(ctx: PlanContext, view: HubView, subject: Subject): Promise<Candidate> {
+  const live = view.objects<Release>("live", "Release").get(subject.key);
+  const holds = [...subject.holds, ...listInheritedHolds(subject)];
+  const candidate = { subject, exists: live !== undefined, isAffected: true, isBehind: false, holds };
+  if (subject.obstacle || subject.consequence?.type === "Reject") return { ...candidate, change: undefined };
+
+  const load = async (side: PlanSide): Promise<ReleaseSide | undefined> => {
+    const release = subject[side];
+    if (!release) return undefined;
+    const sources = await ctx.change.resolve(release, side, view.editedSources);
+    if (side === "merged" && "holds" in sources) holds.push(...sources.holds);
+    const hubObjects = collectObjects(subject, side, view.location);
+    return { release, sources, hubObjects, targetObjects: collectObjects(subject, side, view.locate(release)) };
+  };
+  const before = await load("base");
+  const after = await load("merged");
+  const isAffected = !before || !after || subject.consequence !== undefined ||
+    await ctx.predictor.hasChangedInputs(before, after);
+  const { revision, valuesRevision } = live?.status?.source ?? {};
+  const hasBase = [revision, valuesRevision].map(parseCommit).includes(ctx.change.baseCommit);
+  return {
+    ...candidate,
+    // A Release that the base commit has yet to create is still an installation.
+    change: { before: isAffected && !live ? undefined : before, after },
+    isAffected,
+    isBehind: !live || (readsChangedRepository(ctx.change, live) && !hasBase),
+  };
+}
+
+/** A reader of this Release may have no access to the namespace of the Release that holds it. */
+function listInheritedHolds({ key, edits }: Subject): string[] {
+  return edits.filter(({ owner, holds }) => owner !== key && holds.length > 0).flatMap(({ owner, holds }) =>
+    owner.split("/")[0] === key.split("/")[0] ? holds : "It waits for a held Release in another namespace"
+  );
+}
+
+function collectObjects({ edits }: Subject, side: PlanSide, location: string): Map<string, Unstructured | null> {
+  const objects = new Map<string, Unstructured | null>();
+  for (const { kind, key, [side]: object } of edits.filter((edit) => edit.location === location)) {
+    if (object !== undefined && ["ConfigMap", "Secret"].includes(kind)) objects.set(`${kind}/${key}`, object);
+  }
+  return objects;
+}

@@ -1,0 +1,59 @@
+/** Runs the planner within the time limit, and turns every failure into an incomplete report. @module */
+import type { Plan } from "../../../shared/api/mod.ts";
+import type { PlanReport } from "../../../shared/api/plan/mod.ts";
+import { orAbort } from "../../../shared/kube/client/mod.ts";
+import type { ChangeCommits, PlanSources } from "../../common/plan/mod.ts";
+import { createAccessCheck } from "./access.ts";
+import { reportFailure } from "./failures.ts";
+import { HubView } from "./hub_view.ts";
+import { Planner } from "./planner.ts";
+import { ReportBuilder } from "./report.ts";
+import { type EngineDeps, PlanLimitError } from "./types.ts";
+
+export interface PlanOutcome {
+  report: PlanReport;
+  /** Whether another attempt may check more. */
+  isTransient: boolean;
+}
+
+/** @throws only the reason of `canceled` */
+export async function computePlan(
+  deps: EngineDeps,
+  sources: PlanSources,
+  plan: Plan,
+  canceled: AbortSignal,
+): Promise<PlanOutcome> {
+  const { client, clock, limits } = deps;
+  const ended = new AbortController();
+  const signal = AbortSignal.any([canceled, ended.signal]);
+  const cancelTimer = clock.after(limits.timeoutMs, () => ended.abort());
+  const builder = new ReportBuilder(limits);
+  let commits: Partial<ChangeCommits> = {};
+
+  async function run(): Promise<void> {
+    const change = await sources.open(plan, signal);
+    const { baseCommit, headCommit } = change;
+    commits = { ...baseCommit && { baseCommit }, ...headCommit && { headCommit } };
+    if ("notFetched" in change) return builder.addProblem(change.notFetched, change.isTransient);
+    try {
+      const ctx = { ...deps, change, signal };
+      await new Planner(ctx, await HubView.capture(ctx), createAccessCheck(client, plan, signal), builder).run();
+    } finally {
+      change.close();
+    }
+  }
+
+  try {
+    await orAbort(run(), signal);
+  } catch (error) {
+    canceled.throwIfAborted();
+    if (error instanceof PlanLimitError) builder.addProblem(error.message);
+    else if (signal.aborted) {
+      builder.addProblem(`The plan reached its time limit of ${limits.timeoutMs / 1000} s`, true);
+    } else builder.addProblem(reportFailure(deps, error), true);
+  } finally {
+    cancelTimer();
+    ended.abort();
+  }
+  return { report: { ...commits, ...builder.build() }, isTransient: builder.isTransient };
+}

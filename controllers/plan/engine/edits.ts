@@ -1,0 +1,185 @@
+/** Derives the edits that a Release makes to the inputs of other Releases from its two renders. @module */
+import { CONFIG_MAPS, getClusterAccess, goesToHub, GROUP, type Release, SECRETS } from "../../../shared/api/mod.ts";
+import type { NotChecked, PlanObject } from "../../../shared/api/plan/mod.ts";
+import { specContains } from "../../../shared/api/releaseset/mod.ts";
+import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
+import { APPLY_MANAGER, resolveObjectNamespace } from "../../../shared/cluster/apply/mod.ts";
+import { getHubName, getOwner, withOwnerLabel } from "../../../shared/cluster/target/mod.ts";
+import { ignoreNotFound, keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { getGroupVersionKind } from "../../../shared/render/pipeline/mod.ts";
+import { sha256 } from "../../common/mod.ts";
+import type { Prediction, RenderedChange } from "../../common/plan/mod.ts";
+import { isRejection } from "./failures.ts";
+import { editId, FOLLOWED_RESOURCES, type HubView } from "./hub_view.ts";
+import { Memo } from "./memo.ts";
+import type { Edit, PlanContext } from "./types.ts";
+
+export interface EditSource {
+  release: Release;
+  rendered: RenderedChange;
+  prediction: Prediction;
+  /** What the Release waits for because of its sources and its own parents. */
+  inheritedHolds: readonly string[];
+  /** Whether it has yet to apply the base commit, so that the live objects may differ from both renders. */
+  isBehind: boolean;
+}
+
+export interface FoundEdits {
+  edits: Edit[];
+  notChecked: Omit<NotChecked, "subject">[];
+}
+
+interface ManifestChange {
+  object: PlanObject;
+  before?: Unstructured;
+  after?: Unstructured;
+  isDeleted?: boolean;
+}
+
+export class EditFinder {
+  /** A repeated dry run would return other timestamps, and the rounds of the plan would never end. */
+  readonly #dryRuns = new Memo<Promise<Unstructured | number>>();
+
+  constructor(private readonly ctx: PlanContext, private readonly view: HubView) {}
+
+  /** Returns the edits that a Release makes through `spec.hub`. */
+  async findInHub(source: EditSource): Promise<FoundEdits> {
+    const { ctx, view } = this;
+    const { release, rendered, isBehind } = source;
+    const { grant } = getClusterAccess(view.grants("live"), release, view.cluster("live", release));
+    if (ctx.checkHubObjects(rendered.after ?? [], release, grant !== undefined)) {
+      return {
+        edits: [],
+        notChecked: [{ message: "Its children are not planned, because spec.hub does not allow them" }],
+      };
+    }
+    const found: FoundEdits = { edits: [], notChecked: [] };
+    const changes = listChanges(source).filter(({ object }) => goesToHub(release, object.group));
+    await forEachLimit(changes, async (change) => {
+      const { object, after } = change;
+      const edit = createEdit(source, change, view.location);
+      const live = view.objects<Unstructured>("live", object.kind).get(edit.key);
+      if (!isEdited(change) && (!isBehind || (live && specContains(live.spec, after!.spec)))) return;
+      const result = object.group === GROUP ? await this.#admit(release, edit, live) : edit;
+      if (typeof result !== "string") found.edits.push(result);
+      else if (isEdited(change)) {
+        found.notChecked.push({ object, message: `Its effect on Releases is unknown: ${result}` });
+      }
+    });
+    return found;
+  }
+
+  /** @param referenced the {@link editId} of each ConfigMap and Secret that a Release or a set reads */
+  async findOnCluster(source: EditSource, referenced: ReadonlySet<string>): Promise<FoundEdits> {
+    const { view } = this;
+    const found: FoundEdits = { edits: [], notChecked: [] };
+    for (const change of listChanges(source)) {
+      const { object } = change;
+      if (goesToHub(source.release, object.group) || !isEdited(change)) continue;
+      const edit = createEdit(source, change, view.locate(source.release));
+      const inHub = { ...edit, location: view.location };
+      if (referenced.has(editId(edit))) found.edits.push(edit);
+      else if (referenced.has(editId(inHub)) && await this.#ownsInHub(source.release, object)) found.edits.push(inHub);
+      if (
+        object.group === GROUP && (edit.location === view.location || await this.#ownsInHub(source.release, object))
+      ) {
+        const message = "Its effect on Releases is unknown, because it is applied through a Cluster. Set spec.hub";
+        found.notChecked.push({ object, message });
+      }
+    }
+    return found;
+  }
+
+  /** A Cluster without a known ID may point to the hub. The owner label of the object in the hub shows that. */
+  async #ownsInHub({ metadata }: Release, object: PlanObject): Promise<boolean> {
+    const { client, signal } = this.ctx;
+    const live = object.group === GROUP
+      ? this.view.objects("live", object.kind).get(keyOf({ metadata: object }))
+      : await ignoreNotFound(client.get(object.kind === "Secret" ? SECRETS : CONFIG_MAPS, object, { signal }));
+    return live !== undefined && getOwner(live)?.uid === metadata.uid;
+  }
+
+  /** Replaces the manifests of an edit with the objects that the API server would store, or explains why it cannot. */
+  async #admit(parent: Release, edit: Edit, live: Unstructured | undefined): Promise<Edit | string> {
+    if (!edit.merged) return { ...edit, base: undefined };
+    const owner = live && getOwner(live);
+    if (live && !owner) return "it exists in the hub, and this Release did not create it";
+    const merged = await this.#dryRun(parent, edit.merged, live);
+    if (typeof merged === "number") return `the hub rejected its dry run with status ${merged}`;
+    const base = edit.base && await this.#dryRun(parent, edit.base, live);
+    const isForeign = owner && owner.release !== edit.owner && owner.uid !== parent.metadata.uid;
+    return {
+      ...edit,
+      base: typeof base === "number" ? undefined : base,
+      merged,
+      takenFrom: isForeign ? owner.release : undefined,
+    };
+  }
+
+  /** Applies the manifest as the parent's hub ServiceAccount. Returns the status code of a rejection. */
+  #dryRun(parent: Release, manifest: Unstructured, live: Unstructured | undefined): Promise<Unstructured | number> {
+    const { targets, signal } = this.ctx;
+    return this.#dryRuns.get(sha256(canonicalJson([keyOf(parent), getHubName(parent), manifest])), [], async () => {
+      const { client } = await targets.get(parent.metadata.namespace ?? "", getHubName(parent));
+      const resource = FOLLOWED_RESOURCES.find(({ kind }) => kind === manifest.kind)!;
+      const options = { fieldManager: APPLY_MANAGER, force: true, dryRun: true, signal };
+      try {
+        const stored = await client.apply<Unstructured>(resource, withOwnerLabel(manifest, parent), options);
+        const { managedFields: _, ...metadata } = stored.metadata;
+        return { ...stored, metadata, status: live?.["status"] ?? {} };
+      } catch (error) {
+        if (isRejection(error)) return error.code;
+        throw error;
+      }
+    });
+  }
+}
+
+function isEdited({ before, after, isDeleted }: ManifestChange): boolean {
+  return isDeleted || !equalJson(before, after);
+}
+
+function isInput({ group, kind }: Pick<PlanObject, "group" | "kind">): boolean {
+  return group === GROUP
+    ? FOLLOWED_RESOURCES.some((resource) => resource.kind === kind)
+    : group === "" && ["ConfigMap", "Secret"].includes(kind);
+}
+
+/** Pairs the manifests of both renders that can be inputs of other Releases. The prediction decides what is deleted. */
+function listChanges({ release, rendered, prediction }: EditSource): ManifestChange[] {
+  const changes = new Map<string, ManifestChange>();
+  const add = (object: PlanObject, fields: Omit<ManifestChange, "object">): void => {
+    const id = `${object.kind} ${object.namespace}/${object.name}`;
+    changes.set(id, { ...changes.get(id), object, ...fields });
+  };
+  for (const side of ["before", "after"] as const) {
+    for (const manifest of rendered[side] ?? []) {
+      const { group, kind } = getGroupVersionKind(manifest);
+      if (!isInput({ group, kind })) continue;
+      const namespace = resolveObjectNamespace(manifest, release, { namespaced: true });
+      const metadata = { ...manifest.metadata, namespace };
+      add({ group, kind, namespace, name: metadata.name }, { [side]: { ...manifest, metadata } });
+    }
+  }
+  for (const { type, object } of prediction.consequences) {
+    const isNamespace = object?.group === "" && object.kind === "Namespace";
+    if (type === "Delete" && object && (isInput(object) || isNamespace)) add(object, { isDeleted: true });
+  }
+  return [...changes.values()];
+}
+
+function createEdit(source: EditSource, { object, before, after, isDeleted }: ManifestChange, location: string): Edit {
+  const { release, prediction, inheritedHolds } = source;
+  const own = prediction.holds.length > 0 ? [`It waits for Release ${release.metadata.name}, which is held`] : [];
+  const merged = isDeleted ? null : after;
+  return {
+    location,
+    kind: object.kind,
+    key: `${object.namespace}/${object.name}`,
+    owner: keyOf(release),
+    base: merged === undefined ? undefined : before,
+    merged,
+    holds: [...new Set([...inheritedHolds, ...own])].sort(),
+  };
+}

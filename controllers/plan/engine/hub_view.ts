@@ -1,0 +1,112 @@
+/** The objects in the hub as they are now, at the base commit and after the merge. @module */
+import {
+  type Cluster,
+  clusterKey,
+  CLUSTERS,
+  GIT_REPOSITORIES,
+  type Grant,
+  type GrantLister,
+  GRANTS,
+  HELM_REGISTRIES,
+  isHubOnly,
+  NAMESPACES,
+  OCI_REGISTRIES,
+  type Release,
+  RELEASE_SETS,
+  RELEASES,
+} from "../../../shared/api/mod.ts";
+import { ignoreNotFound, keyOf, type KubeObject, type Resource } from "../../../shared/kube/client/mod.ts";
+import type { EditedSources, PlanSide, SourceObject } from "../../common/plan/mod.ts";
+import { Memo } from "./memo.ts";
+import type { Edit, PlanContext } from "./types.ts";
+
+const SOURCES: readonly Resource[] = [GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES];
+
+/** Convoy's kinds that determine what is deployed. */
+export const FOLLOWED_RESOURCES: readonly Resource[] = [RELEASES, RELEASE_SETS, CLUSTERS, GRANTS, ...SOURCES];
+
+type Side = PlanSide | "live";
+type ObjectsByKey<T = KubeObject> = ReadonlyMap<string, T>;
+
+export function editId({ location, kind, key }: Pick<Edit, "location" | "kind" | "key">): string {
+  return `${location} ${kind} ${key}`;
+}
+
+export class HubView {
+  readonly #edits = new Map<string, Edit>();
+  readonly #objects = new Memo<ObjectsByKey>();
+  readonly #grants = new Memo<Map<string | undefined, Grant[]>>();
+  readonly editedSources: EditedSources;
+
+  /** @param location identifies the hub. It equals the location of a Cluster that points to the hub */
+  private constructor(
+    readonly location: string,
+    private readonly live: ObjectsByKey<ObjectsByKey>,
+    edits: readonly Edit[],
+  ) {
+    for (const [id, rivals] of Map.groupBy(edits, editId)) {
+      const givers = rivals.filter(({ merged }) => !merged);
+      const taker = rivals.find(({ merged, takenFrom }) =>
+        merged && (takenFrom === undefined || givers.some(({ owner }) => owner === takenFrom))
+      );
+      const edit = taker ?? givers[0];
+      if (edit) this.#edits.set(id, edit);
+    }
+    this.editedSources = new Map(
+      SOURCES.flatMap(({ kind }) => this.listEdits(kind)).filter(({ merged }) => merged !== undefined)
+        .map(({ kind, key, merged }) => [`${kind} ${key}`, merged as SourceObject | null]),
+    );
+  }
+
+  /** Takes a snapshot of the caches, so that all rounds of a plan see the same objects. */
+  static async capture({ client, informers, signal }: PlanContext): Promise<HubView> {
+    const namespace = await ignoreNotFound(client.get(NAMESPACES, { name: "kube-system" }, { signal }));
+    const read = (resource: Resource): ObjectsByKey =>
+      new Map([...informers.for(resource).list()].map((object) => [keyOf(object), object]));
+    const live = new Map(FOLLOWED_RESOURCES.map((resource) => [resource.kind, read(resource)]));
+    return new HubView(namespace?.metadata.uid ?? "hub", live, []);
+  }
+
+  withEdits(edits: readonly Edit[]): HubView {
+    return new HubView(this.location, this.live, edits);
+  }
+
+  get edits(): Edit[] {
+    return [...this.#edits.values()];
+  }
+
+  findEdit(kind: string, key: string, location: string = this.location): Edit | undefined {
+    return this.#edits.get(editId({ location, kind, key }));
+  }
+
+  listEdits(kind: string): Edit[] {
+    return this.edits.filter((edit) => edit.kind === kind && edit.location === this.location);
+  }
+
+  /** Returns the objects of one of {@link FOLLOWED_RESOURCES}, by `namespace/name`. */
+  objects<T extends KubeObject>(side: Side, kind: string): ObjectsByKey<T> {
+    return this.#objects.get(`${side} ${kind}`, [], () => {
+      const objects = new Map(this.live.get(kind));
+      if (side === "live") return objects;
+      for (const { key, [side]: object } of this.listEdits(kind)) {
+        if (object) objects.set(key, object);
+        else if (object === null) objects.delete(key);
+      }
+      return objects;
+    }) as ObjectsByKey<T>;
+  }
+
+  grants(side: Side): GrantLister {
+    const group = () => Map.groupBy(this.objects<Grant>(side, "Grant").values(), ({ metadata }) => metadata.namespace);
+    return (namespace) => this.#grants.get(side, [], group).get(namespace) ?? [];
+  }
+
+  cluster(side: Side, release: Release): Cluster | undefined {
+    return this.objects<Cluster>(side, "Cluster").get(clusterKey(release));
+  }
+
+  /** Identifies a Release's cluster, regardless of which Cluster object names it. */
+  locate(release: Release): string {
+    return isHubOnly(release) ? this.location : this.cluster("live", release)?.status?.clusterID ?? clusterKey(release);
+  }
+}

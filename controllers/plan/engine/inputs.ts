@@ -1,0 +1,91 @@
+/** Finds the inputs of a Release that a change touches. @module */
+import {
+  checkSourceGrant,
+  clusterKey,
+  getClusterAccess,
+  getSourceRef,
+  isHubOnly,
+  listSourceUses,
+  type Release,
+  sourceObjectKey,
+} from "../../../shared/api/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import type { OpenChange, PlanSide } from "../../common/plan/mod.ts";
+import type { HubView } from "./hub_view.ts";
+import type { Edit } from "./types.ts";
+
+/** Whether the merge may change files of the GitRepository with this key. */
+export function changesRepository({ repositories }: OpenChange, key: string): boolean {
+  const repository = repositories.get(key);
+  return repository !== undefined &&
+    ("notFetched" in repository || repository.base.digest !== repository.merged.digest);
+}
+
+export function readsChangedRepository(change: OpenChange, release: Release): boolean {
+  return listSourceUses(release).some((use) => use.spec.source.git && changesRepository(change, sourceObjectKey(use)));
+}
+
+/** Lists the ConfigMaps and Secrets whose current data the Release reads. */
+export function listReferences(view: HubView, release: Release): Pick<Edit, "location" | "kind" | "key">[] {
+  const { metadata, spec: { render, pinnedInputs } } = release;
+  return [...render.helm?.valuesFrom ?? [], ...render.substitute?.variablesFrom ?? []]
+    .filter(({ clusterNamespace }) => clusterNamespace || !pinnedInputs?.references)
+    .map(({ kind, name, clusterNamespace }) => ({
+      location: clusterNamespace ? view.locate(release) : view.location,
+      kind,
+      key: `${clusterNamespace || metadata.namespace}/${name}`,
+    }));
+}
+
+/** Lists the edits of the Release's sources and references. */
+export function listInputEdits(view: HubView, release: Release): Edit[] {
+  return [
+    ...listSourceUses(release).map((use) => view.findEdit(getSourceRef(use).resource.kind, sourceObjectKey(use))),
+    ...listReferences(view, release).map(({ kind, key, location }) => view.findEdit(kind, key, location)),
+  ].filter((edit) => edit !== undefined);
+}
+
+/** Explains how the change alters where or with which permissions the Release deploys. A plan uses only the current ones. */
+export function findChangedAccess(view: HubView, release: Release): string | undefined {
+  if (view.findEdit("Namespace", `/${release.metadata.namespace}`)?.merged === null) {
+    return "The change deletes its namespace in the hub, which deletes the Release";
+  }
+  const changedCluster = isHubOnly(release) ? undefined : findChangedCluster(view, release);
+  if (changedCluster) return changedCluster;
+  const live = readGrantedAccess(view, "live", release);
+  const merged = readGrantedAccess(view, "merged", release);
+  if (equalJson(live, merged)) return undefined;
+  return merged.denied
+    ? `After the change, the Release cannot be updated: ${merged.denied}`
+    : "The change edits what a Grant allows it, and a plan uses only the current Grants. Merge the Grant first";
+}
+
+function findChangedCluster(view: HubView, release: Release): string | undefined {
+  const live = view.cluster("live", release);
+  const merged = view.cluster("merged", release);
+  const title = `Cluster ${clusterKey(release)}`;
+  if (!merged) return live && `The change deletes ${title}, which the Release still uses`;
+  if (!live) return `${title} is new, and a plan does not connect to a new cluster`;
+  const secret = live.spec.kubeconfigSecretRef;
+  const edit = secret && view.findEdit("Secret", `${live.metadata.namespace}/${secret.name}`);
+  return equalJson(secret, merged.spec.kubeconfigSecretRef) &&
+      (edit?.merged === undefined || equalJson(edit.base, edit.merged))
+    ? undefined
+    : `The change edits the kubeconfig of ${title}, and a plan does not connect to a new address`;
+}
+
+function readGrantedAccess(
+  view: HubView,
+  side: PlanSide | "live",
+  release: Release,
+): { denied: string; limits: object } {
+  const listGrants = view.grants(side);
+  const { grant, denied } = getClusterAccess(listGrants, release, view.cluster(side, release));
+  const deniedSources = listSourceUses(release).map((use) => {
+    const ref = getSourceRef(use);
+    const source = view.objects(side, ref.resource.kind).get(sourceObjectKey(use));
+    return checkSourceGrant(listGrants, release.metadata.namespace ?? "", ref, source);
+  });
+  const { namespaces: _namespaces, clusters: _clusters, sources: _sources, ...limits } = grant?.spec ?? {};
+  return { denied: denied ?? deniedSources.find(Boolean) ?? "", limits };
+}

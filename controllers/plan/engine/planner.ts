@@ -1,0 +1,242 @@
+/**
+ * Computes one plan. A Release can change the inputs of others, so the planner works in rounds, until the Releases make
+ * the same edits as in the round before.
+ * @module
+ */
+import { type Cluster, goesToHub, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
+import { getGroupVersionKind } from "../../../shared/render/pipeline/mod.ts";
+import type { PlannedPeer, RenderedChange } from "../../common/plan/mod.ts";
+import type { MayDiff } from "./access.ts";
+import { type Candidate, loadCandidate } from "./candidates.ts";
+import { EditFinder, type FoundEdits } from "./edits.ts";
+import { reportFailure } from "./failures.ts";
+import { editId, type HubView } from "./hub_view.ts";
+import { listReferences } from "./inputs.ts";
+import { Memo } from "./memo.ts";
+import type { ReportBuilder } from "./report.ts";
+import { listOverrideMaps } from "./sets.ts";
+import { isParent, SubjectSelector } from "./subjects.ts";
+import { type Edit, getRelease, type PlanContext, PlanLimitError, type Subject } from "./types.ts";
+
+/** The Releases that are in progress at the same time. The predictor limits how many of them use the processor. */
+const CONCURRENCY = 32;
+const MAX_PER_CLUSTER = 8;
+/** Only Releases that keep changing each other's inputs reach this. */
+const MAX_ROUNDS = 100;
+const FORBIDDEN = "The change affects Releases whose diffs the requester may not read. They were not planned";
+
+interface FollowedParent extends FoundEdits {
+  subject: Subject;
+  rendered: RenderedChange;
+}
+
+export class Planner {
+  readonly #selector: SubjectSelector;
+  readonly #finder: EditFinder;
+  readonly #candidates = new Memo<Promise<Candidate>>();
+  readonly #followed = new Memo<Promise<FollowedParent | undefined>>();
+  #parents = new Map<string, FollowedParent>();
+  /** The edits of the last round, made through `spec.hub` and on clusters. */
+  readonly #edits: Record<"hub" | "clusters", Edit[]> = { hub: [], clusters: [] };
+  /** The number of rendered objects in memory, by Release. */
+  readonly #loaded = new Map<string, number>();
+
+  constructor(
+    private readonly ctx: PlanContext,
+    private view: HubView,
+    private readonly mayDiff: MayDiff,
+    private readonly report: ReportBuilder,
+  ) {
+    this.#selector = new SubjectSelector(ctx);
+    this.#finder = new EditFinder(ctx, view);
+  }
+
+  /** Fills the report. @throws PlanLimitError, the abort reason, or an error of the hub */
+  async run(): Promise<void> {
+    for (let round = 0; round < MAX_ROUNDS; round++) {
+      if (this.#update("hub", await this.#followParents())) continue;
+      if (!this.#update("clusters", await this.#predictAll())) return;
+    }
+    throw new PlanLimitError(`Releases still change each other's inputs after ${MAX_ROUNDS} rounds. Remove the cycle`);
+  }
+
+  /** Returns whether the edits differ from those of the last round. */
+  #update(origin: "hub" | "clusters", found: readonly Edit[]): boolean {
+    const identify = (edit: Edit): string => `${edit.owner} ${editId(edit)}`;
+    const known = new Map(this.#edits[origin].map((edit) => [identify(edit), edit]));
+    // An equal edit keeps its identity, so that the results which depend on it are reused.
+    const edits = found.map((edit) => equalJson(known.get(identify(edit)), edit) ? known.get(identify(edit))! : edit);
+    if (edits.length === known.size && edits.every((edit) => known.get(identify(edit)) === edit)) return false;
+    this.#edits[origin] = edits.sort((a, b) => identify(a) < identify(b) ? -1 : 1);
+    this.view = this.view.withEdits(Object.values(this.#edits).flat());
+    return true;
+  }
+
+  async #followParents(): Promise<Edit[]> {
+    this.#parents = new Map();
+    await this.#forEach(this.#selector.selectParents(this.view), MAX_PER_CLUSTER, async (subject) => {
+      const parent = await this.#followed.get(subject.key, [subject], () => this.#follow(subject));
+      if (parent) this.#parents.set(subject.key, parent);
+    });
+    return [...this.#parents.values()].flatMap(({ edits }) => edits);
+  }
+
+  async #follow(subject: Subject): Promise<FollowedParent | undefined> {
+    const candidate = await this.#load(subject);
+    const { change, isAffected, isBehind, holds: inheritedHolds } = candidate;
+    if (!change || !(isAffected || isBehind) || !await this.mayDiff("releases", subject.key)) return undefined;
+    const rendered = await this.#render(candidate);
+    const prediction = await rendered.predict([], this.ctx.signal);
+    const source = { release: getRelease(subject), rendered, prediction, inheritedHolds, isBehind };
+    return { subject, rendered, ...await this.#finder.findInHub(source) };
+  }
+
+  async #predictAll(): Promise<Edit[]> {
+    const { ctx: { limits }, view, report } = this;
+    const { subjects, unresolved } = await this.#selector.selectAll(view);
+    report.clear();
+    for (const [key, { notFetched, isTransient }] of unresolved) {
+      if (await this.mayDiff("releasesets", key)) report.addSetProblem(key, notFetched, isTransient);
+      else report.addProblem(FORBIDDEN);
+    }
+    const affected = await this.#selectAffected(subjects);
+    if (affected.length > limits.releases) {
+      const size = `The change affects ${affected.length} Releases, and a plan covers at most ${limits.releases}`;
+      throw new PlanLimitError(`${size}. Split the change`);
+    }
+    // This entry remains if the plan ends early.
+    for (const { subject, exists, change, holds } of affected) {
+      const message = change ? "The plan ended before this Release was checked" : subject.obstacle;
+      report.addRelease(subject, exists, { holds, notChecked: message ? [{ message }] : [] });
+    }
+    const referenced = listReferenced(view, subjects);
+    const renderable = affected.filter(({ change }) => change);
+    const clusters = [...Map.groupBy(renderable, ({ subject }) => view.locate(getRelease(subject))).values()];
+    const limit = Math.min(MAX_PER_CLUSTER, Math.ceil(CONCURRENCY / clusters.length));
+    const edits: Edit[] = [];
+    await this.#forEach(clusters, CONCURRENCY, async (candidates) => {
+      edits.push(...await this.#predictCluster(candidates, limit, referenced));
+    });
+    return edits;
+  }
+
+  async #selectAffected(subjects: readonly Subject[]): Promise<Candidate[]> {
+    const affected: Candidate[] = [];
+    this.report.examined = 0;
+    await this.#forEach(subjects, CONCURRENCY, async (subject) => {
+      const candidate = await this.#load(subject);
+      if (await this.mayDiff("releases", subject.key)) {
+        if (candidate.exists) this.report.examined++;
+        if (candidate.isAffected) affected.push(candidate);
+      } else if (candidate.isAffected) this.report.addProblem(FORBIDDEN);
+    });
+    return affected.sort((a, b) => a.subject.key < b.subject.key ? -1 : 1);
+  }
+
+  /** Renders all Releases of a cluster before it predicts one, because they can hand objects over to each other. */
+  async #predictCluster(candidates: Candidate[], limit: number, referenced: ReadonlySet<string>): Promise<Edit[]> {
+    const renders = new Map<Candidate, RenderedChange>();
+    await this.#forEach(candidates, limit, (candidate) =>
+      this.#isolate(candidate, async () => {
+        renders.set(candidate, this.#parents.get(candidate.subject.key)?.rendered ?? await this.#render(candidate));
+      }));
+    const peers = candidates.map((candidate) => toPeer(candidate.subject, renders.get(candidate)));
+    const edits: Edit[] = [];
+    await this.#forEach([...renders], limit, ([candidate, rendered]) =>
+      this.#isolate(candidate, async () => {
+        edits.push(...await this.#predict(candidate, rendered, peers, referenced));
+      }));
+    for (const { subject } of candidates) if (!isParent(subject)) this.#loaded.delete(subject.key);
+    return edits;
+  }
+
+  async #predict(
+    { subject, exists, isBehind, holds }: Candidate,
+    rendered: RenderedChange,
+    clusterPeers: readonly PlannedPeer[],
+    referenced: ReadonlySet<string>,
+  ): Promise<Edit[]> {
+    const release = getRelease(subject);
+    const peers = clusterPeers.filter((peer) => peer.release !== release);
+    if (isParent(subject)) peers.push(...this.#listHubPeers(release));
+    const prediction = await rendered.predict(peers, this.ctx.signal);
+    const source = { release, rendered, prediction, inheritedHolds: holds, isBehind };
+    const { edits, notChecked } = await this.#finder.findOnCluster(source, referenced);
+    this.report.addRelease(subject, exists, {
+      ...prediction,
+      holds: [...new Set([...holds, ...prediction.holds])],
+      notChecked: [...prediction.notChecked, ...this.#parents.get(subject.key)?.notChecked ?? [], ...notChecked],
+    });
+    return edits;
+  }
+
+  /** Parents on different clusters still share the hub. */
+  #listHubPeers(parent: Release): PlannedPeer[] {
+    return [...this.#parents.values()].map(({ subject, rendered }) => toPeer(subject, rendered))
+      .filter(({ release }) => this.view.locate(release) !== this.view.locate(parent))
+      .map((peer) => ({
+        ...peer,
+        objects: peer.objects?.filter((object) =>
+          [parent, peer.release].every((release) => goesToHub(release, getGroupVersionKind(object).group))
+        ),
+      }));
+  }
+
+  #load(subject: Subject): Promise<Candidate> {
+    return this.#candidates.get(subject.key, [subject], () => loadCandidate(this.ctx, this.view, subject));
+  }
+
+  async #render({ subject, change }: Candidate): Promise<RenderedChange> {
+    const { predictor, limits, signal } = this.ctx;
+    const rendered = await predictor.render(change!, signal);
+    this.#loaded.set(subject.key, (rendered.before?.length ?? 0) + (rendered.after?.length ?? 0));
+    if (this.#loaded.values().reduce((sum, count) => sum + count) <= limits.objects) return rendered;
+    throw new PlanLimitError(`The plan needs more than ${limits.objects} rendered objects in memory. Split the change`);
+  }
+
+  /** Keeps an unexpected error of one Release from ending the plan. */
+  async #isolate({ subject, exists }: Candidate, task: () => Promise<void>): Promise<void> {
+    try {
+      await task();
+    } catch (error) {
+      if (this.ctx.signal.aborted || error instanceof PlanLimitError) throw error;
+      const message = reportFailure(this.ctx, error);
+      this.report.addRelease(subject, exists, { notChecked: [{ message }], isTransient: true });
+    }
+  }
+
+  #forEach<T>(items: readonly T[], limit: number, task: (item: T) => Promise<void>): Promise<void> {
+    return forEachLimit(items, async (item) => {
+      await this.ctx.clock.awaitTimeSlice?.();
+      this.ctx.signal.throwIfAborted();
+      await task(item);
+    }, { limit });
+  }
+}
+
+function toPeer(subject: Subject, rendered: RenderedChange | undefined): PlannedPeer {
+  return {
+    release: getRelease(subject),
+    objects: subject.merged ? rendered?.after : [],
+    isUninstalled: !subject.merged,
+  };
+}
+
+/** Returns the {@link editId} of each ConfigMap and Secret whose edit can affect a Release. */
+function listReferenced(view: HubView, subjects: readonly Subject[]): Set<string> {
+  const { location } = view;
+  const releases = [...view.objects<Release>("merged", "Release").values(), ...subjects.map(getRelease)];
+  const sets = [...view.objects<ReleaseSet>("merged", "ReleaseSet").values()];
+  const kubeconfigs = [...view.objects<Cluster>("live", "Cluster").values()]
+    .map(({ metadata, spec }) => `${metadata.namespace}/${spec.kubeconfigSecretRef?.name}`);
+  return new Set([
+    // A set renews the pins of its Releases when the data changes.
+    ...releases.flatMap((release) =>
+      listReferences(view, { ...release, spec: { ...release.spec, pinnedInputs: undefined } })
+    ),
+    ...sets.flatMap(listOverrideMaps).map((key) => ({ location, kind: "ConfigMap", key })),
+    ...kubeconfigs.map((key) => ({ location, kind: "Secret", key })),
+  ].map(editId));
+}

@@ -1,0 +1,190 @@
+/** Resolves a ReleaseSet at the base commit and after the merge, to the Releases that the change may affect. @module */
+import {
+  type Cluster,
+  clusterKey,
+  CONFIG_MAPS,
+  type ConfigMap,
+  type GitRepository,
+  listSourceUses,
+  type Release,
+  type ReleaseSet,
+  sourceObjectKey,
+} from "../../../shared/api/mod.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
+import { ignoreNotFound, type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
+import type { NotFetched, PlanSide, PreviewedMember, PreviewedSet } from "../../common/plan/mod.ts";
+import { ItemLister, ResolvedReleaseSet } from "../../common/release_set/mod.ts";
+import { listFollowed } from "../../common/set_order/mod.ts";
+import { isRejection } from "./failures.ts";
+import type { HubView } from "./hub_view.ts";
+import { changesRepository, listInputEdits, readsChangedRepository } from "./inputs.ts";
+import { estimateMember, previewMember } from "./set_members.ts";
+import type { Edit, PlanContext, Subject } from "./types.ts";
+
+interface SetSide extends PreviewedSet {
+  set: ReleaseSet;
+  /** The holds of the repository that has the items. */
+  itemHolds: string[];
+}
+
+interface SetChange {
+  base: SetSide | undefined;
+  merged: SetSide;
+  /** The edits of the set and of its overrides. */
+  edits: Edit[];
+}
+
+/** Returns the keys of the ConfigMaps that the set's overrides read. */
+export function listOverrideMaps({ metadata, spec }: ReleaseSet): string[] {
+  return (spec.overrides ?? []).flatMap(({ configMap }) => configMap ? `${metadata.namespace}/${configMap.name}` : []);
+}
+
+/**
+ * @param set as it is after the merge
+ * @param releases the existing Releases with its label
+ */
+export async function expandSet(
+  ctx: PlanContext,
+  view: HubView,
+  set: ReleaseSet,
+  releases: readonly Release[],
+): Promise<Subject[] | NotFetched> {
+  const edits = [
+    view.findEdit("ReleaseSet", keyOf(set)),
+    ...listOverrideMaps(set).map((key) => view.findEdit("ConfigMap", key)),
+  ].filter((edit) => edit !== undefined);
+  const isTouched = edits.length > 0 ||
+    listRepositories(ctx, set, releases).some((key) =>
+      changesRepository(ctx.change, key) || view.findEdit("GitRepository", key)
+    );
+  if (!isTouched && view.edits.length === 0) return [];
+
+  const baseSet = view.objects<ReleaseSet>("base", "ReleaseSet").get(keyOf(set));
+  const base = baseSet && await resolveSet(ctx, view, "base", baseSet, releases);
+  const merged = await resolveSet(ctx, view, "merged", set, releases);
+  if ("notFetched" in merged) return isTouched || (base && "set" in base) ? merged : [];
+  const change = { base: base && "set" in base ? base : undefined, merged, edits };
+  const subjects = releases.flatMap((release) => describeUnmatched(view, change, release) ?? []);
+  await forEachLimit([...merged.members], async ([name, member]) => {
+    await ctx.clock.awaitTimeSlice?.();
+    const subject = await describeMember(ctx, view, change, name, member);
+    if (subject) subjects.push(subject);
+  });
+  return subjects;
+}
+
+/** Returns the keys of the GitRepositories that the set may read, without resolving it. */
+function listRepositories(ctx: PlanContext, set: ReleaseSet, releases: readonly Release[]): string[] {
+  const { metadata, spec: { template, items }, status } = set;
+  const users = [{ metadata, spec: template.spec } as Release, ...releases];
+  return [
+    ...users.flatMap((release) => listFollowed(ctx, release)),
+    ...status?.sources ?? [],
+    ...items?.git ? [{ namespace: items.git.namespace, name: items.git.repository }] : [],
+  ].map(({ namespace = metadata.namespace, name }) => `${namespace}/${name}`);
+}
+
+async function resolveSet(
+  ctx: PlanContext,
+  view: HubView,
+  side: PlanSide,
+  set: ReleaseSet,
+  releases: readonly Release[],
+): Promise<SetSide | NotFetched> {
+  const git = set.spec.items?.git;
+  const itemsKey = git ? `${git.namespace ?? set.metadata.namespace}/${git.repository}` : "";
+  const repository = git && await ctx.change.getRepository(itemsKey, side, view.editedSources);
+  if (repository && "notFetched" in repository) return repository;
+  const repositories = { get: (key: string) => git ? repository : ctx.repositories.get(key) };
+  // A Grant that the change adds must not reveal the files of a repository.
+  const itemDeps = { ...ctx, repositories: repositories as Informer<GitRepository>, listGrants: view.grants("live") };
+  const listing = await new ItemLister().list(itemDeps, set);
+  if ("error" in listing) return { notFetched: listing.error };
+
+  const maps = new Map<string, ConfigMap>();
+  for (const key of new Set(listOverrideMaps(set))) {
+    const [namespace = "", name = ""] = key.split("/");
+    const edited = view.findEdit("ConfigMap", key)?.[side] as ConfigMap | null | undefined;
+    const map = edited === undefined
+      ? await ignoreNotFound(ctx.client.get<ConfigMap>(CONFIG_MAPS, { namespace, name }, { signal: ctx.signal }))
+      : edited;
+    if (map) maps.set(name, map);
+  }
+  const resolved = new ResolvedReleaseSet(set, maps, listing.items);
+  const clusters = view.objects<Cluster>(side, "Cluster");
+  const listGrants = view.grants(side);
+  const preview = await ctx.previewSet(ctx, { resolved, clusters, listGrants, releases, now: ctx.clock.now() });
+  const changed = ctx.change.repositories.get(itemsKey);
+  const itemHolds = changed && "holds" in changed ? changed.holds : [];
+  return typeof preview === "string" ? { notFetched: preview } : { ...preview, set, itemHolds };
+}
+
+function listEdits(view: HubView, { edits }: SetChange, release: Release): Edit[] {
+  const cluster = view.findEdit("Cluster", clusterKey(release));
+  return cluster ? [...edits, cluster] : edits;
+}
+
+/** Returns the subject for a Release that the change removes from the set, or whose deletion it enables. */
+function describeUnmatched(view: HubView, change: SetChange, live: Release): Subject | undefined {
+  const { base, merged } = change;
+  const { name } = live.metadata;
+  if (merged.members.has(name)) return undefined;
+  const subject = { key: keyOf(live), base: live, edits: listEdits(view, change, live) };
+  const holds = merged.deletions.get(name);
+  if (holds) {
+    const isUnderWay = (base?.deletions.get(name)?.length ?? Infinity) <= holds.length;
+    return isUnderWay ? undefined : { ...subject, merged: undefined, holds: [...holds, ...merged.itemHolds] };
+  }
+  if (!base?.members.has(name)) return undefined;
+  const message =
+    `ReleaseSet ${merged.set.metadata.name} no longer selects the Release, and keeps it without updating it`;
+  return { ...subject, merged: live, holds: [], consequence: { type: "Note", message } };
+}
+
+async function describeMember(
+  ctx: PlanContext,
+  view: HubView,
+  change: SetChange,
+  name: string,
+  member: PreviewedMember,
+): Promise<Subject | undefined> {
+  const { set, itemHolds } = change.merged;
+  const { live, content } = member;
+  const before = change.base?.members.get(name);
+  const estimate = estimateMember(set, name, member);
+  const subject = { key: keyOf(estimate), base: live, merged: estimate, edits: [], holds: [] };
+  const reject = (cause: string): Subject => ({
+    ...subject,
+    merged: live ?? estimate,
+    consequence: { type: "Reject", message: `ReleaseSet ${set.metadata.name} cannot write the Release: ${cause}` },
+  });
+  if (typeof content === "string") return before?.content === content ? undefined : reject(content);
+
+  const old = typeof before?.content === "object" ? before.content : undefined;
+  const isEdited = old?.digest !== content.digest;
+  if (
+    listSourceUses(estimate).some((use) => use.spec.source.git && sourceObjectKey(use) === content.head?.repository)
+  ) {
+    const obstacle = "It deploys the commit of another pull request, which the ReleaseSet has not fetched yet";
+    return isEdited ? { ...subject, obstacle } : undefined;
+  }
+  // Another field manager may have added a reference to the live Release.
+  const readers = live ? [estimate, { ...live, spec: { ...live.spec, pinnedInputs: undefined } }] : [estimate];
+  const readsEdit = readers.some((reader) => listInputEdits(view, reader).length > 0);
+  if (!isEdited && !readsEdit && !readsChangedRepository(ctx.change, estimate)) return undefined;
+  try {
+    const merged = await previewMember(ctx, estimate, content, live);
+    if (!isEdited) {
+      const followsSource = live && set.spec.strategy.commits === "Follow";
+      return { ...subject, base: merged, merged, holds: followsSource ? [] : member.holds };
+    }
+    const base = old && live &&
+      await previewMember(ctx, estimateMember(set, name, before!), old, live)
+        .catch((error) => isRejection(error) ? live : Promise.reject(error));
+    const holds = [...member.holds, ...itemHolds];
+    return { ...subject, base: base ?? live, merged, holds, edits: listEdits(view, change, merged) };
+  } catch (error) {
+    if (isRejection(error)) return reject(error.message);
+    throw error;
+  }
+}

@@ -1,0 +1,84 @@
+/** Selects the Releases that a change may affect, given the edits that are known so far. @module */
+import { type Release, RELEASE_SET, type ReleaseSet } from "../../../shared/api/mod.ts";
+import { setLabel } from "../../common/mod.ts";
+import type { NotFetched } from "../../common/plan/mod.ts";
+import type { HubView } from "./hub_view.ts";
+import { findChangedAccess, listInputEdits, readsChangedRepository } from "./inputs.ts";
+import { Memo } from "./memo.ts";
+import { expandSet } from "./sets.ts";
+import type { PlanContext, Subject } from "./types.ts";
+
+export interface Selection {
+  subjects: Subject[];
+  /** The ReleaseSets whose Releases are unknown, by key. */
+  unresolved: Map<string, NotFetched>;
+}
+
+/** It returns the same Subject object while the inputs of a Release stay the same. */
+export class SubjectSelector {
+  readonly #subjects = new Memo<Subject>();
+
+  constructor(private readonly ctx: PlanContext) {}
+
+  /** Selects the Releases with `spec.hub`. A ReleaseSet cannot create one. */
+  selectParents(view: HubView): Subject[] {
+    return listReleases(view).filter(isParent).flatMap((subject) => this.#complete(view, subject) ?? []);
+  }
+
+  async selectAll(view: HubView): Promise<Selection> {
+    const subjects = new Map(listReleases(view).map((subject) => [subject.key, subject]));
+    const unresolved = new Map<string, NotFetched>();
+    const bySet = Map.groupBy(
+      view.objects<Release>("live", "Release").values(),
+      ({ metadata }) => `${metadata.namespace}/${metadata.labels?.[RELEASE_SET] ?? ""}`,
+    );
+    // The Releases of a deleted set stay as they are.
+    for (const [key, set] of view.objects<ReleaseSet>("merged", "ReleaseSet")) {
+      const { namespace, name, deletionTimestamp } = set.metadata;
+      if (deletionTimestamp) continue;
+      await this.ctx.clock.awaitTimeSlice?.();
+      this.ctx.signal.throwIfAborted();
+      const members = await expandSet(this.ctx, view, set, bySet.get(`${namespace}/${setLabel(name)}`) ?? []);
+      if ("notFetched" in members) unresolved.set(key, members);
+      else {
+        for (const member of members) {
+          const obstacle = "A ReleaseSet and a parent Release both change it, so the result depends on their order";
+          subjects.set(member.key, view.findEdit("Release", member.key) ? { ...member, obstacle } : member);
+        }
+      }
+    }
+    return { subjects: [...subjects.values()].flatMap((subject) => this.#complete(view, subject) ?? []), unresolved };
+  }
+
+  /** Adds the edits of the Release's inputs. Returns undefined if the change touches none of its inputs. */
+  #complete(view: HubView, subject: Subject): Subject | undefined {
+    const { key, base, merged, consequence } = subject;
+    const live = view.objects("live", "Release").get(key);
+    if (!live && !merged) return undefined;
+    if (live?.metadata.deletionTimestamp) {
+      const isWritten = merged && merged !== base;
+      return isWritten ? { ...subject, obstacle: "It is being deleted. Plan again once that has finished" } : undefined;
+    }
+    const sides = [base, merged].filter((release) => release !== undefined);
+    const edits = [...new Set([...subject.edits, ...sides.flatMap((release) => listInputEdits(view, release))])];
+    const obstacle = subject.obstacle ?? (merged && findChangedAccess(view, merged));
+    const isTouched = base !== merged || edits.length > 0 || obstacle || consequence ||
+      readsChangedRepository(this.ctx.change, merged!);
+    if (!isTouched) return undefined;
+    const inputs = [base, merged, obstacle, consequence?.message, ...subject.holds, ...edits];
+    return this.#subjects.get(key, inputs, () => ({ ...subject, edits, obstacle }));
+  }
+}
+
+export function isParent({ base, merged }: Subject): boolean {
+  return (base?.spec.hub ?? merged?.spec.hub) !== undefined;
+}
+
+function listReleases(view: HubView): Subject[] {
+  const base = view.objects<Release>("base", "Release");
+  const merged = view.objects<Release>("merged", "Release");
+  return [...new Set([...base.keys(), ...merged.keys()])].map((key) => {
+    const edit = view.findEdit("Release", key);
+    return { key, base: base.get(key), merged: merged.get(key), edits: edit ? [edit] : [], holds: [] };
+  });
+}

@@ -1,0 +1,82 @@
+/** The types and limits that the parts of one plan share. @module */
+import type { Release } from "../../../shared/api/mod.ts";
+import type { Consequence } from "../../../shared/api/plan/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import type { RoleContext } from "../../../shared/role/mod.ts";
+import type { ParentDeps } from "../../common/parent/mod.ts";
+import type { OpenChange, PlanSide, Predictor, PreviewSet } from "../../common/plan/mod.ts";
+
+export interface PlanLimits {
+  /** The most Releases with changed inputs. A larger plan is refused. */
+  releases: number;
+  /** The most rendered objects in memory, which are those of the parents and of the clusters in progress. */
+  objects: number;
+  /** The most characters in all diffs. Further diffs lose their text. */
+  diffLength: number;
+  /** The most consequences, changed objects and unchecked parts in a report. */
+  entries: number;
+  timeoutMs: number;
+}
+
+export const LIMITS: PlanLimits = {
+  releases: 5_000,
+  objects: 100_000,
+  diffLength: 8 * 2 ** 20,
+  entries: 200_000,
+  timeoutMs: 600_000,
+};
+
+/** Ends a plan. The message is shown to every reader, so it names no object. */
+export class PlanLimitError extends Error {
+  override readonly name = "PlanLimitError";
+}
+
+/** What the role provides for all plans. */
+export interface EngineDeps
+  extends Omit<ParentDeps, "signal">, Pick<RoleContext, "artifacts" | "clock" | "informers" | "logger" | "targets"> {
+  predictor: Predictor;
+  previewSet: PreviewSet;
+  /** Returns why a parent may not apply its hub objects. */
+  checkHubObjects(objects: readonly Unstructured[], parent: Release, hasGrant: boolean): object | undefined;
+  limits: PlanLimits;
+}
+
+export interface PlanContext extends EngineDeps {
+  change: OpenChange;
+  signal: AbortSignal;
+}
+
+/**
+ * An object that one Release applies and that can affect others. On each side, null means that the object does not exist,
+ * and undefined that it is as it is now.
+ */
+export interface Edit extends Record<PlanSide, Unstructured | null | undefined> {
+  /** Identifies the hub or the cluster that has the object. */
+  location: string;
+  kind: string;
+  /** `namespace/name` */
+  key: string;
+  /** The key of the Release that applies the object. */
+  owner: string;
+  /** The key of another Release that owns the object now. The edit counts only if that Release gives it up. */
+  takenFrom?: string | undefined;
+  /** What the edit waits for. */
+  holds: string[];
+}
+
+/** A Release that the change may affect. It has at least one side. */
+export interface Subject extends Record<PlanSide, Release | undefined> {
+  key: string;
+  /** The edits that it depends on. */
+  edits: readonly Edit[];
+  /** What its ReleaseSet waits for. */
+  holds: readonly string[];
+  /** What is known without a render, such as a ReleaseSet that cannot build it. */
+  consequence?: Consequence | undefined;
+  /** Why it must not be rendered. */
+  obstacle?: string | undefined;
+}
+
+export function getRelease({ base, merged }: Subject): Release {
+  return merged ?? base!;
+}

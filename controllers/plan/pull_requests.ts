@@ -1,0 +1,101 @@
+/** Keeps a current Plan for each open pull request of a GitRepository. @module */
+import {
+  API_VERSION,
+  getPullRequests,
+  type GitRepository,
+  parseCommit,
+  type Plan,
+  PLANS,
+} from "../../shared/api/mod.ts";
+import { listPullRequestPlans, PLAN_SEQUENCE, readPlanSequence } from "../../shared/api/plan/mod.ts";
+import { hasReason } from "../../shared/kube/client/mod.ts";
+import type { Action } from "../../shared/kube/controller/mod.ts";
+import type { RoleContext } from "../../shared/role/mod.ts";
+import { truncateName } from "../common/mod.ts";
+import { deletePlan } from "./reconcile.ts";
+import { readReason } from "./status.ts";
+
+/** Annotation: the commit that the GitRepository had when the Plan was created. The plan may fetch a newer one. */
+const KNOWN_BASE = "convoy.kumodo.io/plan-base";
+/** Annotation: how many consecutive Plans before this one had a transient failure. */
+const RETRIES = "convoy.kumodo.io/plan-retries";
+
+const MIN_PAUSE_MS = 10_000;
+const MAX_PAUSE_MS = 3_600_000;
+/** A Plan is renewed for a new base only after this multiple of its duration, which includes its time in the queue. */
+const PAUSE_FACTOR = 4;
+
+/** @param plans the Plans that were created for the repository's pull requests */
+export async function reconcilePullRequests(
+  ctx: RoleContext,
+  repository: GitRepository | undefined,
+  plans: readonly Plan[],
+  signal: AbortSignal,
+): Promise<Action> {
+  const listing = getPullRequests(repository);
+  if (repository?.spec.pullRequests && !listing) return { await: "change" };
+  const base = parseCommit(repository?.status?.artifact?.revision) ?? "";
+  const needed = new Set<Plan | undefined>();
+  let after = Infinity;
+  for (const { number, commit } of listing?.items ?? []) {
+    const all = listPullRequestPlans(plans, repository!, number);
+    const ofHead = all.filter(({ spec }) => spec.ref === commit);
+    const [newest] = ofHead;
+    // The last result stays readable while its successor is in progress.
+    needed.add(newest).add(ofHead.find(({ status }) => status?.result));
+    const delay = newest ? getRenewalTime(newest, base) - ctx.clock.now() : 0;
+    if (delay > 0) after = Math.min(after, delay);
+    else {
+      const retries = newest && isTransient(newest) ? readRetries(newest) + 1 : 0;
+      const sequence = all[0] ? readPlanSequence(all[0]) + 1 : 1;
+      await createPlan(ctx, repository!, { number, commit, base, retries, sequence }, signal);
+    }
+  }
+  for (const plan of plans) if (!needed.has(plan)) await deletePlan(ctx, plan, signal);
+  return after === Infinity ? { await: "change" } : { after };
+}
+
+function isTransient(plan: Plan): boolean {
+  return readReason(plan) === "TransientFailure";
+}
+
+function readRetries({ metadata }: Plan): number {
+  return Number(metadata.annotations?.[RETRIES]) || 0;
+}
+
+/** A Plan in progress is never replaced for a new base, so that frequent commits cannot keep it from finishing. */
+function getRenewalTime(plan: Plan, base: string): number {
+  const { metadata, status } = plan;
+  if (!status?.completionTime) return Infinity;
+  const hasMoved = base !== "" && base !== status.baseCommit && base !== metadata.annotations?.[KNOWN_BASE];
+  if (!hasMoved && !isTransient(plan)) return Infinity;
+  const completed = Date.parse(status.completionTime);
+  const duration = completed - Date.parse(metadata.creationTimestamp!);
+  const backoff = MIN_PAUSE_MS * (hasMoved ? 1 : 2 ** readRetries(plan));
+  return completed + Math.min(MAX_PAUSE_MS, Math.max(backoff, PAUSE_FACTOR * duration));
+}
+
+async function createPlan(
+  ctx: RoleContext,
+  repository: GitRepository,
+  request: { number: number; commit: string; base: string; retries: number; sequence: number },
+  signal: AbortSignal,
+): Promise<void> {
+  const { number, commit, base, retries, sequence } = request;
+  const { namespace = "", name } = repository.metadata;
+  const metadata = {
+    namespace,
+    name: truncateName(`${name}-${number}-${commit.slice(0, 7)}-${sequence}`, 253),
+    annotations: { [PLAN_SEQUENCE]: `${sequence}`, [KNOWN_BASE]: base, [RETRIES]: `${retries}` },
+  };
+  const spec = { source: { name }, ref: commit, pullRequest: number };
+  try {
+    await ctx.client.create<Plan>(PLANS, { apiVersion: API_VERSION, kind: PLANS.kind, metadata, spec }, { signal });
+  } catch (error) {
+    if (!hasReason(error, "AlreadyExists")) throw error;
+    // Either the cache is behind, or a user's Plan has the name.
+    const existing = await ctx.client.get<Plan>(PLANS, metadata, { signal });
+    if (existing.spec.pullRequest === number && !existing.metadata.deletionTimestamp) return;
+    await createPlan(ctx, repository, { ...request, sequence: sequence + 1 }, signal);
+  }
+}

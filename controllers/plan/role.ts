@@ -1,0 +1,120 @@
+/** The `plan` role: its loops compute Plans, queue and expire them, and create them for pull requests. @module */
+import {
+  GIT_REPOSITORIES,
+  type GitRepository,
+  HELM_REGISTRIES,
+  OCI_REGISTRIES,
+  type Plan,
+  PLANS,
+  RELEASES,
+} from "../../shared/api/mod.ts";
+import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
+import type { Role, RoleContext } from "../../shared/role/mod.ts";
+import { runRoleController } from "../common/mod.ts";
+import type { CreatePlanSources, CreatePredictor } from "../common/plan/mod.ts";
+import { computePlan, type EngineDeps, FOLLOWED_RESOURCES, LIMITS, type PlanLimits } from "./engine/mod.ts";
+import { reconcilePullRequests } from "./pull_requests.ts";
+import { CLEANUP_KEY, PlanReconciler } from "./reconcile.ts";
+import { readReason } from "./status.ts";
+
+const MAX_CONCURRENT_PLANS = 2;
+/** The time to store the report of a plan that has reached its time limit. */
+const STORE_TIMEOUT_MS = 60_000;
+/** Combines the deletions of several Plans into one cleanup. */
+const CLEANUP_DELAY_MS = 5_000;
+const BY_REPOSITORY = "pull-request-plan-by-repository";
+
+/** What the role uses of the other roles. */
+export interface PlanRoleParts extends Pick<EngineDeps, "previewSet" | "checkHubObjects"> {
+  createSources: CreatePlanSources;
+  createPredictor: CreatePredictor;
+  limits?: Partial<PlanLimits>;
+}
+
+export function createPlanRole(parts: PlanRoleParts): Role {
+  return {
+    name: "plan",
+    group: "controller-manager",
+    async run(ctx) {
+      const plans = ctx.informers.for<Plan>(PLANS);
+      plans.addIndex(BY_REPOSITORY, listRepositoryKeys);
+      await Promise.all([runPlans(ctx, plans, parts), runPullRequests(ctx, plans)]);
+    },
+  };
+}
+
+async function runPlans(ctx: RoleContext, plans: Informer<Plan>, parts: PlanRoleParts): Promise<void> {
+  const { informers, options } = ctx;
+  const sources = parts.createSources(ctx);
+  const deps: EngineDeps = {
+    ...ctx,
+    ...parts,
+    releases: informers.for(RELEASES),
+    repositories: informers.for(GIT_REPOSITORIES),
+    registries: { HelmRegistry: informers.for(HELM_REGISTRIES), OCIRegistry: informers.for(OCI_REGISTRIES) },
+    predictor: parts.createPredictor(ctx),
+    limits: { ...LIMITS, ...parts.limits },
+  };
+  const reconciler = new PlanReconciler(ctx, plans, (plan, signal) => computePlan(deps, sources, plan, signal));
+  // A strict limit, because the pool would otherwise add workers for slow reconciles.
+  const workers = Math.min(options.workers ?? Infinity, MAX_CONCURRENT_PLANS);
+  const computing = runRoleController({ ...ctx, options: { ...options, workers } }, {
+    name: "plan",
+    informer: plans,
+    waitForInformers: FOLLOWED_RESOURCES.map((resource) => informers.for(resource)),
+    partitionOf: (key) => key.split("/")[0]!,
+    partitionBudget: 1,
+    timeoutMs: deps.limits.timeoutMs + STORE_TIMEOUT_MS,
+    reconcile: (key, { signal }) => reconciler.reconcile(key, signal),
+    addHandlers(enqueue): (() => void)[] {
+      return [plans.addHandler({
+        onUpdate(old, plan) {
+          if (plan.metadata.deletionTimestamp || plan.metadata.uid !== old.metadata.uid) reconciler.cancel(old);
+          // A user who waits for the result goes ahead of the pull requests.
+          if (readReason(plan) === "Queued") enqueue.add(keyOf(plan), plan.spec.pullRequest === undefined);
+        },
+        onDelete: (plan) => reconciler.cancel(plan),
+      })];
+    },
+  });
+  await Promise.all([computing, runMaintenance(ctx, plans, reconciler)]).finally(() => deps.predictor.close());
+}
+
+function runMaintenance(ctx: RoleContext, plans: Informer<Plan>, reconciler: PlanReconciler): Promise<void> {
+  return runRoleController(ctx, {
+    name: "planmaintenance",
+    informer: plans,
+    reconcile: (key, { signal }) => reconciler.maintain(key, signal),
+    addHandlers(enqueue): (() => void)[] {
+      const cleanUp = (): void => enqueue.addAfter(CLEANUP_KEY, CLEANUP_DELAY_MS);
+      cleanUp();
+      return [plans.addHandler({ onDelete: cleanUp })];
+    },
+  });
+}
+
+function runPullRequests(ctx: RoleContext, plans: Informer<Plan>): Promise<void> {
+  const repositories = ctx.informers.for<GitRepository>(GIT_REPOSITORIES);
+  return runRoleController(ctx, {
+    name: "pullrequestplan",
+    informer: repositories,
+    waitForInformers: [plans],
+    reconcile: (key, { signal }) =>
+      reconcilePullRequests(ctx, repositories.get(key), plans.byIndex(BY_REPOSITORY, key), signal),
+    addHandlers(enqueue): (() => void)[] {
+      const onPlan = (plan: Plan): void => listRepositoryKeys(plan).forEach((key) => enqueue.add(key));
+      return [
+        plans.addHandler({ onAdd: onPlan, onUpdate: onPlan, onDelete: onPlan }),
+        repositories.addHandler({
+          onUpdate(_, repository) {
+            if (repository.spec.pullRequests) enqueue.add(keyOf(repository));
+          },
+        }),
+      ];
+    },
+  });
+}
+
+function listRepositoryKeys({ metadata, spec }: Plan): string[] {
+  return spec.pullRequest === undefined ? [] : [`${metadata.namespace}/${spec.source.name}`];
+}

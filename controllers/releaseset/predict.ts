@@ -1,0 +1,114 @@
+/** Predicts which Releases a set would write and delete, and what those changes would wait for. @module */
+import { type Cluster, clusterKey, getClusterAccess, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
+import { selectsCluster } from "../../shared/api/releaseset/mod.ts";
+import { describeStep, findReleaseStep, listActivePins } from "../../shared/api/state/mod.ts";
+import type { ParentDeps } from "../common/parent/mod.ts";
+import type { PreviewedMember, PreviewedSet, SetPreviewInput } from "../common/plan/mod.ts";
+import { mayUseCluster } from "./granted.ts";
+import { releaseName } from "./names.ts";
+import { type ObservedMember, observeMembers } from "./observe/members.ts";
+import { describeParentLimit } from "./removal/parent_limit.ts";
+import { planRemoval } from "./removal/removal.ts";
+import { checkUninstalls } from "./removal/uninstalls.ts";
+
+interface Membership {
+  selected: Cluster[];
+  members: ObservedMember[];
+  unmatched: Release[];
+  hasCollision: boolean;
+}
+
+export async function previewSet(deps: ParentDeps, input: SetPreviewInput): Promise<PreviewedSet | string> {
+  const { resolved, resolved: { set }, clusters, listGrants, releases, now } = input;
+  const selected = [...clusters.values()].filter((cluster) =>
+    mayUseCluster(listGrants, set, cluster) && !cluster.metadata.deletionTimestamp &&
+    selectsCluster(set.spec.clusters, cluster)
+  );
+  const desired = resolved.resolve(selected);
+  if (typeof desired === "string") return desired;
+  const { members, unmatched } = observeMembers({
+    set,
+    clusters: selected.map((object) => ({ object, steps: [] })),
+    revisions: [],
+    releases,
+    release: (name) => deps.releases.get(`${set.metadata.namespace}/${name}`),
+    checkGrant: (release) => getClusterAccess(listGrants, release, clusters.get(clusterKey(release))).denied,
+    written: new Map(),
+    rejected: new Map(),
+    now,
+    monotonicNow: 0,
+  }, (cluster) => resolved.resolveCluster(cluster).releases);
+  const byName = new Map(selected.map((cluster) => [cluster.metadata.name, cluster]));
+  const hasCollision = desired.some(({ content }) => "isCollision" in content);
+  return {
+    members: new Map(members.map(({ cluster, item, live, content, excluded, problem }): [string, PreviewedMember] => [
+      live?.metadata.name ?? releaseName(set.metadata.name, cluster, item),
+      {
+        cluster,
+        item,
+        live,
+        content: excluded === "Blocked" ? problem!.message : content!,
+        holds: listHolds(set, byName.get(cluster), live, now),
+      },
+    ])),
+    deletions: await previewDeletions(deps, input, { selected, members, unmatched, hasCollision }),
+  };
+}
+
+async function previewDeletions(
+  deps: ParentDeps,
+  { resolved, resolved: { set }, clusters, now }: SetPreviewInput,
+  { selected, members, unmatched, hasCollision }: Membership,
+): Promise<Map<string, string[]>> {
+  const total = members.length + unmatched.length;
+  const membership = { resolved, revisions: [], selected, members, unmatched, addedSince: now };
+  // A deletion that only waits is still planned, so the set counts as running and its delay as over.
+  const { delete: allowed, blocked, undecided = new Set() } = planRemoval({
+    spec: { ...set.spec, suspend: false },
+    unmatched,
+    matched: members.map(({ key }) => key),
+    before: set.status?.unmatched,
+    parentLimit: await describeParentLimit(deps, set, { clusters: selected, unmatched, total }),
+    uninstalls: await checkUninstalls({ ...deps, clusters }, membership, deps.signal),
+    measure: () => Infinity,
+    now,
+  });
+  return new Map([...allowed, ...blocked?.releases ?? [], ...undecided].map((release) => {
+    const cluster = selected.find(({ metadata }) => metadata.name === release.spec.cluster.name);
+    const holds = listHolds(set, cluster, release, now);
+    if (blocked) holds.push(`The deletion needs an approval: ${blocked.message}`);
+    if (undecided.has(release)) {
+      holds.push("The deletion needs an approval, unless a new Release takes over its objects");
+    }
+    if (hasCollision) holds.push("The ReleaseSet deletes nothing while two items have the same name");
+    return [release.metadata.name, holds];
+  }));
+}
+
+/** @param cluster undefined if the set does not select the cluster, which then belongs to no step */
+function listHolds(set: ReleaseSet, cluster: Cluster | undefined, live: Release | undefined, now: number): string[] {
+  const { suspend, strategy: { steps = [], windows = [] } } = set.spec;
+  const holds = suspend ? ["is paused"] : [];
+  const own = cluster ? findStep(set, cluster, live) : 0;
+  if (own > 1) holds.push(`updates the cluster in ${describeStep(set, own)}, after the earlier steps`);
+  for (const [index, { approval, checks }] of steps.slice(0, own).entries()) {
+    const step = describeStep(set, index + 1);
+    if (approval === "Required") holds.push(`needs an approval for ${step}`);
+    if (checks?.some(({ when }) => when === "Before")) holds.push(`runs checks before ${step}`);
+  }
+  for (const { step } of listActivePins(set, now)) {
+    if (step <= own) holds.push(`has a pin on ${describeStep(set, step)}`);
+  }
+  if (cluster && windows.length > 0) holds.push("starts updates only in its time windows");
+  return holds.map((hold) => `ReleaseSet ${set.metadata.name} ${hold}`);
+}
+
+/** A step with `upTo` chooses its clusters during the rollout, so this assumes that it chooses the same ones again. */
+function findStep(set: ReleaseSet, cluster: Cluster, live: Release | undefined): number {
+  const { steps = [] } = set.spec.strategy;
+  const recorded = live && findReleaseStep(set, live);
+  const index = steps.findIndex(({ clusters, upTo = "100%" }, index) =>
+    selectsCluster(clusters, cluster) && (upTo === "100%" || recorded === index + 1)
+  );
+  return (index < 0 ? steps.length : index) + 1;
+}
