@@ -1,5 +1,5 @@
 /** The read-only `plans/diff` subresource, which serves the report of a Plan. @module */
-import { API_VERSION, GROUP, type Plan, PLANS, RELEASES, VERSION } from "../../../shared/api/mod.ts";
+import { API_VERSION, GROUP, type Plan, PLANS, RELEASE_SETS, RELEASES, VERSION } from "../../../shared/api/mod.ts";
 import {
   formatPlanText,
   formatSubject,
@@ -48,23 +48,34 @@ export function createPlanDiffRead(client: () => KubeClient, authorizer: Authori
   };
 }
 
-/** A permission for some names covers only those Releases. One for a namespace also covers its sets and sources. */
+/** An object without a diff of its own, such as a source, needs the permission for all Releases of its namespace. */
 async function restrictToUser(report: PlanReport, authorizer: Authorizer, user: UserInfo): Promise<PlanReport> {
-  const request = { isResourceRequest: true, path: "", verb: "get", group: GROUP, version: VERSION };
-  const mayDiff = (namespace: string, name = ""): Promise<boolean> =>
-    authorize(authorizer, user, { ...request, resource: RELEASES.plural, subresource: "diff", namespace, name })
+  const request = {
+    isResourceRequest: true,
+    path: "",
+    verb: "get",
+    group: GROUP,
+    version: VERSION,
+    subresource: "diff",
+  };
+  const decisions = new Map<string, Promise<boolean>>();
+  function mayDiff(resource: string, namespace = "", name = ""): Promise<boolean> {
+    const key = `${resource}/${namespace}/${name}`;
+    const decision = decisions.get(key) ?? authorize(authorizer, user, { ...request, resource, namespace, name })
       .then(() => true, (error) => hasReason(error, "Forbidden") ? false : Promise.reject(error));
-  if (await mayDiff("")) return report;
-  const namespaces = new Map<string, Promise<boolean>>();
+    decisions.set(key, decision);
+    return decision;
+  }
   const readable = new Set<string>();
   await forEachLimit(listSubjects(report), async (subject) => {
-    const { kind, namespace, name } = subject;
-    if (!namespaces.has(namespace)) namespaces.set(namespace, mayDiff(namespace));
-    if (await namespaces.get(namespace) || (kind === RELEASES.kind && await mayDiff(namespace, name))) {
-      readable.add(formatSubject(subject));
-    }
+    const { namespace, name } = subject;
+    const { kind, plural } = subject.kind === RELEASE_SETS.kind ? RELEASE_SETS : RELEASES;
+    // In aggregated mode each decision is a request, so the widest scope comes first.
+    const isReadable = await mayDiff(plural) || await mayDiff(plural, namespace) ||
+      (kind === subject.kind && await mayDiff(plural, namespace, name));
+    if (isReadable) readable.add(formatSubject(subject));
   });
-  const why = "that you may not see without the permission to get releases/diff";
+  const why = "that you may not see without the permission to get releases/diff and releasesets/diff";
   return restrictReport(report, (subject) => readable.has(formatSubject(subject)), why);
 }
 

@@ -15,8 +15,8 @@ export const compareNames: (a: string, b: string) => number = new Intl.Collator(
 
 /** Returns the name that a Release has in common with its copies on other clusters. It includes the item of a set. */
 export function getApplication({ name, set, cluster }: PlannedRelease): string {
-  if (set === undefined) return name;
-  return name.endsWith(`-${cluster}`) ? name.slice(0, -cluster.length - 1) : set;
+  if (name.endsWith(`-${cluster}`)) return name.slice(0, -cluster.length - 1);
+  return set ?? (name.startsWith(`${cluster}-`) ? name.slice(cluster.length + 1) : name);
 }
 
 /** Returns a text such as `web on prod` or `web on 40 clusters (eu-1, eu-2, eu-3 and 37 more)`. */
@@ -25,10 +25,12 @@ export function describeScope(members: readonly Member[], withNamespace: boolean
   const qualify = (namespace: string, name: string): string =>
     withNamespace && namespace ? `${namespace}/${name}` : name;
   const releases = members.flatMap(({ release }) => release ?? []);
-  const applications = sortUnique(releases.map((release) => qualify(release.namespace, getApplication(release))));
+  const nameApplication = (release: PlannedRelease): string => qualify(release.namespace, getApplication(release));
+  const applications = sortUnique(releases.map(nameApplication));
   const clusters = sortUnique(releases.map(({ cluster }) => cluster));
   // "a, b on x, y" is true only if both are on both clusters.
-  if (releases.length === members.length && applications.length * clusters.length === members.length) {
+  const pairs = new Set(releases.map((release) => `${nameApplication(release)} ${release.cluster}`));
+  if (pairs.size === members.length && applications.length * clusters.length === members.length) {
     return `${listNames(applications, "application")} on ${listNames(clusters, "cluster")}`;
   }
   const { kind } = members[0]!;

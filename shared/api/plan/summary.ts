@@ -10,7 +10,7 @@ import {
   type PlanResult,
   readPlanResult,
 } from "./report.ts";
-import { formatSubject, listSubjects } from "./restrict.ts";
+import { formatSubject, listSubjects, type PlanSubject } from "./restrict.ts";
 import { compareNames, describeScope, getApplication, type Member } from "./scope.ts";
 
 export type SectionType = Consequence["type"] | PlannedRelease["action"] | "Hold" | "NotChecked";
@@ -29,17 +29,21 @@ export interface SummarySection {
   entries: SummaryEntry[];
 }
 
-export interface SummaryEntry {
-  /** Such as `web on prod`. Empty if the entry concerns the whole plan. */
+interface Scoped {
+  /** Such as `web on prod`. Empty for the whole plan. */
   scope: string;
+  /** All objects in the scope. */
+  subjects: PlanSubject[];
+  /** Those of them that are changed Releases. */
   releases: PlannedRelease[];
+}
+
+export interface SummaryEntry extends Scoped {
   object?: string | undefined;
   message?: string | undefined;
 }
 
-export interface SummaryDiff {
-  scope: string;
-  releases: PlannedRelease[];
+export interface SummaryDiff extends Scoped {
   /** Such as `1 added, 2 changed`. */
   counts: string;
   diff: PlanDiff;
@@ -70,8 +74,9 @@ interface Finding extends Pick<SummaryEntry, "object" | "message"> {
 
 export function summarizePlan(report: PlanReport): PlanSummary {
   const withNamespace = new Set(listSubjects(report).map(({ namespace }) => namespace)).size > 1;
-  const describe = (members: Member[]): Pick<SummaryEntry, "scope" | "releases"> => ({
+  const describe = (members: Member[]): Scoped => ({
     scope: describeScope(members, withNamespace),
+    subjects: members,
     releases: members.flatMap(({ release }) => release ?? []),
   });
   const findings = Map.groupBy(mergeSimilar(mergeEqual(listFindings(report))), ({ type }) => type);
@@ -102,8 +107,7 @@ export function describeMerge(
 
 /** Groups the entries that concern the same Releases. A scope alone can be ambiguous, because it omits names. */
 export function groupByScope(entries: readonly SummaryEntry[]): SummaryEntry[][] {
-  const identify = ({ scope, releases }: SummaryEntry): string => [scope, ...releases.map(({ name }) => name)].join();
-  return [...Map.groupBy(entries, identify).values()];
+  return [...Map.groupBy(entries, ({ subjects }) => subjects.map(formatSubject).join()).values()];
 }
 
 function toMember(release: PlannedRelease): Member {
@@ -167,8 +171,8 @@ function replaceWord(text: string, word: string | undefined, replacement: string
 }
 
 /** Puts the entries about the whole plan first, and then those that concern the most Releases. */
-function compareReach(a: SummaryEntry, b: SummaryEntry): number {
-  return Number(!b.scope) - Number(!a.scope) || b.releases.length - a.releases.length || compareNames(a.scope, b.scope);
+function compareReach(a: Scoped, b: Scoped): number {
+  return Number(!b.scope) - Number(!a.scope) || b.subjects.length - a.subjects.length || compareNames(a.scope, b.scope);
 }
 
 function countChanges({ objects }: PlanDiff): string {

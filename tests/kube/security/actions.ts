@@ -8,6 +8,7 @@ import {
   HELM_REGISTRIES,
   NOTIFICATIONS,
   OCI_REGISTRIES,
+  PLANS,
   RELEASE_INVENTORIES,
   RELEASE_SETS,
   RELEASES,
@@ -49,6 +50,10 @@ export const ACTIONS: Record<string, (user: KubeClient, team: Team) => Attempt[]
     ...[SECRETS, RENDERS].map(list(user, name)),
     ...["render", "diff"].map((subresource) => send(user, name, "GET", `releases/a/${subresource}`)),
   ],
+  "Create and read Plans": (
+    user,
+    { name },
+  ) => [list(user, name)(PLANS), create(user, name)(PLANS), send(user, name, "GET", "plans/a/diff")],
   "Write Releases, ReleaseSets, Clusters and sources": (user, { name }) =>
     [RELEASES, RELEASE_SETS, CLUSTERS, ...SOURCES].map(create(user, name)),
   "Pin, mutate, restart and approve": (user, { name }) => [
@@ -62,7 +67,7 @@ export const ACTIONS: Record<string, (user: KubeClient, team: Team) => Attempt[]
     [CLUSTERS, SECRETS].map(list(user, platform)),
   "Set spec.inCluster": (user, { name }) => [create(user, name, { spec: { inCluster: true } })(CLUSTERS)],
   "Write status, inventories, Renders and HealthRules": (user, { name }) => [
-    ...["releases", "gitrepositories", "clusters", "notifications"].map((plural) =>
+    ...["releases", "gitrepositories", "clusters", "notifications", "plans"].map((plural) =>
       send(user, name, "PUT", `${plural}/a/status`)
     ),
     ...[RELEASE_INVENTORIES, RENDERS, HEALTH_RULES].map(create(user, name)),
