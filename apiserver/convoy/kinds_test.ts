@@ -12,6 +12,7 @@ import {
   gitRepositorySpec,
   helmRegistrySpec,
   ociRegistrySpec,
+  planSpec,
   releaseInventoryFields,
   releaseSetSpec,
   releaseSpec,
@@ -26,6 +27,7 @@ const TYPES: Readonly<Record<string, z.ZodType>> = {
   gitrepositories: z.object({ spec: gitRepositorySpec }),
   helmregistries: z.object({ spec: helmRegistrySpec }),
   ociregistries: z.object({ spec: ociRegistrySpec }),
+  plans: z.object({ spec: planSpec }),
   renders: z.object({ spec: renderSpec }),
   releaseinventories: z.object(releaseInventoryFields),
 };

@@ -30,7 +30,7 @@ import type { Storage } from "../storage/mod.ts";
 export interface KeyOptions {
   /** Name of the Secret in the host cluster that holds the keys. @default keys in the data directory */
   secret?: string | undefined;
-  /** Encrypts Secrets and Renders with the key in `secret`. */
+  /** Encrypts Secrets, Renders and Plans with the key in `secret`. */
   encrypt?: boolean | undefined;
   /** Name of the APIService in the host cluster whose caBundle is maintained. */
   apiService?: string | undefined;

@@ -37,7 +37,7 @@ export function addKeyFlags(command: Command): Command {
       "--keys-secret <name>",
       "Secret in the host cluster with the CA, signing and encryption keys, created if missing (default: DATA-DIR/pki)",
     )
-    .option("--encrypt", "encrypt Secrets and Renders at rest with the key in --keys-secret")
+    .option("--encrypt", "encrypt Secrets, Renders and Plans at rest with the key in --keys-secret")
     .option("--api-service <name>", "APIService in the host cluster whose caBundle is kept current")
     .option(
       "--issue-secret <identity=name>",

@@ -47,7 +47,7 @@ etcd:
 # Allows an upgrade to use another store. Set it to the value that the rejected upgrade prints.
 confirmStorageChange: ""
 
-# Encrypts Secrets and Renders in Convoy's store.
+# Encrypts Secrets, Renders and Plans in Convoy's store.
 encryption:
   enabled: true
 

@@ -128,13 +128,16 @@ Deno.test("Convoy's CRDs: kube-apiserver rejects each invalid object with the sa
 
     // Changes to immutable fields are rejected, while changes to other fields are accepted.
     for (const send of [sendToReference, sendToConvoy]) {
-      for (const plural of ["releases", "renders"]) await send("POST", `${BASE}/${plural}`, VALID_OBJECTS[plural]);
+      for (const plural of ["releases", "renders", "plans"]) {
+        await send("POST", `${BASE}/${plural}`, VALID_OBJECTS[plural]);
+      }
     }
     const merge = "application/merge-patch+json";
     const changes: [string, JsonObject, number][] = [
       ["releases/shop", { spec: { cluster: { name: "other" } } }, 422],
       ["releases/shop", { spec: { cluster: null } }, 422],
       ["releases/shop", { spec: { interval: "7m" } }, 200],
+      ["plans/p", { spec: { files: null } }, 422],
       ["renders/r", { spec: { data: "BB==" } }, 422],
       ["renders/r", { spec: { revision: null } }, 422],
       ["renders/r", { metadata: { labels: { a: "b" } } }, 200],

@@ -165,6 +165,12 @@ export const VALID_OBJECTS: Readonly<Record<string, JsonObject>> = {
       verify: { secretRef: { name: "k" } },
     },
   },
+  plans: {
+    apiVersion: API_VERSION,
+    kind: "Plan",
+    metadata: { name: "p" },
+    spec: { source: { name: "shop" }, ref: "fix", files: [{ path: "a.yaml", content: "AA==" }] },
+  },
   renders: {
     apiVersion: API_VERSION,
     kind: "Render",
@@ -237,6 +243,7 @@ const git = forResource("gitrepositories");
 const helm = forResource("helmregistries");
 const oci = forResource("ociregistries");
 const sets = forResource("releasesets");
+const plan = forResource("plans");
 const render = forResource("renders");
 const inventory = forResource("releaseinventories");
 const NAME = "must be the name of an object";
@@ -434,6 +441,8 @@ export const INVALID_CASES: readonly InvalidCase[] = [
   helm("spec.url", "https://ann:geheim@charts.example", PASSWORD),
   oci("spec.url", "https://registry.example", "must begin with oci://, such as"),
   oci("spec.url", "oci://ann:geheim@registry.example", PASSWORD),
+  plan("spec.ref", "--all", "must be a branch"),
+  plan("spec.source.name", "A", NAME),
   render("spec.encoding", "plain", "Unsupported value"),
   render("spec.chunks", 0, "greater than or equal to 1"),
   inventory("inventory[0].state", "Fine", "Unsupported value"),
