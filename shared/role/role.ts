@@ -16,6 +16,8 @@ export interface RoleOptions {
   dataDir: string;
   /** Namespace of the Leases and of Convoy's own Secrets. @default "convoy-system" */
   systemNamespace?: string;
+  /** Whether the process is a shard. `targets` then reaches only the Clusters of that shard. */
+  sharded?: boolean;
   /** Resync period of informers. */
   resyncMs: number;
   /** Strict limit on concurrent reconciles per loop. When unset, each loop uses its own default. */

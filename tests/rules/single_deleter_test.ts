@@ -5,7 +5,7 @@ import { walkSource } from "./source_files.ts";
 const GUARD = "shared/cluster/deletion/guard.ts";
 
 /** These API clients only send or forward delete requests and do not decide what to delete. */
-const PLUMBING = /^shared\/(kube\/client\/|cluster\/target\/(guarded_client|confine|hub)\.ts$)/;
+const PLUMBING = /^shared\/(kube\/client\/|cluster\/target\/(guarded_client|background|confine|hub)\.ts$)/;
 
 /** These files delete objects on Convoy's own API server or in its store, with a resource that is not a constant. */
 const OWN_API_CLIENTS: readonly string[] = ["controllers/releaseset/members.ts", "apiserver/aggregated/kubeconfigs.ts"];

@@ -55,7 +55,7 @@ export async function checkOwnershipBeforeHooks(
  * only a claim of another Release is a reason to skip
  */
 export async function findSkipReason(
-  ctx: HookContext & Uses<"objects" | "peers" | "releases" | "shard">,
+  ctx: Uses<"release" | "target" | "signal" | "client" | "inventory" | "objects" | "peers" | "releases" | "shard">,
   isUninstalling: boolean,
 ): Promise<string | undefined> {
   const { release, target } = ctx;

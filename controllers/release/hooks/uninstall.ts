@@ -15,7 +15,7 @@ import { applyOverrides } from "../desired/overrides.ts";
 import { applyDeletePolicies } from "./cleanup.ts";
 import { type HookContext, hookStates } from "./context.ts";
 import { formatHooks, nextHookStep } from "./plan.ts";
-import { areHooksDisabled, HOOKS_ANNOTATION, selectHooks } from "../../../shared/rollout/mod.ts";
+import { areHooksDisabled, HOOKS_ANNOTATION, type RenderHook, selectHooks } from "../../../shared/rollout/mod.ts";
 import { startHooks } from "./start.ts";
 
 type DeletePhase = "PreDelete" | "PostDelete";
@@ -34,18 +34,13 @@ export async function loadDeleteHooks(
   >,
 ): Promise<DeleteHooks | Blocked | undefined> {
   const { metadata, spec, status } = release;
-  const renderRef = status?.renderRef ?? activeRender(status)?.renderRef;
-  if (renderRef === undefined || areHooksDisabled(release)) return undefined;
+  const renderRef = findDeleteHookRender(release);
+  if (renderRef === undefined) return undefined;
   try {
     const render = await getRender(client, metadata.namespace ?? "", renderRef);
     const { objects } = render;
-    // Hooks cannot run in the hub. A gate rejects them, but not in a Render that was applied before `spec.hub` was set.
-    const onCluster = objects.filter((object) =>
-      isHook(object) && !goesToHub(release, getGroupVersionKind(object).group)
-    );
-    const overridden = applyOverrides(onCluster, release, wallTime);
-    if (overridden instanceof Blocked) return overridden;
-    const hooks = selectHooks(overridden.objects, ["PreDelete", "PostDelete"], "Upgrade");
+    const hooks = selectDeleteHooks(objects, release, wallTime);
+    if (hooks instanceof Blocked) return hooks;
     const startedAt = uninstallStart(release);
     const retries = [metadata.annotations?.[SYNC_REQUESTED_AT], status?.history?.at(-1)?.startedAt];
     const attemptedAt = Math.max(startedAt, ...retries.map((t) => Math.ceil((Date.parse(t ?? "") || 0) / 1000) * 1000));
@@ -57,6 +52,27 @@ export async function loadDeleteHooks(
     if (hookCache.isFirstReport(renderRef)) events.event(release, "Warning", "HookFailed", text);
     return undefined;
   }
+}
+
+/** Returns the name of the Render whose delete hooks an uninstall runs, if it runs any. */
+export function findDeleteHookRender(release: Release): string | undefined {
+  return areHooksDisabled(release) ? undefined : release.status?.renderRef ?? activeRender(release.status)?.renderRef;
+}
+
+/** @returns Blocked if a mutation cannot be applied to a hook */
+export function selectDeleteHooks(
+  objects: DeleteHooks["objects"],
+  release: Release,
+  wallTime: number,
+): RenderHook[] | Blocked {
+  // Hooks cannot run in the hub. A gate rejects them, but not in a Render that was applied before `spec.hub` was set.
+  const onCluster = objects.filter((object) =>
+    isHook(object) && !goesToHub(release, getGroupVersionKind(object).group)
+  );
+  const overridden = applyOverrides(onCluster, release, wallTime);
+  return overridden instanceof Blocked
+    ? overridden
+    : selectHooks(overridden.objects, ["PreDelete", "PostDelete"], "Upgrade");
 }
 
 /** Returns the time in ms, rounded to seconds like the records, from which hook runs belong to this uninstall. */

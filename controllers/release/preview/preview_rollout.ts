@@ -1,5 +1,5 @@
 /**
- * Predicts what a rollout does to the target cluster, for `convoy diff`. It calls the checks of the rollout itself, and
+ * Predicts what a rollout does to the target cluster, for diffs and plans. It calls the checks of the rollout itself, and
  * sends only reads and dry runs.
  * @module
  */
@@ -7,22 +7,19 @@ import { goesToHub } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import {
   type ApplyPreview,
-  checkOwnership,
   desiredObject,
   findAddedPaths,
   findMutationNames,
   findSkip,
-  getLive,
   ignoresDrift,
   impersonation,
-  isAutoscaler,
   OWNER_LABEL,
   previewApply,
   previewNamespace,
   resolveIgnoreRules,
 } from "../../../shared/cluster/apply/mod.ts";
 import { diffPaths, SERVER_METADATA } from "../../../shared/cluster/drift/mod.ts";
-import { DiscoveryError, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
   getGroupVersionKind,
   isPrerequisite,
@@ -31,42 +28,48 @@ import {
   unmarkPrerequisite,
 } from "../../../shared/render/pipeline/mod.ts";
 import type { PreviewInput, RolloutPreview } from "../../../shared/rollout/mod.ts";
-import {
-  entryId,
-  type EntryKey,
-  entryKey,
-  managedEntries,
-  type ManagedEntry,
-} from "../../../shared/status/inventory/mod.ts";
-import { createManifestFinder, loadLastManifests } from "../../common/mod.ts";
+import { entryId, entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
+import { createManifestFinder } from "../../common/mod.ts";
 import { previewCrd } from "../apply/crds.ts";
 import { findExpiredJobs, hasTtl } from "../apply/finished_jobs.ts";
 import { Blocked } from "../common/blocked.ts";
-import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { checkGrantedObjects } from "../gates/granted_objects.ts";
 import { checkHubObjects } from "../gates/hub_objects.ts";
 import { isUnchecked } from "../gates/restore.ts";
 import { type ApplyItem, findCustomKinds, resolveItems } from "../desired/items.ts";
 import { findLegacySyncHooks } from "../desired/legacy_hooks.ts";
 import { applyOverrides } from "../desired/overrides.ts";
-import { checkPruneLimit } from "../prune/prune.ts";
 import { findUntracked } from "../prune/recover.ts";
-import { locateEntry, previewRemoval, type RemoveOptions } from "../prune/remove.ts";
-import { findClaims } from "../prune/successor.ts";
 import { findUnchangedManifests } from "../rollout/unchanged_manifests.ts";
-import { readPeers } from "./peers.ts";
-
-interface ObjectPreview {
-  key: EntryKey;
-  live?: Unstructured | undefined;
-  desired?: Unstructured | undefined;
-  error?: string;
-  note?: string | undefined;
-  added?: string[];
-}
+import { mapLimit, type ObjectPreview, type ObjectsInput, orUnknown } from "./object_preview.ts";
+import { previewStale } from "./preview_stale.ts";
 
 /** @throws Error if the rollout would not start, TransportError if the cluster becomes unreachable */
 export async function previewRollout(input: PreviewInput): Promise<RolloutPreview> {
+  const { results, warning } = await previewObjects(input);
+  return {
+    live: results.flatMap(({ live }) => live ? stripServerFields(live) : []),
+    desired: results.flatMap(({ desired }) => desired ? stripServerFields(desired) : []),
+    unknown: results.flatMap(({ key, error }) => error ? { ...key, change: "Unknown", message: error } : []),
+    addedFields: results.flatMap(({ key, added }) => added?.length ? { ...key, paths: added } : []),
+    notes: results.flatMap(({ key, note }) => note ? { ...key, message: note } : []),
+    warning,
+  };
+}
+
+/** A gate or an invalid Render keeps the rollout from starting. */
+export class BlockedRolloutError extends Error {}
+
+/**
+ * Returns the result for each object, unmasked. `pruneHold` is the reason why the deletions wait for a confirmation.
+ * @throws BlockedRolloutError, or TransportError if the cluster becomes unreachable
+ */
+export async function previewObjects(input: ObjectsInput): Promise<{
+  results: ObjectPreview[];
+  items: ApplyItem[];
+  pruneHold: string | undefined;
+  warning: string | undefined;
+}> {
   const { release, target, rendered, inventory, isDrift, now } = input;
   const { objects } = isDrift ? rendered : unlessBlocked(applyOverrides(rendered.objects, release, now));
   if (!isDrift) {
@@ -87,7 +90,9 @@ export async function previewRollout(input: PreviewInput): Promise<RolloutPrevie
   const ids = new Set(items.map(({ id }) => id));
   const stale = entries.filter((entry) => !ids.has(entryId(entry)) && !find(entryKey(entry)));
   if (!isDrift && stale.length > 0 && items.length === 0 && !release.spec.allowEmpty && !objects.some(isSyncHook)) {
-    throw new Error(`${rendered.revision} has no objects, so nothing would be deleted without spec.allowEmpty: true`);
+    throw new BlockedRolloutError(
+      `${rendered.revision} has no objects, so nothing would be deleted without spec.allowEmpty: true`,
+    );
   }
   const removals = await previewStale(input, items, stale);
   // The replica count stays while its autoscaler moves to another Release.
@@ -95,15 +100,18 @@ export async function previewRollout(input: PreviewInput): Promise<RolloutPrevie
   const untrackedIds = new Set(untracked.entries.map(entryId));
   const results = [
     ...input.isInventoryOnly ? [] : await previewPrerequisites(input, items, prerequisites),
-    ...await previewItems(input, items, objects, manifests),
+    ...await previewItems(
+      input,
+      items.filter(({ object }) => input.plan?.isChanged(object) ?? true),
+      objects,
+      manifests,
+    ),
     ...removals.previews.map((preview) => untrackedIds.has(entryId(preview.key)) ? omitContent(preview) : preview),
   ];
   return {
-    live: results.flatMap(({ live }) => live ? stripServerFields(live) : []),
-    desired: results.flatMap(({ desired }) => desired ? stripServerFields(desired) : []),
-    unknown: results.flatMap(({ key, error }) => error ? { ...key, change: "Unknown", message: error } : []),
-    addedFields: results.flatMap(({ key, added }) => added?.length ? { ...key, paths: added } : []),
-    notes: results.flatMap(({ key, note }) => note ? { ...key, message: note } : []),
+    results,
+    items,
+    pruneHold: removals.hold,
     warning: untracked.listErrors.length === 0
       ? undefined
       : "some kinds cannot be listed, so the rollout may prune more objects that were applied after the backup",
@@ -123,13 +131,15 @@ function omitContent({ live, note, ...preview }: ObjectPreview): ObjectPreview {
 }
 
 function unlessBlocked<T>(result: T | Blocked): T {
-  if (result instanceof Blocked) throw new Error(`The rollout would fail with ${result.reason}: ${result.message}`);
+  if (result instanceof Blocked) {
+    throw new BlockedRolloutError(`The rollout would fail with ${result.reason}: ${result.message}`);
+  }
   return result;
 }
 
 /** Covers `spec.createNamespace` and a chart's `crds/`. */
 async function previewPrerequisites(
-  input: PreviewInput,
+  input: ObjectsInput,
   items: readonly ApplyItem[],
   prerequisites: readonly Unstructured[],
 ): Promise<ObjectPreview[]> {
@@ -139,7 +149,8 @@ async function previewPrerequisites(
     const change = items.some(({ id }) => id === entryId(key)) ? undefined : await previewNamespace(target, release);
     return { live: change?.live, desired: change?.result };
   });
-  const manifests = prerequisites.map(unmarkPrerequisite).filter((manifest) => !findSkip(manifest));
+  const manifests = prerequisites.filter((object) => input.plan?.isChanged(object) ?? true).map(unmarkPrerequisite)
+    .filter((manifest) => !findSkip(manifest));
   const crds = await mapLimit(manifests, (manifest) => {
     const key = entryKey({ ...getGroupVersionKind(manifest), ...manifest.metadata });
     return orUnknown(key, () => previewCrd(input, manifest));
@@ -148,12 +159,12 @@ async function previewPrerequisites(
 }
 
 async function previewItems(
-  input: PreviewInput,
+  input: ObjectsInput,
   items: readonly ApplyItem[],
   objects: readonly Unstructured[],
   manifests: readonly Unstructured[] | undefined,
 ): Promise<ObjectPreview[]> {
-  const { release, target, signal, isDrift, now } = input;
+  const { release, target, signal, isDrift, now, plan } = input;
   const expired = new Set(await findFinishedJobs(input, items));
   const customKinds = findCustomKinds(objects);
   const findDeployed = createManifestFinder(input.deployed, release);
@@ -167,14 +178,26 @@ async function previewItems(
       const resource = item.resource ??
         (findSkip(object) ? undefined : await target.resourceFor({ group, kind, version }));
       if (!resource && !findSkip(object)) {
-        if (isDrift || isCustom) return { desired: object };
-        return { error: `kind ${kind} in ${object.apiVersion} is not served by the cluster` };
+        if (isDrift || (isCustom && !plan)) return { desired: object };
+        return { error: `kind ${kind} in ${object.apiVersion} is not served by the cluster`, cause: "Unserved" };
       }
       const desired = resource ? desiredObject(object, release, resource) : object;
       // Objects in the hub are compared with the user's own permissions.
       const identity = goesToHub(release, group) ? {} : impersonation(release);
-      const options = { ...identity, signal, manifests, skipsValidation: isDrift || isCustom };
-      const outcome = await previewApply(target, resource!, desired, release, options);
+      const options = {
+        ...identity,
+        signal,
+        manifests,
+        skipsValidation: isDrift || isCustom,
+        isStrict: plan !== undefined,
+      };
+      let outcome = await previewApply(target, resource!, desired, release, options);
+      const giver = outcome.kind === "conflict" && plan?.findGiver(outcome.owner, item);
+      if (giver) {
+        // After the handover, the apply has the result that it would have for the current owner.
+        const owner = { ...release, metadata: giver.metadata };
+        outcome = await previewApply(target, resource!, desiredObject(object, owner, resource!), owner, options);
+      }
       const preview = describeOutcome(input, desired, outcome, isNew);
       if (!isDrift) return preview;
       const names = findMutationNames(object, release, now);
@@ -204,13 +227,18 @@ function describeOutcome(
   isNew: boolean,
 ): Omit<ObjectPreview, "key"> {
   const { live } = outcome;
-  if (outcome.kind === "conflict") return { error: `it belongs to Release ${outcome.owner}` };
+  if (outcome.kind === "conflict") return { error: `it belongs to Release ${outcome.owner}`, cause: "Conflict" };
   if (outcome.kind === "terminating") {
     return { live, desired: manifest, note: "is terminating, and will be created again after its deletion" };
   }
   const { object } = outcome;
   if (outcome.kind === "irreversible") {
-    return { live, desired: object, note: "the cluster rejects this change, so the apply will fail" };
+    return {
+      live,
+      desired: object,
+      cause: "Irreversible",
+      note: "the cluster rejects this change, so the apply will fail",
+    };
   }
   if (outcome.skipped) {
     const note = `will not be ${live ? "updated" : "applied"}, because it has ${outcome.skipped.marker}`;
@@ -218,7 +246,12 @@ function describeOutcome(
   }
   if (!live) return { desired: object };
   if (outcome.recreated) {
-    return { live, desired: object, note: "will be deleted and recreated, because an immutable field changes" };
+    return {
+      live,
+      desired: object,
+      effect: "Recreate",
+      note: "will be deleted and recreated, because an immutable field changes",
+    };
   }
   const ignore = resolveIgnoreRules(release, manifest, live, target).paths;
   const changed = diffPaths(live, object, { ignore });
@@ -229,82 +262,8 @@ function describeOutcome(
   return { live, desired: isChanged ? object : live, added };
 }
 
-/**
- * Previews the objects that the inventory lists but the Render does not. Only those that would be deleted get a `live`
- * object, which makes the diff show them as removed.
- */
-async function previewStale(
-  input: PreviewInput,
-  items: readonly ApplyItem[],
-  stale: readonly ManagedEntry[],
-): Promise<{ previews: ObjectPreview[]; isAutoscalerMoving: boolean }> {
-  const { release, client, target, signal, isDrift } = input;
-  const notes = new Map<ManagedEntry, string>();
-  const spared = new Set<ManagedEntry>();
-  const errors = new Map<ManagedEntry, string>();
-  const spare = (entry: ManagedEntry, reason: string): void => {
-    spared.add(entry);
-    if (!isDrift) notes.set(entry, `will not be deleted: ${reason}`);
-  };
-  let isAutoscalerMoving = false;
-  if (!release.spec.prune) { for (const entry of stale) spare(entry, "spec.prune is false"); }
-  else if (!isDrift && stale.length > 0) {
-    // A confirmation of the current rollout's prune, or its automatic rollback, does not carry over to a new one.
-    const isCurrent = input.rendered.renderRef === release.status?.renderRef;
-    const { remediation: _remediation, renders: _renders, ...later } = release.status ?? {};
-    const status = isCurrent ? release.status! : later;
-    const peers = await readPeers(client, release);
-    const ctx = { ...input, release: { ...release, status }, status, peers, inventory: () => input.inventory };
-    const claims = await findClaims(ctx, stale.map(entryKey));
-    const unclaimed = stale.filter((entry) => !claims.has(entryId(entry)));
-    for (const entry of stale.filter((entry) => claims.has(entryId(entry)))) {
-      spare(entry, `it is handed over to Release ${claims.get(entryId(entry))}`);
-      isAutoscalerMoving ||= isAutoscaler(entry);
-    }
-    const manifests = await loadLastManifests(unclaimed, release, client);
-    const options: RemoveOptions = { cause: "prune", manifests, desired: items };
-    const isLimited = await checkPruneLimit(ctx, unclaimed, options) !== undefined;
-    for (const [entry, outcome] of await previewRemoval(ctx, unclaimed, options)) {
-      if (outcome.kind === "keep" || outcome.kind === "hold") spare(entry, outcome.reason);
-      else if (outcome.kind === "failed") errors.set(entry, outcome.reason);
-      else if (isLimited) notes.set(entry, 'exceeds the deletion limit, and waits for "convoy sync --confirm-prune"');
-    }
-  }
-  const previews = await mapLimit(stale, (entry) =>
-    orUnknown(entryKey(entry), async () => {
-      if (errors.has(entry)) return { error: errors.get(entry)! };
-      if (spared.has(entry)) return { note: notes.get(entry) };
-      const location = await locateEntry(entry, target);
-      const { impersonate } = goesToHub(release, entry.group) ? {} : impersonation(release);
-      const live = location && await getLive(target, location.resource, location.key, signal, impersonate);
-      const owner = live && checkOwnership(live, release);
-      return owner === "own" || owner === "former" ? { live, note: notes.get(entry) } : {};
-    }));
-  return { previews, isAutoscalerMoving };
-}
-
-/** Converts an API error into the result for one object. For Secrets the message is dropped, as it may quote data. */
-async function orUnknown(key: EntryKey, preview: () => Promise<Omit<ObjectPreview, "key">>): Promise<ObjectPreview> {
-  try {
-    return { key, ...await preview() };
-  } catch (error) {
-    if (error instanceof DiscoveryError) return { key, error: error.message };
-    if (!(error instanceof StatusError)) throw error;
-    const isHidden = key.kind === "Secret";
-    return { key, error: isHidden ? `the cluster rejected the request: ${error.reason || error.code}` : error.message };
-  }
-}
-
 function stripServerFields({ status: _, metadata, ...rest }: Unstructured): Unstructured {
   const isServerField = (key: string): boolean => key !== "deletionTimestamp" && SERVER_METADATA.has(key);
   const fields = Object.entries(metadata).filter(([key]) => !isServerField(key));
   return { ...rest, metadata: Object.fromEntries(fields) } as unknown as Unstructured;
-}
-
-async function mapLimit<T, R>(values: readonly T[], convert: (value: T) => Promise<R>): Promise<R[]> {
-  const results: R[] = [];
-  await forEachLimit([...values.entries()], async ([index, value]) => {
-    results[index] = await convert(value);
-  });
-  return results;
 }

@@ -6,7 +6,7 @@ import type { Target } from "../../../shared/cluster/target/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 import { entryId, entryKey, formatObjectRef, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import { loadLastManifests } from "../../common/mod.ts";
-import { findContent, locateEntry, previewRemoval } from "../prune/remove.ts";
+import { findContent, locateEntry, previewRemoval, type RemoveContext } from "../prune/remove.ts";
 import { findClaims } from "../prune/successor.ts";
 import { readPeers } from "./peers.ts";
 
@@ -23,8 +23,16 @@ export async function previewUninstall(
   input: UninstallInput,
   entries: readonly ManagedEntry[],
 ): Promise<Map<ManagedEntry, string>> {
-  const { release, client } = input;
-  const ctx = { ...input, peers: await readPeers(client, release) };
+  return (await checkUninstall({ ...input, peers: await readPeers(input.client, input.release) }, entries)).kept;
+}
+
+/** Returns the reasons of the entries that would be kept, and of those that could not be checked. */
+export async function checkUninstall(
+  ctx: RemoveContext,
+  entries: readonly ManagedEntry[],
+): Promise<Record<"kept" | "failed", Map<ManagedEntry, string>>> {
+  const { release, client } = ctx;
+  const failed = new Map<ManagedEntry, string>();
   const claims = await findClaims(ctx, entries.map(entryKey));
   const kept = new Map<ManagedEntry, string>();
   for (const entry of entries) {
@@ -34,13 +42,14 @@ export async function previewUninstall(
   const manifests = await loadLastManifests(unclaimed, release, client);
   for (const [entry, outcome] of await previewRemoval(ctx, unclaimed, { cause: "uninstall", manifests })) {
     if (outcome.kind === "keep" || outcome.kind === "hold") kept.set(entry, outcome.reason);
+    else if (outcome.kind === "failed") failed.set(entry, outcome.reason);
   }
   // The uninstall checks a Namespace or a CRD after its contents, when it knows which of them stay.
   for (const entry of entries.filter((entry) => !kept.has(entry))) {
     const content = findContent(entry, kept.keys());
     if (content) kept.set(entry, `${formatObjectRef(content)} would be deleted with it`);
   }
-  return kept;
+  return { kept, failed };
 }
 
 /** Returns the entries whose objects exist. */

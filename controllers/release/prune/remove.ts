@@ -1,6 +1,12 @@
 /** Deletes or orphans the objects of inventory entries. @module */
 import { impersonation, releaseObject, removeObject, type RemoveOutcome } from "../../../shared/cluster/apply/mod.ts";
-import { ClusterReader, DeletionGuard, type Denial, unlessForbidden } from "../../../shared/cluster/deletion/mod.ts";
+import {
+  ClusterReader,
+  DeletionGuard,
+  type DeletionScope,
+  type Denial,
+  unlessForbidden,
+} from "../../../shared/cluster/deletion/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, type ObjectKey, type Resource, StatusError } from "../../../shared/kube/client/mod.ts";
 import { applyRank, loadRedactor } from "../../../shared/render/pipeline/mod.ts";
@@ -24,6 +30,7 @@ export interface RemoveOptions {
   manifests: LastManifests;
   /** The objects of the current Render. */
   desired?: readonly EntryKey[];
+  findUpdate?: DeletionScope["findUpdate"];
 }
 
 interface Removal {
@@ -110,8 +117,8 @@ export async function previewRemoval(
   entries: readonly ManagedEntry[],
   options: RemoveOptions,
 ): Promise<Map<ManagedEntry, Outcome>> {
-  const { cause, desired = [] } = options;
-  const guard = new DeletionGuard(deletionScope(ctx, cause, new Set(entries.map(entryId)), desired));
+  const { cause, desired = [], findUpdate } = options;
+  const guard = new DeletionGuard({ ...deletionScope(ctx, cause, new Set(entries.map(entryId)), desired), findUpdate });
   const outcomes = new Map<ManagedEntry, Outcome>();
   await forEachLimit(entries, async (entry) => {
     outcomes.set(entry, await removeEntry(ctx, entry, guard, options, true));

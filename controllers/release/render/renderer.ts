@@ -16,36 +16,25 @@ import {
   evictRender,
   findPublicImageParts,
   getRender,
-  getRenderDefaults,
   ignoresOverlay,
   type InstallState,
   installState,
-  isPrerequisite,
-  isSyncHook,
-  listArtifact,
-  ListedFiles,
-  mountRemotes,
   nextRevision,
-  prepareRender,
   readChartVersion,
   type ReadLog,
   type RenderContent,
   RenderError,
   RenderGate,
-  type RenderJob,
-  type RenderMeter,
   RenderStoreError,
   type ResolvedRender,
   resolveRender,
   type SecretTexts,
-  selectManagedObjects,
-  type SourceFiles,
   TargetReader,
 } from "../../../shared/render/pipeline/mod.ts";
 import type { DecryptionKeys, SopsProgram } from "../../../shared/render/sops/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { POLL_MS } from "../common/requeue.ts";
-import { addCharts } from "./charts.ts";
+import { checkEmptyRender, prepareJob } from "./prepare_job.ts";
 import {
   type ReferenceWatches,
   ValuesError,
@@ -59,7 +48,6 @@ import { sha256 } from "../../common/mod.ts";
 const CACHE_BYTES = 32 * 2 ** 20;
 /** The retry delay after an engine exceeded a limit. The render may succeed when the process is less busy. */
 const ENGINE_RETRY_MS = 300_000;
-const EMPTY_RENDER_HINT = "the path in spec.source, or set spec.allowEmpty: true if this is intended";
 
 /** What `status.versions` needs to know about a Render's inputs. `status.renders` records it for stored Renders. */
 type VersionInputs = Pick<RenderRow, "chart" | "publicImageParts">;
@@ -235,7 +223,8 @@ export class Renderer {
     };
     try {
       using meter = this.#gate.enter();
-      const job = await this.#prepare(release, source, { ...values, keyService }, target, meter);
+      const capabilities = () => this.#loader.capabilities(release, target);
+      const job = await prepareJob(this.#artifacts, release, source, { ...values, keyService, capabilities }, meter);
       const { size } = job.secrets;
       if (size > 0) this.#secrets.set(inputs, job.secrets, { size: size + inputs.length });
       const load = (renderRef: string) => this.loadContent(release, renderRef);
@@ -311,17 +300,13 @@ export class Renderer {
 
   async #toRendered(
     release: Release,
-    { path, artifact: { revision, digest }, values }: Source,
+    source: Source,
     inputs: string,
     resolved: ResolvedRender & VersionInputs & { renderRef: string },
   ): Promise<Rendered | Blocked> {
-    const { objects } = resolved;
-    const isEmpty = selectManagedObjects(objects).length === 0 &&
-      !objects.some((o) => isPrerequisite(o) || isSyncHook(o));
-    if (isEmpty && !release.spec.allowEmpty) {
-      const problem = `${path} of ${revision} has no objects${objects.length > 0 ? " other than hooks" : ""}`;
-      return new Blocked("EmptyRender", `${problem}; nothing is deleted. Correct ${EMPTY_RENDER_HINT}`);
-    }
+    const empty = checkEmptyRender(release, source, resolved.objects);
+    if (empty) return empty;
+    const { artifact: { revision, digest }, values } = source;
     const mask = await this.#createMask(release, resolved.renderRef, resolved, this.#secrets.get(inputs));
     return { ...resolved, revision, valuesRevision: values?.revision, digest, mask };
   }
@@ -350,39 +335,6 @@ export class Renderer {
       if (error instanceof RenderStoreError) return undefined;
       throw error;
     }
-  }
-
-  async #prepare(
-    release: Release,
-    source: Source,
-    values: RenderInputs & DecryptionKeys,
-    target: () => Promise<Target>,
-    meter: RenderMeter,
-  ): Promise<RenderJob> {
-    const capabilities = () => this.#loader.capabilities(release, target);
-    const context = { ...values, ...getRenderDefaults(release), capabilities };
-    const listed = await this.#listFiles(source, release);
-    // Git does not store empty folders, so a missing folder has no objects.
-    if (!listed) return await prepareRender(new ListedFiles([]), source.path, { type: "Manifests" }, context);
-    const mounted = await mountRemotes(listed, source.remotes, this.#artifacts);
-    const files = meter.files(addCharts(mounted, source.charts, this.#artifacts));
-    const valuesRepository = source.values && meter.files(await listArtifact(this.#artifacts, source.values));
-    return await prepareRender(files, source.path, release.spec.render, { ...context, valuesRepository });
-  }
-
-  /** Returns undefined if the path does not exist and `spec.allowEmpty` permits that. */
-  async #listFiles({ artifact, path }: Source, { spec }: Release): Promise<SourceFiles | undefined> {
-    const found = await listArtifact(this.#artifacts, artifact);
-    if (found.file(path) || found.isFolder(path)) return found;
-    if (spec.allowEmpty) return undefined;
-    try {
-      // This call fails with an error that lists the paths that do exist.
-      await this.#artifacts.files(artifact, path);
-    } catch (error) {
-      if (!(error instanceof ArtifactError)) throw error;
-      throw new ArtifactError(error.problem, `${error.message}; correct ${EMPTY_RENDER_HINT}`);
-    }
-    return found;
   }
 }
 

@@ -78,6 +78,16 @@ export class DeletionGuard {
     }
   }
 
+  /** Sends the delete request as a dry run. @throws StatusError if RBAC or admission rejects it */
+  async dryRun(resource: Resource, live: Unstructured): Promise<void> {
+    const { target: { client }, impersonate, signal } = this.scope;
+    await client.delete(resource, live.metadata, {
+      ...(impersonate && { impersonate }),
+      ...(signal && { signal }),
+      dryRun: true,
+    });
+  }
+
   async #decide(live: Unstructured, { manifest, requested = false }: DeleteOptions): Promise<Denial | Approval> {
     const { cause, release } = this.scope;
     const needed = checkHubObject(live, release, cause);

@@ -49,6 +49,22 @@ export function podReferences({ spec }: Unstructured): Set<string> {
   return references;
 }
 
+/** Whether the workload's controller replaces its pods when their template changes. */
+export function replacesPods(workload: Unstructured): boolean {
+  if (!["apps/Deployment", "apps/StatefulSet", "apps/DaemonSet"].includes(getGroupKind(workload))) return false;
+  const { spec } = workload;
+  const partition = Number(field(spec, "updateStrategy", "rollingUpdate", "partition") ?? 0);
+  return field(spec, "paused") !== true && field(spec, "updateStrategy", "type") !== "OnDelete" &&
+    (partition === 0 || partition < Number(field(spec, "replicas") ?? 1));
+}
+
+/** Whether applying the manifest replaces the workload's pods with ones that lack the reference. */
+function dropsReference(live: Unstructured, manifest: Unstructured | undefined, reference: string): boolean {
+  const hasReference = (workload: Unstructured): boolean =>
+    podReferences({ ...workload, spec: field(workload, "spec", "template", "spec") }).has(reference);
+  return manifest !== undefined && replacesPods(manifest) && hasReference(live) && !hasReference(manifest);
+}
+
 /**
  * Denies deleting `root` while a pod uses `object`, which is `root` itself or one of its dependents.
  *
@@ -59,17 +75,20 @@ export async function checkPodUse(
   object: Unstructured,
   root: Unstructured,
   reader: ClusterReader,
-  { cause, isAlsoDeleted }: DeletionScope,
+  { cause, isAlsoDeleted, findUpdate }: DeletionScope,
 ): Promise<Denial | undefined> {
   if (!REFERENCED_KINDS.has(getGroupKind(object)) || cause === "hook" || cause === "recreate") return undefined;
   const { name, namespace } = object.metadata;
   const used = object === root ? "it" : `its dependent ${formatObject(object)}`;
+  const reference = `${object.kind}/${name}`;
+  const endsUse = (owner: Unstructured): boolean =>
+    isAlsoDeleted?.(owner) || dropsReference(owner, findUpdate?.(owner), reference);
   let wait: Denial | undefined;
   for (const pod of await unlessForbidden(reader.list(PODS, namespace)) ?? []) {
-    if (!isActivePod(pod) || !podReferences(pod).has(`${object.kind}/${name}`)) continue;
+    if (!isActivePod(pod) || !podReferences(pod).has(reference)) continue;
     if (await unlessForbidden(reader.descendsFrom(pod, new Set([root.metadata.uid ?? ""])))) continue;
     const reason = `${formatObject(pod)} uses ${used}`;
-    if (!await reader.isBeingDeleted(pod, isAlsoDeleted)) return { kind: "hold", reason };
+    if (!await reader.isBeingDeleted(pod, endsUse)) return { kind: "hold", reason };
     if (cause === "uninstall") continue;
     if ((pod.metadata.deletionGracePeriodSeconds ?? 0) > MAX_AWAITED_GRACE_SECONDS) return { kind: "hold", reason };
     wait ??= { kind: "wait", reason: `${reason} until the pod has terminated` };

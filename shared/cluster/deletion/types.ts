@@ -24,6 +24,8 @@ export interface DeletionScope {
   retained?(): readonly RetainedObject[];
   /** Whether the Release that manages this live object is deleting it too. Defaults to false. */
   isAlsoDeleted?(object: Unstructured): boolean;
+  /** For a preview: returns the manifest that the rollout applies to this live object before it deletes anything. */
+  findUpdate?: ((object: Unstructured) => Unstructured | undefined) | undefined;
 }
 
 export interface DeleteOptions {

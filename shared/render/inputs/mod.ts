@@ -2,5 +2,5 @@
 export { withClusterSecrets, withSecretNames } from "./cluster_secrets.ts";
 export * from "./pinned_references.ts";
 export { ReferenceWatches } from "./reference_watches.ts";
-export { ValuesError } from "./referenced_data.ts";
-export { type ReferencedValues, ValuesReader } from "./values.ts";
+export { type Data, describeReference, readObjectData, ValuesError } from "./referenced_data.ts";
+export { type ReferencedValues, type ReplaceData, ValuesReader } from "./values.ts";

@@ -137,14 +137,23 @@ async function read(
   { resource, namespace, name }: WatchedObject,
   options?: ReturnType<typeof impersonation>,
 ): Promise<Data | undefined> {
-  type DataObject = KubeObject & { data?: Record<string, string>; binaryData?: Record<string, string> };
-  const object = await ignoreNotFound(client.get<DataObject>(resource, { namespace, name }, options));
-  return object && {
-    entries: toBytes(object.data, resource === SECRETS ? "base64" : "utf8"),
-    binary: toBytes(object.binaryData, "base64"),
+  const object = await ignoreNotFound(client.get(resource, { namespace, name }, options));
+  return object && readObjectData(object, resource === SECRETS);
+}
+
+/** Returns the data of a live ConfigMap or Secret, or of its manifest. */
+export function readObjectData(object: KubeObject, isSecret: boolean): Data {
+  const { data, stringData, binaryData } = object as { [field in "data" | "stringData" | "binaryData"]?: object };
+  return {
+    entries: new Map([...toBytes(data, isSecret ? "base64" : "utf8"), ...toBytes(stringData, "utf8")]),
+    binary: toBytes(binaryData, "base64"),
   };
 }
 
-function toBytes(data: Record<string, string> | undefined, encoding: "base64" | "utf8"): Map<string, Uint8Array> {
-  return new Map(Object.entries(data ?? {}).map(([key, value]) => [key, Buffer.from(value, encoding)]));
+function toBytes(data: object | undefined, encoding: "base64" | "utf8"): Map<string, Uint8Array> {
+  return new Map(
+    Object.entries(data ?? {}).map((
+      [key, value],
+    ) => [key, Buffer.from(typeof value === "string" ? value : "", encoding)]),
+  );
 }

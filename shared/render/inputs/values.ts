@@ -20,6 +20,13 @@ interface Reference extends ObjectReference {
   /** The key to read. If unset, all keys are read. */
   key?: string | undefined;
 }
+
+/** Returns the data to use for an entry of `valuesFrom` or `variablesFrom`. `read` returns the real data. */
+export type ReplaceData = (
+  reference: Reference & { targetPath?: string | undefined; variable?: string | undefined },
+  read: () => Promise<Data | undefined>,
+) => Promise<Data | undefined>;
+
 type Entry = [key: string, value: Uint8Array];
 
 export interface ReferencedValues {
@@ -50,7 +57,12 @@ export class ValuesReader {
    * @param connect required if a reference has a `clusterNamespace`
    * @throws ValuesError if a required object or key is missing, or if any object cannot be read
    */
-  async read(release: Release, refresh: boolean, connect?: ConnectTarget): Promise<ReferencedValues> {
+  async read(
+    release: Release,
+    refresh: boolean,
+    connect?: ConnectTarget,
+    replace?: ReplaceData,
+  ): Promise<ReferencedValues> {
     const { helm, substitute, decryption } = release.spec.render;
     const clusterSecrets = new SecretTexts();
     const valuesFrom = helm?.valuesFrom ?? [];
@@ -60,8 +72,11 @@ export class ValuesReader {
     const live = [...valuesFrom, ...variablesFrom, ...keysFrom].filter((from) => !pinned.has(from));
     const read = await this.#data.open(release, live, refresh, connect);
     const title = (from: Reference) => describeReference(release, from);
-    const select = async (from: Reference, field: string) =>
-      selectEntries(pinned.get(from) ?? await read(from), from, title(from), field);
+    const select = async (from: Reference, field: string) => {
+      const load = async () => pinned.get(from) ?? await read(from);
+      const data = replace && !keysFrom.includes(from) ? await replace(from, load) : await load();
+      return selectEntries(data, from, title(from), field);
+    };
 
     const values = await Promise.all(valuesFrom.map(async (from) => {
       const found = (await select(from, "helm.valuesFrom")).map(([key, value]): ChartValues => {

@@ -12,10 +12,11 @@ export {
 } from "./job/job.ts";
 export { finishObjects } from "./manifests/manifests.ts";
 export { applyOrder, applyRank } from "./manifests/order.ts";
-export { type RenderedRelease, renderObjects, renderRelease } from "./render.ts";
+export { listSources, type RenderedRelease, renderObjects, renderRelease } from "./render.ts";
 export { definedKind, isPrerequisite, unmarkPrerequisite } from "./annotations/crds.ts";
 export { type InstallState, installState, nextRevision } from "./helm/install_state.ts";
-export { type RenderContent, type ResolvedRender, resolveRender } from "./resolve.ts";
+export { renderAtRevision, type RenderContent, type ResolvedRender, resolveRender } from "./resolve.ts";
+export { createCounterpartFinder } from "./helm/keep_generated.ts";
 export { type ReadLog, TargetReader } from "./helm/target_reader.ts";
 export {
   CHUNK_CHARACTERS,

@@ -68,6 +68,15 @@ export async function resolveRender(job: RenderJob, context: ResolveContext): Pr
   return await new Resolver(job, context, active).resolve();
 }
 
+/** Renders the job with this `.Release.Revision`, without regard to stored Renders. @throws RenderError */
+export function renderAtRevision(
+  job: RenderJob,
+  context: Omit<ResolveContext, "load">,
+  rollout: number,
+): Promise<ResolvedRender> {
+  return new Resolver(job, { ...context, load: () => Promise.resolve(undefined) }, undefined).resolveChanged(rollout);
+}
+
 interface ActiveRender extends RenderContent {
   row: RenderRow;
   rollout: number;
@@ -90,18 +99,18 @@ class Resolver {
     const next = nextRevision(this.#status);
     const installRevision = this.#isPerRollout ? 1 : next;
     if (state === "Installed") {
-      return await this.#reuseActive() ?? await this.#findRolledBack() ?? await this.#resolveChanged(next);
+      return await this.#reuseActive() ?? await this.#findRolledBack() ?? await this.resolveChanged(next);
     }
-    if (state === "Installing") return await this.#reuseActive() ?? await this.#resolveChanged(installRevision);
+    if (state === "Installing") return await this.#reuseActive() ?? await this.resolveChanged(installRevision);
     const installed = await this.#findInstalled();
-    if (installed === undefined) return { ...await this.#resolveChanged(installRevision), action: "Install" };
+    if (installed === undefined) return { ...await this.resolveChanged(installRevision), action: "Install" };
     const restored = state === "ClusterReplaced" ? await this.#reuseActive() : undefined;
     const revision = Math.max(installed + 1, next);
     if (state === "New" && await this.#inheritsSecrets(revision)) {
       this.#isRenamed = true;
       this.#renders.clear();
     }
-    return { ...restored ?? await this.#resolveChanged(revision), action: "Upgrade" };
+    return { ...restored ?? await this.resolveChanged(revision), action: "Upgrade" };
   }
 
   /** Whether the chart generates values, and an earlier Release applied one of its Secrets. */
@@ -217,7 +226,7 @@ class Resolver {
     return rendered !== undefined && haveSameObjects(rendered, active);
   }
 
-  async #resolveChanged(rollout: number): Promise<ResolvedRender> {
+  async resolveChanged(rollout: number): Promise<ResolvedRender> {
     const rendered = await this.#render(rollout);
     const objects = applyOrder(rendered.objects);
     const stored = await this.#findStored(rendered, rollout);

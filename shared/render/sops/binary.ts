@@ -1,6 +1,5 @@
 /** Decrypts the SOPS binary format, which stores a file's bytes as a single JSON value. @module */
 import { isObject, type JsonObject, type JsonValue, parseJson } from "../../base/json/mod.ts";
-import { ValueDecryptor } from "./cipher.ts";
 import type { Keyring } from "./keyring.ts";
 import { readMetadata } from "./metadata.ts";
 import type { Decrypted } from "./structured.ts";
@@ -25,7 +24,7 @@ export async function decryptBinary(
   identities: Keyring,
 ): Promise<Decrypted<Uint8Array>> {
   const metadata = readMetadata(sops);
-  const decryptor = new ValueDecryptor(await identities.decryptDataKey(metadata), metadata);
+  const decryptor = await identities.createDecryptor(metadata);
   const content = decryptor.decryptNext(data, ["data"])?.bytes ?? new Uint8Array();
   decryptor.verifyMac();
   return { content, secrets: [content.toString()] };

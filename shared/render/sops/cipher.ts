@@ -4,7 +4,7 @@ import { createDecipheriv, createHash, timingSafeEqual } from "node:crypto";
 import { SopsError } from "./error.ts";
 import type { SopsMetadata } from "./metadata.ts";
 
-const VALUE = /^ENC\[AES256_GCM,data:([\w+/=]*),iv:([\w+/=]+),tag:([\w+/=]+),type:([a-z]+)\]$/;
+export const VALUE = /^ENC\[AES256_GCM,data:([\w+/=]*),iv:([\w+/=]+),tag:([\w+/=]+),type:([a-z]+)\]$/;
 
 function isEncryptedValue(text: string): boolean {
   return VALUE.test(text);
@@ -20,7 +20,7 @@ export interface DecryptedValue {
 export class ValueDecryptor {
   readonly #hash = createHash("sha512");
 
-  constructor(private readonly key: Uint8Array, private readonly metadata: SopsMetadata) {
+  constructor(private readonly key: Uint8Array, protected readonly metadata: SopsMetadata) {
     // SOPS adds this prefix so that a MAC of only the encrypted values never equals a MAC of all values.
     if (metadata.macOnlyEncrypted) this.#hash.update(createHash("sha256").update("sops").digest());
   }
@@ -54,11 +54,15 @@ export class ValueDecryptor {
 
   /** Verifies the MAC. @throws SopsError if values were changed, added, removed or reordered */
   verifyMac(): void {
+    if (this.matchesMac(this.#hash.digest("hex").toUpperCase())) return;
+    throw new SopsError('the file was changed after it was encrypted: restore it, and change it with "sops edit"');
+  }
+
+  protected matchesMac(digest: string): boolean {
     const { mac, lastModified } = this.metadata;
     const expected = this.#decrypt(mac, lastModified)?.bytes;
-    const actual = Buffer.from(this.#hash.digest("hex").toUpperCase());
-    if (expected?.length === actual.length && timingSafeEqual(expected, actual)) return;
-    throw new SopsError('the file was changed after it was encrypted: restore it, and change it with "sops edit"');
+    const actual = Buffer.from(digest);
+    return expected?.length === actual.length && timingSafeEqual(expected, actual);
   }
 
   #decrypt(text: string, additionalData: string): DecryptedValue | undefined {

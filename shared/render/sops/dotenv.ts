@@ -1,6 +1,5 @@
 /** Decrypts dotenv files, in which SOPS stores its metadata as variables with the prefix `sops_`. @module */
 import { type JsonObject, type JsonValue, setKey } from "../../base/json/mod.ts";
-import { ValueDecryptor } from "./cipher.ts";
 import type { Keyring } from "./keyring.ts";
 import { readMetadata } from "./metadata.ts";
 import type { Decrypted } from "./structured.ts";
@@ -20,7 +19,7 @@ export async function decryptDotenv(text: string, identities: Keyring): Promise<
     return { name: line.slice(0, Math.max(at, 0)), value: line.slice(at + 1).replaceAll("\\n", "\n"), line };
   });
   const metadata = readMetadata(unflatten(lines.filter(({ name }) => name.startsWith(METADATA_PREFIX))));
-  const decryptor = new ValueDecryptor(await identities.decryptDataKey(metadata), metadata);
+  const decryptor = await identities.createDecryptor(metadata);
   const out: string[] = [];
   const secrets: string[] = [];
   for (const { name, value, line } of lines) {

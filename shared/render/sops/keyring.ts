@@ -1,8 +1,10 @@
 /** Decrypts a file's data key with the first key that matches: age, PGP, or a key service. @module */
+import { ValueDecryptor } from "./cipher.ts";
 import { SopsError } from "./error.ts";
 import { AgeIdentities, truncateRecipient } from "./identities.ts";
 import type { SopsMetadata } from "./metadata.ts";
 import { PgpKeys } from "./pgp_keys.ts";
+import { PlaceholderDecryptor, type SopsPlaceholders } from "./placeholder_decryptor.ts";
 import type { ServiceKey } from "./service_keys.ts";
 
 const MAX_LISTED = 5;
@@ -14,6 +16,8 @@ export interface DecryptionKeys {
   pgpKeys?: Readonly<Record<string, string>> | undefined;
   /** Decrypts a data key with a cloud or Vault key. Returns undefined if none of them is allowed. @throws SopsError */
   keyService?: ((keys: readonly ServiceKey[]) => Promise<Uint8Array | undefined>) | undefined;
+  /** Replaces the values instead of decrypting them. A matching key is still required. */
+  placeholders?: SopsPlaceholders | undefined;
 }
 
 export class Keyring {
@@ -23,6 +27,13 @@ export class Keyring {
   constructor(private readonly keys: DecryptionKeys) {
     this.#age = new AgeIdentities(keys.ageKeys ?? []);
     this.#pgp = new PgpKeys(keys.pgpKeys ?? {});
+  }
+
+  /** @throws SopsError if no key matches */
+  async createDecryptor(metadata: SopsMetadata): Promise<ValueDecryptor> {
+    const key = await this.decryptDataKey(metadata);
+    const { placeholders } = this.keys;
+    return placeholders ? new PlaceholderDecryptor(placeholders, metadata) : new ValueDecryptor(key, metadata);
   }
 
   /** @throws SopsError listing the file's recipients if no key matches */

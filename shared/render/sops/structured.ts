@@ -5,7 +5,7 @@
  */
 import { isObject } from "../../base/json/mod.ts";
 import { formatYamlString, type LocatedScalar, locateScalars, parseYaml } from "../../base/yaml/mod.ts";
-import { type DecryptedValue, ValueDecryptor } from "./cipher.ts";
+import type { DecryptedValue, ValueDecryptor } from "./cipher.ts";
 import { SopsError } from "./error.ts";
 import type { Keyring } from "./keyring.ts";
 import { readMetadata, type SopsMetadata } from "./metadata.ts";
@@ -56,7 +56,7 @@ export async function decryptStructured(
   const encrypted = readDocuments(text, isJson).filter(({ scalars }) => !shouldSkip(scalars));
   for (const documents of Map.groupBy(encrypted, ({ sops }) => sops).values()) {
     const { metadata } = documents[0]!;
-    const decryptor = new ValueDecryptor(await identities().decryptDataKey(metadata), metadata);
+    const decryptor = await identities().createDecryptor(metadata);
     for (const { scalars, start, entry } of documents) {
       for (const scalar of scalars) {
         const decrypted = scalar.role === "key" ? undefined : decryptScalar(scalar, decryptor);

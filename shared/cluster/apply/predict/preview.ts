@@ -28,6 +28,8 @@ export type ApplyPreview =
 type PreviewOptions = Pick<ApplyOptions, "impersonate" | "signal" | "manifests"> & {
   /** The rollout changes the kind's CRD first, so the target cannot validate a new object yet. */
   skipsValidation?: boolean;
+  /** Throws every rejection of a new object, because the caller knows which ones the rollout itself resolves. */
+  isStrict?: boolean;
 };
 
 /**
@@ -40,7 +42,7 @@ export async function previewApply(
   resource: Resource,
   desired: Unstructured,
   release: Release,
-  { skipsValidation, ...options }: PreviewOptions = {},
+  { skipsValidation, isStrict = false, ...options }: PreviewOptions = {},
 ): Promise<ApplyPreview> {
   const skipped = findSkip(desired);
   if (skipped) return { kind: "unchanged", object: desired, adopted: false, skipped };
@@ -48,7 +50,7 @@ export async function previewApply(
   try {
     const live = await getLive(target, resource, objectKey(desired), options.signal, options.impersonate);
     if (live) return findObstacle(desired, live, release) ?? await previewUpdate(apply, live);
-    if (!skipsValidation) await validateCreation(apply);
+    if (isStrict || !skipsValidation) await validateCreation(apply, isStrict);
     return { kind: "created", object: desired, adopted: false };
   } catch (error) {
     throw error instanceof StatusError ? explainRejection(unwrap(error), desired) : error;
@@ -56,13 +58,13 @@ export async function previewApply(
 }
 
 /** Only an invalid object counts. Other errors may end when the rollout has created a namespace, a role or a webhook. */
-async function validateCreation({ target, resource, desired, options }: Recreation): Promise<void> {
+async function validateCreation({ target, resource, desired, options }: Recreation, isStrict: boolean): Promise<void> {
   const { impersonate, signal } = options;
   const request = { ...(impersonate && { impersonate }), ...(signal && { signal }), dryRun: true };
   try {
     await createObject({ target, resource, options: request }, desired);
   } catch (error) {
-    if (!(error instanceof StatusError)) throw error;
+    if (isStrict || !(error instanceof StatusError)) throw error;
     // An object that is pruned may still hold the address or port.
     if (typingErrors(error) || (error.code === 422 && !error.message.includes("already allocated"))) throw error;
   }

@@ -1,0 +1,59 @@
+/** The input of a preview, and its result for one object. @module */
+import type { Release } from "../../../shared/api/mod.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
+import { DiscoveryError, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import type { PreviewInput } from "../../../shared/rollout/mod.ts";
+import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
+import type { PeerReleases } from "../peers/peers.ts";
+
+/** What a Plan knows about the rest of its change. With it, creations and deletions also get a full dry run. */
+export interface PlanScope {
+  /** Selects the manifests that get a dry run. */
+  isChanged(object: Unstructured): boolean;
+  /** Returns the other Releases as the change leaves them. */
+  readPeers(): Promise<PeerReleases>;
+  /** Returns the Release with this key if the change makes it hand the object over. */
+  findGiver(owner: string, object: EntryKey): Release | undefined;
+}
+
+export type ObjectsInput = PreviewInput & { plan?: PlanScope };
+
+export interface ObjectPreview {
+  key: EntryKey;
+  live?: Unstructured | undefined;
+  desired?: Unstructured | undefined;
+  /** `Keep` and `HandOver` apply to an object that is removed from the Render, but not deleted. */
+  effect?: "Delete" | "Keep" | "HandOver" | "Recreate";
+  error?: string;
+  /** Why the cluster does not accept the change. An `error` without it means that the object could not be read. */
+  cause?: StatusError | "Conflict" | "Unserved" | "Irreversible";
+  note?: string | undefined;
+  added?: string[];
+}
+
+/** Converts an API error into the result for one object. For Secrets the message is dropped, as it may quote data. */
+export async function orUnknown(
+  key: EntryKey,
+  preview: () => Promise<Omit<ObjectPreview, "key">>,
+): Promise<ObjectPreview> {
+  try {
+    return { key, ...await preview() };
+  } catch (error) {
+    if (error instanceof DiscoveryError) return { key, error: error.message };
+    if (!(error instanceof StatusError)) throw error;
+    const isHidden = key.kind === "Secret";
+    return {
+      key,
+      cause: error,
+      error: isHidden ? `the cluster rejected the request: ${error.reason || error.code}` : error.message,
+    };
+  }
+}
+
+export async function mapLimit<T, R>(values: readonly T[], convert: (value: T) => Promise<R>): Promise<R[]> {
+  const results: R[] = [];
+  await forEachLimit([...values.entries()], async ([index, value]) => {
+    results[index] = await convert(value);
+  });
+  return results;
+}
