@@ -7,3 +7,5 @@ export { createInstallRenderer } from "./install_renderer.ts";
 export { DELETION_POLICY_ANNOTATION, isOrphaned } from "./common/queries.ts";
 export { isRestartable } from "./lifecycle/restart.ts";
 export { listRemaining, previewUninstall } from "./preview/preview_uninstall.ts";
+export { createPredictor } from "./plan/predictor.ts";
+export { checkHubObjects } from "./gates/hub_objects.ts";

@@ -23,7 +23,7 @@ import { keyOf, StatusError, type Unstructured } from "../../shared/kube/client/
 import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
 import { deleteRender, putRender } from "../../shared/render/pipeline/mod.ts";
 import { previewUpdate } from "../common/plan/mod.ts";
-import { getSourceObject } from "../common/source_use/mod.ts";
+import { getSourceObject, type SourceDeps } from "../common/source_use/mod.ts";
 import { Blocked, catchTargetErrors } from "./common/blocked.ts";
 import type { TargetDeps, Uses } from "./context.ts";
 import { type CandidateContext, currentArtifact } from "./desired/candidates.ts";
@@ -37,7 +37,8 @@ import { addContentDigest } from "./render/source.ts";
 type PreviewContext = CandidateContext & Uses<"client" | "setPreviews">;
 type RenderDeps =
   & TargetDeps
-  & Uses<"client" | "artifacts" | "missingDependencies" | "renderer" | "repositories" | "registries">;
+  & SourceDeps
+  & Uses<"client" | "artifacts" | "missingDependencies" | "renderer">;
 
 const MAX_SETTINGS = 50;
 const MAX_VALUE_LENGTH = 200;

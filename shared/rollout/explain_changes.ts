@@ -24,6 +24,8 @@ interface ChangeContext {
   /** The Cluster's `spec.drift.ignore`. */
   ignoreRules: IgnoreRules | undefined;
   now: number;
+  /** Omits the notes on skips, recreations and deletions, which a dry run determines exactly. */
+  hasDryRun?: boolean;
 }
 
 /** Whether a diff that starts at this Render previews a rollout, instead of showing history. */
@@ -49,7 +51,9 @@ export function explainChanges(
       const old = before.get(identify(object));
       return equalJson(old, object) ? [] : toNotes(object, explainChange(old, object, autoscalers, ctx));
     }),
-    ...[...before].flatMap(([id, old]) => remaining.has(id) ? [] : toNotes(old, explainRemoval(old, ctx.release))),
+    ...[...before].flatMap(([id, old]) =>
+      remaining.has(id) || ctx.hasDryRun ? [] : toNotes(old, explainRemoval(old, ctx.release))
+    ),
   ];
 }
 
@@ -77,6 +81,7 @@ function* explainChange(
   }
   // Only the new manifest counts, because it can remove a marker that the old one has set.
   const skip = findSkip(after, old && after);
+  if (ctx.hasDryRun && (skip || isPrerequisite(object))) return;
   if (skip) return yield `will not be ${old ? "updated" : "created"}, because it has ${skip.marker}`;
   if (old && isPrerequisite(object) && !release.spec.render.helm?.upgradeCRDs) {
     return yield "is in the chart's crds/, which is not upgraded without spec.render.helm.upgradeCRDs";
@@ -98,7 +103,9 @@ function* explainChange(
   if (isRescaled && autoscalers.some((autoscaler) => isScaleTarget(autoscaler, object))) {
     yield "the replica count will not be applied once its autoscaler has scaled it";
   }
-  if (mayRecreate(after, release) === true) yield "will be deleted and recreated if an immutable field changes";
+  if (!ctx.hasDryRun && mayRecreate(after, release) === true) {
+    yield "will be deleted and recreated if an immutable field changes";
+  }
 }
 
 function* explainRemoval(old: Unstructured, release: Release): Generator<string> {

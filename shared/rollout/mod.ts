@@ -7,6 +7,7 @@ export {
   previewHooks,
   rolloutPhases,
   selectAction,
+  selectRolloutHooks,
 } from "./rollout_hooks.ts";
 export { explainChanges, isDeployedRender } from "./explain_changes.ts";
 export * from "./install_previews.ts";

@@ -6,7 +6,7 @@ import type { PlannedHook } from "../cluster/diff/mod.ts";
 import type { Unstructured } from "../kube/client/mod.ts";
 import { type HookPhase, installState, isHook, type RolloutAction } from "../render/pipeline/mod.ts";
 import { recordedHooks } from "../status/inventory/mod.ts";
-import { selectHooks } from "./select_hooks.ts";
+import { type RenderHook, selectHooks } from "./select_hooks.ts";
 
 /** The Release annotation that skips all hooks when it is set to `Disabled`. */
 export const HOOKS_ANNOTATION = "convoy.kumodo.io/hooks";
@@ -30,6 +30,8 @@ interface RolloutTarget {
   /** The action that the render assumed for an application that is not installed. */
   action?: RolloutAction | undefined;
 }
+
+type PreviewTarget = Omit<RolloutTarget, "isPinned"> & { isPinned?: boolean | undefined };
 
 /** Returns the action, which selects the chart's hooks. It agrees with the chart's `.Release.IsInstall`. */
 export function selectAction(
@@ -68,12 +70,24 @@ export function previewHooks(
   release: Release,
   inventory: ReleaseInventory | undefined,
   objects: readonly Unstructured[],
-  target: Omit<RolloutTarget, "isPinned"> & { isPinned?: boolean | undefined },
+  target: PreviewTarget,
   now: number,
 ): PlannedHook[] {
+  if (target.renderRef === activeRender(release.status)?.renderRef) return [];
+  return selectRolloutHooks(release, inventory, objects, target, now)
+    .map(({ phase, kind, object }) => ({ phase, kind, name: object.metadata.name }));
+}
+
+/** Like {@link previewHooks}, but with the manifests, and also for the active Render. */
+export function selectRolloutHooks(
+  release: Release,
+  inventory: ReleaseInventory | undefined,
+  objects: readonly Unstructured[],
+  target: PreviewTarget,
+  now: number,
+): RenderHook[] {
   const status = release.status ?? {};
   const { renderRef } = target;
-  if (renderRef === activeRender(status)?.renderRef) return [];
   const row = status.renders?.find((row) => row.renderRef === renderRef);
   const pin = activePin(release, now);
   const isSelected = row && (pin?.renderRef === renderRef || pin?.revision === row.revision);
@@ -86,6 +100,5 @@ export function previewHooks(
   } catch (error) {
     if (!(error instanceof MutationError)) throw error;
   }
-  return selectHooks(hooks, rolloutPhases(release), action, completesInstall)
-    .map(({ phase, kind, object }) => ({ phase, kind, name: object.metadata.name }));
+  return selectHooks(hooks, rolloutPhases(release), action, completesInstall);
 }

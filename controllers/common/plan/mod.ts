@@ -3,3 +3,4 @@ export type * from "./sources.ts";
 export type * from "./predictor.ts";
 export type * from "./set_preview.ts";
 export { previewUpdate } from "./preview_update.ts";
+export * from "./placeholder.ts";

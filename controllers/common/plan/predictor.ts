@@ -1,6 +1,6 @@
 /** How the plan role uses the Release controller's renderer and checks, without importing that role. @module */
 import type { Release } from "../../../shared/api/mod.ts";
-import type { Consequence, NotChecked, PlanDiff } from "../../../shared/api/plan/report.ts";
+import type { Consequence, NotChecked, PlanDiff } from "../../../shared/api/plan/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { RoleContext } from "../../../shared/role/mod.ts";
 import type { SourceDeps } from "../source_use/mod.ts";

@@ -1,5 +1,5 @@
 /** The three origins of a Render: the source, a pin, and the active Render as a fallback. @module */
-import { getSourceObject } from "../../common/source_use/mod.ts";
+import { getSourceObject, type SourceDeps } from "../../common/source_use/mod.ts";
 import { requireGrant } from "../../../shared/cluster/target/mod.ts";
 import {
   activeRender,
@@ -29,7 +29,7 @@ export interface Candidate {
   load(cluster?: ClusterChange): Promise<Rendered | Blocked>;
 }
 
-type ArtifactContext = Uses<"release" | "repositories" | "registries" | "clusters" | "listGrants">;
+type ArtifactContext = SourceDeps & Uses<"release" | "clusters" | "listGrants">;
 type SourceContext = ArtifactContext & ParentContext & Uses<"artifacts" | "missingDependencies" | "waitingForCharts">;
 export type CandidateContext = SourceContext & Uses<"status" | "now" | "wallTime" | "renderer" | "targets" | "peers">;
 

@@ -24,6 +24,10 @@ export interface ObjectPreview {
   desired?: Unstructured | undefined;
   /** `Keep` and `HandOver` apply to an object that is removed from the Render, but not deleted. */
   effect?: "Delete" | "Keep" | "HandOver" | "Recreate";
+  /** Why the object is not deleted. */
+  reason?: string;
+  /** The key of the Release to which the object belongs, if that is the conflict. */
+  owner?: string;
   error?: string;
   /** Why the cluster does not accept the change. An `error` without it means that the object could not be read. */
   cause?: StatusError | "Conflict" | "Unserved" | "Irreversible";

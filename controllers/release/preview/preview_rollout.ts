@@ -227,7 +227,9 @@ function describeOutcome(
   isNew: boolean,
 ): Omit<ObjectPreview, "key"> {
   const { live } = outcome;
-  if (outcome.kind === "conflict") return { error: `it belongs to Release ${outcome.owner}`, cause: "Conflict" };
+  if (outcome.kind === "conflict") {
+    return { error: `it belongs to Release ${outcome.owner}`, cause: "Conflict", owner: outcome.owner };
+  }
   if (outcome.kind === "terminating") {
     return { live, desired: manifest, note: "is terminating, and will be created again after its deletion" };
   }

@@ -25,10 +25,10 @@ export async function previewStale(
 ): Promise<{ previews: ObjectPreview[]; isAutoscalerMoving: boolean; hold: string | undefined }> {
   const { release, client, isDrift, plan } = input;
   const notes = new Map<ManagedEntry, string>();
-  const spared = new Map<ManagedEntry, "Keep" | "HandOver">();
+  const spared = new Map<ManagedEntry, Pick<ObjectPreview, "effect" | "reason">>();
   const errors = new Map<ManagedEntry, string>();
   const spare = (entry: ManagedEntry, reason: string, effect: "Keep" | "HandOver" = "Keep"): void => {
-    spared.set(entry, effect);
+    spared.set(entry, { effect, reason });
     if (!isDrift) notes.set(entry, `will not be deleted: ${reason}`);
   };
   let hold: string | undefined;
@@ -61,7 +61,7 @@ export async function previewStale(
   const previews = await mapLimit(stale, (entry) =>
     orUnknown(entryKey(entry), async () => {
       if (errors.has(entry)) return { error: errors.get(entry)! };
-      if (spared.has(entry)) return { effect: spared.get(entry)!, note: notes.get(entry) };
+      if (spared.has(entry)) return { ...spared.get(entry), note: notes.get(entry) };
       const deletion = await previewDeletion(input, entry, plan !== undefined);
       return deletion.live ? { ...deletion, note: notes.get(entry) } : {};
     }));

@@ -5,9 +5,10 @@ import { entryId, type EntryKey, formatObjectRef, managedEntries } from "../../.
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { POLL_MS } from "../common/requeue.ts";
-import type { Uses } from "../context.ts";
+import type { RolloutContext, Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
 import { findUninstalls, type UninstallContext } from "./fleet_limit/find_uninstalls.ts";
+import { explainEmptyRender } from "./fleet_limit/release_effect.ts";
 import { isConfirmed, isOverLimit } from "./limit.ts";
 
 const FLEET_KINDS: ReadonlySet<string> = new Set([
@@ -45,7 +46,12 @@ export function checkFleetLimit(
 }
 
 /** Blocks an apply that could uninstall too many Releases, whichever object and field causes that. */
-export async function checkUninstallingEdits(
+export function checkUninstallingEdits(ctx: RolloutContext, items: readonly ApplyItem[]): Promise<Blocked | undefined> {
+  return checkEdits({ ...ctx, explainEmptyRender: (release) => explainEmptyRender(ctx, release) }, items);
+}
+
+/** Like {@link checkUninstallingEdits}, but the caller decides how an edited Release is rendered. */
+export async function checkEdits(
   ctx: LimitContext & UninstallContext,
   items: readonly ApplyItem[],
 ): Promise<Blocked | undefined> {

@@ -256,6 +256,12 @@ function maskAll(job: RenderJob, { reader }: RenderTools, problems: readonly Ren
   return problems.slice(0, MAX_PROBLEMS).map((problem) => ({ ...problem, message: redact(problem.message) }));
 }
 
+/** Whether the job runs Helm, also for the `helmCharts` of a kustomization. Only Helm generates values. */
+export function hasCharts(job: RenderJob): boolean {
+  if (job.type === "Helm") return true;
+  return (job.type === "Kustomize" ? job.job : job.postRender)?.files.some(isChartFile) ?? false;
+}
+
 /** Yields the settings, paths and files of a job. An error may show their words, such as the text of a `fail`. */
 export function* listSources(job: RenderJob): Generator<string> {
   yield `${job.namespace} ${job.type === "Helm" ? job.job.releaseName : ""} ${stringifyJson(job.settings)}`;

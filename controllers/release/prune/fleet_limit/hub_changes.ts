@@ -11,9 +11,11 @@ import type { Uses } from "../../context.ts";
 import type { ApplyItem } from "../../desired/items.ts";
 import { GUARD_FIELDS } from "./guards.ts";
 
-export type ChangeContext = Uses<
-  "release" | "status" | "renderer" | "releases" | "client" | "shard" | "target" | "inventory" | "signal"
->;
+export type ChangeContext =
+  & Uses<
+    "release" | "status" | "releases" | "client" | "shard" | "target" | "inventory" | "signal"
+  >
+  & { renderer: Pick<Uses<"renderer">["renderer"], "loadContent"> };
 
 /** An object before and after the apply. Undefined means that it does not exist. */
 export interface HubChange<T extends KubeObject = Unstructured> {

@@ -9,7 +9,12 @@ import type { Uses } from "../../context.ts";
 import { type CandidateContext, sourceCandidate } from "../../desired/candidates.ts";
 import type { HubChanges } from "./hub_changes.ts";
 
-export type EffectContext = CandidateContext & Uses<"inventories">;
+export type EffectContext =
+  & Uses<"inventories" | "clusters" | "listGrants" | "repositories" | "registries" | "artifacts">
+  & {
+    /** See {@link explainEmptyRender}. */
+    explainEmptyRender(release: Release): Promise<string | undefined>;
+  };
 
 /** The spec of a Release, or the part of it that a ReleaseSet manages. */
 export type Spec = Pick<ReleaseSpec, "source" | "render"> & Partial<ReleaseSpec>;
@@ -47,7 +52,7 @@ export async function explainUninstall(
   const input = equalJson(listInputs(before), listInputs(after)) ? findChangedInput(changes, release) : "its source";
   if (input) return `has allowEmpty, and ${input} changes`;
   if (!hasRelevantChange(before, after, HARMLESS_FIELDS)) return undefined;
-  return await explainEmptyRender(ctx, release);
+  return await ctx.explainEmptyRender(release);
 }
 
 /** Whether the apply changes which files a source provides. */
@@ -102,7 +107,7 @@ function hasRelevantChange(before: unknown, after: unknown, harmless: ReadonlySe
  * Renders the Release with its new spec. Returns why that can uninstall it, or undefined if objects remain. A failed
  * render counts as a risk, because it does not show that any object remains.
  */
-async function explainEmptyRender(ctx: CandidateContext, changed: Release): Promise<string | undefined> {
+export async function explainEmptyRender(ctx: CandidateContext, changed: Release): Promise<string | undefined> {
   const { name, namespace = "", uid, generation = 0 } = changed.metadata;
   // Use another UID, so that this render does not replace the Release's own result in the renderer's cache. Omit the
   // owner label, or the render would wait for the parent's apply, which is the one being checked.

@@ -42,6 +42,8 @@ export interface ReadLog {
 export class TargetReader {
   /** The data of all Secrets that were read. */
   readonly secrets: SecretTexts = new SecretTexts();
+  /** Whether a read failed for another reason than a missing permission. */
+  hadOutage = false;
   readonly #reads = new Map<string, { request: ReadRequest; result: Promise<ReadResult> }>();
 
   constructor(readonly release: Release, private readonly connect: () => Promise<ReadableTarget>) {}
@@ -100,6 +102,7 @@ export class TargetReader {
       if (!(error instanceof StatusError) && !(error instanceof DiscoveryError)) throw error;
       const code = error instanceof StatusError ? error.code : undefined;
       if (code === 404) return { state: "NotFound" };
+      this.hadOutage ||= code !== 403;
       return { state: "Failed", message: error.message, isForbidden: code === 403 };
     }
   }

@@ -1,0 +1,25 @@
+/** What the steps of a prediction share. @module */
+import type { Engines, RenderGate } from "../../../shared/render/pipeline/mod.ts";
+import type { SopsProgram } from "../../../shared/render/sops/mod.ts";
+import type { TargetDeps, Uses } from "../context.ts";
+import type { RenderInputLoader } from "../render/render_inputs.ts";
+
+/** `targets` are read-only, and no rollout uses the engines. */
+export interface PlanContext extends
+  TargetDeps,
+  Uses<
+    | "client"
+    | "clock"
+    | "artifacts"
+    | "missingDependencies"
+    | "releases"
+    | "inventories"
+    | "repositories"
+    | "registries"
+    | "signal"
+  > {
+  engines: Engines;
+  gate: RenderGate;
+  loader: RenderInputLoader;
+  sops: SopsProgram;
+}

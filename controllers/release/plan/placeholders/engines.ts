@@ -1,0 +1,75 @@
+/** Keeps live data away from a chart's templates, and controls the values that they generate. @module */
+import { Buffer } from "node:buffer";
+import { canonicalJson, isObject, type JsonObject } from "../../../../shared/base/json/mod.ts";
+import type { Engines, LookupResponse } from "../../../../shared/render/pipeline/mod.ts";
+import type { Placeholders } from "./placeholders.ts";
+
+/**
+ * - `Fixed`: functions such as `randAlphaNum` return the same on both sides and on every cluster.
+ * - `Fresh`: they return new values, as in a rollout.
+ */
+export type GeneratedValues = "Fixed" | "Fresh";
+
+/** @param onGenerated called if a manifest has fresh values */
+export function withPlaceholders(
+  engines: Engines,
+  placeholders: Placeholders,
+  generated: GeneratedValues,
+  onGenerated: () => void,
+): Engines {
+  return {
+    ...engines,
+    async helm(job, limits) {
+      const lookups = job.lookups?.map((response) => replaceLookup(response, placeholders));
+      const output = await engines.helm({
+        ...job,
+        ...lookups && { lookups },
+        ...generated === "Fixed" && { placeholders: true },
+      }, limits);
+      if (output.random.length > 0) onGenerated();
+      // With random templates, the pipeline would copy their earlier values from live objects and stored Renders.
+      return { ...output, random: [] };
+    },
+  };
+}
+
+/** An object of any kind can hold a copy of a Secret, so all kinds get placeholders. */
+function replaceLookup(response: LookupResponse, placeholders: Placeholders): LookupResponse {
+  const { request } = response;
+  const seed = canonicalJson(request);
+  const isReviewed = placeholders.isReviewed(seed);
+  if ("error" in response || Object.keys(response.object).length === 0) return response;
+  const { apiVersion, kind, name } = request;
+  const { items } = response.object;
+  const found = name ? [response.object] : Array.isArray(items) ? items.filter(isObject) : [];
+  if (!isReviewed && found.length > 0) {
+    placeholders.doubts.add(
+      `the chart has a new lookup of ${kind}${name && ` "${name}"`}, whose result a plan does not read`,
+    );
+  }
+  const replaced = isReviewed ? found.map((object, i) => replaceObject(object, `${seed}/${i}`, placeholders)) : [];
+  return {
+    request,
+    object: name ? replaced[0] ?? {} : { apiVersion, kind: `${kind}List`, metadata: {}, items: replaced },
+  };
+}
+
+function replaceObject(
+  { apiVersion = "", kind = "", metadata, ...fields }: JsonObject,
+  seed: string,
+  placeholders: Placeholders,
+): JsonObject {
+  const { name = "", namespace, managedFields: _, ...rest } = isObject(metadata) ? metadata : {};
+  const replaced = placeholders.replaceValue({ ...fields, metadata: rest }, seed) as JsonObject;
+  if (kind === "Secret" && isObject(replaced.data)) {
+    replaced.data = Object.fromEntries(
+      Object.entries(replaced.data).map(([key, value]) => [key, Buffer.from(`${value}`).toString("base64")]),
+    );
+  }
+  return {
+    ...replaced,
+    apiVersion,
+    kind,
+    metadata: { ...replaced.metadata as JsonObject, name, ...namespace && { namespace } },
+  };
+}

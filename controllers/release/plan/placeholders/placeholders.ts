@@ -1,0 +1,90 @@
+/**
+ * Creates what a plan renders instead of Secret data. A placeholder follows from the location of a value and never from
+ * the value. A template therefore learns what a SOPS file shows: keys, types, booleans, and which values are empty.
+ * @module
+ */
+import { isObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
+import type { DecryptionKeys } from "../../../../shared/render/sops/mod.ts";
+import { sha256 } from "../../../common/mod.ts";
+import { formatPlaceholder } from "../../../common/plan/mod.ts";
+
+/** The placeholders of one Release. The base is rendered first, and determines what the change may read. */
+export class Placeholders {
+  /** The last key of each replaced value's path. */
+  readonly keys = new Set<string>();
+  /** Why the objects may differ from the real ones in more than the replaced values. */
+  readonly doubts = new Set<string>();
+  hasNewEncryptedFiles = false;
+  #isBase = true;
+  readonly #readByBase = new Set<string>();
+  readonly #numbers = new Map<number, string>();
+  readonly #macs = new Map<string, string>();
+
+  /** @param salt selects other placeholders, which shows what depends on them */
+  constructor(private readonly salt = "") {}
+
+  get isUsed(): boolean {
+    return this.keys.size > 0;
+  }
+
+  /** Everything that is rendered from now on is unreviewed. */
+  endBase(): void {
+    this.#isBase = false;
+  }
+
+  /** Records a read, and returns whether the base makes it too. */
+  isReviewed(read: string): boolean {
+    if (this.#isBase) this.#readByBase.add(read);
+    return this.#readByBase.has(read);
+  }
+
+  create(seed: string, key: string, type: "string" | "number"): string {
+    this.keys.add(key);
+    const digest = sha256(this.salt + seed);
+    if (type === "string") return formatPlaceholder(digest);
+    // Such a number is a valid port. Two values never share one, because that would hide a change.
+    let number = 10_000 + parseInt(digest.slice(0, 8), 16) % 20_000;
+    while ((this.#numbers.get(number) ?? seed) !== seed) number++;
+    this.#numbers.set(number, seed);
+    return `${number}`;
+  }
+
+  /** Replaces the strings and numbers in a value. */
+  replaceValue(value: JsonValue, seed: string, key = ""): JsonValue {
+    if (Array.isArray(value)) return value.map((item, i) => this.replaceValue(item, `${seed}/${i}`, key));
+    if (isObject(value)) {
+      return Object.fromEntries(
+        Object.entries(value).map(([k, item]) => [k, this.replaceValue(item, `${seed}/${k}`, k)]),
+      );
+    }
+    if (!value || value === true) return value;
+    return typeof value === "string" ? this.create(seed, key, "string") : Number(this.create(seed, key, "number"));
+  }
+
+  /** Replaces a text whose type is determined later, as for a variable. */
+  replaceText(text: string, seed: string, key: string): string {
+    if (/^(true|false|null|0|)\n?$/.test(text)) return text;
+    return this.create(seed, key, /^[1-9]\d{0,5}\n?$/.test(text) ? "number" : "string");
+  }
+
+  /** The options with which SOPS files are read. No value is decrypted, and no key service is contacted. */
+  get sops(): Pick<DecryptionKeys, "placeholders" | "keyService"> {
+    return {
+      placeholders: {
+        create: (seed, key, type) => this.create(seed, key, type),
+        matchesMac: (mac, digest) => {
+          if (this.#isBase) this.#macs.set(mac, digest);
+          this.hasNewEncryptedFiles ||= !this.#macs.has(mac);
+          return (this.#macs.get(mac) ?? digest) === digest;
+        },
+      },
+      keyService: (keys) => {
+        if (keys.length === 0) return Promise.resolve(undefined);
+        if (!this.isReviewed(`keys ${keys.map(({ id }) => id).sort()}`)) {
+          this.doubts.add("an encrypted file has new cloud or Vault keys, which a plan does not use");
+        }
+        return Promise.resolve(new Uint8Array());
+      },
+    };
+  }
+}

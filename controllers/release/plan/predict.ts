@@ -1,0 +1,165 @@
+/**
+ * Predicts the effect of a change on one Release. The diff is between the base and the merge. The consequences are between
+ * the cluster and the merge, so they include what the Release has not deployed yet.
+ * @module
+ */
+import { activeRender, getRestoreState } from "../../../shared/api/mod.ts";
+import { type Mode, selectMode } from "../../../shared/api/state/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { keyOf, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { computeRenderRef, hasSecretInputs, type StoredRender } from "../../../shared/render/pipeline/mod.ts";
+import { entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
+import type { PlannedPeer, Prediction, ReleaseChange } from "../../common/plan/mod.ts";
+import { isOrphaned } from "../common/queries.ts";
+import { isTransient } from "../hooks/live.ts";
+import { getTarget } from "../preconditions.ts";
+import type { PlanContext } from "./context.ts";
+import { addImageChanges, hideStoredTexts, listChangedSettings, listChanges, toDiff } from "./diff.ts";
+import { Findings } from "./findings.ts";
+import { listHolds } from "./holds.ts";
+import { PlannedPeers } from "./planned_peers.ts";
+import { type ClusterContext, predictRollout } from "./predict_rollout.ts";
+import { predictUninstall } from "./predict_uninstall.ts";
+import { type MergedRender, renderChange, type RenderedSides } from "./render_change.ts";
+import { catchFailures, loadRender, RenderFailure } from "./side_renderer.ts";
+
+type PredictContext = Omit<ClusterContext, "target"> & { deployed: StoredRender | undefined };
+
+const PASSIVE_HOLDS: Readonly<Record<Exclude<Mode, "Manage">, string>> = {
+  Observe: "the Release only observes (spec.observeOnly)",
+  Retire: "the Release is retired",
+  Delete: "the Release is being deleted",
+};
+
+export async function predict(
+  base: PlanContext,
+  change: ReleaseChange,
+  sides: RenderedSides,
+  peers: readonly PlannedPeer[],
+): Promise<Prediction> {
+  await base.clock.awaitTimeSlice?.();
+  const { before, after } = change;
+  const { release } = (after ?? before)!;
+  const active = activeRender(release.status);
+  const inventory = base.inventories.get(keyOf(release));
+  const ctx: PredictContext = {
+    ...base,
+    release,
+    findings: new Findings(),
+    peers: new PlannedPeers(base, release, peers),
+    inventory: () => inventory,
+    deployed: active && await loadRender(base, release, active.renderRef),
+  };
+  const settings = before && after ? listChangedSettings(before.release, after.release) : [];
+  if (settings.length > 0) ctx.findings.add("Note", undefined, `Changed settings: ${settings.join(", ")}`);
+  const isRetiring = before && selectMode(release) === "Retire" && selectMode(before.release) !== "Retire";
+  if (!sides.merged || isRetiring) await predictRemoval(ctx, sides, after ? "Retire" : "Delete");
+  else if (sides.merged instanceof RenderFailure) addFailure(ctx.findings, sides.merged, sides.base);
+  else await predictUpdate(ctx, change, sides, sides.merged);
+  ctx.findings.prediction.isChanged ||= !before || !after;
+  return ctx.findings.prediction;
+}
+
+function addFailure(findings: Findings, { kind, message }: RenderFailure, base: RenderedSides["base"]): void {
+  if (kind !== "Invalid") findings.addNotChecked(undefined, message, kind === "Transient");
+  else if (base instanceof RenderFailure && base.message === message) {
+    findings.addNotChecked(undefined, `the render fails with and without the change: ${message}`);
+  } else findings.add("Reject", undefined, `The render fails: ${message}`);
+}
+
+async function predictRemoval(ctx: PredictContext, { base }: RenderedSides, mode: Mode): Promise<void> {
+  const { release, findings } = ctx;
+  if (mode === "Delete" && isOrphaned(release)) {
+    const reason = release.spec.observeOnly ? "the Release only observes it" : "the deletion policy is Orphan";
+    for (const entry of managedEntries(ctx.inventory())) findings.add("Keep", entryKey(entry), reason);
+    return;
+  }
+  if (base && !(base instanceof RenderFailure)) findings.prediction.diff = toDiff(listChanges(base.shown, []));
+  findings.prediction.holds.push(...listHolds(ctx, release, mode, false));
+  await useCluster(ctx, (cluster) => predictUninstall(cluster, ctx.deployed));
+}
+
+async function predictUpdate(
+  ctx: PredictContext,
+  change: ReleaseChange,
+  sides: RenderedSides,
+  merged: MergedRender,
+): Promise<void> {
+  const { release, findings, deployed } = ctx;
+  const { prediction } = findings;
+  const { namespace = "", name } = release.metadata;
+  for (const doubt of sides.doubts) findings.addNotChecked(undefined, doubt);
+  prediction.isChanged ||= merged.isChanged;
+  if (!prediction.isChanged) return;
+  for (const note of sides.notes) findings.add("Note", undefined, note);
+  const base = sides.base instanceof RenderFailure ? undefined : sides.base;
+  const from = base?.shown ?? replaceBase(ctx, sides, merged);
+  const changes = from ? listChanges(from, merged.shown) : [];
+  prediction.diff = toDiff(changes);
+  if (merged.isExact) prediction.renderRef = computeRenderRef({ namespace, name }, merged.applied);
+
+  const mode = selectMode(release);
+  if (mode !== "Manage") return findings.addHold(PASSIVE_HOLDS[mode]);
+  const isDeployed = (objects: readonly Unstructured[]) => equalJson(objects, deployed?.objects);
+  const isNew = merged.isExact || !merged.isChanged ? !isDeployed(merged.applied) : true;
+  prediction.holds.push(...listHolds(ctx, release, mode, isNew || release.status?.observedSince !== undefined));
+  addImageChanges(findings, changes);
+  if (base && deployed && !isDeployed(base.real)) {
+    findings.add(
+      "Note",
+      undefined,
+      "The base is not deployed, so the consequences include changes that the diff does not show",
+    );
+  }
+  // Wrong objects would lead to wrong deletions and rejections.
+  if (prediction.notChecked.length > 0) return;
+  const probe = async () => {
+    const { merged } = await renderChange(ctx, change, true);
+    return !merged || merged instanceof RenderFailure ? [] : merged.applied;
+  };
+  await useCluster(
+    ctx,
+    (cluster) => predictRollout(cluster, { before: change.before?.release, base, merged, deployed, probe }),
+  );
+}
+
+/** Returns the old side of the diff if there is no Render of the base, as when the change fixes a render error. */
+function replaceBase(
+  { release, findings, deployed }: PredictContext,
+  { base }: RenderedSides,
+  merged: MergedRender,
+): readonly Unstructured[] | undefined {
+  if (!activeRender(release.status)) return [];
+  const isOutage = base instanceof RenderFailure && base.kind === "Transient";
+  if (!deployed || isOutage || !merged.isExact || hasSecretInputs(release, [deployed])) {
+    const cause = isOutage ? `: ${base.message}` : ", and the deployed Render may have Secret data";
+    findings.addNotChecked(undefined, `the base cannot be rendered${cause}`, isOutage);
+    return undefined;
+  }
+  findings.add(
+    "Note",
+    undefined,
+    "The base cannot be rendered, so the diff starts at the deployed Render, with its old texts hidden",
+  );
+  return hideStoredTexts(deployed.objects, merged.shown);
+}
+
+async function useCluster(ctx: PredictContext, run: (ctx: ClusterContext) => Promise<void>): Promise<void> {
+  const { release, findings } = ctx;
+  if (getRestoreState(release)) {
+    findings.addNotChecked(
+      undefined,
+      "the Release was restored from a backup, so its cluster may run another revision",
+    );
+  } else if (activeRender(release.status) && !ctx.inventory()) {
+    findings.addNotChecked(undefined, "the Release has no inventory, so its deletions are unknown", true);
+  }
+  try {
+    const failure = await catchFailures(release, async () => await run({ ...ctx, target: await getTarget(ctx) }));
+    if (failure) findings.addNotChecked(undefined, failure.message, failure.kind === "Transient");
+  } catch (error) {
+    if (!(error instanceof StatusError)) throw error;
+    // The message may quote Secret data.
+    findings.addNotChecked(undefined, `a request failed with status ${error.code}`, isTransient(error));
+  }
+}

@@ -1,0 +1,239 @@
+/** Predicts the rollout from what a cluster runs now to the merged objects. @module */
+import { activeRender, goesToHub, type Release } from "../../../shared/api/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { checkOwnership, OWNER_ANNOTATION } from "../../../shared/cluster/apply/mod.ts";
+import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import {
+  computeRenderRef,
+  createCounterpartFinder,
+  createRenderRedactor,
+  installState,
+  isHook,
+  type StoredRender,
+} from "../../../shared/render/pipeline/mod.ts";
+import { explainChanges, type RenderHook, selectRolloutHooks } from "../../../shared/rollout/mod.ts";
+import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
+import { createManifestFinder } from "../../common/mod.ts";
+import { Blocked } from "../common/blocked.ts";
+import type { Uses } from "../context.ts";
+import type { ApplyItem } from "../desired/items.ts";
+import { applyOverrides } from "../desired/overrides.ts";
+import { settingsDigest } from "../desired/plan_apply.ts";
+import { mapLimit, type ObjectPreview, type ObjectsInput } from "../preview/object_preview.ts";
+import { BlockedRolloutError, previewObjects } from "../preview/preview_rollout.ts";
+import { checkEdits } from "../prune/fleet_limit.ts";
+import type { PlanContext } from "./context.ts";
+import { locateManifest, previewCreation } from "./creations.ts";
+import { listEdited } from "./diff.ts";
+import type { Findings } from "./findings.ts";
+import type { PlannedPeers } from "./planned_peers.ts";
+import { explainNewSchema } from "./rejections.ts";
+import type { BaseRender, MergedRender } from "./render_change.ts";
+import { type ReportContext, reportPreviews } from "./report_previews.ts";
+import { addRestart, haveSameTemplate } from "./restarts.ts";
+import { loadRender } from "./side_renderer.ts";
+
+type Objects = readonly Unstructured[];
+
+export interface ClusterContext extends PlanContext, Uses<"release" | "target" | "inventory"> {
+  findings: Findings;
+  peers: PlannedPeers;
+}
+
+interface Rollout {
+  /** The Release at the base, if it exists. */
+  before: Release | undefined;
+  base: BaseRender | undefined;
+  merged: MergedRender;
+  /** The active Render. */
+  deployed: StoredRender | undefined;
+  /** Returns `merged.applied` with other placeholders and generated values. */
+  probe(): Promise<Objects>;
+}
+
+/** The name of a Render that is not stored. */
+const NEW_RENDER = "planned";
+
+export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Promise<void> {
+  const { release, target, findings, peers } = ctx;
+  const { base, merged, deployed } = rollout;
+  const input = createInput(ctx, rollout);
+  const preview = await previewObjects(input).catch((error) => {
+    if (!(error instanceof BlockedRolloutError)) throw error;
+    findings.add("Reject", undefined, error.message);
+  });
+  if (!preview) return;
+  if (preview.warning) findings.addNotChecked(undefined, preview.warning);
+  findings.addHold(preview.pruneHold);
+  findings.addHold(await findFleetHold(ctx, input, preview.items));
+
+  const hooks = listHooks(ctx, input, merged);
+  const started = hooks.filter(({ phase }) => phase !== "OnFailure");
+  for (const { object, phase } of started) findings.add("Hook", await locateManifest(ctx, object), phase);
+  const ids = new Set(preview.items.map(({ id }) => id));
+  const prerequisites = preview.results.flatMap(({ key, live, desired }) =>
+    desired && !live && !ids.has(entryId(key)) ? [desired] : []
+  );
+  // An unchanged upgrade hook has not necessarily run before, so all hooks get a dry run.
+  const created = await mapLimit(
+    [...prerequisites, ...new Set(started.map(({ object }) => object))],
+    (manifest) => previewCreation(ctx, manifest),
+  );
+  const results = preview.results.map((result) => ids.has(entryId(result.key)) ? checkClaim(ctx, result) : result);
+
+  const report = createReportContext(ctx, rollout, input);
+  await reportPreviews(report, [
+    ...results,
+    ...created.filter(({ key, owner }) => !owner || !peers.findGiver(owner, key)),
+  ]);
+  const findHidden = createManifestFinder(listHiddenEdits(rollout, haveSameTemplate), release);
+  for (const result of results.filter(({ desired, cause }) => desired && !cause)) {
+    const unvalidated = explainNewSchema(result.key, report);
+    if (unvalidated) findings.addNotChecked(result.key, unvalidated);
+    if (!result.effect && !result.note) addRestart(findings, result, findHidden(result.key) !== undefined);
+  }
+  const notes = base && deployed
+    ? explainChanges(base.shown, merged.shown, {
+      release,
+      ignoreRules: target.ignoreRules,
+      now: input.now,
+      hasDryRun: true,
+    })
+    : [];
+  for (const note of notes) findings.add("Note", note, note.message);
+}
+
+function createInput(ctx: ClusterContext, rollout: Rollout): Required<ObjectsInput> {
+  const { release, client, target, signal, peers } = ctx;
+  const { before, base, merged: { applied, revision, isExact }, deployed } = rollout;
+  const { status = {}, metadata: { namespace = "", name } } = release;
+  const now = ctx.clock.now();
+  const active = activeRender(status)?.renderRef;
+  const isInstalled = installState(status) === "Installed";
+  const isApplied = isInstalled && status.renderRef === active && status.applyingGeneration === undefined &&
+    !status.observedSince &&
+    (status.appliedSettings ?? settingsDigest(before ?? release)) === settingsDigest(release);
+  const current = isApplied && before && deployed && equalJson(before.spec.drift, release.spec.drift) &&
+    applyOverrides(deployed.objects, before, now);
+  const findCurrent = createCounterpartFinder(!current || current instanceof Blocked ? [] : current.objects);
+  const findHidden = createCounterpartFinder(listHiddenEdits(rollout, equalJson));
+  const isActive = installState(status) !== "Retired" && !applied.some(findHidden) &&
+    computeRenderRef({ namespace, name }, applied) === active;
+  const renders = [
+    { objects: applied, secretInputs: !isExact },
+    { objects: base?.real ?? [] },
+    ...deployed ? [deployed] : [],
+  ];
+  const mask = createRenderRedactor(release, renders);
+  return {
+    release,
+    client,
+    target,
+    signal,
+    now,
+    inventory: ctx.inventory(),
+    rendered: {
+      renderRef: isActive ? active : NEW_RENDER,
+      revision,
+      objects: applied,
+      inputs: "",
+      rollout: 0,
+      notes: [],
+      mask,
+    },
+    deployed: deployed?.objects ?? [],
+    isDrift: false,
+    isInventoryOnly: false,
+    plan: {
+      isChanged: (object) => findHidden(object) !== undefined || !equalJson(findCurrent(object), object),
+      readPeers: () => peers.read(target),
+      findGiver: (owner, object) => peers.findGiver(owner, object),
+    },
+  };
+}
+
+/**
+ * Lists the edited objects that have hidden values. They count as changed even if they equal the deployed ones, because
+ * the report would otherwise confirm a guess of such a value.
+ */
+function listHiddenEdits({ base, merged }: Rollout, isSame: typeof haveSameTemplate): Objects {
+  if (!base || base.real === base.shown) return [];
+  const findShown = createCounterpartFinder(base.shown);
+  const findReal = createCounterpartFinder(base.real);
+  return merged.shown.filter((object) =>
+    !isSame(findShown(object), object) && !isSame(findShown(object), findReal(object))
+  );
+}
+
+function listHooks(
+  { release }: ClusterContext,
+  { inventory, rendered, now }: ObjectsInput,
+  { action }: MergedRender,
+): RenderHook[] {
+  const { renderRef, objects } = rendered;
+  const hooks = selectRolloutHooks(release, inventory, objects, { renderRef, action, isPinned: false }, now);
+  if (renderRef === NEW_RENDER) return hooks;
+  // A rollout during a suspension leaves its PostApply hooks until the Release is resumed.
+  return release.status?.history?.at(-1)?.result === "Suspended"
+    ? hooks.filter(({ phase }) => phase === "PostApply")
+    : [];
+}
+
+/** Adds the conflicts that a dry run does not show. */
+function checkClaim({ release, peers }: ClusterContext, preview: ObjectPreview): ObjectPreview {
+  const { key, live, desired } = preview;
+  if (!desired || (live && checkOwnership(live, release) !== "none")) return preview;
+  if (live && goesToHub(release, key.group)) {
+    const fix = `to let the Release manage it, annotate it ${OWNER_ANNOTATION}=${keyOf(release)}`;
+    return { key, cause: "Conflict", error: `it exists in the hub, and this Release did not create it; ${fix}` };
+  }
+  const rival = peers.findRival(key);
+  return rival ? { key, cause: "Conflict", error: `Release ${keyOf(rival)} renders it too` } : preview;
+}
+
+/** Returns the message of `spec.hub.maxDelete` for edits that can uninstall Releases. */
+async function findFleetHold(
+  ctx: ClusterContext,
+  { rendered }: ObjectsInput,
+  items: readonly ApplyItem[],
+): Promise<string | undefined> {
+  // A confirmation of the current rollout does not carry over to a new one.
+  const { renders: _, ...status } = ctx.release.status ?? {};
+  const blocked = await checkEdits({
+    ...ctx,
+    status,
+    rendered,
+    renderer: { loadContent: (release, renderRef) => loadRender(ctx, release, renderRef) },
+    // The controller renders the edited spec with its real Secrets, which a plan must not do.
+    explainEmptyRender: () => Promise.resolve("has allowEmpty, so this applies if it renders no objects"),
+  }, items);
+  return blocked?.message;
+}
+
+function createReportContext(
+  ctx: ClusterContext,
+  { merged, deployed, probe }: Rollout,
+  { rendered }: ObjectsInput,
+): ReportContext {
+  const find = (objects: Objects) => createManifestFinder(objects, ctx.release, { hooks: true });
+  let edits: Objects | undefined;
+  let finders: Promise<ReturnType<typeof find>[]> | undefined;
+  const previous = installState(ctx.release.status) === "Installed" ? deployed?.objects : undefined;
+  return {
+    ...ctx,
+    mask: rendered.mask,
+    shown: merged.shown,
+    // The objects of hooks may have been deleted after their last run.
+    listEdits: () =>
+      edits ??= [
+        ...listEdited(previous ?? [], merged.applied),
+        ...merged.applied.filter(isHook),
+        ...ctx.peers.listEdits(),
+      ],
+    async isApproximate(key: EntryKey) {
+      if (merged.isExact) return false;
+      const [first, second] = await (finders ??= probe().then((objects) => [find(merged.applied), find(objects)]));
+      return !equalJson(first!(key), second!(key));
+    },
+  };
+}

@@ -1,0 +1,234 @@
+/** Renders both sides of a change, and determines whether the result with placeholders predicts the real one. @module */
+import { activeRender, type Release, rendersSecrets } from "../../../shared/api/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import { sha256 } from "../../../shared/render/artifact/mod.ts";
+import { ValuesReader } from "../../../shared/render/inputs/mod.ts";
+import {
+  computeRenderRef,
+  hasCharts,
+  installState,
+  type RenderContent,
+  type RenderJob,
+  type ResolvedRender,
+} from "../../../shared/render/pipeline/mod.ts";
+import { hasPlaceholder, type ReleaseChange, type ReleaseSide } from "../../common/plan/mod.ts";
+import { checkEmptyRender } from "../render/prepare_job.ts";
+import type { PlanContext } from "./context.ts";
+import { findInspectedKey } from "./placeholders/branches.ts";
+import { Placeholders } from "./placeholders/placeholders.ts";
+import { createNameRestorer, haveSameShape, restoreValues } from "./placeholders/restore.ts";
+import {
+  catchFailures,
+  findSideSource,
+  loadRender,
+  RenderFailure,
+  type SharedInputs,
+  SideRenderer,
+} from "./side_renderer.ts";
+
+type Objects = readonly Unstructured[];
+
+export interface BaseRender {
+  /** The objects with placeholders and fixed generated values. */
+  shown: Objects;
+  /** What the Release controller renders. It is the same list as `shown` if nothing is hidden, and is otherwise secret. */
+  real: Objects;
+}
+
+export interface MergedRender extends Pick<ResolvedRender, "action"> {
+  revision: string;
+  shown: Objects;
+  /** The closest approximation of the real objects, for dry runs. It is as secret as the real base. */
+  applied: Objects;
+  /** Whether `applied` is known to be what the Release controller renders, and has nothing secret. */
+  isExact: boolean;
+  /** Whether the Render differs from that of the base, if only in generated values. */
+  isChanged: boolean;
+}
+
+export interface RenderedSides {
+  base: BaseRender | RenderFailure | undefined;
+  merged: MergedRender | RenderFailure | undefined;
+  /** Why the objects do not predict the rollout. */
+  doubts: string[];
+  notes: string[];
+}
+
+/** The base while its job is still needed. */
+interface PreparedBase extends BaseRender {
+  job: RenderJob;
+  resolved: ResolvedRender;
+  restoreNames(objects: Objects): Objects;
+}
+
+/** @param isProbe renders with other placeholders and generated values, which shows the objects that depend on them */
+export async function renderChange(
+  ctx: PlanContext,
+  { before, after }: ReleaseChange,
+  isProbe = false,
+): Promise<RenderedSides> {
+  using meter = ctx.gate.enter();
+  const placeholders = new Placeholders(isProbe ? "probe" : "");
+  const shared: SharedInputs = { placeholders, meter, values: new ValuesReader(ctx.client, ctx.clock) };
+  async function run<T>(side: ReleaseSide, render: (renderer: SideRenderer) => Promise<T>): Promise<T | RenderFailure> {
+    await ctx.clock.awaitTimeSlice?.();
+    ctx.signal.throwIfAborted();
+    const source = await findSideSource(ctx, side);
+    if (source instanceof RenderFailure) return source;
+    const renderer = new SideRenderer(ctx, shared, side, source);
+    const result = await catchFailures(side.release, () => render(renderer));
+    if (!(result instanceof RenderFailure)) return result;
+    // Without the revision, the same failure has the same message on both sides.
+    const message = result.message.replaceAll(source.artifact.revision, "the source");
+    return new RenderFailure(renderer.reader.hadOutage ? "Transient" : result.kind, message);
+  }
+  const base = before && await run(before, (renderer) => renderBase(renderer, placeholders));
+  placeholders.endBase();
+  const prepared = base instanceof RenderFailure ? undefined : base;
+  const merged = after && await run(after, (renderer) => renderMerged(ctx, renderer, placeholders, prepared, isProbe));
+  const unverified =
+    "New and changed SOPS files are not decrypted, so a value that was only encrypted again counts as changed";
+  return {
+    base: prepared ? { shown: prepared.shown, real: prepared.real } : base,
+    merged,
+    doubts: [...placeholders.doubts],
+    notes: placeholders.hasNewEncryptedFiles && before ? [unverified] : [],
+  };
+}
+
+async function renderBase(renderer: SideRenderer, placeholders: Placeholders): Promise<PreparedBase> {
+  const job = await renderer.prepare();
+  const hasSecrets = rendersSecrets(renderer.side.release) || placeholders.doubts.size > 0;
+  const real = await renderer.resolveReal(hasSecrets ? await renderer.prepareReal() : job);
+  const resolved = hasSecrets || hasCharts(job) ? await renderer.render(job, "Fixed", real.rollout) : real;
+  if (equalJson(resolved.objects, real.objects)) {
+    return { job, resolved, shown: real.objects, real: real.objects, restoreNames: (objects) => objects };
+  }
+  const restoreNames = createNameRestorer(resolved.objects, real.objects);
+  const shown = restoreNames(resolved.objects);
+  if (!haveSameShape(shown, real.objects)) {
+    placeholders.doubts.add(
+      "Secret data, a lookup or a generated value determines which objects or fields are rendered",
+    );
+  }
+  return { job, resolved, shown, real: real.objects, restoreNames };
+}
+
+async function renderMerged(
+  ctx: PlanContext,
+  renderer: SideRenderer,
+  placeholders: Placeholders,
+  base: PreparedBase | undefined,
+  isProbe: boolean,
+): Promise<MergedRender | RenderFailure> {
+  const { side: { release }, source } = renderer;
+  const job = await renderer.prepare();
+  const result = await catchFailures(release, () => resolveMerged(ctx, renderer, job, base, isProbe));
+  if (result instanceof RenderFailure) {
+    // Go reports a syntax error before it runs any template.
+    const mayBeCaused = placeholders.doubts.size > 0 ||
+      (placeholders.isUsed && (hasCharts(job) || !base) && !/^Chart\.yaml: parse error at /.test(result.message));
+    if (result.kind !== "Invalid" || !mayBeCaused) return result;
+    return new RenderFailure(
+      "Unknown",
+      `the render fails, possibly because Secret data is replaced: ${result.message}`,
+    );
+  }
+  const empty = checkEmptyRender(release, source, result.shown);
+  const shown = base?.restoreNames(result.shown) ?? result.shown;
+  const next = base?.restoreNames(result.next) ?? result.next;
+  const isChanged = !base || (base.job.digest !== job.digest && !equalJson(next, base.shown));
+  if (placeholders.isUsed && base?.job.digest !== job.digest) {
+    addDoubts(placeholders, job, shown, isChanged ? undefined : base?.job);
+  }
+  if (empty) {
+    return placeholders.doubts.size > 0 ? new RenderFailure("Unknown", empty.message) : RenderFailure.from(empty);
+  }
+  const isHidden = base !== undefined && base.real !== base.shown;
+  return {
+    revision: source.artifact.revision,
+    ...result.action && { action: result.action },
+    shown,
+    applied: base && !isChanged ? base.real : isHidden ? restoreValues(next, base.shown, base.real) : next,
+    isExact: !isHidden && !placeholders.isUsed && placeholders.doubts.size === 0 &&
+      equalJson(result.fresh, result.shown),
+    isChanged,
+  };
+}
+
+/** `shown` has fixed generated values, and `fresh` has new ones. `next` is the one that a rollout corresponds to. */
+async function resolveMerged(
+  ctx: PlanContext,
+  renderer: SideRenderer,
+  job: RenderJob,
+  base: PreparedBase | undefined,
+  isProbe: boolean,
+): Promise<Record<"shown" | "fresh" | "next", Objects> & { action: ResolvedRender["action"] }> {
+  const { release } = renderer.side;
+  const state = installState(release.status);
+  const keepsValues = !isProbe && state !== "New" && (release.spec.render.helm?.keepGenerated || state !== "Installed");
+  const standIn = base && base.real !== base.shown ? createStandIn(release, base) : undefined;
+  const stored = new Set<Objects>();
+  const load = async (renderRef: string): Promise<RenderContent | undefined> => {
+    if (standIn) return renderRef === standIn.renderRef ? base!.resolved : undefined;
+    const render = await loadRender(ctx, release, renderRef);
+    if (!render || render.secretInputs || render.lookedUpSecrets) return undefined;
+    stored.add(render.objects);
+    return render;
+  };
+  const { objects, rollout, action } = await renderer.resolve(
+    job,
+    keepsValues ? "Fixed" : "Fresh",
+    standIn?.release ?? release,
+    load,
+  );
+  if (!hasCharts(job)) return { shown: objects, fresh: objects, next: objects, action };
+  // A stored Render may have real generated values.
+  const mayBeRandom = renderer.hasGenerated || stored.has(objects);
+  const shown = mayBeRandom ? (await renderer.render(job, "Fixed", rollout)).objects : objects;
+  const fresh = keepsValues && !standIn ? (await renderer.render(job, "Fresh", rollout)).objects : objects;
+  return { shown, fresh, next: objects, action };
+}
+
+/**
+ * Lets the base with placeholders take the place of its stored Render. The change is then never compared with real
+ * Secret data, which would confirm a guess.
+ */
+function createStandIn(release: Release, { real, resolved }: PreparedBase): { release: Release; renderRef: string } {
+  const { metadata: { namespace = "", name }, status = {} } = release;
+  const renderRef = computeRenderRef({ namespace, name }, real);
+  const active = activeRender(status);
+  if (active?.renderRef !== renderRef) return { release, renderRef };
+  const renders = status.renders!.with(-1, { ...active, inputs: resolved.digests });
+  return { release: { ...release, status: { ...status, renders } }, renderRef };
+}
+
+/** @param unchanged the job of the base, if it renders the same objects */
+function addDoubts(
+  { doubts, keys }: Placeholders,
+  job: RenderJob,
+  objects: Objects,
+  unchanged: RenderJob | undefined,
+): void {
+  if (
+    objects.some(({ apiVersion, kind, metadata }) =>
+      hasPlaceholder([apiVersion, kind, metadata.namespace, metadata.name].join())
+    )
+  ) {
+    doubts.add("the name of an object comes from Secret data or a lookup");
+  }
+  if (!hasCharts(job) || (unchanged && equalJson(listTemplateInputs(job), listTemplateInputs(unchanged)))) return;
+  const key = findInspectedKey(job, keys);
+  if (key !== undefined) doubts.add(`a template compares or parses "${key}", which comes from Secret data or a lookup`);
+  else if (unchanged) {
+    doubts.add("the change has no effect with placeholders, but may have one with the real Secret data");
+  }
+}
+
+/** Omits the documentation of a chart. */
+function listTemplateInputs(job: RenderJob): unknown {
+  if (job.type !== "Helm") return job.digest;
+  const files = job.job.files.filter(({ path }) => !/^[^/]+\.md$/.test(path));
+  return [job.settings, job.job.values, files.map(({ path, data }) => [path, sha256(data)])];
+}
