@@ -36,9 +36,15 @@ export async function checkRoles(
   const metrics = options.isStandalone ? await api.text("/metrics").catch(() => "") : "";
   return await Promise.all(
     selectRoles(["all"]).filter(isLoopRole).map((role) =>
-      checkRole(api, role, metrics, options).catch((error) => notChecked(role.name, error))
+      checkRole(api, role, metrics, options).then(excuseMissingPlanRole).catch((error) => notChecked(role.name, error))
     ),
   );
+}
+
+/** Rollouts do not depend on the plan role, and an installation that lists its roles may omit it. */
+function excuseMissingPlanRole(finding: Finding): Finding {
+  if (finding.check !== "plan" || finding.result === "ok") return finding;
+  return { ...finding, result: "warning", message: `Plans may not be computed: ${finding.message}` };
 }
 
 async function checkRole(api: ApiConnection, role: Role, metrics: string, options: RoleOptions): Promise<Finding> {

@@ -1,5 +1,5 @@
 /** Starts the loop roles of a process, with the clients and caches that they share. @module */
-import { GRANTS, HEALTH_RULES, NOTIFICATIONS, requireConvoyApi } from "../../shared/api/mod.ts";
+import { GRANTS, HEALTH_RULES, NOTIFICATIONS, PLANS, requireConvoyApi } from "../../shared/api/mod.ts";
 import {
   ArtifactRecovery,
   cacheAccessKey,
@@ -80,7 +80,7 @@ export async function startLoops(
     resyncMs: options.resyncMs,
     readiness,
     optionsFor: (resource) => ({
-      ...([HEALTH_RULES, GRANTS, NOTIFICATIONS].includes(resource)
+      ...([HEALTH_RULES, GRANTS, NOTIFICATIONS, PLANS].includes(resource)
         ? { client: emptyWhenUndiscovered(shared.client, clock) }
         : {}),
       // No role reads managedFields from the cache, and they make up half of an object's size.

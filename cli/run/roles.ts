@@ -13,6 +13,7 @@ import { healthRole } from "../../observer/health/mod.ts";
 import { createInspectHandler, createInspectRole } from "../../observer/inspect/mod.ts";
 import type { Role } from "../../shared/role/mod.ts";
 import { UsageError } from "../common/output.ts";
+import { wirePlanRole } from "./plan_role.ts";
 
 /** Every role, in start order. To add a role, import it and list it here. */
 const ROLES = [
@@ -24,6 +25,7 @@ const ROLES = [
   ociRegistryRole,
   releaseRole,
   createReleaseSetRole(createInstallRenderer),
+  wirePlanRole(),
   notifierRole,
   driftRole,
   healthRole,

@@ -6,6 +6,7 @@ import {
   parseCommit,
   type Plan,
   PLANS,
+  PULL_REQUEST_PLAN_PREFIX,
 } from "../../shared/api/mod.ts";
 import { listPullRequestPlans, PLAN_SEQUENCE, readPlanSequence } from "../../shared/api/plan/mod.ts";
 import { hasReason } from "../../shared/kube/client/mod.ts";
@@ -85,17 +86,14 @@ async function createPlan(
   const { namespace = "", name } = repository.metadata;
   const metadata = {
     namespace,
-    name: truncateName(`${name}-${number}-${commit.slice(0, 7)}-${sequence}`, 253),
+    name: truncateName(`${PULL_REQUEST_PLAN_PREFIX}${name}-${number}-${commit.slice(0, 7)}-${sequence}`, 253),
     annotations: { [PLAN_SEQUENCE]: `${sequence}`, [KNOWN_BASE]: base, [RETRIES]: `${retries}` },
   };
   const spec = { source: { name }, ref: commit, pullRequest: number };
   try {
     await ctx.client.create<Plan>(PLANS, { apiVersion: API_VERSION, kind: PLANS.kind, metadata, spec }, { signal });
   } catch (error) {
+    // The cache is behind.
     if (!hasReason(error, "AlreadyExists")) throw error;
-    // Either the cache is behind, or a user's Plan has the name.
-    const existing = await ctx.client.get<Plan>(PLANS, metadata, { signal });
-    if (existing.spec.pullRequest === number && !existing.metadata.deletionTimestamp) return;
-    await createPlan(ctx, repository, { ...request, sequence: sequence + 1 }, signal);
   }
 }
