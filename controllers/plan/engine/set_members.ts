@@ -38,7 +38,10 @@ export async function previewMember(
   live: Release | undefined,
 ): Promise<Release> {
   if (live && equalJson(omitPins(live), omitPins(estimate)) && hasMetadata(live, content)) return estimate;
-  return await previewUpdate(ctx, estimate, keepHead(content, live), ctx.signal);
+  const release = await previewUpdate(ctx, estimate, keepHead(content, live), ctx.signal);
+  // The preview of a new Release has its key as the UID, which is not valid in the owner label of a dry run.
+  const { uid: _, ...metadata } = release.metadata;
+  return live ? release : { ...release, metadata };
 }
 
 function omitPins({ spec: { source: _source, pinnedInputs: _inputs, ...spec } }: Release): object {
