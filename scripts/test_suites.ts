@@ -28,6 +28,7 @@ export const LONG_FILES: readonly string[] = [
   "cli/commands/storage/backup_test.ts",
   "cli/commands/storage/storage_migrate_test.ts",
   "controllers/notifier/messages_test.ts",
+  "controllers/notifier/pull_requests_test.ts",
   "controllers/release/render/content_test.ts",
   "controllers/release/render/renderer_test.ts",
   "observer/drift/waiting_test.ts",

@@ -32,10 +32,13 @@ export async function sendPost(
   const record = { number, type, target, sha, version, state };
   if (type === "Comment") {
     const url = plan && getPlanUrl(notification, plan);
+    const notice = state === "Pending"
+      ? `Planning commit \`${sha}\`.`
+      : `${update.description}, so commit \`${sha}\` has no plan.`;
     const markdown = report
       ? `${formatPlanMarkdown(report, { maxLength: MAX_REPORT_BYTES, url, title: getContext(notification) })}\n\n` +
         `_This plan applies only to commit \`${sha}\`._`
-      : `### Convoy plan\n\n${update.description}: commit \`${sha}\` has no result.`;
+      : `### Convoy plan\n\n${notice}`;
     // Subscribers get an email only for a new comment, so the first one waits for a result.
     const comment = {
       number,

@@ -40,10 +40,11 @@ export class NotifierHarness {
   #onStaleChange = (): void => {};
   #running: { informers: InformerFactory; stop(): Promise<void> } | undefined;
 
-  private constructor(readonly system: System) {}
+  private constructor(readonly system: System, private readonly hosts: string[]) {}
 
-  static async start(): Promise<NotifierHarness> {
-    const harness = new NotifierHarness(await startSystem({ clusters: [], flags: { role: ["apiserver"] } }));
+  /** @param hosts the allowed hosts, in addition to the receiver */
+  static async start(...hosts: string[]): Promise<NotifierHarness> {
+    const harness = new NotifierHarness(await startSystem({ clusters: [], flags: { role: ["apiserver"] } }), hosts);
     harness.startNotifier();
     return harness;
   }
@@ -59,7 +60,7 @@ export class NotifierHarness {
       signal,
       logger: this.logger,
       metrics: this.metrics,
-      options: { notificationHosts: new HostAllowlist([this.receiver.url]) },
+      options: { notificationHosts: new HostAllowlist([this.receiver.url, ...this.hosts]) },
       events: { event: (...[, , reason, message]: string[]) => this.events.push(`${reason}: ${message}`) },
       clock: {
         now: () => this.clock.now(),

@@ -1,0 +1,229 @@
+/** Tests the comments and statuses of pull requests against local servers with the APIs of GitHub and GitLab. */
+import assert from "node:assert/strict";
+import {
+  formatPullRequestRef,
+  GIT_REPOSITORIES,
+  type Plan,
+  PLANS,
+  PULL_REQUEST,
+  PULL_REQUEST_COMMIT,
+  RELEASE_SET,
+  RELEASE_SETS,
+} from "../../shared/api/mod.ts";
+import { PLAN_SEQUENCE, type PlannedRelease, type PlanReport, readPlanResult } from "../../shared/api/plan/mod.ts";
+import { putPlanReport } from "../../shared/rollout/mod.ts";
+import { FakeGitHost, TOKEN_USER } from "../../tests/support/git_host/fake_git_host.ts";
+import { type Conditions, NotifierHarness } from "../../tests/support/notifier/harness.ts";
+
+const TARGET = "git.example.com/team/apps@main";
+const sha = (digit: string): string => digit.repeat(40);
+const planned = (namespace: string, name: string): PlannedRelease => ({
+  namespace,
+  name,
+  cluster: "c",
+  action: "Update",
+  consequences: [],
+  diff: 0,
+});
+const change = (namespace: string, text: string): Partial<PlanReport> => ({
+  releases: [planned(namespace, "web")],
+  diffs: [{ objects: [], text }],
+});
+
+class Fixture {
+  #plans = 0;
+
+  constructor(readonly h: NotifierHarness, readonly host: FakeGitHost) {}
+
+  /** Lists pull requests, each with the digit of its head commit. */
+  async list(heads: Record<number, string>): Promise<void> {
+    const items = Object.entries(heads).map(([number, digit]) => ({
+      number: +number,
+      commit: sha(digit),
+      branch: "b",
+      labels: [],
+    }));
+    for (const { number } of items) this.host.set(number);
+    const spec = { url: "https://git.example.com/team/apps", pullRequests: { type: this.host.type } };
+    await this.h.put(GIT_REPOSITORIES, { name: "apps" }, spec, {
+      artifact: { digest: "d", revision: `main@sha1:${sha("0")}`, lastUpdateTime: "2026-01-01T00:00:00Z" },
+      pullRequests: { observedGeneration: 1, target: TARGET, items },
+    });
+  }
+
+  async notify(fields: object = { plans: {} }): Promise<void> {
+    const { type, apiURL, repository, token = "dummy" } = this.host;
+    const commitStatus = { source: { name: "apps" }, repository, apiURL, context: "ci", ...fields };
+    await this.h.addNotification("git", { type, commitStatus }, { token });
+  }
+
+  async finishPlan(pullRequest: number, digit: string, fields: Partial<PlanReport> = {}): Promise<void> {
+    const metadata = { name: `plan-${++this.#plans}`, annotations: { [PLAN_SEQUENCE]: `${this.#plans}` } };
+    const spec = { source: { name: "apps" }, ref: sha(digit), pullRequest };
+    const report = { headCommit: sha(digit), examined: 1, releases: [], diffs: [], notChecked: [], ...fields };
+    const plan = await this.h.put<Plan>(PLANS, metadata, spec);
+    const reportRef = await putPlanReport(this.h.system.client, plan, report, "convoy-system");
+    await this.h.put(PLANS, metadata, spec, { result: readPlanResult(report), reportRef });
+  }
+
+  /** Checks the statuses that were sent since the last call. */
+  async expectStatuses(...expected: string[]): Promise<void> {
+    await this.h.until(() => this.host.statuses.length >= expected.length);
+    await this.h.settle();
+    assert.deepEqual(
+      this.host.statuses.splice(0).map(({ sha, context, state }) => `${sha[0]} ${context} ${state}`),
+      expected,
+    );
+  }
+
+  /** Waits for the text, and checks that Convoy has only this comment. */
+  async expectComment(pattern: RegExp, number = 1): Promise<string> {
+    const list = () =>
+      this.host.comments.filter((comment) => comment.number === number && comment.author === TOKEN_USER);
+    const { body } = await this.h.until(() => list().find(({ body }) => pattern.test(body)));
+    assert.equal(list().length, 1);
+    return body;
+  }
+
+  async expectReady(pattern: RegExp): Promise<void> {
+    await this.h.until(async () => pattern.test((await this.h.read("git")).status!.conditions![0]!.message));
+  }
+}
+
+function test(type: FakeGitHost["type"], name: string, run: (f: Fixture) => Promise<void>): void {
+  Deno.test(`${type}: ${name}`, async () => {
+    await using host: FakeGitHost = new FakeGitHost(type, "team/apps", () => h.clock.now()).listen();
+    await using h = await NotifierHarness.start(host.origin);
+    await run(new Fixture(h, host));
+  });
+}
+
+for (const type of ["GitHub", "GitLab"] as const) {
+  const [pending, failure, superseded] = type === "GitHub"
+    ? ["pending", "failure", "error"]
+    : ["running", "failed", "canceled"];
+
+  test(type, "the comment and the status follow the head commit", async (f) => {
+    await f.list({ 1: "a" });
+    await f.notify({ plans: { uiURL: "https://convoy.example.com/" } });
+    await f.expectStatuses(`a ci/plan ${pending}`);
+    assert.equal(f.host.comments.length, 0);
+    f.host.pipeline = 2;
+    await f.finishPlan(1, "a", change("default", "+ä\n".repeat(50_000)));
+    await f.expectComment(/\(https:\/\/convoy.example.com\/ui\/plans\/default\/plan-1\)/);
+    if (type === "GitLab") assert.equal((await f.h.until(() => f.host.statuses[0])).pipeline, 1);
+    await f.expectStatuses("a ci/plan success");
+    await f.finishPlan(1, "a", change("default", "+new base"));
+    await f.expectComment(/new base/);
+
+    await f.list({ 1: "b" });
+    assert.doesNotMatch(await f.expectComment(/Planning commit `b/), /new base/);
+    await f.expectStatuses(`b ci/plan ${pending}`);
+    await f.list({ 1: "c" });
+    await f.finishPlan(1, "b");
+    await f.expectStatuses(`b ci/plan ${superseded}`, `c ci/plan ${pending}`);
+    await f.finishPlan(1, "c", { notChecked: [{ message: "unreachable" }] });
+    await f.expectStatuses(`c ci/plan ${failure}`);
+    await f.list({ 1: "d" });
+    await f.expectStatuses(`d ci/plan ${pending}`);
+    await f.list({});
+    await f.expectStatuses(`d ci/plan ${superseded}`);
+    await f.expectComment(/no longer follows/);
+    await f.h.until(async () => !(await f.h.read("git")).status!.pullRequests);
+  });
+
+  test(type, "one comment survives a lost response, a restart, a deletion and a copied marker", async (f) => {
+    const { h, host } = f;
+    const body = "<!-- convoy plan: ci -->\n\nA copy";
+    if (type === "GitHub") host.token = "ghs_app";
+    host.maxPageSize = 1;
+    host.comments.push({ id: 1, number: 1, author: 99, body });
+    host.intercept = async ({ method, url }, respond) => {
+      const response = await respond();
+      return method === "POST" && /(comments|notes)$/.test(url) ? new Response("", { status: 504 }) : response;
+    };
+    await f.list({ 1: "a" });
+    await f.finishPlan(1, "a", change("default", "+first"));
+    await f.notify();
+    await h.until(async () =>
+      (await h.read("git")).status!.pullRequests!.filter(({ state }) => state === "Success").length === 2
+    );
+    await f.expectComment(/first/);
+
+    await h.stopNotifier();
+    host.requests.length = 0;
+    h.startNotifier();
+    await h.system.client.delete(PLANS, { namespace: "default", name: "plan-1" });
+    await f.expectStatuses("a ci/plan success");
+    assert.deepEqual(host.requests, []);
+
+    host.comments.pop();
+    await f.finishPlan(1, "a", change("default", "+second\n/merge"));
+    assert.doesNotMatch(await f.expectComment(/second/), /^\//m);
+    assert.equal(host.comments[0]!.body, body);
+  });
+
+  test(type, "a rate limit postpones all posts, but a locked pull request only its own comment", async (f) => {
+    const { h, host } = f;
+    host.quota = { remaining: 0, resetAt: h.clock.now() + 120_000 };
+    host.intercept = ({ method, url }, respond) =>
+      method === "POST" && url.includes("/1/") ? new Response("", { status: 403 }) : respond();
+    await f.list({ 1: "a", 2: "b" });
+    await f.finishPlan(1, "a");
+    await f.finishPlan(2, "b");
+    await f.notify();
+    await f.expectComment(/No changes/, 2);
+    assert.match(host.requests[0]!, / (403|429)$/);
+    assert.match(host.requests[1]!, / 20\d$/);
+    await f.expectStatuses("a ci/plan success", "b ci/plan success");
+    await f.expectReady(/^Cannot post the comment of pull request 1.*403/);
+    host.intercept = undefined;
+    await f.expectComment(/No changes/);
+    await f.expectReady(/^The Secret is valid/);
+  });
+}
+
+test("GitHub", "a plan goes only to the listed repository, and shows only the named namespaces", async (f) => {
+  await f.list({ 1: "a" });
+  await f.finishPlan(1, "a", change("payments", "+private"));
+  await f.notify({ plans: {}, repository: "team/mirror" });
+  await f.expectReady(/lists the pull requests of team\/apps/);
+  assert.deepEqual(f.host.requests, []);
+  await f.notify();
+  assert.doesNotMatch(await f.expectComment(/also concerns 1 Release/), /private|payments/);
+  await f.expectStatuses("a ci/plan failure");
+  await f.notify({ plans: { namespaces: ["payments"] } });
+  await f.expectComment(/private/);
+  await f.expectStatuses("a ci/plan success");
+});
+
+test("GitHub", "an environment reports on its own commit, once all of its Releases run it", async (f) => {
+  const template = { spec: { serviceAccountName: "preview", source: { git: { repository: "apps" } } } };
+  const clusters = {
+    total: 2,
+    updated: 0,
+    succeeded: 0,
+    progressing: 0,
+    pending: 2,
+    failed: 0,
+    unreachable: 0,
+    held: 0,
+  };
+  await f.h.put(RELEASE_SETS, { name: "web" }, { clusters: { selector: {} }, template }, { clusters });
+  const deploy = (name: string, number: number, digit: string, conditions: Conditions = {}) => {
+    const ref = formatPullRequestRef({ source: "default/apps", number, target: TARGET });
+    const annotations = { [PULL_REQUEST]: ref, [PULL_REQUEST_COMMIT]: sha(digit) };
+    return f.h.setRelease(name, conditions, { metadata: { labels: { [RELEASE_SET]: "web" }, annotations } });
+  };
+  await f.list({ 1: "a", 2: "b", 3: "c" });
+  await f.h.setRelease("main", {}, { status: { source: { revision: `main@sha1:${sha("0")}` } } });
+  await deploy("web-1-x", 1, "a");
+  await deploy("web-2-x", 2, "b", { Applied: "False:RenderFailed" });
+  await f.notify({});
+  await f.expectStatuses("0 ci success", "a ci/preview pending", "b ci/preview failure");
+  await deploy("web-1-y", 1, "a");
+  await f.expectStatuses("a ci/preview success");
+  await f.list({ 1: "d", 2: "e" });
+  await f.expectStatuses("d ci/preview pending", "e ci/preview pending");
+  assert.equal(f.host.comments.length, 0);
+});
