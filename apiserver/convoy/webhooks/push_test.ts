@@ -1,6 +1,7 @@
 /** Tests the parsing of push payloads. */
 import assert from "node:assert/strict";
-import { normalizeGitUrl, readPush } from "./push.ts";
+import { normalizeGitUrl } from "../../../shared/base/net/mod.ts";
+import { readPush } from "./push.ts";
 
 Deno.test("readPush() reports the refs that a Bitbucket Cloud push deleted", () => {
   const changes = [{ new: { type: "branch", name: "main" } }, { new: null, old: { type: "tag", name: "v1" } }];

@@ -14,7 +14,8 @@ import {
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../../tests/support/base/mod.ts";
 import { withServer } from "../../../tests/support/apiserver/server.ts";
-import { normalizeGitUrl, readPush } from "./push.ts";
+import { normalizeGitUrl } from "../../../shared/base/net/mod.ts";
+import { readPush } from "./push.ts";
 import { verifySignature } from "./signature.ts";
 import {
   bitbucketCloud,

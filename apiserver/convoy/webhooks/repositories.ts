@@ -2,7 +2,8 @@
 import type { GitRepositorySpec } from "../../../shared/api/mod.ts";
 import { isObject, parseJson } from "../../../shared/base/json/mod.ts";
 import type { Follower } from "../../storage/mod.ts";
-import { matchesRepository, normalizeGitUrl, type Push } from "./push.ts";
+import { normalizeGitUrl } from "../../../shared/base/net/mod.ts";
+import { matchesRepository, type Push } from "./push.ts";
 
 interface Entry {
   namespace: string;

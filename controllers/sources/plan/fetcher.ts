@@ -22,7 +22,9 @@ import { findOrigin, type NamespaceSources, readOwnSecret, type RemoteDeps } fro
 import {
   type Change,
   type fetchChange,
+  type FetchContext,
   type FetchedChange,
+  type FetchResult,
   type fetchSource,
   newAddressFailure,
   type Secrets,
@@ -43,6 +45,8 @@ export interface SourceClients {
   ): Promise<RegistrySession>;
 }
 
+type GitDownload<T> = (secrets: Secrets, context: FetchContext, signal: AbortSignal) => Promise<T>;
+
 interface FetcherDeps extends RemoteDeps, SourceClients {
   clock: Clock;
   signal: AbortSignal;
@@ -60,27 +64,18 @@ export class PlanFetcher {
 
   /** @param existing for an edited repository, the existing one whose submodules may be contacted */
   async fetchChange(repository: GitRepository, existing?: GitRepository): Promise<FetchedChange> {
-    const fetched = await this.#fetchGit(
-      "change",
-      repository,
-      existing,
-      (secrets, checkSubmodule, signal) =>
-        this.deps.fetchChange(repository.spec, secrets, this.change, { ...this.#gitContext, checkSubmodule }, signal),
-    );
+    const download: GitDownload<FetchedChange> = (secrets, context, signal) =>
+      this.deps.fetchChange(repository.spec, secrets, this.change, context, signal);
+    const fetched = await this.#fetchGit("change", repository, existing, download);
     this.deps.retained.add(fetched.base.digest).add(fetched.merged.digest);
     return fetched;
   }
 
   /** Fetches the ref of an edited repository, without the change. */
-  async fetchRef(repository: GitRepository, existing: GitRepository): Promise<FetchedArtifact & { ref: string }> {
-    const fetched = await this.#fetchGit(
-      "ref",
-      repository,
-      existing,
-      (secrets, checkSubmodule, signal) =>
-        this.deps.fetchSource(repository.spec, secrets, undefined, { ...this.#gitContext, checkSubmodule }, signal),
-    );
-    return this.#retain(fetched);
+  async fetchRef(repository: GitRepository, existing: GitRepository): Promise<FetchResult> {
+    const download: GitDownload<FetchResult> = (secrets, context, signal) =>
+      this.deps.fetchSource(repository.spec, secrets, undefined, context, signal);
+    return this.#retain(await this.#fetchGit("ref", repository, existing, download));
   }
 
   fetchArtifact(registry: HelmRegistry | OCIRegistry, request: ArtifactRequest): Promise<FetchedArtifact> {
@@ -123,17 +118,12 @@ export class PlanFetcher {
     });
   }
 
-  get #gitContext(): Pick<RemoteDeps, "artifacts" | "workDir" | "allowFile"> {
-    const { artifacts, workDir, allowFile } = this.deps;
-    return { artifacts, workDir, allowFile };
-  }
-
   /** Repositories share a fetch only if their credentials are equal, so that knowing a URL gives no access to it. */
   async #fetchGit<T>(
     operation: string,
     repository: GitRepository,
     existing: GitRepository | undefined,
-    download: (secrets: Secrets, checkSubmodule: SubmoduleCheck | undefined, signal: AbortSignal) => Promise<T>,
+    download: GitDownload<T>,
   ): Promise<T> {
     const { url, ref, include, exclude, recurseSubmodules, secretRef, verify, timeout } = repository.spec;
     const { login, keys } = await this.#once(["secrets", repository.metadata.uid], async (): Promise<Secrets> => ({
@@ -142,23 +132,16 @@ export class PlanFetcher {
     }));
     const access = [url, login?.data, verify?.mode, keys?.metadata.uid, existing?.metadata.uid];
     const key = [operation, ...access, ref, include, exclude, recurseSubmodules];
-    return await this.#fetchOnce(
-      key,
-      durationMs(timeout),
-      (signal) =>
-        this.deps.githubApps.withLogin(login, url, signal, (login) => {
-          const check = existing && allowSubmodulesOf((checkSubmodule) =>
-            this.deps.fetchSource(
-              existing.spec,
-              { login, keys },
-              undefined,
-              { ...this.#gitContext, checkSubmodule },
-              signal,
-            )
-          );
-          return download({ login, keys }, check, signal);
-        }),
-    );
+    const { artifacts, workDir, allowFile, githubApps, fetchSource } = this.deps;
+    const context = { artifacts, workDir, allowFile };
+    const run = (signal: AbortSignal): Promise<T> =>
+      githubApps.withLogin(login, url, signal, (login) => {
+        const fetchExisting = (checkSubmodule: SubmoduleCheck): Promise<FetchResult> =>
+          fetchSource(existing!.spec, { login, keys }, undefined, { ...context, checkSubmodule }, signal);
+        const checkSubmodule = existing && allowSubmodulesOf(fetchExisting);
+        return download({ login, keys }, { ...context, checkSubmodule }, signal);
+      });
+    return await this.#fetchOnce(key, durationMs(timeout), run);
   }
 
   #retain<T extends { digest: string }>(artifact: T): T {

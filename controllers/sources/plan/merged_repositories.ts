@@ -2,10 +2,10 @@
 import type { GitRepository } from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
+import { normalizeGitUrl } from "../../../shared/base/net/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
 import type { ChangedRepository } from "../../common/plan/mod.ts";
-import { normalizeRemote } from "../../common/source_use/mod.ts";
 import { type FetchedArtifact, SourceFailure } from "../common/mod.ts";
 import { type FetchedChange, parseRevision } from "../git/mod.ts";
 import { getSourceId } from "./catalog.ts";
@@ -45,7 +45,8 @@ export class MergedRepositories {
   }
 
   #isSameRemote(url: string): boolean {
-    return normalizeRemote(url) === normalizeRemote(this.planned.spec.url);
+    const planned = this.planned.spec.url;
+    return (normalizeGitUrl(url) ?? url) === (normalizeGitUrl(planned) ?? planned);
   }
 
   async #receivesMerge(repository: GitRepository, existing: GitRepository | undefined): Promise<boolean> {

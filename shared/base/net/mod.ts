@@ -2,6 +2,7 @@
 export { ConnectionAgent } from "./agent.ts";
 export { formatByteLimit, hasMoreValues, limitBytes, ResponseTooLargeError } from "./body.ts";
 export { type ConnectOptions, openSocket } from "./connect.ts";
+export { normalizeGitUrl } from "./git_url.ts";
 export { HostAllowlist } from "./host_allowlist.ts";
 export { bypassesProxy, type Environment, parseProxyUrl, ProxyError, proxyFromEnvironment } from "./proxy.ts";
 export { type HttpResponse, type RequestOptions, sendRequest } from "./request.ts";
