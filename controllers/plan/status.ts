@@ -1,4 +1,4 @@
-/** Computes the status of a Plan. Viewers can read it, so it says nothing about individual Releases. @module */
+/** Computes the status of a Plan. It is the same for every reader, so it says nothing about individual Releases. @module */
 import type { Plan, PlanStatus } from "../../shared/api/mod.ts";
 import { type PlanResult, readPlanResult } from "../../shared/api/plan/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";

@@ -1,10 +1,11 @@
 /** Fetches the files of a Release on both sides of the change, and decides whether it has to be rendered. @module */
 import { parseCommit, type Release } from "../../../shared/api/mod.ts";
+import { readFreeze } from "../../../shared/api/state/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { PlanSide, ReleaseChange, ReleaseSide } from "../../common/plan/mod.ts";
 import type { HubView } from "./hub_view.ts";
 import { readsChangedRepository } from "./inputs.ts";
-import type { PlanContext, Subject } from "./types.ts";
+import { getRelease, type PlanContext, type Subject } from "./types.ts";
 
 export interface Candidate {
   subject: Subject;
@@ -20,7 +21,7 @@ export interface Candidate {
 
 export async function loadCandidate(ctx: PlanContext, view: HubView, subject: Subject): Promise<Candidate> {
   const live = view.objects<Release>("live", "Release").get(subject.key);
-  const holds = [...subject.holds, ...listInheritedHolds(subject)];
+  const holds = [...subject.holds, ...listInheritedHolds(subject), ...listClusterHolds(ctx, view, getRelease(subject))];
   const candidate = { subject, exists: live !== undefined, isAffected: true, isBehind: false, holds };
   if (subject.obstacle || subject.consequence?.type === "Reject") return { ...candidate, change: undefined };
 
@@ -52,6 +53,15 @@ function listInheritedHolds({ key, edits }: Subject): string[] {
   return edits.filter(({ owner, holds }) => owner !== key && holds.length > 0).flatMap(({ owner, holds }) =>
     owner.split("/")[0] === key.split("/")[0] ? holds : "It waits for a held Release in another namespace"
   );
+}
+
+/** The predictor sees only the current Cluster. */
+function listClusterHolds({ clock }: PlanContext, view: HubView, release: Release): string[] {
+  const [wasHeld, isHeld] = (["live", "merged"] as const).map((side) => {
+    const cluster = view.cluster(side, release);
+    return cluster && (cluster.spec.suspend || readFreeze(cluster, clock.now()) !== undefined);
+  });
+  return isHeld && !wasHeld ? ["The change also freezes or suspends its Cluster"] : [];
 }
 
 function collectObjects({ edits }: Subject, side: PlanSide, location: string): Map<string, Unstructured | null> {

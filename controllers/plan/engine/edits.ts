@@ -2,6 +2,7 @@
 import { CONFIG_MAPS, getClusterAccess, goesToHub, GROUP, type Release, SECRETS } from "../../../shared/api/mod.ts";
 import type { NotChecked, PlanObject } from "../../../shared/api/plan/mod.ts";
 import { specContains } from "../../../shared/api/releaseset/mod.ts";
+import { followsSource, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { APPLY_MANAGER, resolveObjectNamespace } from "../../../shared/cluster/apply/mod.ts";
@@ -9,7 +10,7 @@ import { getHubName, getOwner, withOwnerLabel } from "../../../shared/cluster/ta
 import { ignoreNotFound, keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { getGroupVersionKind } from "../../../shared/render/pipeline/mod.ts";
 import { sha256 } from "../../common/mod.ts";
-import type { Prediction, RenderedChange } from "../../common/plan/mod.ts";
+import { hasPlaceholder, type Prediction, type RenderedChange } from "../../common/plan/mod.ts";
 import { isRejection } from "./failures.ts";
 import { editId, FOLLOWED_RESOURCES, type HubView } from "./hub_view.ts";
 import { Memo } from "./memo.ts";
@@ -60,7 +61,7 @@ export class EditFinder {
       const { object, after } = change;
       const edit = createEdit(source, change, view.location);
       const live = view.objects<Unstructured>("live", object.kind).get(edit.key);
-      if (!isEdited(change) && (!isBehind || (live && specContains(live.spec, after!.spec)))) return;
+      if (!isEdited(change) && (!isBehind || await this.#isApplied(object, after!))) return;
       const result = object.group === GROUP ? await this.#admit(release, edit, live) : edit;
       if (typeof result !== "string") found.edits.push(result);
       else if (isEdited(change)) {
@@ -93,11 +94,27 @@ export class EditFinder {
 
   /** A Cluster without a known ID may point to the hub. The owner label of the object in the hub shows that. */
   async #ownsInHub({ metadata }: Release, object: PlanObject): Promise<boolean> {
-    const { client, signal } = this.ctx;
-    const live = object.group === GROUP
-      ? this.view.objects("live", object.kind).get(keyOf({ metadata: object }))
-      : await ignoreNotFound(client.get(object.kind === "Secret" ? SECRETS : CONFIG_MAPS, object, { signal }));
+    const live = await this.#readLive(object);
     return live !== undefined && getOwner(live)?.uid === metadata.uid;
+  }
+
+  /** The data of a Secret is never compared, so that a plan cannot confirm a guess. */
+  async #isApplied(object: PlanObject, { spec, data, metadata: { labels } }: Unstructured): Promise<boolean> {
+    const live = await this.#readLive(object);
+    return live !== undefined && (object.kind === "Secret" ||
+      [[live.spec, spec], [live.data, data], [live.metadata.labels, labels]].every(([has, needs]) =>
+        !needs || specContains(has, needs)
+      ));
+  }
+
+  async #readLive(object: PlanObject): Promise<Unstructured | undefined> {
+    const { client, signal } = this.ctx;
+    if (object.group === GROUP) {
+      return this.view.objects<Unstructured>("live", object.kind).get(keyOf({ metadata: object }));
+    }
+    return await ignoreNotFound(
+      client.get<Unstructured>(object.kind === "Secret" ? SECRETS : CONFIG_MAPS, object, { signal }),
+    );
   }
 
   /** Replaces the manifests of an edit with the objects that the API server would store, or explains why it cannot. */
@@ -105,6 +122,7 @@ export class EditFinder {
     if (!edit.merged) return { ...edit, base: undefined };
     const owner = live && getOwner(live);
     if (live && !owner) return "it exists in the hub, and this Release did not create it";
+    if (hasPlaceholder(canonicalJson(edit.merged))) return "it contains Secret data, which a plan does not use";
     const merged = await this.#dryRun(parent, edit.merged, live);
     if (typeof merged === "number") return `the hub rejected its dry run with status ${merged}`;
     const base = edit.base && await this.#dryRun(parent, edit.base, live);
@@ -171,7 +189,9 @@ function listChanges({ release, rendered, prediction }: EditSource): ManifestCha
 
 function createEdit(source: EditSource, { object, before, after, isDeleted }: ManifestChange, location: string): Edit {
   const { release, prediction, inheritedHolds } = source;
-  const own = prediction.holds.length > 0 ? [`It waits for Release ${release.metadata.name}, which is held`] : [];
+  // The prediction has no holds if the change leaves the Release as it is.
+  const isHeld = prediction.isChanged ? prediction.holds.length > 0 : !followsSource(readReleaseState(release));
+  const own = isHeld ? [`It waits for Release ${release.metadata.name}, which is held`] : [];
   const merged = isDeleted ? null : after;
   return {
     location,

@@ -30,6 +30,8 @@ const FORBIDDEN = "The change affects Releases whose diffs the requester may not
 interface FollowedParent extends FoundEdits {
   subject: Subject;
   rendered: RenderedChange;
+  /** Whether an outage may have hidden some of its edits. */
+  isTransient: boolean;
 }
 
 export class Planner {
@@ -90,13 +92,19 @@ export class Planner {
     const rendered = await this.#render(candidate);
     const prediction = await rendered.predict([], this.ctx.signal);
     const source = { release: getRelease(subject), rendered, prediction, inheritedHolds, isBehind };
-    return { subject, rendered, ...await this.#finder.findInHub(source) };
+    return { subject, rendered, isTransient: prediction.isTransient, ...await this.#finder.findInHub(source) };
   }
 
   async #predictAll(): Promise<Edit[]> {
     const { ctx: { limits }, view, report } = this;
     const { subjects, unresolved } = await this.#selector.selectAll(view);
     report.clear();
+    if (this.#parents.values().some(({ isTransient }) => isTransient)) {
+      report.addProblem(
+        "The children of a parent Release may be missing, because an outage kept it from being checked",
+        true,
+      );
+    }
     for (const [key, { notFetched, isTransient }] of unresolved) {
       if (await this.mayDiff("releasesets", key)) report.addSetProblem(key, notFetched, isTransient);
       else report.addProblem(FORBIDDEN);
@@ -109,7 +117,7 @@ export class Planner {
     // This entry remains if the plan ends early.
     for (const { subject, exists, change, holds } of affected) {
       const message = change ? "The plan ended before this Release was checked" : subject.obstacle;
-      report.addRelease(subject, exists, { holds, notChecked: message ? [{ message }] : [] });
+      report.addRelease(subject, exists, { holds: [...new Set(holds)], notChecked: message ? [{ message }] : [] });
     }
     const referenced = listReferenced(view, subjects);
     const renderable = affected.filter(({ change }) => change);

@@ -10,6 +10,7 @@ import {
   type ReleaseSet,
   sourceObjectKey,
 } from "../../../shared/api/mod.ts";
+import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { ignoreNotFound, type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import type { NotFetched, PlanSide, PreviewedMember, PreviewedSet } from "../../common/plan/mod.ts";
@@ -57,7 +58,13 @@ export async function expandSet(
     listRepositories(ctx, set, releases).some((key) =>
       changesRepository(ctx.change, key) || view.findEdit("GitRepository", key)
     );
-  if (!isTouched && view.edits.length === 0) return [];
+  if (changesPullRequests(view, set)) {
+    return {
+      notFetched: "The change edits which pull requests its GitRepository lists, which can add or delete environments",
+    };
+  }
+  // Resolving a set is expensive, and it does not depend on other Releases and sets.
+  if (!isTouched && view.edits.every(({ kind }) => kind === "Release" || kind === "ReleaseSet")) return [];
 
   const baseSet = view.objects<ReleaseSet>("base", "ReleaseSet").get(keyOf(set));
   const base = baseSet && await resolveSet(ctx, view, "base", baseSet, releases);
@@ -71,6 +78,17 @@ export async function expandSet(
     if (subject) subjects.push(subject);
   });
   return subjects;
+}
+
+function changesPullRequests(view: HubView, { metadata, spec }: ReleaseSet): boolean {
+  const from = spec.items?.pullRequests;
+  if (!from) return false;
+  const key = `${from.namespace ?? metadata.namespace}/${from.repository}`;
+  const [before, after] = (["base", "merged"] as const).map((side) => {
+    const { url, ref, pullRequests } = view.objects<GitRepository>(side, "GitRepository").get(key)?.spec ?? {};
+    return canonicalJson({ url, ref, pullRequests });
+  });
+  return before !== after;
 }
 
 /** Returns the keys of the GitRepositories that the set may read, without resolving it. */
@@ -113,7 +131,8 @@ async function resolveSet(
   const resolved = new ResolvedReleaseSet(set, maps, listing.items);
   const clusters = view.objects<Cluster>(side, "Cluster");
   const listGrants = view.grants(side);
-  const preview = await ctx.previewSet(ctx, { resolved, clusters, listGrants, releases, now: ctx.clock.now() });
+  const input = { resolved, pullRequests: listing.pullRequests, clusters, listGrants, releases, now: ctx.clock.now() };
+  const preview = await ctx.previewSet(ctx, input);
   const changed = ctx.change.repositories.get(itemsKey);
   const itemHolds = changed && "holds" in changed ? changed.holds : [];
   return typeof preview === "string" ? { notFetched: preview } : { ...preview, set, itemHolds };
