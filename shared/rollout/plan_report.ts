@@ -6,8 +6,7 @@
  * system namespace. The Plan cannot own a Render there, so the `plan` role deletes it.
  * @module
  */
-import { API_VERSION, RENDERS } from "../api/mod.ts";
-import type { Plan } from "../api/kinds/plan.ts";
+import { API_VERSION, type Plan, RENDERS } from "../api/mod.ts";
 import type { PlanReport } from "../api/plan/mod.ts";
 import { ignoreNotFound, type KubeClient, type Unstructured } from "../kube/client/mod.ts";
 import { getRender, putRender, putSharedRender, RenderStoreError } from "../render/pipeline/mod.ts";

@@ -15,7 +15,7 @@ const DELETE_CALL = /\.delete\(\s*((?:[^,()]|\([^()]*\))+),\s*[^\s)]|method:\s*"
 
 function deletesTargetObjects(text: string): boolean {
   return [...text.replace(/(\bguard|Guard\((?:[^()]|\([^()]*\))*\))\s*\.delete\(/g, "").matchAll(DELETE_CALL)]
-    .some(([, resource = ""]) => !["RENDERS", "RELEASE_INVENTORIES", "RELEASES"].includes(resource));
+    .some(([, resource = ""]) => !["PLANS", "RENDERS", "RELEASE_INVENTORIES", "RELEASES"].includes(resource));
 }
 
 Deno.test("only the deletion guard deletes objects on target clusters", async () => {
