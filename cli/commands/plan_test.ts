@@ -11,6 +11,8 @@ import { eventually } from "../../tests/support/base/mod.ts";
 import { TestRepository } from "../../tests/support/sources/repository.ts";
 import { withCli } from "../../tests/support/storage/backup.ts";
 import { runConvoy } from "../../tests/support/system/run_convoy.ts";
+import { complete } from "../completion.ts";
+import { createProgram } from "../program.ts";
 
 const USER = ["-c", "user.name=test", "-c", "user.email=test@convoy.invalid"];
 
@@ -211,4 +213,12 @@ test("exits with 1 only for a complete plan with changes", async (fixture) => {
   await fixture.expectFailure(/omit --ref/, "--ref", "HEAD");
   await fixture.expectFailure(/must be a branch/, "--ref", "main~1");
   await fixture.expectFailure(/Cannot read a Git checkout/, "-f", fixture.dir);
+});
+
+test("completes GitRepositories and Plans", async ({ client, kubeconfig }) => {
+  await client.create(PLANS, buildPlan("earlier"));
+  const program = createProgram({ print() {}, printError() {}, version: { convoy: "", deno: "", platform: "" } });
+  for (const [word, value] of [["", "apps"], ["plan/", "plan/earlier"]] as const) {
+    assert.deepEqual((await complete(program, ["plan", "--kubeconfig", kubeconfig, word])).candidates, [{ value }]);
+  }
 });

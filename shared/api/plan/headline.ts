@@ -10,7 +10,9 @@ const NOUNS = [["Delete", "deletion"], ["Recreate", "recreation"], ["Restart", "
 export function formatHeadline(report: PlanReport): string {
   const { releases, notChecked, examined } = report;
   const result = readPlanResult(report);
-  if (result === "Unchanged") return `No changes: ${formatCount(examined, "Release")} examined.`;
+  if (result === "Unchanged") {
+    return `No changes: ${examined > 0 ? `${formatCount(examined, "Release")} examined` : "no Release is affected"}.`;
+  }
   const problems = [
     ...countConsequences(report, "Reject", "rejection"),
     ...notChecked.length > 0 ? [`${formatCount(notChecked.length, "part")} not checked`] : [],

@@ -8,12 +8,15 @@ import {
   HELM_REGISTRIES,
   IN_CLUSTER_APPROVED_BY,
   NOTIFICATIONS,
+  PLANS,
   type Release,
   RELEASE_SETS,
   RELEASES,
   type ReleaseSet,
 } from "../../../shared/api/mod.ts";
 import type { KubeClient, KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
+import { buildPlan } from "../../support/apiserver/plans.ts";
+import { configMap } from "../../support/system/manifests.ts";
 import { until } from "../aggregated/host.ts";
 import { apply, bind, object, type Rule, type Team } from "./world.ts";
 
@@ -189,5 +192,28 @@ export const WRITE_RULES: Record<string, Rule> = {
     const body = { metadata: { annotations: { [IN_CLUSTER_APPROVED_BY]: "alice" } }, spec: { qps: 5 } };
     const { metadata } = await owner.patch(CLUSTERS, { namespace: team.name, name: "web" }, { type: "merge", body });
     assert.equal(metadata.annotations?.[IN_CLUSTER_APPROVED_BY], trusted);
+  },
+
+  async Plans(world) {
+    const team = await world.addTeam();
+    const manifest = (version: string) => ({ "web/a.yaml": configMap("web", { version }, team.app) });
+    await team.git.commit(manifest("old"));
+    await team.grant({ serviceAccounts: undefined });
+    await team.addRelease("web");
+    await team.expect("web", "RolloutSucceeded=True");
+    await team.git.commitToBranch("fix", manifest("new"));
+    const { code, out, err } = await team.runConvoy("plan", "--ref", "fix");
+    assert.equal(code, 1, out + err);
+    assert.match(out, /^\+ +version: new/m);
+
+    const user = await team.addUser(
+      [{ apiGroups: [GROUP], resources: ["plans"], verbs: ["create"] }],
+      `${team.name}-ci`,
+    );
+    await user.create(PLANS, buildPlan("forged", { requester: { username: `${team.name}-edit` } }, team.name));
+    const forged = await team.runConvoy("plan", "plan/forged");
+    assert.match(forged.out, /^Incomplete/);
+    assert.doesNotMatch(forged.out, /version/);
+    await team.expectData("web", { version: "old" });
   },
 };
