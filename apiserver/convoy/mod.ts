@@ -3,4 +3,3 @@ export { findClosest, openAdmission } from "./admission/mod.ts";
 export { customResourceDefinitions, kindDefinitions } from "./kinds.ts";
 export { withLiveReads } from "./live/mod.ts";
 export { releaseSourceRead } from "./release_source.ts";
-export { normalizeGitUrl } from "../../shared/base/net/mod.ts";

@@ -1,7 +1,7 @@
 /** Compares the remotes of a checkout with the URL of a GitRepository. @module */
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { normalizeGitUrl } from "../../apiserver/convoy/mod.ts";
+import { normalizeGitUrl } from "../../shared/base/net/mod.ts";
 import type { Checkout } from "./checkout.ts";
 
 export interface Remote {

@@ -40,13 +40,15 @@ export function restrictReport(
   const releases = report.releases.filter((release) => mayRead(toSubject(release)));
   const used = [...new Set(releases.flatMap(({ diff }) => diff ?? []))];
   const indexes = new Map<number | undefined, number>(used.map((old, index) => [old, index]));
+  // The context lines of a shared diff can come from any of its Releases.
+  const hidden = new Set(report.releases.filter((release) => !mayRead(toSubject(release))).map(({ diff }) => diff));
   const counts = [...Map.groupBy(withheld, ({ kind }) => kind)].map(([kind, { length }]) => formatCount(length, kind));
   return {
     ...report,
     releases: releases.map((release) =>
       indexes.has(release.diff) ? { ...release, diff: indexes.get(release.diff)! } : release
     ),
-    diffs: used.map((index) => report.diffs[index]!),
+    diffs: used.map((index) => ({ ...report.diffs[index]!, ...hidden.has(index) && { text: "", truncated: true } })),
     notChecked: [
       ...report.notChecked.filter(({ subject }) => !subject || mayRead(subject)),
       { message: `The change also concerns ${counts.join(" and ")} ${why}` },

@@ -6,6 +6,7 @@ import {
   type PlanDiff,
   type PlannedRelease,
   type PlanReport,
+  restrictReport,
   summarizePlan,
 } from "./mod.ts";
 
@@ -107,4 +108,9 @@ Deno.test("formatPlanMarkdown: cuts long diffs, then omits diffs, and shortens t
   assert.match(format(10_000), /Diffs[^]*\d+ of 100 not shown/);
   assert.match(format(2000), /old0[^]*\d+ of 100 not shown/);
   assert.doesNotMatch(format(2000), /Diffs/);
+});
+
+Deno.test("restrictReport: omits the text of a diff that a withheld Release shares", () => {
+  const { diffs } = restrictReport(buildFleet(2), ({ name }) => name === "web-eu-1");
+  assert.deepEqual(diffs, [{ objects: DIFF.objects, text: "", truncated: true }]);
 });
