@@ -169,7 +169,7 @@ export class ReleaseSetReconciler {
     await cache.store.include(revisions, selected);
     const fleet = this.#observe(pass, inputs);
     fleet.removal = await this.#planRemoval(pass, fleet, inputs);
-    const plan = this.#plan(pass, fleet, inputs === undefined);
+    const plan = this.#plan(pass, fleet, inputs);
     const addedSince = cache.delayTimer.retainAddedSince(set, now, {
       removes: fleet.unmatched.length > 0,
       adds: listUpdates(set, fleet, plan).some(({ member }) => !member.live),
@@ -280,12 +280,13 @@ export class ReleaseSetReconciler {
       unmatched,
       addedSince: delayTimer.getAddedSince(set, now),
     }, signal);
-    if (uninstalls) uninstalls.doubt ??= describeUnconfirmed(inputs, unmatched);
+    if (uninstalls) uninstalls.doubt = describeUnconfirmed(inputs, unmatched) ?? uninstalls.doubt;
     const guards = { before, restored, isOutdated, parentLimit, uninstalls };
     return planRemoval({ ...guards, spec: set.spec, unmatched, matched, measure, now });
   }
 
-  #plan(pass: Pass, fleet: Fleet, isNewestUncertain: boolean): Plan {
+  #plan(pass: Pass, fleet: Fleet, inputs: CurrentInputs | undefined): Plan {
+    const isNewestUncertain = inputs === undefined;
     const { set, cache, revisions: { progress, finishedBeforeUpgrade }, sync, now } = pass;
     // Releases that follow their source wait for the newest template, so a queued step could not finish an older one.
     const restarts = set.spec.strategy.commits === "Follow" &&
@@ -308,7 +309,7 @@ export class ReleaseSetReconciler {
       isNewestUncertain,
       finishedBeforeUpgrade,
     };
-    return spec.items?.pullRequests ? planEnvironments(input, fleet) : planRollout(input);
+    return spec.items?.pullRequests ? planEnvironments(input, fleet, inputs?.pullRequests) : planRollout(input);
   }
 
   #createCheckReader({ set, selected, revisions }: Pass, fleet: Fleet): CheckReader {

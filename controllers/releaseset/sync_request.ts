@@ -15,7 +15,7 @@ import {
 } from "../../shared/api/mod.ts";
 import type { Informer } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { findUsableSource } from "../common/release_set/mod.ts";
+import { findListingFailure, findUsableSource } from "../common/release_set/mod.ts";
 
 type Source = GitRepository | HelmRegistry | OCIRegistry;
 
@@ -55,7 +55,8 @@ export function readSyncRequest(
     // The set itself reports a source that it cannot use.
     if (typeof source === "string" || source.metadata.deletionTimestamp) continue;
     if (!source.spec.suspend && !source.status?.handledSyncRequests?.includes(id)) return undefined;
-    const cause = source.spec.suspend ? "it is paused" : findFetchError(source, fetch);
+    const unlisted = name === set.spec.items?.pullRequests?.repository && findListingFailure(source as GitRepository);
+    const cause = source.spec.suspend ? "it is paused" : findFetchError(source, fetch) ?? unlisted;
     if (cause) error ??= `Cannot fetch ${kind} ${name}: ${cause}`.slice(0, MAX_ERROR_LENGTH);
   }
   return { request, error };

@@ -96,7 +96,8 @@ export class ItemLister {
       if (typeof listing === "string") return { error: listing };
       const pullRequests = selectPullRequests(set, source, listing);
       const found = toPullRequestItems(pullRequests);
-      return { ...await load(JSON.stringify(found), () => Promise.resolve(found)), pullRequests };
+      const isOutdated = pullRequests.failure !== undefined;
+      return { ...await load(JSON.stringify(found), () => Promise.resolve(found)), pullRequests, isOutdated };
     }
     const { artifact, conditions } = source.status ?? {};
     const ready = findCondition(conditions, "Ready");

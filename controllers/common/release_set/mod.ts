@@ -5,4 +5,9 @@ export { findUsableSource } from "./usable_source.ts";
 export * from "./source_pins.ts";
 export { loadRevision, type PinnedRelease, SetRevision } from "./revision.ts";
 export type { CreateInstallRenderer, InstallRenderer } from "./install_renderer.ts";
-export { type PullRequestSelection, selectPullRequests, toPullRequestItems } from "./pull_requests.ts";
+export {
+  findListingFailure,
+  type PullRequestSelection,
+  selectPullRequests,
+  toPullRequestItems,
+} from "./pull_requests.ts";

@@ -26,6 +26,8 @@ export interface PullRequestSelection {
   listing: PullRequestsStatus;
   /** The labels that the set or its GitRepository requires, sorted. */
   labels: string[];
+  /** Why the listing may be outdated or incomplete. What it contains was read from the Git host. */
+  failure?: string | undefined;
 }
 
 export interface PullRequestItem {
@@ -35,17 +37,20 @@ export interface PullRequestItem {
   annotations: Record<string, string>;
 }
 
-/** Returns the complete and current listing, or a message if the open pull requests are not known. */
+/** Returns the last listing for the current spec, or a message if the open pull requests are not known. */
 export function readListing(repository: GitRepository): PullRequestsStatus | string {
   const title = `GitRepository ${repository.metadata.name}`;
   const { pullRequests, suspend } = repository.spec;
   if (!pullRequests) return `Cannot list spec.items: ${title} lists no pull requests: set its spec.pullRequests`;
-  const listing = getPullRequests(repository);
-  const listed = findCondition(repository.status?.conditions, PULL_REQUESTS_LISTED);
   const waiting = `Waiting for ${title} to list its pull requests`;
   if (suspend) return `${waiting}: it is suspended (spec.suspend)`;
-  if (listed?.status === "False") return `${waiting}: ${listed.reason}: ${listed.message}`;
-  return listing && listed?.status === "True" ? listing : waiting;
+  const failure = findListingFailure(repository);
+  return getPullRequests(repository) ?? (failure ? `${waiting}: ${failure}` : waiting);
+}
+
+export function findListingFailure({ status }: Pick<GitRepository, "status">): string | undefined {
+  const listed = findCondition(status?.conditions, PULL_REQUESTS_LISTED);
+  return listed && listed.status !== "True" ? `${listed.reason}: ${listed.message}` : undefined;
 }
 
 export function selectPullRequests(
@@ -54,10 +59,11 @@ export function selectPullRequests(
   listing: PullRequestsStatus,
 ): PullRequestSelection {
   const labels = new Set([...repository.spec.pullRequests?.labels ?? [], ...spec.items?.pullRequests?.labels ?? []]);
-  return { source: keyOf(repository), listing, labels: [...labels].sort() };
+  return { source: keyOf(repository), listing, labels: [...labels].sort(), failure: findListingFailure(repository) };
 }
 
 export function toPullRequestItems({ source, listing, labels: required }: PullRequestSelection): PullRequestItem[] {
+  const targetBranch = listing.target.slice(listing.target.indexOf("@") + 1);
   return listing.items.filter((item) => hasAllLabels(item, required)).map(({ number, commit, branch, labels }) => ({
     value: {
       name: String(number),
@@ -66,6 +72,8 @@ export function toPullRequestItems({ source, listing, labels: required }: PullRe
       shortCommit: commit.slice(0, SHORT_COMMIT_LENGTH),
       branch,
       branchSlug: toSlug(branch) || `pr-${number}`,
+      targetBranch,
+      targetBranchSlug: toSlug(targetBranch),
       labels,
     },
     head: { repository: source, number, commit },

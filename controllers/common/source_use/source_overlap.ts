@@ -2,6 +2,7 @@
 import {
   findArtifactEntry,
   followedArtifact,
+  getEnvironment,
   getSourceRef,
   type GitRepository,
   ORIGINAL_REPOSITORY_ANNOTATION,
@@ -22,9 +23,9 @@ import { getSourceObject, type SourceDeps, sourceKey } from "./source_object.ts"
  */
 export type SourceOverlap = "object" | "ref" | "remote";
 
-/** Returns undefined if no revision can move an object between the Releases, as with charts from a registry. */
+/** Returns undefined if no revision can move an object between the Releases, as with charts or two pull requests. */
 export function sourceOverlap(a: Release, b: Release, sources: SourceDeps): SourceOverlap | undefined {
-  if (a.spec.source.chart || b.spec.source.chart) return undefined;
+  if (a.spec.source.chart || b.spec.source.chart || getEnvironment(a) !== getEnvironment(b)) return undefined;
   const requested = followedArtifact(a.spec);
   const other = followedArtifact(b.spec);
   if (requested?.kind !== other?.kind || requested?.name !== other?.name || requested?.reference !== other?.reference) {

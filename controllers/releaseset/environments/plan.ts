@@ -4,6 +4,7 @@
  * @module
  */
 import { formatCount, formatNames } from "../../../shared/base/format/mod.ts";
+import type { PullRequestSelection } from "../../common/release_set/mod.ts";
 import type { Fleet } from "../fleet.ts";
 import { releaseName } from "../names.ts";
 import type { ObservedMember } from "../observe/members.ts";
@@ -21,7 +22,7 @@ import {
   type Verdict,
 } from "../plan/mod.ts";
 
-export function planEnvironments(stored: PlanInput, fleet: Fleet): Plan {
+export function planEnvironments(stored: PlanInput, fleet: Fleet, selection: PullRequestSelection | undefined): Plan {
   const progress = structuredClone(stored.progress);
   const record = new StepRecord(progress, 0, stored.now);
   const input = { ...stored, progress };
@@ -34,12 +35,14 @@ export function planEnvironments(stored: PlanInput, fleet: Fleet): Plan {
   const gate = checkUpdate(context, outdated);
   const wanted = gate || input.isNewestUncertain ? [] : outdated.filter(({ isFrozen }) => !isFrozen);
   const toUpdate = wanted.map(({ cluster }) => cluster);
-  const running = gate ?? evaluate(context, fleet);
+  const running = describeListing(selection) ?? gate ?? evaluate(context, fleet);
   if (!record.status.passed && !input.isNewestUncertain) recordResult(record, running);
   const clusters = { own, shared: [], earlier: [], later: [], reserved: [] };
   describeStep({ context, clusters, running }, { chosen: toUpdate, unavailable: [] });
 
   const reason = record.status.reason as Reason;
+  const skipped = selection?.listing.skipped;
+  const overflow = skipped && `${formatCount(skipped, "pull request")} skipped by spec.pullRequests.limit`;
   const isStepRunning = toUpdate.length > 0 || fleet.members.some(({ excluded }) => excluded === "Fetching");
   return {
     toUpdate,
@@ -48,9 +51,16 @@ export function planEnvironments(stored: PlanInput, fleet: Fleet): Plan {
     progress: JSON.parse(JSON.stringify(progress)),
     status: REASONS[reason],
     reason,
-    message: record.status.message ?? "",
+    message: [record.status.message, overflow].filter(Boolean).join("; "),
     ...(gate?.requeueAt !== undefined && { requeueAt: gate.requeueAt }),
   };
+}
+
+/** The set still acts on what is known, because the cause may be a single pull request that cannot be read. */
+function describeListing(selection: PullRequestSelection | undefined): Verdict | undefined {
+  if (!selection?.failure) return undefined;
+  const message = `The pull requests of GitRepository ${selection.source} may be outdated: ${selection.failure}`;
+  return { reason: "PullRequestsNotListed", message };
 }
 
 function recordResult(record: StepRecord, { reason, message }: Verdict): void {

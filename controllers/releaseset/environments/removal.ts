@@ -22,7 +22,7 @@ type FindCluster = (release: Release) => Cluster | undefined;
 /** Whether a Release that the set no longer selects may be deleted without `maxDelete` and `deletionDelay`. */
 export function hasEnded(
   set: ReleaseSet,
-  { pullRequests, resolved }: CurrentInputs,
+  { pullRequests, resolved }: Pick<CurrentInputs, "pullRequests" | "resolved">,
   release: Release,
   findCluster: FindCluster,
 ): boolean {
@@ -46,7 +46,7 @@ function mayBeFromBackup({ status }: ReleaseSet, { metadata }: Release): boolean
 
 /** Returns why the deletion of unmatched Releases needs an approval, if the state of a pull request is unknown. */
 export function describeUnconfirmed(
-  { pullRequests }: CurrentInputs,
+  { pullRequests }: Pick<CurrentInputs, "pullRequests">,
   unmatched: readonly Release[],
 ): string | undefined {
   if (!pullRequests) return undefined;

@@ -128,6 +128,7 @@ export const REASONS = {
   NoClusters: "Unknown",
   ObserveOnly: "Unknown",
   Pinned: "Unknown",
+  PullRequestsNotListed: "Unknown",
   RestorePending: "Unknown",
   Suspended: "Unknown",
   CheckFailed: "False",

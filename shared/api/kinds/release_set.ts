@@ -65,7 +65,7 @@ const items = withRules(
         "Selects only the pull requests that have all of these labels.",
       ),
     }).optional().describe(
-      "One independent item for each open pull request, with number, commit, shortCommit, branch, branchSlug and labels.",
+      "One independent item for each open pull request, with fields such as number, commit, branch, branchSlug and labels.",
     ),
     name: text(1024).optional().describe(
       "Name of an item, with expressions over item. It identifies the item's Releases. Defaults to item.name.",
