@@ -21,6 +21,15 @@ export interface SecretOrigin {
   name: string;
   /** Distinguishes Secrets of the same name on several clusters. */
   cluster?: string | undefined;
+  part?: SecretPart;
+}
+
+/** A copy of a Secret with other keys. */
+export interface SecretPart {
+  /** Distinguishes its name from that of other copies. */
+  suffix: string;
+  /** A jq expression for its data. */
+  data: string;
 }
 
 /** Metadata that only the server or the other tool's own bookkeeping uses. */
@@ -77,9 +86,10 @@ export class Conversion {
   }
 
   /** Returns the name that a Secret or ConfigMap has in Convoy's namespace, and reports how to copy it there. */
-  needSecret({ namespace, name, cluster }: SecretOrigin, kind = "Secret"): string {
-    const copy = this.names.claim(`${kind}/${cluster}/${namespace}/${name}`, cluster, namespace, name);
-    const filter = `{apiVersion, kind, type, data, metadata: {name: "${copy}"}}`;
+  needSecret({ namespace, name, cluster, part }: SecretOrigin, kind = "Secret"): string {
+    const identity = `${kind}/${cluster}/${namespace}/${name}${part ? `/${part.suffix}` : ""}`;
+    const copy = this.names.claim(identity, cluster, namespace, name, part?.suffix);
+    const filter = `{apiVersion, kind, ${part ? `data: ${part.data}` : "type, data"}, metadata: {name: "${copy}"}}`;
     this.secrets.set(
       copy,
       `copy it from ${

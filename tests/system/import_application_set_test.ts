@@ -246,7 +246,7 @@ Deno.test("import argocd: RollingSync by cluster labels becomes steps", async ()
 Deno.test("import argocd: an ApplicationSet that cannot be converted is named, and the rest is converted", async () => {
   const go = { goTemplate: true, destination: { name: "{{.name}}" } };
   const { code, err, sets } = await importSets([
-    applicationSet([{ pullRequest: {} }], { path: "p" }, {}, "pulls"),
+    applicationSet([{ scmProvider: {} }], { path: "p" }, {}, "pulls"),
     applicationSet([{ clusters: {} }], { path: "{{ sha256sum .name }}" }, go, "hash"),
     applicationSet([{ clusters: {} }], { path: "{{ if .name }}" }, go, "open"),
     applicationSet([{ clusters: {} }], { path: "p" }, LOCAL, "hub"),
@@ -255,7 +255,7 @@ Deno.test("import argocd: an ApplicationSet that cannot be converted is named, a
   assert.deepEqual([code, sets.map((set) => set.metadata.name)], [1, ["set"]]);
   for (
     const message of [
-      /pulls: not converted: spec.generators\[0\].pullRequest: Convoy has no such generator/,
+      /pulls: not converted: spec.generators\[0\].scmProvider: Convoy has no such generator/,
       /hash: not converted: .*sha256sum/,
       /open: not converted: .*end/,
       /hub: not converted: .*no cluster Secrets/,

@@ -176,7 +176,7 @@ export class Converter {
       findFolder: (url, path) => this.#folders.find(url, path),
       addSource: (kind, source, repoURL = source.url) => {
         const access = this.#repositories.configure(conversion, kind, repoURL, project);
-        const name = conversion.addSource(kind, { ...source, ...access, interval });
+        const name = conversion.addSource(kind, { ...source, ...access, interval: source["interval"] ?? interval });
         this.#sourcesByProject.set(
           project,
           (this.#sourcesByProject.get(project) ?? new Map()).set(name, { kind, name }),

@@ -1,6 +1,6 @@
 /** Converts an ApplicationSet's template, for one set of parameters, to ReleaseSets or Releases. @module */
 import { selectsCluster } from "../../../../shared/api/releaseset/mod.ts";
-import { isObject, type JsonObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
+import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
 import { parseYaml, YamlError } from "../../../../shared/base/yaml/mod.ts";
 import { mergePatch } from "../../../../shared/kube/patch/mod.ts";
 import { Conversion } from "../../conversion.ts";
@@ -12,6 +12,7 @@ import type { ClusterReference } from "../clusters.ts";
 import { addGitRepository } from "../location.ts";
 import { lookUp, type Parameters, type SetContext } from "./parameters.ts";
 import { hasPlaceholder, NeedsExpansion, select } from "./placeholders.ts";
+import { addListingRepository, HEAD_REF } from "./pull_request_sources.ts";
 
 /** A Release or ReleaseSet whose strings still have placeholders. */
 export interface Draft {
@@ -30,7 +31,7 @@ export interface Draft {
   repoURL: string | undefined;
   /** The names of the parameters that the template reads from `vars`. */
   variables: ReadonlySet<string>;
-  /** The name of the Git generator's repository. */
+  /** The name of the Git or pull request generator's repository. */
   itemRepository: string | undefined;
 }
 
@@ -54,6 +55,7 @@ export function createDrafts(set: Fields, template: JsonObject, parameters: Para
     ? new Fields(fields.peek("spec.sources")).items()
     : [fields.at("spec.source")];
   const settings = sources.map((source) => source.peek()).filter(isObject);
+  const listing = parameters.pullRequests && addListingRepository(settings, parameters, context);
   for (const source of settings) {
     fixRepository(source, set, parameters, context);
     markTypedValues(source["helm"], set, context);
@@ -67,7 +69,8 @@ export function createDrafts(set: Fields, template: JsonObject, parameters: Para
     findFolder: (url, path) => hasPlaceholder(path) ? undefined : context.findFolder(url, path),
     addSource(kind, spec, repoURL) {
       if (spec.url.startsWith(UNKNOWN_URL)) return spec.url.slice(UNKNOWN_URL.length);
-      const name = context.addSource(kind, spec, repoURL);
+      const isHead = equalJson(spec["ref"], { name: HEAD_REF });
+      const name = listing && isHead ? listing : context.addSource(kind, spec, repoURL);
       urls.set(name, spec.url);
       return name;
     },
@@ -91,8 +94,8 @@ export function createDrafts(set: Fields, template: JsonObject, parameters: Para
   for (const { path, reason } of fields.listDropped()) set.report(`spec.template.${path}`, readable(reason));
   for (const note of fields.notes) set.note("template", readable(note));
   const { repoURL, revision: targetRevision } = parameters.git ?? {};
-  const itemRepository = repoURL &&
-    addGitRepository(new Fields({ repoURL, targetRevision: targetRevision ?? null }), context);
+  const itemRepository = listing ?? (repoURL &&
+    addGitRepository(new Fields({ repoURL, targetRevision: targetRevision ?? null }), context));
   const name = fields.requireString("metadata.name");
   const title = placeholders.replace(name, () => "");
   return releases.map(({ suffix, spec }) => {

@@ -7,12 +7,14 @@ import { generateFromClusters, readSelector, type Selector } from "./cluster_gen
 import { generateFromGit } from "./git_generator.ts";
 import { flatten, lookUp, type Parameters, type SetContext } from "./parameters.ts";
 import { hasPlaceholder, NeedsExpansion, quote, select } from "./placeholders.ts";
+import { generateFromPullRequests } from "./pull_request_generator.ts";
 import { normalizeName } from "./template.ts";
 
 const GENERATORS: Record<string, (generator: Fields, context: SetContext, outer?: Parameters) => Parameters[]> = {
   list: generateFromList,
   clusters: generateFromClusters,
   git: generateFromGit,
+  pullRequest: generateFromPullRequests,
   matrix: generateMatrix,
   merge: generateMerge,
 };
@@ -47,6 +49,9 @@ export function generate(entry: Fields, context: SetContext, outer?: Parameters)
   // A template is valid only on a top-level generator, where the caller reads it.
   written.ignore("template");
   const all = GENERATORS[type]!(generator, context, outer);
+  if (generator !== written) {
+    for (const { path, reason } of generator.listDropped()) written.report(path, reason);
+  }
   const values = isLeaf ? written.stringMap("values") : undefined;
   for (const parameters of values ? all : []) {
     const lookup = (name: string) => lookUp(parameters, name) ?? (outer && lookUp(outer, name));
@@ -113,6 +118,9 @@ function combine(a: Parameters, b: Parameters): Parameters {
   if ((a.git && b.git) || (a.clusters && b.clusters)) {
     throw new NeedsExpansion("a matrix has two generators of one type");
   }
+  if ((a.pullRequests ?? a.git) && (b.pullRequests ?? b.git)) {
+    throw new NeedsExpansion("a ReleaseSet cannot combine pull requests with other items");
+  }
   // A file's fields can have any name, so they are tried last.
   const lookups = (a.git ? [b, a] : [a, b]).flatMap((parameters) => parameters.lookups ?? []);
   return {
@@ -134,6 +142,7 @@ function generateMerge(merge: Fields, context: SetContext, outer?: Parameters): 
   const isByCluster = (parameters: Parameters) =>
     getKey(parameters).every((v) => context.placeholders.find(v)?.isCluster);
   for (const other of rest.flat()) {
+    if (other.pullRequests) merge.fail("generators", "only the first one can list pull requests");
     for (const parameters of base) {
       if (!hasPlaceholder([getKey(parameters), getKey(other)]) && !other.git && !other.clusters) {
         if (canonicalJson(getKey(parameters)) !== canonicalJson(getKey(other))) continue;
@@ -171,7 +180,7 @@ export function toItems(all: readonly Parameters[], context: SetContext): Parame
   const shape = ({ clusters, where, layers, git }: Parameters) =>
     canonicalJson([clusters, where, Boolean(layers), Boolean(git)]);
   if (!first || all.length < 2 || all.length > 1000 || first.git || first.layers) return undefined;
-  if (all.some((parameters) => shape(parameters) !== shape(first))) return undefined;
+  if (all.some((parameters) => parameters.pullRequests || shape(parameters) !== shape(first))) return undefined;
   const text = (parameters: Parameters, key: string) =>
     canonicalJson(placeholders.toTemplate(parameters.values.get(key) ?? null));
   const keys = [...new Set(all.flatMap(({ values }) => [...values.keys()]))]

@@ -11,6 +11,7 @@ import { findIdentity, namesCluster } from "./identity.ts";
 import { adjustToLocalPaths } from "./local_paths.ts";
 import { lookUp, type Parameters, type SetContext } from "./parameters.ts";
 import { NeedsExpansion, Placeholders } from "./placeholders.ts";
+import { reportPullRequests } from "./pull_request_sources.ts";
 import { convertStrategy, findStep, readSteps, type Step } from "./rolling_sync.ts";
 import { TemplateRenderer } from "./template.ts";
 
@@ -22,7 +23,9 @@ export async function convertApplicationSet(conversion: Conversion, argo: ArgoCo
   const set = conversion.fields.at("spec");
   const placeholders = new Placeholders();
   const isGo = set.boolean("goTemplate") ?? false;
-  const base = { ...argo, placeholders, isGo, renderer: new TemplateRenderer(placeholders, isGo) };
+  const namespace = conversion.fields.string("metadata.namespace") ?? "argocd";
+  const copySecret: SetContext["copySecret"] = (name, part) => conversion.needSecret({ namespace, name, part });
+  const base = { ...argo, placeholders, isGo, copySecret, renderer: new TemplateRenderer(placeholders, isGo) };
   set.ignore("goTemplateOptions", "applyNestedSelectors");
   conversion.fields.ignore("metadata.finalizers");
   const steps = readSteps(set);
@@ -89,8 +92,8 @@ export async function convertApplicationSet(conversion: Conversion, argo: ArgoCo
   }
 }
 
-function isSet({ clusters, git, items }: Parameters): boolean {
-  return Boolean(clusters ?? git ?? items);
+function isSet({ clusters, git, items, pullRequests }: Parameters): boolean {
+  return Boolean(clusters ?? git ?? items ?? pullRequests);
 }
 
 /** Converts the Applications of one top-level generator, and evaluates as few generators as possible. */
@@ -112,7 +115,8 @@ function convertGenerator(set: Fields, index: number, base: SetContext): Draft[]
     for (const useItems of [true, false]) {
       try {
         // The trial neither reports nor adds anything.
-        attempt(new Fields(cloneJson(set.peek()), set.path), { ...base, expand, addSource: () => "source" }, useItems);
+        const trial = { ...base, expand, addSource: () => "source", copySecret: () => "secret" };
+        attempt(new Fields(cloneJson(set.peek()), set.path), trial, useItems);
       } catch (error) {
         if (!(error instanceof NeedsExpansion)) throw error;
         if (!useItems) causes.add(error.message);
@@ -146,7 +150,7 @@ function buildSet(
   context: SetContext,
 ): Record<string, unknown> {
   const { parameters, spec, metadata, cluster } = draft;
-  const { git, items, where = [], layers = [] } = parameters;
+  const { git, items, pullRequests, where = [], layers = [] } = parameters;
   const { placeholders } = context;
   const template = placeholders.toTemplate(Object.keys(metadata).length > 0 ? { metadata, spec } : { spec });
   const listVariables = (get: (name: string) => JsonValue | undefined): JsonValue =>
@@ -167,12 +171,15 @@ function buildSet(
       "a ReleaseSet cannot read the annotations of Clusters in another namespace",
     );
   }
+  if (pullRequests) reportPullRequests(set, pullRequests, spec);
   return {
     clusters: { ...(parameters.clusters ?? { names: [cluster!.name] }), namespace },
     items: git
       ? { git: { repository: draft.itemRepository, ...git.patterns }, name: itemName }
+      : pullRequests
+      ? { pullRequests: { repository: draft.itemRepository, labels: pullRequests.listing.labels } }
       : items && { list: items, name: itemName },
-    variables: draft.variables.size > 0 || !(git ?? items)
+    variables: draft.variables.size > 0 || !(git ?? items ?? pullRequests)
       ? listVariables((name) => lookUp(parameters, name))
       : undefined,
     where: where.length > 0 ? `\${{ ${where.join(" && ")} }}` : undefined,

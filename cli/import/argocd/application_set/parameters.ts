@@ -1,6 +1,8 @@
 /** The parameters that an ApplicationSet's generators produce. @module */
+import type { PullRequestsSpec } from "../../../../shared/api/mod.ts";
 import type { ClusterSelection } from "../../../../shared/api/releaseset/mod.ts";
 import { isObject, type JsonObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
+import type { SecretPart } from "../../conversion.ts";
 import type { ArgoContext } from "../context.ts";
 import type { Placeholders } from "./placeholders.ts";
 import type { Lookup, TemplateRenderer } from "./template.ts";
@@ -14,7 +16,19 @@ export interface GitItems {
   name: string | undefined;
 }
 
-/** One set of parameters. With `clusters`, `git` or `items`, it stands for many Applications, through placeholders. */
+export interface PullRequestItems {
+  /** `spec.pullRequests` of the GitRepository. */
+  listing: Omit<PullRequestsSpec, "limit">;
+  /** The web address of the Git host. */
+  origin: string;
+  /** The target branch, unless it is the default one. */
+  branch: string | undefined;
+  interval: string | undefined;
+  /** What changes its meaning, by parameter or field. Entries are added while the template is converted. */
+  differences: Map<string, string>;
+}
+
+/** One set of parameters. With `clusters`, `git`, `pullRequests` or `items`, it stands for many Applications, through placeholders. */
 export interface Parameters {
   /** Values by dotted name. A map or list is also stored under its own name. */
   values: Map<string, JsonValue>;
@@ -22,6 +36,7 @@ export interface Parameters {
   lookups?: Lookup[];
   clusters?: ClusterSelection | undefined;
   git?: GitItems | undefined;
+  pullRequests?: PullRequestItems;
   items?: JsonObject[] | undefined;
   /** CEL conditions that select the Releases. */
   where?: string[];
@@ -33,6 +48,8 @@ export interface SetContext extends ArgoContext {
   placeholders: Placeholders;
   renderer: TemplateRenderer;
   isGo: boolean;
+  /** Returns the name that a Secret of the ApplicationSet's namespace has in Convoy's, and reports how to copy it. */
+  copySecret(name: string, part: SecretPart): string;
   /** The generators that are evaluated now, instead of by the ReleaseSet. */
   expand: readonly ("git" | "clusters")[];
 }

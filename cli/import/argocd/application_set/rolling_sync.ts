@@ -31,7 +31,16 @@ export function findStep(steps: readonly Step[], { metadata }: Draft): number {
 }
 
 /** Returns a ReleaseSet's strategy. Steps select clusters, so their labels must be copies of cluster labels. */
-export function convertStrategy(set: Fields, steps: readonly Step[], draft: Draft, context: SetContext): JsonObject {
+export function convertStrategy(
+  set: Fields,
+  steps: readonly Step[],
+  draft: Draft,
+  context: SetContext,
+): JsonObject | undefined {
+  if (draft.parameters.pullRequests) {
+    if (steps.length > 0) set.drop("strategy", "the Releases of pull requests update independently, without steps");
+    return undefined;
+  }
   if (steps.length === 0) return ALL_AT_ONCE;
   const labels = draft.metadata["labels"] as JsonObject | undefined;
   const toClusterLabel = (key: string) => context.placeholders.find(labels?.[key])?.label;

@@ -2,7 +2,7 @@
 import { isObject, type JsonValue, stringifyJson } from "../../../../shared/base/json/mod.ts";
 import { toYaml } from "../../../../shared/base/yaml/mod.ts";
 import { ConversionError } from "../../fields.ts";
-import { hasPlaceholder, NeedsExpansion, type Placeholders } from "./placeholders.ts";
+import { hasPlaceholder, NeedsExpansion, type Placeholders, quote } from "./placeholders.ts";
 
 type Value = JsonValue | undefined;
 
@@ -51,7 +51,9 @@ export class TemplateRenderer {
   /** Applies `normalize` to text that may have placeholders. */
   normalize(text: string): string {
     if (!hasPlaceholder(text)) return normalizeName(text);
-    return this.placeholders.create({ cel: `${this.placeholders.toCel(text)}.lowerAscii().split('_').join('-')` });
+    const cel = this.placeholders.toCel(text);
+    const slashes = READS_PULL_REQUEST.test(cel) ? ".split('/').join('-')" : "";
+    return this.placeholders.create({ cel: `${cel}.lowerAscii().split('_').join('-')${slashes}` });
   }
 
   #run(nodes: readonly Node[], scope: Map<string, Operand>, lookup: Lookup): string {
@@ -66,6 +68,9 @@ export class TemplateRenderer {
       if (!keyword && names) return scope.set(names, operand) && "";
       const value = read(operand);
       if (!keyword) {
+        if (this.placeholders.find(value)?.cel === "item.labels") {
+          return `[${this.#call("join", [" ", value])}]`;
+        }
         if (value !== undefined && (typeof value !== "object" || value === null)) return String(value ?? "<no value>");
         throw new ConversionError(`no generator provides a single value for {{${node.action.slice(0, 80)}}}`);
       }
@@ -116,6 +121,10 @@ export class TemplateRenderer {
     if ((name === "lower" || name === "upper") && hasPlaceholder(last)) {
       return placeholders.create({ cel: `${placeholders.toCel(text)}.${name}Ascii()` });
     }
+    const subject = hasPlaceholder(last) && !hasPlaceholder(args.slice(0, -1)) ? placeholders.toCel(text) : "";
+    if (READS_PULL_REQUEST.test(subject) && Object.hasOwn(CEL_FUNCTIONS, name)) {
+      return placeholders.create({ cel: CEL_FUNCTIONS[name]!(subject, args.slice(0, -1).map(String)) });
+    }
     if (!Object.hasOwn(FUNCTIONS, name)) {
       throw new ConversionError(
         `the template function ${name} is not converted: import the generated Applications from a live cluster`,
@@ -130,6 +139,26 @@ export class TemplateRenderer {
 }
 
 const WORD = /"(?:[^"\\]|\\.)*"|`[^`]*`|[()|]|[^\s()|]+/gs;
+
+/** Pull requests cannot be listed during the import, so functions of their values have to become expressions. */
+const READS_PULL_REQUEST = /\bitem\.(number|commit|shortCommit|branch(Slug)?|targetBranch(Slug)?|labels)\b/;
+
+/** Each function gets the expression of its last argument, and its other arguments. */
+const CEL_FUNCTIONS: Record<string, (cel: string, args: string[]) => string> = {
+  trunc(cel, [length]) {
+    const count = Math.abs(Number(length));
+    const range = Number(length) < 0 ? `size(${cel}) - ${count}` : `0, ${count}`;
+    return `(size(${cel}) > ${count} ? ${cel}.substring(${range}) : ${cel})`;
+  },
+  substr: (cel, [start, end]) =>
+    `${Number(end) < 0 ? cel : CEL_FUNCTIONS.trunc!(cel, [end!])}.substring(${Math.max(0, Number(start))})`,
+  replace: (cel, [from = "", to = ""]) => `${cel}.split(${quote(from)}).join(${quote(to)})`,
+  trimPrefix: (cel, [text = ""]) => `(${cel}.startsWith(${quote(text)}) ? ${cel}.substring(${text.length}) : ${cel})`,
+  trimSuffix: (cel, [text = ""]) =>
+    `(${cel}.endsWith(${quote(text)}) ? ${cel}.substring(0, size(${cel}) - ${text.length}) : ${cel})`,
+  join: (cel, [separator = ""]) => `${cel}.join(${quote(separator)})`,
+  has: (cel, [label = ""]) => `string(${quote(label)} in ${cel})`,
+};
 
 /** Each function gets its last argument as text, and all its arguments. */
 const FUNCTIONS: Record<string, (text: string, args: Value[]) => Value> = {
