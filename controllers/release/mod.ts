@@ -9,3 +9,5 @@ export { isRestartable } from "./lifecycle/restart.ts";
 export { listRemaining, previewUninstall } from "./preview/preview_uninstall.ts";
 export { createPredictor } from "./plan/predictor.ts";
 export { checkHubObjects } from "./gates/hub_objects.ts";
+export { previewNamespaceRemoval } from "./lifecycle/namespace.ts";
+export { readPeers } from "./preview/peers.ts";

@@ -3,7 +3,18 @@
  * state matches that of the fault-free run.
  * @module
  */
-import { APP_NAMESPACE, CONFIG_MAPS, FAILING, FIRST, PLAIN, SECOND, SEEDS, SHRUNK, THIRD } from "./objects.ts";
+import {
+  APP_NAMESPACE,
+  CONFIG_MAPS,
+  DISPOSABLE,
+  FAILING,
+  FIRST,
+  PLAIN,
+  SECOND,
+  SEEDS,
+  SHRUNK,
+  THIRD,
+} from "./objects.ts";
 import type { Simulation } from "./simulation.ts";
 
 export interface Step {
@@ -138,5 +149,17 @@ const remediation: readonly Step[] = [
   { name: "fix", run: (simulation) => simulation.push(SEEDS[0]!) },
 ];
 
-export const SCRIPTS = { rollout, verbs, remake, hold, remediation };
+const namespace: readonly Step[] = [
+  {
+    name: "install",
+    async run(simulation) {
+      await simulation.push(DISPOSABLE);
+      const createNamespace = { deletionPolicy: "Delete" };
+      await simulation.applyRelease({ ...SPEC, render: { targetNamespace: APP_NAMESPACE }, createNamespace });
+    },
+  },
+  { name: "delete", run: (simulation) => simulation.deleteRelease() },
+];
+
+export const SCRIPTS = { rollout, verbs, remake, hold, remediation, namespace };
 export type ScriptName = keyof typeof SCRIPTS;

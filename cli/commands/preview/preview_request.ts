@@ -36,7 +36,7 @@ export function previewOnCluster(
 }
 
 /** Returns the result of `read`, or the reason why the Release's cluster cannot be read from here. */
-export async function tryOnCluster<T extends object>(
+export async function tryOnCluster<T extends object | undefined>(
   api: ApiConnection,
   release: Release,
   read: (cluster: LiveCluster, signal: AbortSignal) => Promise<T>,

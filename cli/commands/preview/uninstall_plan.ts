@@ -1,7 +1,14 @@
 /** Describes what deleting or retiring a Release does to its objects. @module */
-import { isOrphaned, listRemaining, previewUninstall } from "../../../controllers/release/mod.ts";
+import {
+  isOrphaned,
+  listRemaining,
+  previewNamespaceRemoval,
+  previewUninstall,
+  readPeers,
+} from "../../../controllers/release/mod.ts";
 import { activeRender, goesToHub, type Release } from "../../../shared/api/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
+import { getDisposableNamespace } from "../../../shared/cluster/apply/mod.ts";
 import { hookPhases } from "../../../shared/render/pipeline/mod.ts";
 import { areHooksDisabled } from "../../../shared/rollout/mod.ts";
 import { formatObjectRef, managedEntries, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
@@ -22,6 +29,8 @@ export interface UninstallPlan {
   hooks: string[] | undefined;
   /** Why the protections of the objects in `deleted` were not checked. */
   unchecked?: string | undefined;
+  /** What `createNamespace.deletionPolicy: Delete` does. */
+  namespace?: { name: string; isDeleted: boolean; text: string } | undefined;
 }
 
 /** @param isDeletion whether the Release is deleted, so that `spec.deletionPolicy` applies */
@@ -43,11 +52,16 @@ export async function planUninstall(api: ApiConnection, release: Release, isDele
     CHECK_LIMIT_MS,
   );
   for (const [entry, reason] of typeof checked === "string" ? [] : checked) kept.set(entry, reason);
+  const namespace = isDeletion && !isOrphaning ? await planNamespace(api, release) : undefined;
+  for (const entry of namespace?.isDeleted ? candidates : []) {
+    if ((entry.kind === "Namespace" ? entry.name : entry.namespace) === namespace!.name) kept.delete(entry);
+  }
   const isLost = !inventory && !isOrphaning && activeRender(release.status) !== undefined;
   return {
     release,
     deleted: candidates.filter((entry) => !kept.has(entry)),
     kept,
+    namespace,
     hooks: candidates.length === 0 && !isLost ? [] : await listDeleteHooks(api, release).catch(() => undefined),
     unchecked: isLost
       ? "The inventory is missing, so all objects with the Release's owner label are uninstalled"
@@ -55,6 +69,27 @@ export async function planUninstall(api: ApiConnection, release: Release, isDele
       ? checked
       : undefined,
   };
+}
+
+async function planNamespace(api: ApiConnection, release: Release): Promise<UninstallPlan["namespace"]> {
+  const { client } = api;
+  const name = getDisposableNamespace(release);
+  const result = name && await tryOnCluster(
+    api,
+    release,
+    async (target, signal) =>
+      await previewNamespaceRemoval({ release, client, target, signal, peers: await readPeers(client, release) }),
+    CHECK_LIMIT_MS,
+  );
+  if (!name || !result) return undefined;
+  const deletes = `Deletes Namespace ${name} with everything in it, including volume claims`;
+  if (typeof result === "string") {
+    const text = `${deletes}, if it was created with deletionPolicy: Delete and is neither used nor protected.`;
+    return { name, isDeleted: true, text };
+  }
+  const { kind, reason } = result.denial ?? {};
+  if (kind === "keep") return { name, isDeleted: false, text: `Keeps Namespace ${name}: ${reason}` };
+  return { name, isDeleted: true, text: reason ? `${deletes}, but not yet: ${reason}` : `${deletes}.` };
 }
 
 async function listDeleteHooks({ client }: ApiConnection, release: Release): Promise<string[]> {
@@ -65,14 +100,17 @@ async function listDeleteHooks({ client }: ApiConnection, release: Release): Pro
     .map(({ kind, metadata }) => `${kind} ${metadata.name}`);
 }
 
-export function formatUninstallPlan({ release, deleted, kept, hooks, unchecked }: UninstallPlan): string {
+export function formatUninstallPlan(plan: UninstallPlan): string {
+  const { release, deleted, kept, hooks, unchecked } = plan;
   const { metadata: { namespace, name }, spec } = release;
   const unless = unchecked ? ", unless they are protected or belong to another Release" : "";
+  const until = plan.namespace ? " only if their namespace is" : "";
   const lines = [
     ...formatSection(`Deletes ${formatCount(deleted.length, "object")}${unless}:`, deleted.map(formatObjectRef)),
     ...formatKept(`Keeps ${formatCount(kept.size, "object")}:`, kept),
     ...hooks ? formatSection("Runs the delete hooks:", hooks) : ["Runs its delete hooks, if it has any."],
-    ...unchecked ? [`${unchecked}. Protected objects, such as bound volume claims, are kept.`] : [],
+    ...unchecked ? [`${unchecked}. Protected objects, such as bound volume claims, are kept${until}.`] : [],
+    ...plan.namespace ? [plan.namespace.text] : [],
   ];
   const body = lines.length > 0 ? lines : ["It has no objects on the cluster."];
   return [`Release ${namespace}/${name} on Cluster ${spec.cluster.name}:`, ...body.map((line) => `  ${line}`)].join(

@@ -1,4 +1,4 @@
-/** Mode Delete: removes the objects, the inventory and the finalizer. Each step is idempotent. @module */
+/** Mode Delete: removes the objects, the inventory, a disposable namespace and the finalizer. Each step is idempotent. @module */
 import {
   clusterKey,
   durationMs,
@@ -9,6 +9,7 @@ import {
   type ReleaseInventory,
   RELEASES,
 } from "../../../shared/api/mod.ts";
+import { getDisposableNamespace } from "../../../shared/cluster/apply/mod.ts";
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { hasReason, ignoreNotFound, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import {
@@ -30,6 +31,7 @@ import type { Gate } from "../gates/gate.ts";
 import { checkDeletion } from "../gates/restore.ts";
 import { loadDeleteHooks } from "../hooks/uninstall.ts";
 import { omitTerminatingNamespace } from "../lifecycle/host_namespace.ts";
+import { removeNamespace } from "../lifecycle/namespace.ts";
 import { uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
 import { checkGrants, getTarget } from "../preconditions.ts";
 import { describeRecovery, findByOwnerLabel } from "../prune/recover.ts";
@@ -37,7 +39,7 @@ import { orphanEntries } from "../prune/remove.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import type { Mode } from "./mode.ts";
 
-type FinalizeContext = Omit<UninstallContext, "target"> & TargetDeps & Uses<"repositories" | "registries">;
+type FinalizeContext = Omit<UninstallContext, "target"> & TargetDeps & Uses<"repositories" | "registries" | "status">;
 
 export const deleteMode: Mode<Release> = {
   select(ctx) {
@@ -103,8 +105,19 @@ async function deleteRelease(ctx: FinalizeContext): Promise<Blocked | undefined>
   }
   if (inventory) await deleteInventory(inventory, client, signal);
   pruneCache.isUninstalled = true;
-  await removeFinalizer(release, client, signal);
-  return undefined;
+  const blocked = await deleteNamespace(ctx);
+  if (!blocked) await removeFinalizer(release, client, signal);
+  return blocked;
+}
+
+async function deleteNamespace(ctx: FinalizeContext): Promise<Blocked | undefined> {
+  const { release } = ctx;
+  const name = getDisposableNamespace(release);
+  if (!name || isOrphaned(release)) return undefined;
+  const blocked = await useTarget(`Namespace ${name}`, ctx, (target) => removeNamespace({ ...ctx, target }, name));
+  // A Release that has never rendered has created nothing, so it does not wait for a Cluster that it cannot use.
+  const isUnusable = blocked && blocked.reason !== "Deleting" && blocked.reason !== "Frozen";
+  return isUnusable && !release.status?.renders?.length ? undefined : blocked;
 }
 
 /** Reads the inventory from the API server, because a stale cache would leave objects behind permanently. */

@@ -1,5 +1,12 @@
 /** Deletes or orphans the objects of inventory entries. @module */
-import { impersonation, releaseObject, removeObject, type RemoveOutcome } from "../../../shared/cluster/apply/mod.ts";
+import {
+  DELETE_WITH_NAMESPACE,
+  getDisposableNamespace,
+  impersonation,
+  releaseObject,
+  removeObject,
+  type RemoveOutcome,
+} from "../../../shared/cluster/apply/mod.ts";
 import {
   ClusterReader,
   DeletionGuard,
@@ -77,8 +84,10 @@ export async function removeEntries(
         : await removeEntry(ctx, entry, guard, options);
       if (outcome.kind === "keep" || outcome.kind === "hold") deleting.delete(entryId(entry));
       if (outcome.kind === "keep" || (outcome.kind === "hold" && options.cause === "uninstall")) {
-        await orphanEntries([entry], ctx);
-        removal.orphaned.set(entry, outcome.reason);
+        const isLeft = outcome.kind === "hold" && entry.namespace !== undefined &&
+          entry.namespace === getDisposableNamespace(ctx.release);
+        await orphanEntries([entry], ctx, false, isLeft ? { [DELETE_WITH_NAMESPACE]: "true" } : {});
+        removal.orphaned.set(entry, outcome.reason + (isLeft ? "; it stays only as long as its namespace" : ""));
         removal.done.push(entry);
       } else if (outcome.kind === "hold" || outcome.kind === "wait") {
         // Later groups proceed: they may contain the workload whose pods this object waits for.
@@ -215,8 +224,9 @@ export async function orphanEntries(
   entries: readonly ManagedEntry[],
   { target, release, signal }: Uses<"target" | "release" | "signal">,
   bestEffort = false,
+  annotations: Record<string, string> = {},
 ): Promise<number> {
-  const options = { ...impersonation(release), signal };
+  const options = { ...impersonation(release), signal, annotations };
   let failures = 0;
   await forEachLimit(entries, async (entry) => {
     try {

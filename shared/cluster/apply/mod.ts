@@ -29,12 +29,18 @@ export { type ApplyPreview, previewApply } from "./predict/preview.ts";
 export { digestDriftSettings, isUntouched } from "./predict/verified.ts";
 export { impersonation } from "./write/impersonation.ts";
 export { APPLY_MANAGER, isOwnEntry, ownFields, wasApplied } from "./common/manager.ts";
-export { ensureNamespace, previewNamespace } from "./namespace.ts";
+export {
+  DELETE_WITH_NAMESPACE,
+  ensureNamespace,
+  explainNotDisposable,
+  getDisposableNamespace,
+  previewNamespace,
+} from "./namespace.ts";
 export { checkOwnership, formatOwner } from "./ownership/owner.ts";
 export { OWNER_ANNOTATION, OWNER_LABEL } from "../target/mod.ts";
 export { immutableFields, mayRecreate, toDryRunReplacement } from "./write/recreate.ts";
 export { getLive, objectKey, sendApply } from "./write/requests.ts";
-export { releaseObject, removeObject, type RemoveOutcome } from "./remove.ts";
+export { findDeletionBlockers, releaseObject, removeObject, type RemoveOutcome } from "./remove.ts";
 export {
   activeMutations,
   applyOverrides,

@@ -4,7 +4,7 @@
  * @module
  */
 import { createHash } from "node:crypto";
-import { NAMESPACES, type Release } from "../../api/mod.ts";
+import { getEnvironment, NAMESPACES, type Release } from "../../api/mod.ts";
 import { PRUNE_ANNOTATION } from "../deletion/mod.ts";
 import { hasReason, keyOf, type Unstructured } from "../../kube/client/mod.ts";
 import { getOwner, type Target, unconfined } from "../target/mod.ts";
@@ -15,6 +15,13 @@ import { getLive, withCreatePrecondition, withLivePreconditions } from "./write/
 const MANAGER_PREFIX = "convoy-namespace:";
 const MAX_MANAGER_LENGTH = 128;
 const MAX_ATTEMPTS = 5;
+
+/** Namespace annotation with the `namespace/name` of the Release that created it. It is set in the creating request. */
+const CREATED_BY = "convoy.kumodo.io/created-by";
+/** Namespace annotation that is `Delete` while its creator has `createNamespace.deletionPolicy: Delete`. */
+const POLICY = "convoy.kumodo.io/deletion-policy";
+/** Annotation of an object, such as a claim, that an uninstall has left for the deletion of its namespace. */
+export const DELETE_WITH_NAMESPACE = "convoy.kumodo.io/delete-with-namespace";
 
 type Section = "labels" | "annotations";
 
@@ -77,6 +84,50 @@ export async function previewNamespace(
   return { live, result: live ? await target.client.apply(NAMESPACES, body, options) : body };
 }
 
+/**
+ * Returns the target namespace if the Release agrees to its deletion. The Releases of a pull request end together, so by
+ * default they follow the one that created the namespace.
+ */
+export function getDisposableNamespace(release: Release): string | undefined {
+  const { createNamespace, render } = release.spec;
+  const policy = createNamespace?.deletionPolicy ?? (getEnvironment(release) ? "Delete" : "Orphan");
+  return policy === "Delete" ? render.targetNamespace : undefined;
+}
+
+/** Returns undefined if this Release, or another of its hub namespace, created the namespace in order to delete it. */
+export function explainNotDisposable(live: Unstructured, release: Release): string | undefined {
+  const creator = readRecord(live, CREATED_BY);
+  if (!creator?.startsWith(`${release.metadata.namespace}/`)) return "this Release is not recorded as its creator";
+  // The creator's spec can be newer than the annotation.
+  const isWithdrawn = creator === keyOf(release) && release.spec.createNamespace?.deletionPolicy !== "Delete";
+  if (readRecord(live, POLICY) === "Delete" && !isWithdrawn) return undefined;
+  return `its creator, Release ${creator}, has not rolled out createNamespace.deletionPolicy: Delete`;
+}
+
+/** Reads an annotation that {@link ensureNamespace} wrote. One from a manifest or a copied Namespace does not count. */
+function readRecord({ metadata: { annotations, managedFields = [] } }: Unstructured, key: string): string | undefined {
+  const written = unionFields(managedFields.filter(({ manager }) => manager?.startsWith(MANAGER_PREFIX)));
+  return written.has(fieldPath("annotations", key)) ? annotations?.[key] : undefined;
+}
+
+function fieldPath(section: Section, key: string): string[] {
+  return ["f:metadata", `f:${section}`, `f:${key}`];
+}
+
+/** Returns the annotations that decide whether the namespace can be deleted. */
+function planRecords(release: Release, live: Unstructured | undefined, hasProtected: boolean): Record<string, string> {
+  const isCreator = !live || readRecord(live, CREATED_BY) === keyOf(release);
+  const origin = isCreator && { [CREATED_BY]: keyOf(release) };
+  const policy = release.spec.createNamespace?.deletionPolicy;
+  if (isCreator && policy === "Delete") return { ...origin, [POLICY]: policy };
+  const isDisposable = live !== undefined && readRecord(live, POLICY) === "Delete";
+  if (isDisposable && !isCreator && getDisposableNamespace(release)) return {};
+  // The annotation protects the namespace from a Release that also renders it, or that would delete it.
+  const protects = !live || getOwner(live) !== undefined || hasProtected ||
+    (isDisposable && (isCreator || policy === "Orphan"));
+  return { ...origin, ...(protects && { [PRUNE_ANNOTATION]: "Disabled" }) };
+}
+
 function namespaceManager(release: Release): string {
   const manager = MANAGER_PREFIX + keyOf(release);
   if (manager.length <= MAX_MANAGER_LENGTH) return manager;
@@ -91,14 +142,13 @@ function planNamespace(release: Release, live: Unstructured | undefined, fieldMa
       isOwnEntry(entry) || entry.manager !== fieldManager && entry.manager?.startsWith(MANAGER_PREFIX)
     ),
   );
-  const fieldPath = (section: Section, key: string): string[] => ["f:metadata", `f:${section}`, `f:${key}`];
-  // The annotation protects the namespace from a Release that also renders it.
-  const protect = !live || getOwner(live) !== undefined || own.has(fieldPath("annotations", PRUNE_ANNOTATION));
-  const { labels, annotations } = release.spec.createNamespace ?? {};
+  const records = planRecords(release, live, own.has(fieldPath("annotations", PRUNE_ANNOTATION)));
+  const { labels, annotations: requested = {} } = release.spec.createNamespace ?? {};
+  const { [CREATED_BY]: _creator, [POLICY]: _policy, ...annotations } = requested;
   const plan: NamespacePlan = {
     metadata: {
       labels: { ...labels },
-      annotations: { ...annotations, ...(protect ? { [PRUNE_ANNOTATION]: "Disabled" } : {}) },
+      annotations: { ...annotations, ...records },
     },
     conflicts: [],
     needsWrite: !live,

@@ -90,7 +90,7 @@ export async function releaseObject(
   resource: Resource,
   key: ObjectKey,
   release: Release,
-  options: RequestOptions & { to?: Release } = {},
+  options: RequestOptions & { to?: Release; annotations?: Record<string, string> } = {},
 ): Promise<boolean> {
   const { impersonate, signal, to } = options;
   for (let attempt = 1;; attempt++) {
@@ -105,7 +105,10 @@ export async function releaseObject(
             ...(uid ? { uid } : {}),
             resourceVersion,
             labels: { [OWNER_LABEL]: to?.metadata.uid ?? null },
-            annotations: { [OWNER_ANNOTATION]: to ? `${to.metadata.namespace ?? ""}/${to.metadata.name}` : null },
+            annotations: {
+              ...options.annotations,
+              [OWNER_ANNOTATION]: to ? `${to.metadata.namespace ?? ""}/${to.metadata.name}` : null,
+            },
           },
         },
       }, {

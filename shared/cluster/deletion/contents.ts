@@ -5,6 +5,7 @@ import { getOwner } from "../target/mod.ts";
 import { allowsDataLoss, findKeepMarker } from "./markers.ts";
 import { field, formatObject, getGroupKind, holdsData, isStorage, listField } from "./objects.ts";
 import { type ClusterReader, unlessForbidden } from "./reader.ts";
+import { checkStorage } from "./storage.ts";
 import type { DeletionScope, Denial, RetainedObject } from "./types.ts";
 
 const CONCURRENT_LISTS = 4;
@@ -36,7 +37,8 @@ export async function checkNamespace(
 ): Promise<Denial | undefined> {
   const { createNamespace, render } = scope.release.spec;
   if (SYSTEM_NAMESPACES.has(name)) return { kind: "keep", reason: "it is a system namespace" };
-  if (createNamespace && render.targetNamespace === name) {
+  const disposable = scope.disposableNamespace?.name === name ? scope.disposableNamespace : undefined;
+  if (createNamespace && render.targetNamespace === name && !disposable) {
     return { kind: "keep", reason: "it is managed by spec.createNamespace" };
   }
   const retained = checkRetained(scope, (key) => key.namespace === name);
@@ -55,7 +57,10 @@ export async function checkNamespace(
     const owners = object.metadata.ownerReferences ?? [];
     // Skip a dependent whose owners are all in this namespace, because the loop checks the owners.
     if (!isStorage(object) && owners.length > 0 && owners.every((owner) => uids.has(owner.uid))) continue;
-    const denial = checkCollateral(object, deleteData || isGenerated(object), scope);
+    const isExpendable = deleteData || isGenerated(object) ||
+      (disposable !== undefined && !disposable.isOrphan(object));
+    const volume = isExpendable && await checkStorage(object, true, reader, scope.cause);
+    const denial = volume ? { ...volume, kind: "keep" as const } : checkCollateral(object, isExpendable, scope);
     if (denial && !await reader.isBeingDeleted(object)) return denial;
   }
   return await checkApiServices(reader);

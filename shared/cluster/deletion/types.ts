@@ -24,6 +24,8 @@ export interface DeletionScope {
   retained?(): readonly RetainedObject[];
   /** Whether the Release that manages this live object is deleting it too. Defaults to false. */
   isAlsoDeleted?(object: Unstructured): boolean;
+  /** The namespace of `createNamespace.deletionPolicy: Delete`. Its claims and unmanaged objects may be deleted, except for orphans. */
+  disposableNamespace?: { name: string; isOrphan(object: Unstructured): boolean };
   /** For a preview: returns the manifest that the rollout applies to this live object before it deletes anything. */
   findUpdate?: ((object: Unstructured) => Unstructured | undefined) | undefined;
 }
