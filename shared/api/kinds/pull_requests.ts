@@ -53,6 +53,9 @@ export const pullRequestsStatus = z.object({
   removed: atomicList(removedPullRequest).optional().describe(
     "Pull requests that are no longer listed but still have a Release.",
   ),
+  handledSyncRequests: atomicList(z.string()).optional().describe(
+    "IDs of recent sync requests. The listing started after each of them, unless the condition reports a failure.",
+  ),
   skipped: int(1).optional().describe("Number of pull requests that are omitted because of the limit."),
 }).describe("The last successful listing of pull requests. The PullRequestsListed condition reports failures.");
 

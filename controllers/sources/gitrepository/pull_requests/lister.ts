@@ -98,7 +98,10 @@ export class PullRequestLister {
       const condition = { type: PULL_REQUESTS_LISTED, ...poll.condition, observedGeneration: poll.generation };
       status.conditions = setCondition(status.conditions, condition, this.ctx.clock.now());
     }
-    return { ...status, ...(pullRequests && { pullRequests }) };
+    if (!pullRequests) return status;
+    // A sync request does not wait for the end of a failure.
+    const handledSyncRequests = poll?.condition?.status === "False" ? status.handledSyncRequests : undefined;
+    return { ...status, pullRequests: { ...pullRequests, ...(handledSyncRequests && { handledSyncRequests }) } };
   }
 
   #findPoll(repository: GitRepository): Poll | undefined {
@@ -141,7 +144,13 @@ export class PullRequestLister {
         `The list of pull requests exceeds ${size}: narrow it with spec.pullRequests.labels`,
       );
     }
-    poll.listing = { observedGeneration: poll.generation, target, ...listing };
+    const { handledSyncRequests } = repository.status ?? {};
+    poll.listing = {
+      observedGeneration: poll.generation,
+      target,
+      ...listing,
+      ...(handledSyncRequests && { handledSyncRequests }),
+    };
     return describeListing(result, branch);
   }
 

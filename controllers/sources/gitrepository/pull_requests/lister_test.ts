@@ -191,6 +191,21 @@ Deno.test("the limit skips new pull requests and evicts none", async () => {
   assert.equal(await f.poll(), "LimitReached 3 4 2:Unlabeled");
 });
 
+Deno.test("a sync request is handled by a later listing or a failure, but not by an earlier success", async () => {
+  await using f = new Fixture("GitHub");
+  const sync = async (id: string): Promise<string[] | undefined> => {
+    f.repository.status = { ...f.repository.status, handledSyncRequests: [id] };
+    await f.poll();
+    return getPullRequests(f.repository)!.handledSyncRequests;
+  };
+  f.host.quota = { remaining: 1, resetAt: f.clock.now() + HOUR };
+  assert.deepEqual(await sync("a"), ["a"]);
+  assert.deepEqual(await sync("b"), ["a"]);
+  await f.clock.advance(HOUR);
+  f.host.token = "revoked";
+  assert.deepEqual(await sync("c"), ["c"]);
+});
+
 Deno.test("endless pages and oversized entries fail the listing and keep the last one", async () => {
   await using f = new Fixture("GitHub");
   await f.deploy(1);
