@@ -100,7 +100,7 @@ export class MemberFetcher {
   async request(release: Release): Promise<string | undefined> {
     try {
       const set = await findOwningSet(this.client, release);
-      if (!set?.status?.sources?.length) return undefined;
+      if (!set?.status?.sources?.length && !set?.spec.items?.pullRequests) return undefined;
       const { uid = "" } = set.metadata;
       if (!this.#requests.has(uid)) {
         this.#requests.set(uid, requestSetSync(this.client, set.metadata, { retry: false }));

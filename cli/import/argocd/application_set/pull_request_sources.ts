@@ -46,6 +46,9 @@ export function addListingRepository(sources: JsonObject[], parameters: Paramete
     differences.set("gitlab.project", "the ID is assumed to be the project of the source's repoURL");
   }
   repoURL ??= String(git.find(isListed)?.["repoURL"] ?? `${origin}/${listing.repository}.git`);
+  if (!repoURL.includes(URL.parse(origin)?.host ?? origin)) {
+    differences.set("api", "it is not on the host of repoURL: allow it with convoy run --notification-hosts");
+  }
   const settings = { ref: branch && { branch }, interval, pullRequests: { ...listing, limit: MAX_PULL_REQUESTS } };
   return addGitRepository(new Fields({ repoURL }), {
     ...context,
