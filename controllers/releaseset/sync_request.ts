@@ -55,11 +55,26 @@ export function readSyncRequest(
     // The set itself reports a source that it cannot use.
     if (typeof source === "string" || source.metadata.deletionTimestamp) continue;
     if (!source.spec.suspend && !source.status?.handledSyncRequests?.includes(id)) return undefined;
-    const unlisted = name === set.spec.items?.pullRequests?.repository && findListingFailure(source as GitRepository);
-    const cause = source.spec.suspend ? "it is paused" : findFetchError(source, fetch) ?? unlisted;
+    const listing = kind === "GitRepository" && listsItems(set, source as GitRepository) && source as GitRepository;
+    if (listing && awaitsListing(listing, id)) return undefined;
+    const cause = source.spec.suspend
+      ? "it is paused"
+      : findFetchError(source, fetch) ?? (listing && findListingFailure(listing));
     if (cause) error ??= `Cannot fetch ${kind} ${name}: ${cause}`.slice(0, MAX_ERROR_LENGTH);
   }
   return { request, error };
+}
+
+function listsItems({ metadata, spec }: ReleaseSet, source: GitRepository): boolean {
+  const { namespace = metadata.namespace, repository } = spec.items?.pullRequests ?? {};
+  return source.metadata.namespace === namespace && source.metadata.name === repository;
+}
+
+/** Pull requests are listed after the fetch, in another loop. */
+function awaitsListing(repository: GitRepository, id: string): boolean {
+  const { spec, status } = repository;
+  if (spec.suspend || !spec.pullRequests || findListingFailure(repository)) return false;
+  return !status?.pullRequests?.handledSyncRequests?.includes(id);
 }
 
 function findFetchError(source: Source, { artifact }: SetFetch): string | undefined {

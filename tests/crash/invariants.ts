@@ -50,6 +50,8 @@ export class InvariantChecker {
 
   /** Checks a write to the target cluster's store. */
   readonly onTarget = (event: StorageEvent): void => {
+    // A claim loses its owner label before it is deleted with its namespace.
+    if (event.type === "DELETE") return this.#owned.forEach((keys) => keys.delete(event.key));
     if (!event.value.includes(OWNER_LABEL)) return;
     const object = parseJson(event.value) as { apiVersion: string; kind: string; metadata: JsonObject };
     const { labels, name, namespace = "" } = object.metadata as {
@@ -61,7 +63,6 @@ export class InvariantChecker {
     if (typeof owner !== "string") return;
     let owned = this.#owned.get(owner);
     if (!owned) this.#owned.set(owner, owned = new Set());
-    if (event.type === "DELETE") return void owned.delete(event.key);
     owned.add(event.key);
     if (event.type !== "CREATE") return;
     const group = object.apiVersion.includes("/") ? object.apiVersion.split("/")[0]! : "";

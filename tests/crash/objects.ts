@@ -71,13 +71,12 @@ export const FIRST = files({
   image: "web:1",
   more: [...hooks, held, manifest("v1", "ConfigMap", "old", {}, inWave(1))],
 });
-/** A revision that leaves a claim and a hook object in the namespace of `spec.createNamespace`. */
+/** A revision that leaves a bound claim in the namespace of `spec.createNamespace`. */
 export const DISPOSABLE = {
   "shop/web.json": deployment("web", "web:1"),
   "shop/farewell.json": hook("farewell", "PostDelete"),
-  "shop/seed.json": manifest("v1", "ConfigMap", "seed", {}, { annotations: { "convoy.kumodo.io/hook": "PreApply" } }),
   "shop/data.json": manifest("v1", "PersistentVolumeClaim", "data", {
-    spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } },
+    spec: { volumeName: "disk", accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } },
   }),
 };
 /** The first revision without hooks, finalizers or objects to prune. */

@@ -81,9 +81,11 @@ function evaluate({ input }: StepContext, { members, ended, hasClusters }: Fleet
   const count = `${done} of ${formatCount(members.length, "Release")} rolled out`;
   const describe = (reason: Reason, text: string): Verdict | undefined => {
     const names = groups.get(reason)?.map(({ cluster, item }) => releaseName(input.name, cluster, item));
-    return names && { reason, message: `${text} ${formatNames(names)}; ${count}` };
+    // A blocked member may have no Release that could report the cause.
+    const cause = groups.get(reason)?.find(({ excluded }) => excluded === "Blocked")?.problem?.message;
+    return names && { reason, message: `${text} ${formatNames(names)}; ${count}${cause ? `. ${cause}` : ""}` };
   };
-  const unfinished = describe("Failed", "Failed:") ?? describe("Progressing", "Waiting for") ??
+  const unfinished = describe("Failed", "Cannot roll out") ?? describe("Progressing", "Waiting for") ??
     describe("RestoreBlocked", "Restored from a backup that would undo later changes of") ??
     describe("WaitingForSync", "Waiting for convoy sync of") ??
     describe("ClustersUnreachable", "Cannot reach the clusters of");

@@ -406,7 +406,11 @@ export const PROJECT_RULES: readonly ProjectRule[] = [
   {
     name: "Convoy",
     kinds: ["convoy.kumodo.io/ReleaseSet"],
-    checks: [{ condition: "RolloutSucceeded=False", state: "Degraded", graceMs: 0 }],
+    checks: [
+      // An unmerged pull request must not delay the parent's waves and pruning.
+      { field: "spec.items.pullRequests.repository", when: { field: "status.revision" }, state: "Healthy" },
+      { condition: "RolloutSucceeded=False", state: "Degraded", graceMs: 0 },
+    ],
     requires: ["RolloutSucceeded"],
   },
   {
