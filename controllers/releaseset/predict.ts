@@ -4,6 +4,7 @@ import { selectsCluster } from "../../shared/api/releaseset/mod.ts";
 import { describeStep, findReleaseStep, listActivePins } from "../../shared/api/state/mod.ts";
 import type { ParentDeps } from "../common/parent/mod.ts";
 import type { PreviewedMember, PreviewedSet, SetPreviewInput } from "../common/plan/mod.ts";
+import { describeUnconfirmed, hasEnded } from "./environments/removal.ts";
 import { mayUseCluster } from "./granted.ts";
 import { releaseName } from "./names.ts";
 import { type ObservedMember, observeMembers } from "./observe/members.ts";
@@ -57,11 +58,16 @@ export async function previewSet(deps: ParentDeps, input: SetPreviewInput): Prom
 
 async function previewDeletions(
   deps: ParentDeps,
-  { resolved, resolved: { set }, clusters, now }: SetPreviewInput,
-  { selected, members, unmatched, hasCollision }: Membership,
+  input: SetPreviewInput,
+  { selected, members, unmatched: left, hasCollision }: Membership,
 ): Promise<Map<string, string[]>> {
+  const { resolved, resolved: { set }, clusters, now } = input;
+  const ended = left.filter((release) => hasEnded(set, input, release, () => clusters.get(clusterKey(release))));
+  const unmatched = left.filter((release) => !ended.includes(release));
   const total = members.length + unmatched.length;
   const membership = { resolved, revisions: [], selected, members, unmatched, addedSince: now };
+  const uninstalls = await checkUninstalls({ ...deps, clusters }, membership, deps.signal);
+  uninstalls.doubt = describeUnconfirmed(input, unmatched) ?? uninstalls.doubt;
   // A deletion that only waits is still planned, so the set counts as running and its delay as over.
   const { delete: allowed, blocked, undecided = new Set() } = planRemoval({
     spec: { ...set.spec, suspend: false },
@@ -69,14 +75,14 @@ async function previewDeletions(
     matched: members.map(({ key }) => key),
     before: set.status?.unmatched,
     parentLimit: await describeParentLimit(deps, set, { clusters: selected, unmatched, total }),
-    uninstalls: await checkUninstalls({ ...deps, clusters }, membership, deps.signal),
+    uninstalls,
     measure: () => Infinity,
     now,
   });
-  return new Map([...allowed, ...blocked?.releases ?? [], ...undecided].map((release) => {
+  return new Map([...ended, ...allowed, ...blocked?.releases ?? [], ...undecided].map((release) => {
     const cluster = selected.find(({ metadata }) => metadata.name === release.spec.cluster.name);
     const holds = listHolds(set, cluster, release, now);
-    if (blocked) holds.push(`The deletion needs an approval: ${blocked.message}`);
+    if (blocked?.releases.includes(release)) holds.push(`The deletion needs an approval: ${blocked.message}`);
     if (undecided.has(release)) {
       holds.push("The deletion needs an approval, unless a new Release takes over its objects");
     }
@@ -94,7 +100,7 @@ function listHolds(set: ReleaseSet, cluster: Cluster | undefined, live: Release 
   for (const [index, { approval, checks }] of steps.slice(0, own).entries()) {
     const step = describeStep(set, index + 1);
     if (approval === "Required") holds.push(`needs an approval for ${step}`);
-    if (checks?.some(({ when }) => when === "Before")) holds.push(`runs checks before ${step}`);
+    if (checks?.some((check) => check.when === "Before")) holds.push(`runs checks before ${step}`);
   }
   for (const { step } of listActivePins(set, now)) {
     if (step <= own) holds.push(`has a pin on ${describeStep(set, step)}`);

@@ -409,3 +409,35 @@ Deno.test("a plan keeps the environment of a pull request at its own commit", as
   await untilDeployed(system, "a=head-z");
   assert.match((await planChange(system, listed(["preview"]))).notChecked[0]!.message, /which pull requests/);
 });
+
+Deno.test("a plan recognizes a Cluster that points to the hub", async () => {
+  const vars = (V: string) => ({ "config/vars.yaml": configMap("vars", { V }, NS) });
+  await using system = await start({ ...vars("x"), "config/a.yaml": child("a", reads()), ...app("a", "${V}") });
+  await system.addCluster("self", await Deno.readTextFile(system.ready.kubeconfig!));
+  await system.addRelease("config", { cluster: "self" });
+  await untilDeployed(system, "a=x");
+  await mergeAsPlanned(system, vars("z"), ["Update a", "Update config"]);
+  await untilDeployed(system, "a=z");
+  const { notChecked } = await planChange(system, { "config/a.yaml": child("a", variables("w")) });
+  assert.match(notChecked[0]!.message, /Set spec.hub/);
+});
+
+Deno.test("a set that cannot list its items makes only the plans incomplete that change its inputs", async () => {
+  const vars = (V: string) => ({ "hub/vars.yaml": configMap("vars", { V }, NS) });
+  await using system = await start({ ...vars("x"), "hub/c2.yaml": cluster("c2", {}), ...app("a", "1") });
+  await system.untilRolledOut("fleet");
+  await system.apply(
+    RELEASE_SETS,
+    JSON.parse(manifest("ReleaseSet", "web", {
+      clusters: { selector: { matchLabels: { web: "on" } } },
+      items: { pullRequests: { repository: "apps" } },
+      template: {
+        spec: { serviceAccountName: "preview", ...from("a"), render: { ...reads().render, targetNamespace: NS } },
+      },
+    })),
+  );
+  await expectPlan(system, app("a", "2"), []);
+  for (const files of [vars("z"), { "hub/c2.yaml": cluster("c2", { web: "on" }) }]) {
+    assert.deepEqual((await planChange(system, files)).notChecked.map(({ subject }) => subject?.name), ["web"]);
+  }
+});

@@ -25,6 +25,11 @@ export function readsChangedRepository(change: OpenChange, release: Release): bo
   return listSourceUses(release).some((use) => use.spec.source.git && changesRepository(change, sourceObjectKey(use)));
 }
 
+/** A set renews the pins of its Releases when the referenced data changes. */
+export function unpinInputs(release: Release): Release {
+  return { ...release, spec: { ...release.spec, pinnedInputs: undefined } };
+}
+
 /** Lists the ConfigMaps and Secrets whose current data the Release reads. */
 export function listReferences(view: HubView, release: Release): Pick<Edit, "location" | "kind" | "key">[] {
   const { metadata, spec: { render, pinnedInputs } } = release;

@@ -13,7 +13,7 @@ import { type Candidate, loadCandidate } from "./candidates.ts";
 import { EditFinder, type FoundEdits } from "./edits.ts";
 import { reportFailure } from "./failures.ts";
 import { editId, type HubView } from "./hub_view.ts";
-import { listReferences } from "./inputs.ts";
+import { listReferences, unpinInputs } from "./inputs.ts";
 import { Memo } from "./memo.ts";
 import type { ReportBuilder } from "./report.ts";
 import { listOverrideMaps } from "./sets.ts";
@@ -240,10 +240,7 @@ function listReferenced(view: HubView, subjects: readonly Subject[]): Set<string
   const kubeconfigs = [...view.objects<Cluster>("live", "Cluster").values()]
     .map(({ metadata, spec }) => `${metadata.namespace}/${spec.kubeconfigSecretRef?.name}`);
   return new Set([
-    // A set renews the pins of its Releases when the data changes.
-    ...releases.flatMap((release) =>
-      listReferences(view, { ...release, spec: { ...release.spec, pinnedInputs: undefined } })
-    ),
+    ...releases.flatMap((release) => listReferences(view, unpinInputs(release))),
     ...sets.flatMap(listOverrideMaps).map((key) => ({ location, kind: "ConfigMap", key })),
     ...kubeconfigs.map((key) => ({ location, kind: "Secret", key })),
   ].map(editId));

@@ -18,7 +18,7 @@ import { ItemLister, ResolvedReleaseSet } from "../../common/release_set/mod.ts"
 import { listFollowed } from "../../common/set_order/mod.ts";
 import { isRejection } from "./failures.ts";
 import type { HubView } from "./hub_view.ts";
-import { changesRepository, listInputEdits, readsChangedRepository } from "./inputs.ts";
+import { changesRepository, listInputEdits, readsChangedRepository, unpinInputs } from "./inputs.ts";
 import { estimateMember, previewMember } from "./set_members.ts";
 import type { Edit, PlanContext, Subject } from "./types.ts";
 
@@ -54,10 +54,7 @@ export async function expandSet(
     view.findEdit("ReleaseSet", keyOf(set)),
     ...listOverrideMaps(set).map((key) => view.findEdit("ConfigMap", key)),
   ].filter((edit) => edit !== undefined);
-  const isTouched = edits.length > 0 ||
-    listRepositories(ctx, set, releases).some((key) =>
-      changesRepository(ctx.change, key) || view.findEdit("GitRepository", key)
-    );
+  const isTouched = edits.length > 0 || touchesInputs(ctx, view, set, releases);
   if (changesPullRequests(view, set)) {
     return {
       notFetched: "The change edits which pull requests its GitRepository lists, which can add or delete environments",
@@ -91,15 +88,21 @@ function changesPullRequests(view: HubView, { metadata, spec }: ReleaseSet): boo
   return before !== after;
 }
 
-/** Returns the keys of the GitRepositories that the set may read, without resolving it. */
-function listRepositories(ctx: PlanContext, set: ReleaseSet, releases: readonly Release[]): string[] {
-  const { metadata, spec: { template, items }, status } = set;
-  const users = [{ metadata, spec: template.spec } as Release, ...releases];
-  return [
-    ...users.flatMap((release) => listFollowed(ctx, release)),
-    ...status?.sources ?? [],
-    ...items?.git ? [{ namespace: items.git.namespace, name: items.git.repository }] : [],
-  ].map(({ namespace = metadata.namespace, name }) => `${namespace}/${name}`);
+/** Whether the change touches an input that is known without resolving the set. */
+function touchesInputs(ctx: PlanContext, view: HubView, set: ReleaseSet, releases: readonly Release[]): boolean {
+  const { metadata, spec: { clusters, template, items }, status } = set;
+  const toKey = (name: string, namespace = metadata.namespace): string => `${namespace}/${name}`;
+  const readers = [{ metadata, spec: { ...template.spec, cluster: { name: "" } } } as Release, ...releases];
+  const repositories = [...readers.flatMap((reader) => listFollowed(ctx, reader)), ...status?.sources ?? []]
+    .map(({ name, namespace }) => toKey(name, namespace));
+  if (items?.git) repositories.push(toKey(items.git.repository, items.git.namespace));
+  const readAtHead = items?.pullRequests && toKey(items.pullRequests.repository, items.pullRequests.namespace);
+  const isChanged = (key: string): boolean => key !== readAtHead && changesRepository(ctx.change, key);
+  return repositories.some((key) => isChanged(key) || view.findEdit("GitRepository", key)) ||
+    readers.some((reader) => listInputEdits(view, unpinInputs(reader)).length > 0) ||
+    ["Cluster", "Grant"].some((kind) =>
+      view.listEdits(kind).some(({ key }) => key.startsWith(toKey("", clusters.namespace)))
+    );
 }
 
 async function resolveSet(
@@ -117,7 +120,10 @@ async function resolveSet(
   // A Grant that the change adds must not reveal the files of a repository.
   const itemDeps = { ...ctx, repositories: repositories as Informer<GitRepository>, listGrants: view.grants("live") };
   const listing = await new ItemLister().list(itemDeps, set);
-  if ("error" in listing) return { notFetched: listing.error };
+  if ("error" in listing) {
+    // The listing of pull requests can recover without a commit.
+    return { notFetched: listing.error, isTransient: set.spec.items?.pullRequests !== undefined };
+  }
 
   const maps = new Map<string, ConfigMap>();
   for (const key of new Set(listOverrideMaps(set))) {
@@ -188,7 +194,7 @@ async function describeMember(
     return isEdited ? { ...subject, obstacle } : undefined;
   }
   // Another field manager may have added a reference to the live Release.
-  const readers = live ? [estimate, { ...live, spec: { ...live.spec, pinnedInputs: undefined } }] : [estimate];
+  const readers = live ? [estimate, unpinInputs(live)] : [estimate];
   const readsEdit = readers.some((reader) => listInputEdits(view, reader).length > 0);
   if (!isEdited && !readsEdit && !readsChangedRepository(ctx.change, estimate)) return undefined;
   try {
