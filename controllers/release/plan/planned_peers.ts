@@ -51,6 +51,10 @@ export class PlannedPeers {
       .some(({ spec }) => spec.createNamespace && spec.render.targetNamespace === name);
   }
 
+  findNamespaceUser(name: string): Release | undefined {
+    return this.#listActive().find(({ release }) => release.spec.render.targetNamespace === name)?.release;
+  }
+
   /** Returns another Release that renders the object after the merge. */
   findRival(object: EntryKey): Release | undefined {
     return this.#listActive().find((peer) => renders(peer, object))?.release;

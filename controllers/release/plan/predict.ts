@@ -56,6 +56,13 @@ export async function predict(
   if (!sides.merged || isRetiring) await predictRemoval(ctx, sides, after ? "Retire" : "Delete");
   else if (sides.merged instanceof RenderFailure) addFailure(ctx.findings, sides.merged, sides.base);
   else await predictUpdate(ctx, change, sides, sides.merged);
+  if (sides.encryptedFiles.has("Unverified")) {
+    const cause = "a plan uses no cloud or Vault key, and verifies no file with new unencrypted values";
+    ctx.findings.addNotChecked(
+      undefined,
+      `it is unknown whether a new or changed SOPS file can be decrypted: ${cause}`,
+    );
+  }
   ctx.findings.prediction.isChanged ||= !before || !after;
   return ctx.findings.prediction;
 }
@@ -64,7 +71,7 @@ function addFailure(findings: Findings, { kind, message }: RenderFailure, base: 
   if (kind !== "Invalid") findings.addNotChecked(undefined, message, kind === "Transient");
   else if (base instanceof RenderFailure && base.message === message) {
     findings.addNotChecked(undefined, `the render fails with and without the change: ${message}`);
-  } else findings.add("Reject", undefined, `The render fails: ${message}`);
+  } else findings.add("Reject", undefined, message);
 }
 
 async function predictRemoval(ctx: PredictContext, { base }: RenderedSides, mode: Mode): Promise<void> {
@@ -76,7 +83,7 @@ async function predictRemoval(ctx: PredictContext, { base }: RenderedSides, mode
   }
   if (base && !(base instanceof RenderFailure)) findings.prediction.diff = toDiff(listChanges(base.shown, []));
   findings.prediction.holds.push(...listHolds(ctx, release, mode, false));
-  await useCluster(ctx, (cluster) => predictUninstall(cluster, ctx.deployed));
+  await useCluster(ctx, (cluster) => predictUninstall(cluster, ctx.deployed, mode === "Delete"));
 }
 
 async function predictUpdate(
@@ -91,7 +98,9 @@ async function predictUpdate(
   for (const doubt of sides.doubts) findings.addNotChecked(undefined, doubt);
   prediction.isChanged ||= merged.isChanged;
   if (!prediction.isChanged) return;
-  for (const note of sides.notes) findings.add("Note", undefined, note);
+  if (sides.encryptedFiles.size > 0 && deployed) {
+    findings.add("Note", undefined, "A SOPS value counts as changed even if it was only encrypted again");
+  }
   const base = sides.base instanceof RenderFailure ? undefined : sides.base;
   const from = base?.shown ?? replaceBase(ctx, sides, merged);
   const changes = from ? listChanges(from, merged.shown) : [];

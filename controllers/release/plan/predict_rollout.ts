@@ -2,6 +2,7 @@
 import { activeRender, goesToHub, type Release } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { checkOwnership, OWNER_ANNOTATION } from "../../../shared/cluster/apply/mod.ts";
+import { changedFields } from "../../../shared/cluster/diff/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
   computeRenderRef,
@@ -27,10 +28,10 @@ import { locateManifest, previewCreation } from "./creations.ts";
 import { listEdited } from "./diff.ts";
 import type { Findings } from "./findings.ts";
 import type { PlannedPeers } from "./planned_peers.ts";
-import { explainNewSchema } from "./rejections.ts";
+import { explainNewPolicy, explainNewSchema } from "./rejections.ts";
 import type { BaseRender, MergedRender } from "./render_change.ts";
 import { type ReportContext, reportPreviews } from "./report_previews.ts";
-import { addRestart, haveSameTemplate } from "./restarts.ts";
+import { addRestart } from "./restarts.ts";
 import { loadRender } from "./side_renderer.ts";
 
 type Objects = readonly Unstructured[];
@@ -86,9 +87,9 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
     ...results,
     ...created.filter(({ key, owner }) => !owner || !peers.findGiver(owner, key)),
   ]);
-  const findHidden = createManifestFinder(listHiddenEdits(rollout, haveSameTemplate), release);
+  const findHidden = createManifestFinder(listHiddenEdits(rollout, "/spec/template"), release);
   for (const result of results.filter(({ desired, cause }) => desired && !cause)) {
-    const unvalidated = explainNewSchema(result.key, report);
+    const unvalidated = explainNewSchema(result.key, report) ?? explainNewPolicy(result.key, report);
     if (unvalidated) findings.addNotChecked(result.key, unvalidated);
     if (!result.effect && !result.note) addRestart(findings, result, findHidden(result.key) !== undefined);
   }
@@ -116,7 +117,7 @@ function createInput(ctx: ClusterContext, rollout: Rollout): Required<ObjectsInp
   const current = isApplied && before && deployed && equalJson(before.spec.drift, release.spec.drift) &&
     applyOverrides(deployed.objects, before, now);
   const findCurrent = createCounterpartFinder(!current || current instanceof Blocked ? [] : current.objects);
-  const findHidden = createCounterpartFinder(listHiddenEdits(rollout, equalJson));
+  const findHidden = createCounterpartFinder(listHiddenEdits(rollout));
   const isActive = installState(status) !== "Retired" && !applied.some(findHidden) &&
     computeRenderRef({ namespace, name }, applied) === active;
   const renders = [
@@ -153,16 +154,22 @@ function createInput(ctx: ClusterContext, rollout: Rollout): Required<ObjectsInp
 }
 
 /**
- * Lists the edited objects that have hidden values. They count as changed even if they equal the deployed ones, because
- * the report would otherwise confirm a guess of such a value.
+ * Lists the objects in which the change edits a hidden value below `prefix`. They count as changed even if they equal the
+ * deployed ones, because the report would otherwise confirm a guess of such a value.
  */
-function listHiddenEdits({ base, merged }: Rollout, isSame: typeof haveSameTemplate): Objects {
+function listHiddenEdits({ base, merged }: Rollout, prefix = ""): Objects {
   if (!base || base.real === base.shown) return [];
   const findShown = createCounterpartFinder(base.shown);
   const findReal = createCounterpartFinder(base.real);
-  return merged.shown.filter((object) =>
-    !isSame(findShown(object), object) && !isSame(findShown(object), findReal(object))
-  );
+  return merged.shown.filter((object) => {
+    const old = findShown(object);
+    if (!old) return false;
+    const listPaths = (other = old) => changedFields(old, other).map(({ path }) => path);
+    const hidden = listPaths(findReal(object)).filter((path) => path.startsWith(prefix));
+    return listPaths(object).some((edited) =>
+      hidden.some((path) => path.startsWith(edited) || edited.startsWith(path))
+    );
+  });
 }
 
 function listHooks(

@@ -1,10 +1,12 @@
 /** Predicts what deleting or retiring a Release does to its cluster. @module */
 import { goesToHub } from "../../../shared/api/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { createRenderRedactor, isHook, type StoredRender } from "../../../shared/render/pipeline/mod.ts";
 import { entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { findSkipReason } from "../hooks/application.ts";
 import { findDeleteHookRender, selectDeleteHooks } from "../hooks/uninstall.ts";
+import { previewNamespaceRemoval } from "../lifecycle/namespace.ts";
 import type { PeerReleases } from "../peers/peers.ts";
 import { mapLimit, type ObjectPreview, orUnknown } from "../preview/object_preview.ts";
 import { previewDeletion } from "../preview/preview_stale.ts";
@@ -14,11 +16,17 @@ import type { ClusterContext } from "./predict_rollout.ts";
 import { reportPreviews } from "./report_previews.ts";
 import { loadRender } from "./side_renderer.ts";
 
-export async function predictUninstall(ctx: ClusterContext, deployed: StoredRender | undefined): Promise<void> {
+/** @param isDeleted false for a retirement, which leaves the namespace */
+export async function predictUninstall(
+  ctx: ClusterContext,
+  deployed: StoredRender | undefined,
+  isDeleted: boolean,
+): Promise<void> {
   const { release, target } = ctx;
   const entries = managedEntries(ctx.inventory());
-  if (entries.length === 0 && release.status?.interruptedBy === "Retirement") return;
   const peers = await ctx.peers.read(target);
+  const deletedNamespace = isDeleted ? await predictNamespace(ctx, peers) : undefined;
+  if (entries.length === 0 && release.status?.interruptedBy === "Retirement") return;
   const onCluster = entries.filter(({ group }) => !goesToHub(release, group));
   const { kept, failed } = await checkUninstall({ ...ctx, peers }, onCluster);
   const previews = await mapLimit(entries, (entry) =>
@@ -26,6 +34,7 @@ export async function predictUninstall(ctx: ClusterContext, deployed: StoredRend
       const reason = goesToHub(release, entry.group)
         ? "objects in the hub are deleted only by pruning"
         : kept.get(entry);
+      if (kept.has(entry) && entryKey(entry).namespace === deletedNamespace) return { effect: "Delete" };
       if (reason) return { effect: ctx.peers.findRival(entryKey(entry)) ? "HandOver" : "Keep", reason };
       return failed.has(entry) ? { error: failed.get(entry)! } : await previewDeletion(ctx, entry, true);
     }));
@@ -36,6 +45,24 @@ export async function predictUninstall(ctx: ClusterContext, deployed: StoredRend
     listEdits: () => [...deployed?.objects.filter(isHook) ?? [], ...ctx.peers.listEdits()],
     isApproximate: () => Promise.resolve(false),
   }, [...previews, ...await predictDeleteHooks(ctx, peers)]);
+}
+
+/** Covers `createNamespace.deletionPolicy: Delete`. Returns the name of the namespace if it is deleted. */
+async function predictNamespace(ctx: ClusterContext, peers: PeerReleases): Promise<string | undefined> {
+  const deleted = peers.listAll(ctx.release).filter(({ metadata }) => metadata.deletionTimestamp);
+  const removal = await previewNamespaceRemoval({ ...ctx, peers }, new Set(deleted.map(keyOf)));
+  if (!removal) return;
+  const { name, denial } = removal;
+  const key = { group: "", kind: "Namespace", namespace: "", name };
+  const user = ctx.peers.findNamespaceUser(name);
+  if (denial?.kind === "keep") ctx.findings.add("Keep", key, denial.reason);
+  else if (user) {
+    ctx.findings.addNotChecked(key, `it is deleted with its contents unless Release ${keyOf(user)} uses it first`);
+  } else {
+    ctx.findings.add("Delete", key, "with all its contents");
+    if (denial?.kind === "hold") ctx.findings.addHold(`Namespace ${name} cannot be deleted yet: ${denial.reason}`);
+    return name;
+  }
 }
 
 /** Adds the hooks that run, and returns the results of their dry runs. */

@@ -8,6 +8,7 @@ import {
   computeRenderRef,
   hasCharts,
   installState,
+  listSources,
   type RenderContent,
   type RenderJob,
   type ResolvedRender,
@@ -52,13 +53,14 @@ export interface RenderedSides {
   merged: MergedRender | RenderFailure | undefined;
   /** Why the objects do not predict the rollout. */
   doubts: string[];
-  notes: string[];
+  encryptedFiles: Placeholders["encryptedFiles"];
 }
 
 /** The base while its job is still needed. */
 interface PreparedBase extends BaseRender {
   job: RenderJob;
   resolved: ResolvedRender;
+  hasSecrets: boolean;
   restoreNames(objects: Objects): Objects;
 }
 
@@ -87,13 +89,11 @@ export async function renderChange(
   placeholders.endBase();
   const prepared = base instanceof RenderFailure ? undefined : base;
   const merged = after && await run(after, (renderer) => renderMerged(ctx, renderer, placeholders, prepared, isProbe));
-  const unverified =
-    "New and changed SOPS files are not decrypted, so a value that was only encrypted again counts as changed";
   return {
     base: prepared ? { shown: prepared.shown, real: prepared.real } : base,
     merged,
     doubts: [...placeholders.doubts],
-    notes: placeholders.hasNewEncryptedFiles && before ? [unverified] : [],
+    encryptedFiles: placeholders.encryptedFiles,
   };
 }
 
@@ -103,7 +103,7 @@ async function renderBase(renderer: SideRenderer, placeholders: Placeholders): P
   const real = await renderer.resolveReal(hasSecrets ? await renderer.prepareReal() : job);
   const resolved = hasSecrets || hasCharts(job) ? await renderer.render(job, "Fixed", real.rollout) : real;
   if (equalJson(resolved.objects, real.objects)) {
-    return { job, resolved, shown: real.objects, real: real.objects, restoreNames: (objects) => objects };
+    return { job, resolved, hasSecrets, shown: real.objects, real: real.objects, restoreNames: (objects) => objects };
   }
   const restoreNames = createNameRestorer(resolved.objects, real.objects);
   const shown = restoreNames(resolved.objects);
@@ -112,7 +112,7 @@ async function renderBase(renderer: SideRenderer, placeholders: Placeholders): P
       "Secret data, a lookup or a generated value determines which objects or fields are rendered",
     );
   }
-  return { job, resolved, shown, real: real.objects, restoreNames };
+  return { job, resolved, hasSecrets, shown, real: real.objects, restoreNames };
 }
 
 async function renderMerged(
@@ -128,7 +128,8 @@ async function renderMerged(
   if (result instanceof RenderFailure) {
     // Go reports a syntax error before it runs any template.
     const mayBeCaused = placeholders.doubts.size > 0 ||
-      (placeholders.isUsed && (hasCharts(job) || !base) && !/^Chart\.yaml: parse error at /.test(result.message));
+      (placeholders.isUsed && (hasCharts(job) || !base) &&
+        !/^Cannot render: Chart\.yaml: parse error at /.test(result.message));
     if (result.kind !== "Invalid" || !mayBeCaused) return result;
     return new RenderFailure(
       "Unknown",
@@ -168,7 +169,7 @@ async function resolveMerged(
   const { release } = renderer.side;
   const state = installState(release.status);
   const keepsValues = !isProbe && state !== "New" && (release.spec.render.helm?.keepGenerated || state !== "Installed");
-  const standIn = base && base.real !== base.shown ? createStandIn(release, base) : undefined;
+  const standIn = base && (base.real !== base.shown || base.hasSecrets) ? createStandIn(release, base) : undefined;
   const stored = new Set<Objects>();
   const load = async (renderRef: string): Promise<RenderContent | undefined> => {
     if (standIn) return renderRef === standIn.renderRef ? base!.resolved : undefined;
@@ -187,7 +188,9 @@ async function resolveMerged(
   // A stored Render may have real generated values.
   const mayBeRandom = renderer.hasGenerated || stored.has(objects);
   const shown = mayBeRandom ? (await renderer.render(job, "Fixed", rollout)).objects : objects;
-  const fresh = keepsValues && !standIn ? (await renderer.render(job, "Fresh", rollout)).objects : objects;
+  const fresh = keepsValues && base?.real === base?.shown
+    ? (await renderer.render(job, "Fresh", rollout)).objects
+    : objects;
   return { shown, fresh, next: objects, action };
 }
 
@@ -219,7 +222,7 @@ function addDoubts(
     doubts.add("the name of an object comes from Secret data or a lookup");
   }
   if (!hasCharts(job) || (unchanged && equalJson(listTemplateInputs(job), listTemplateInputs(unchanged)))) return;
-  const key = findInspectedKey(job, keys);
+  const key = findInspectedKey(listSources(job), keys);
   if (key !== undefined) doubts.add(`a template compares or parses "${key}", which comes from Secret data or a lookup`);
   else if (unchanged) {
     doubts.add("the change has no effect with placeholders, but may have one with the real Secret data");

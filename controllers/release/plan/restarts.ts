@@ -6,10 +6,6 @@ import { isRestartable } from "../lifecycle/restart.ts";
 import type { ObjectPreview } from "../preview/object_preview.ts";
 import type { Findings } from "./findings.ts";
 
-export function haveSameTemplate(a: Unstructured | undefined, b: Unstructured | undefined): boolean {
-  return equalJson(field(a, "spec", "template"), field(b, "spec", "template"));
-}
-
 /**
  * Compares the live object with the result of its dry run, which reflects defaults, ignored fields and mutations.
  * @param isAssumed counts the template as changed whatever that comparison shows
@@ -18,7 +14,7 @@ export function addRestart(findings: Findings, { key, live, desired }: ObjectPre
   if (!live || !desired || !field(live, "spec", "template", "spec", "containers") || key.kind === "Job") return;
   if (field(live, "spec", "replicas") === 0) return;
   if (field(desired, "spec", "replicas") === 0) return findings.add("Note", key, "is scaled to zero, so its Pods stop");
-  const isChanged = isAssumed || !haveSameTemplate(live, desired);
+  const isChanged = isAssumed || !equalJson(field(live, "spec", "template"), field(desired, "spec", "template"));
   if (!isRestartable(key)) {
     if (isChanged) findings.add("Note", key, "its Pod template changes, so its controller may restart its Pods");
   } else if (replacesPods(desired)) {

@@ -20,7 +20,7 @@ export interface DecryptedValue {
 export class ValueDecryptor {
   readonly #hash = createHash("sha512");
 
-  constructor(private readonly key: Uint8Array, protected readonly metadata: SopsMetadata) {
+  constructor(private readonly key: Uint8Array, private readonly metadata: SopsMetadata) {
     // SOPS adds this prefix so that a MAC of only the encrypted values never equals a MAC of all values.
     if (metadata.macOnlyEncrypted) this.#hash.update(createHash("sha256").update("sops").digest());
   }
@@ -54,15 +54,11 @@ export class ValueDecryptor {
 
   /** Verifies the MAC. @throws SopsError if values were changed, added, removed or reordered */
   verifyMac(): void {
-    if (this.matchesMac(this.#hash.digest("hex").toUpperCase())) return;
-    throw new SopsError('the file was changed after it was encrypted: restore it, and change it with "sops edit"');
-  }
-
-  protected matchesMac(digest: string): boolean {
     const { mac, lastModified } = this.metadata;
     const expected = this.#decrypt(mac, lastModified)?.bytes;
-    const actual = Buffer.from(digest);
-    return expected?.length === actual.length && timingSafeEqual(expected, actual);
+    const actual = Buffer.from(this.#hash.digest("hex").toUpperCase());
+    if (expected?.length === actual.length && timingSafeEqual(expected, actual)) return;
+    throw new SopsError('the file was changed after it was encrypted: restore it, and change it with "sops edit"');
   }
 
   #decrypt(text: string, additionalData: string): DecryptedValue | undefined {

@@ -16,7 +16,7 @@ export interface DecryptionKeys {
   pgpKeys?: Readonly<Record<string, string>> | undefined;
   /** Decrypts a data key with a cloud or Vault key. Returns undefined if none of them is allowed. @throws SopsError */
   keyService?: ((keys: readonly ServiceKey[]) => Promise<Uint8Array | undefined>) | undefined;
-  /** Replaces the values instead of decrypting them. A matching key is still required. */
+  /** Replaces the decrypted values. A matching key is still required. */
   placeholders?: SopsPlaceholders | undefined;
 }
 
@@ -33,7 +33,7 @@ export class Keyring {
   async createDecryptor(metadata: SopsMetadata): Promise<ValueDecryptor> {
     const key = await this.decryptDataKey(metadata);
     const { placeholders } = this.keys;
-    return placeholders ? new PlaceholderDecryptor(placeholders, metadata) : new ValueDecryptor(key, metadata);
+    return placeholders ? new PlaceholderDecryptor(key, metadata, placeholders) : new ValueDecryptor(key, metadata);
   }
 
   /** @throws SopsError listing the file's recipients if no key matches */

@@ -1,4 +1,4 @@
-/** Replaces encrypted values without decrypting them, so the result shows only what the encrypted file shows. @module */
+/** Validates a SOPS file, and replaces its values so that they show only what the encrypted file shows. @module */
 import { Buffer } from "node:buffer";
 import { type DecryptedValue, VALUE, ValueDecryptor } from "./cipher.ts";
 import type { SopsMetadata } from "./metadata.ts";
@@ -6,16 +6,22 @@ import type { SopsMetadata } from "./metadata.ts";
 export interface SopsPlaceholders {
   /** Returns the replacement of a value. Equal seeds mean equal values. `key` is the last key of the value's path. */
   create(seed: string, key: string, type: "string" | "number"): string;
-  /**
-   * Whether a file with this encrypted MAC may have this content. The real MAC is not verified: the author of a file
-   * could replace an encrypted value with a guess, and learn from the result whether the guess is right.
-   */
-  matchesMac(mac: string, digest: string): boolean;
+  /** Whether a reviewed file has the same content. */
+  isReviewed(content: string): boolean;
+  onChangedFile(isMacVerified: boolean): void;
 }
 
 export class PlaceholderDecryptor extends ValueDecryptor {
-  constructor(private readonly placeholders: SopsPlaceholders, metadata: SopsMetadata) {
+  /** Only validates. Its values are discarded. */
+  readonly #real: ValueDecryptor | undefined;
+  readonly #content: unknown[];
+  readonly #unencrypted: string[] = [];
+
+  /** @param key the data key, or empty if it is unavailable */
+  constructor(key: Uint8Array, metadata: SopsMetadata, private readonly placeholders: SopsPlaceholders) {
     super(new Uint8Array(), metadata);
+    this.#real = key.length > 0 ? new ValueDecryptor(key, metadata) : undefined;
+    this.#content = [metadata];
   }
 
   override tryDecrypt(text: string, path: readonly string[]): DecryptedValue | undefined {
@@ -35,7 +41,23 @@ export class PlaceholderDecryptor extends ValueDecryptor {
     return { bytes: Buffer.from(value), type };
   }
 
-  protected override matchesMac(digest: string): boolean {
-    return this.placeholders.matchesMac(this.metadata.mac, digest);
+  override decryptNext(text: string, path: readonly string[], plain = text): DecryptedValue | undefined {
+    this.#real?.decryptNext(text, path, plain);
+    const replaced = super.decryptNext(text, path, plain);
+    this.#content.push([path, text]);
+    if (!replaced && text !== "") this.#unencrypted.push(plain);
+    return replaced;
+  }
+
+  /**
+   * The MAC does not record which values are encrypted. An author could replace one with a guess in plain text, and learn
+   * from the MAC whether it is right. The MAC is therefore verified only if the unencrypted values are reviewed.
+   */
+  override verifyMac(): void {
+    const { placeholders } = this;
+    const isSafe = placeholders.isReviewed(JSON.stringify(this.#unencrypted)) || this.#unencrypted.length === 0;
+    if (placeholders.isReviewed(JSON.stringify(this.#content))) return;
+    if (isSafe) this.#real?.verifyMac();
+    placeholders.onChangedFile(isSafe && this.#real !== undefined);
   }
 }

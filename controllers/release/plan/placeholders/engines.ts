@@ -55,11 +55,13 @@ function replaceLookup(response: LookupResponse, placeholders: Placeholders): Lo
 }
 
 function replaceObject(
-  { apiVersion = "", kind = "", metadata, ...fields }: JsonObject,
+  { apiVersion = "", kind = "", type, metadata, ...fields }: JsonObject,
   seed: string,
   placeholders: Placeholders,
 ): JsonObject {
-  const { name = "", namespace, managedFields: _, ...rest } = isObject(metadata) ? metadata : {};
+  const { name = "", namespace, managedFields: _fields, ownerReferences: _owners, ...rest } = isObject(metadata)
+    ? metadata
+    : {};
   const replaced = placeholders.replaceValue({ ...fields, metadata: rest }, seed) as JsonObject;
   if (kind === "Secret" && isObject(replaced.data)) {
     replaced.data = Object.fromEntries(
@@ -68,6 +70,7 @@ function replaceObject(
   }
   return {
     ...replaced,
+    ...type && { type: kind === "Secret" ? type : placeholders.replaceValue(type, `${seed}/type`) },
     apiVersion,
     kind,
     metadata: { ...replaced.metadata as JsonObject, name, ...namespace && { namespace } },

@@ -14,11 +14,11 @@ export class Placeholders {
   readonly keys = new Set<string>();
   /** Why the objects may differ from the real ones in more than the replaced values. */
   readonly doubts = new Set<string>();
-  hasNewEncryptedFiles = false;
+  /** The states of the SOPS files that the change adds or edits. */
+  readonly encryptedFiles = new Set<"Verified" | "Unverified">();
   #isBase = true;
   readonly #readByBase = new Set<string>();
   readonly #numbers = new Map<number, string>();
-  readonly #macs = new Map<string, string>();
 
   /** @param salt selects other placeholders, which shows what depends on them */
   constructor(private readonly salt = "") {}
@@ -67,24 +67,15 @@ export class Placeholders {
     return this.create(seed, key, /^[1-9]\d{0,5}\n?$/.test(text) ? "number" : "string");
   }
 
-  /** The options with which SOPS files are read. No value is decrypted, and no key service is contacted. */
+  /** The options with which SOPS files are read. No key service is contacted. */
   get sops(): Pick<DecryptionKeys, "placeholders" | "keyService"> {
     return {
       placeholders: {
         create: (seed, key, type) => this.create(seed, key, type),
-        matchesMac: (mac, digest) => {
-          if (this.#isBase) this.#macs.set(mac, digest);
-          this.hasNewEncryptedFiles ||= !this.#macs.has(mac);
-          return (this.#macs.get(mac) ?? digest) === digest;
-        },
+        isReviewed: (content) => this.isReviewed(sha256(content)),
+        onChangedFile: (isMacVerified) => this.encryptedFiles.add(isMacVerified ? "Verified" : "Unverified"),
       },
-      keyService: (keys) => {
-        if (keys.length === 0) return Promise.resolve(undefined);
-        if (!this.isReviewed(`keys ${keys.map(({ id }) => id).sort()}`)) {
-          this.doubts.add("an encrypted file has new cloud or Vault keys, which a plan does not use");
-        }
-        return Promise.resolve(new Uint8Array());
-      },
+      keyService: (keys) => Promise.resolve(keys.length > 0 ? new Uint8Array() : undefined),
     };
   }
 }
