@@ -12,6 +12,7 @@ import { TestRepository } from "../../tests/support/sources/repository.ts";
 import { withCli } from "../../tests/support/storage/backup.ts";
 import { runConvoy } from "../../tests/support/system/run_convoy.ts";
 import { complete } from "../completion.ts";
+import { createPlan } from "../plan/create_plan.ts";
 import { createProgram } from "../program.ts";
 
 const USER = ["-c", "user.name=test", "-c", "user.email=test@convoy.invalid"];
@@ -160,6 +161,36 @@ test("selects the GitRepository by the remotes, and treats the commits of a fork
   await fixture.expectFailure(/none matches.* one of apps, shop, stable$/, "-f", fixture.dir);
 });
 
+test("--ref accepts the names of a clone, and warns about commits that it omits", async (fixture) => {
+  const { client, origin } = fixture;
+  for (const name of ["team/fix", "origin/odd", "odd"]) await origin.git("branch", name);
+  const clone = await fixture.clone();
+  // The command uses the working directory, which tests share.
+  async function send(ref: string, folder = clone.folder): Promise<string[]> {
+    const warnings: string[] = [];
+    const printError = (text: string) => void warnings.push(text);
+    const request = { ref, folder, printError, signal: new AbortController().signal };
+    const { spec } = await createPlan({ client, namespace: "default" }, "apps", request);
+    return [spec.ref, ...warnings];
+  }
+  const head = await origin.head();
+  const short = head.slice(0, 7);
+  assert.deepEqual(await send("origin/team/fix"), ["refs/heads/team/fix"]);
+  assert.deepEqual(await send(short), [head]);
+  for (const ref of ["main", "origin/odd", "unknown", "refs/pull/1/head"]) assert.deepEqual(await send(ref), [ref]);
+
+  await clone.commit({ c: "unpushed" });
+  assert.match((await send("main")).join(), /^main,warning: the plan omits 1 unpushed commit of the branch "main"/);
+  assert.deepEqual(await send("origin/main"), ["refs/heads/main"]);
+  await clone.git("tag", short);
+  assert.deepEqual(await send(short), [short]);
+
+  await clone.git("remote", "set-url", "origin", "git@git.example.com:fork/shop.git");
+  for (const folder of [clone.folder, fixture.dir]) {
+    assert.deepEqual(await send("origin/main", folder), ["origin/main"]);
+  }
+});
+
 test("rejects a checkout that it cannot send completely", async (fixture) => {
   const unrelated = await TestRepository.create(fixture.dir);
   await fixture.expectFailure(/has no commits/, "-f", unrelated.folder);
@@ -207,7 +238,7 @@ test("exits with 1 only for a complete plan with changes", async (fixture) => {
   await fixture.expectFailure(/"old" not found/, "plan/old");
   await fixture.expectFailure(/Cannot use --ref with/, "plan/text", "--ref", "fix");
   await fixture.expectFailure(/has no GitRepository "fix"/, "fix");
-  await fixture.expectFailure(/has no GitRepository\./, "-n", "other");
+  await fixture.expectFailure(/has no GitRepository\..*--source-namespace/, "-n", "other");
   await fixture.expectFailure(/cannot be used with/, "--ref", "fix", "-f", ".");
   await fixture.expectFailure(/empty --ref/, "--ref", "");
   await fixture.expectFailure(/omit --ref/, "--ref", "HEAD");

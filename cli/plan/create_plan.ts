@@ -7,6 +7,7 @@ import { Checkout } from "./checkout.ts";
 import { filterByRemotes, findRepository } from "./find_repository.ts";
 import { readLocalFiles } from "./local_files.ts";
 import { findPushedCommit } from "./pushed_commit.ts";
+import { resolveRef } from "./resolve_ref.ts";
 
 export interface ChangeOptions extends ConnectOptions {
   ref?: string;
@@ -21,7 +22,7 @@ interface Request extends ChangeOptions {
 
 /** @param repositoryName undefined to select the GitRepository automatically */
 export async function createPlan(
-  { client, namespace }: ApiConnection,
+  { client, namespace }: Pick<ApiConnection, "client" | "namespace">,
   repositoryName: string | undefined,
   request: Request,
 ): Promise<Plan> {
@@ -32,7 +33,9 @@ export async function createPlan(
   const name = repositoryName ?? repository!.metadata.name;
   const spec: Plan["spec"] = {
     source: { name, ...sourceNamespace !== namespace && { namespace: sourceNamespace } },
-    ...ref === undefined ? await readCheckout(await Checkout.open(folder, signal), repository, request) : { ref },
+    ...ref === undefined
+      ? await readCheckout(await Checkout.open(folder, signal), repository, request)
+      : { ref: await readRef(ref, repository, request) },
   };
   // Without dots, the name cannot be one that is reserved for pull requests.
   const metadata = { namespace, name: "", generateName: `${name.replaceAll(".", "-").slice(0, 50)}-` };
@@ -60,6 +63,16 @@ async function getIfReadable(
         "If that is a branch or a folder, pass it with --ref or -f",
     );
   }
+}
+
+/** A ref needs no checkout. */
+async function readRef(
+  ref: string,
+  repository: GitRepository | undefined,
+  { folder = ".", signal, printError }: Request,
+): Promise<string> {
+  const checkout = await Checkout.open(folder, signal).catch(() => undefined);
+  return checkout && repository ? await resolveRef(checkout, repository, ref, printError) : ref;
 }
 
 async function readCheckout(

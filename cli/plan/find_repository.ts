@@ -17,7 +17,10 @@ export async function findRepository(
   const all = (await Array.fromAsync(listAll<GitRepository>(client, GIT_REPOSITORIES, { namespace, signal })))
     .filter(({ metadata }) => !metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION]);
   if (all.length === 0) {
-    throw new Error(`Cannot plan: namespace "${namespace}" has no GitRepository. Select another with -n`);
+    throw new Error(
+      `Cannot plan: namespace "${namespace}" has no GitRepository. Select another with -n, ` +
+        'or run "convoy plan NAME --source-namespace NAMESPACE" for one that a Grant shares',
+    );
   }
   if (all.length === 1) return all[0]!;
   const checkout = await Checkout.open(folder, signal).catch(() => undefined);
