@@ -44,7 +44,7 @@ export async function reconcilePullRequests(
     const [newest] = ofHead;
     // The last result stays readable while its successor is in progress.
     needed.add(newest).add(ofHead.find(({ status }) => status?.result));
-    const delay = newest ? getRenewalTime(newest, base) - ctx.clock.now() : 0;
+    const delay = newest ? getRenewalDelay(newest, base, ctx.clock.now()) : 0;
     if (delay > 0) after = Math.min(after, delay);
     else {
       const retries = newest && isTransient(newest) ? readRetries(newest) + 1 : 0;
@@ -65,15 +65,17 @@ function readRetries({ metadata }: Plan): number {
 }
 
 /** A Plan in progress is never replaced for a new base, so that frequent commits cannot keep it from finishing. */
-function getRenewalTime(plan: Plan, base: string): number {
+function getRenewalDelay(plan: Plan, base: string, now: number): number {
   const { metadata, status } = plan;
   if (!status?.completionTime) return Infinity;
   const hasMoved = base !== "" && base !== status.baseCommit && base !== metadata.annotations?.[KNOWN_BASE];
   if (!hasMoved && !isTransient(plan)) return Infinity;
   const completed = Date.parse(status.completionTime);
+  // The clock was set back, so the age of the Plan is unknown.
+  if (completed > now) return 0;
   const duration = completed - Date.parse(metadata.creationTimestamp!);
   const backoff = MIN_PAUSE_MS * (hasMoved ? 1 : 2 ** readRetries(plan));
-  return completed + Math.min(MAX_PAUSE_MS, Math.max(backoff, PAUSE_FACTOR * duration));
+  return completed - now + Math.min(MAX_PAUSE_MS, Math.max(backoff, PAUSE_FACTOR * duration));
 }
 
 async function createPlan(

@@ -188,8 +188,8 @@ Deno.test("a plan renders no child that its parent may not apply, and uses no ne
   await system.untilRolledOut("fleet");
   const cases: [Files, RegExp][] = [
     [{ "team/b.yaml": child("b", { cluster: { name: "c2" } }) }, /another spec.cluster/],
-    [{ "hub/b.yaml": child("b", { hub: { serviceAccountName: "admin" } }) }, /status 403/],
-    [{ "hub/b.yaml": child("b", { interval: "soon" }) }, /status 422/],
+    [{ "hub/b.yaml": child("b", { hub: { serviceAccountName: "admin" } }) }, /"Reject".*\[\]\]$/],
+    [{ "hub/b.yaml": child("b", { interval: "soon" }) }, /spec.interval.*"Reject".*\[\]\]$/],
     [{ "hub/own.yaml": child("own", from("b")) }, /did not create it/],
     [{ "hub/a.yaml": child("a", from("b")) }, /default\/team|did not create it/],
     [

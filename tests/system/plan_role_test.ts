@@ -127,6 +127,8 @@ Deno.test("a pull request gets a new Plan for a new head or base and after a tra
   await role.untilReasons("Incomplete,Planning");
   renewed.finish({ notFetched: "outage", isTransient: true });
   await role.untilReasons("TransientFailure");
+  role.clock.shiftWallClock(-7 * 86_400_000);
+  await role.restart();
   (await role.untilFetch(3, 1_000)).finish(CONFLICT);
   await role.untilReasons("Incomplete");
 

@@ -172,10 +172,14 @@ export class Planner {
     const prediction = await rendered.predict(peers, this.ctx.signal);
     const source = { release, rendered, prediction, inheritedHolds: holds, isBehind };
     const { edits, notChecked } = await this.#finder.findOnCluster(source, referenced);
+    // A rejection already explains why a child has no effect.
+    const unfollowed = (this.#parents.get(subject.key)?.notChecked ?? []).filter((entry) =>
+      !prediction.consequences.some(({ type, object }) => type === "Reject" && equalJson(object, entry.object))
+    );
     this.report.addRelease(subject, exists, {
       ...prediction,
       holds: [...new Set([...holds, ...prediction.holds])],
-      notChecked: [...prediction.notChecked, ...this.#parents.get(subject.key)?.notChecked ?? [], ...notChecked],
+      notChecked: [...prediction.notChecked, ...unfollowed, ...notChecked],
     });
     return edits;
   }
