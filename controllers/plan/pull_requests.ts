@@ -1,23 +1,32 @@
 /** Keeps a current Plan for each open pull request of a GitRepository. @module */
 import {
   API_VERSION,
+  getPullRequestRef,
   getPullRequests,
+  GIT_REPOSITORIES,
   type GitRepository,
+  listSourceUses,
   parseCommit,
   type Plan,
   PLANS,
   PULL_REQUEST_PLAN_PREFIX,
+  type Release,
+  RELEASES,
+  sourceObjectKey,
 } from "../../shared/api/mod.ts";
 import { listPullRequestPlans, PLAN_SEQUENCE, readPlanSequence } from "../../shared/api/plan/mod.ts";
-import { hasReason } from "../../shared/kube/client/mod.ts";
+import { normalizeGitUrl } from "../../shared/base/net/mod.ts";
+import { hasReason, keyOf } from "../../shared/kube/client/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
-import { truncateName } from "../common/mod.ts";
+import { sha256, truncateName } from "../common/mod.ts";
 import { deletePlan } from "./reconcile.ts";
 import { readReason } from "./status.ts";
 
 /** Annotation: the commit that the GitRepository had when the Plan was created. The plan may fetch a newer one. */
 const KNOWN_BASE = "convoy.kumodo.io/plan-base";
+/** Annotation: a digest of the Releases that read the repository when the Plan was created. */
+const KNOWN_READERS = "convoy.kumodo.io/plan-readers";
 /** Annotation: how many consecutive Plans before this one had a transient failure. */
 const RETRIES = "convoy.kumodo.io/plan-retries";
 
@@ -25,6 +34,12 @@ const MIN_PAUSE_MS = 10_000;
 const MAX_PAUSE_MS = 3_600_000;
 /** A Plan is renewed for a new base only after this multiple of its duration, which includes its time in the queue. */
 const PAUSE_FACTOR = 4;
+
+/** What a Plan depends on in addition to its head commit. */
+interface Basis {
+  base: string;
+  readers: string;
+}
 
 /** @param plans the Plans that were created for the repository's pull requests */
 export async function reconcilePullRequests(
@@ -36,6 +51,7 @@ export async function reconcilePullRequests(
   const listing = getPullRequests(repository);
   if (repository?.spec.pullRequests && !listing) return { await: "change" };
   const base = parseCommit(repository?.status?.artifact?.revision) ?? "";
+  const basis = { base, readers: listing?.items.length ? digestReaders(ctx, repository!) : "" };
   const needed = new Set<Plan | undefined>();
   let after = Infinity;
   for (const { number, commit } of listing?.items ?? []) {
@@ -44,16 +60,28 @@ export async function reconcilePullRequests(
     const [newest] = ofHead;
     // The last result stays readable while its successor is in progress.
     needed.add(newest).add(ofHead.find(({ status }) => status?.result));
-    const delay = newest ? getRenewalDelay(newest, base, ctx.clock.now()) : 0;
+    const delay = newest ? getRenewalDelay(newest, basis, ctx.clock.now()) : 0;
     if (delay > 0) after = Math.min(after, delay);
     else {
       const retries = newest && isTransient(newest) ? readRetries(newest) + 1 : 0;
       const sequence = all[0] ? readPlanSequence(all[0]) + 1 : 1;
-      await createPlan(ctx, repository!, { number, commit, base, retries, sequence }, signal);
+      await createPlan(ctx, repository!, { ...basis, number, commit, retries, sequence }, signal);
     }
   }
   for (const plan of plans) if (!needed.has(plan)) await deletePlan(ctx, plan, signal);
   return after === Infinity ? { await: "change" } : { after };
+}
+
+/** Environments are omitted, so that a push to one pull request does not renew the Plans of all others. */
+function digestReaders({ informers }: RoleContext, repository: GitRepository): string {
+  const url = normalizeGitUrl(repository.spec.url);
+  const repositories = [...informers.for<GitRepository>(GIT_REPOSITORIES).list()];
+  const keys = new Set(repositories.filter(({ spec }) => normalizeGitUrl(spec.url) === url).map(keyOf));
+  const readers = [...informers.for<Release>(RELEASES).list()].filter((release) =>
+    !getPullRequestRef(release) &&
+    listSourceUses(release).some((use) => use.spec.source.git && keys.has(sourceObjectKey(use)))
+  );
+  return sha256(readers.map(({ metadata }) => `${metadata.uid} ${metadata.generation}`).sort().join()).slice(0, 16);
 }
 
 function isTransient(plan: Plan): boolean {
@@ -65,10 +93,11 @@ function readRetries({ metadata }: Plan): number {
 }
 
 /** A Plan in progress is never replaced for a new base, so that frequent commits cannot keep it from finishing. */
-function getRenewalDelay(plan: Plan, base: string, now: number): number {
+function getRenewalDelay(plan: Plan, { base, readers }: Basis, now: number): number {
   const { metadata, status } = plan;
   if (!status?.completionTime) return Infinity;
-  const hasMoved = base !== "" && base !== status.baseCommit && base !== metadata.annotations?.[KNOWN_BASE];
+  const hasNewBase = base !== "" && base !== status.baseCommit && base !== metadata.annotations?.[KNOWN_BASE];
+  const hasMoved = hasNewBase || readers !== metadata.annotations?.[KNOWN_READERS];
   if (!hasMoved && !isTransient(plan)) return Infinity;
   const completed = Date.parse(status.completionTime);
   // The clock was set back, so the age of the Plan is unknown.
@@ -81,15 +110,20 @@ function getRenewalDelay(plan: Plan, base: string, now: number): number {
 async function createPlan(
   ctx: RoleContext,
   repository: GitRepository,
-  request: { number: number; commit: string; base: string; retries: number; sequence: number },
+  request: Basis & { number: number; commit: string; retries: number; sequence: number },
   signal: AbortSignal,
 ): Promise<void> {
-  const { number, commit, base, retries, sequence } = request;
+  const { number, commit, base, readers, retries, sequence } = request;
   const { namespace = "", name } = repository.metadata;
   const metadata = {
     namespace,
     name: truncateName(`${PULL_REQUEST_PLAN_PREFIX}${name}-${number}-${commit.slice(0, 7)}-${sequence}`, 253),
-    annotations: { [PLAN_SEQUENCE]: `${sequence}`, [KNOWN_BASE]: base, [RETRIES]: `${retries}` },
+    annotations: {
+      [PLAN_SEQUENCE]: `${sequence}`,
+      [KNOWN_BASE]: base,
+      [KNOWN_READERS]: readers,
+      [RETRIES]: `${retries}`,
+    },
   };
   const spec = { source: { name }, ref: commit, pullRequest: number };
   try {

@@ -22,6 +22,9 @@ const MAX_CONCURRENT_PLANS = 2;
 const STORE_TIMEOUT_MS = 60_000;
 /** Combines the deletions of several Plans into one cleanup. */
 const CLEANUP_DELAY_MS = 5_000;
+/** Combines the changes of many Releases into one reconcile of the pull requests. */
+const RELEASES_DELAY_MS = 5_000;
+const BY_LISTING = "repository-by-pull-request-listing";
 const BY_REPOSITORY = "pull-request-plan-by-repository";
 
 /** What the role uses of the other roles. */
@@ -95,15 +98,28 @@ function runMaintenance(ctx: RoleContext, plans: Informer<Plan>, reconciler: Pla
 
 function runPullRequests(ctx: RoleContext, plans: Informer<Plan>): Promise<void> {
   const repositories = ctx.informers.for<GitRepository>(GIT_REPOSITORIES);
+  const releases = ctx.informers.for(RELEASES);
+  repositories.addIndex(BY_LISTING, ({ spec }) => spec.pullRequests ? ["listed"] : []);
   return runRoleController(ctx, {
     name: "pullrequestplan",
     informer: repositories,
-    waitForInformers: [plans],
+    waitForInformers: [plans, releases],
     reconcile: (key, { signal }) =>
       reconcilePullRequests(ctx, repositories.get(key), plans.byIndex(BY_REPOSITORY, key), signal),
     addHandlers(enqueue): (() => void)[] {
       const onPlan = (plan: Plan): void => listRepositoryKeys(plan).forEach((key) => enqueue.add(key));
+      const onRelease = (): void =>
+        repositories.byIndex(BY_LISTING, "listed").forEach((repository) =>
+          enqueue.addAfter(keyOf(repository), RELEASES_DELAY_MS)
+        );
       return [
+        releases.addHandler({
+          onAdd: onRelease,
+          onUpdate(old, release) {
+            if (old.metadata.generation !== release.metadata.generation) onRelease();
+          },
+          onDelete: onRelease,
+        }),
         plans.addHandler({ onAdd: onPlan, onUpdate: onPlan, onDelete: onPlan }),
         repositories.addHandler({
           onUpdate(_, repository) {

@@ -89,7 +89,7 @@ Deno.test("an interrupted plan starts again once, and a finished one never does"
   assert.equal(role.fetches.length, 4);
 });
 
-Deno.test("a pull request gets a new Plan for a new head or base and after a transient failure", async () => {
+Deno.test("a pull request gets a new Plan for a new head, base or Release, and after a transient failure", async () => {
   await using role = await start();
   const { client, system } = role;
   const { metadata } = await system.addRepository({
@@ -132,11 +132,16 @@ Deno.test("a pull request gets a new Plan for a new head or base and after a tra
   (await role.untilFetch(3, 1_000)).finish(CONFLICT);
   await role.untilReasons("Incomplete");
 
+  await system.addRelease("new");
+  const extended = await role.untilFetch(4, 1_000);
+  extended.finish(CONFLICT);
+  await untilPlanned(client, extended.plan);
+
   await role.clock.advance(7_200_000);
   await publish("4");
   await role.untilReasons("");
   assert.deepEqual(
     role.fetches.map(({ plan }) => plan.metadata.name),
-    ["aaaaaaa-1", "bbbbbbb-2", "bbbbbbb-3", "bbbbbbb-4"].map((end) => `pr.apps-42-${end}`),
+    ["aaaaaaa-1", "bbbbbbb-2", "bbbbbbb-3", "bbbbbbb-4", "bbbbbbb-5"].map((end) => `pr.apps-42-${end}`),
   );
 });
