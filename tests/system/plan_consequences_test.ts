@@ -13,6 +13,7 @@ import {
   startWithFiles,
 } from "../support/system/plan_apps.ts";
 import { planChange } from "../support/system/plans.ts";
+import { runConvoy } from "../support/system/run_convoy.ts";
 import { CONFIG_MAPS, hasCondition, NS, type System, targetResource } from "../support/system/system.ts";
 
 const HOOK = "convoy.kumodo.io/hook";
@@ -115,7 +116,8 @@ Deno.test("a mutation or a suspension that overrides the change prevents the res
   const mutated = await planChange(system, UPGRADE);
   assertPlan(mutated, "Changed", ["Image Deployment/web"]);
   assert.match(readText(mutated), /because of mutation fix/);
-  await system.addRelease("web", { spec: { desiredState: "Suspended" } });
+  assert.equal((await runConvoy(system.ready.kubeconfig!, "suspend", "web")).code, 0);
+  await system.addRelease("web");
   await system.until("web", (release) => hasCondition(release, "LifecycleSucceeded", "True"), "the suspension");
   assertPlan(await planChange(system, UPGRADE), "Changed", ["Image Deployment/web"]);
 });

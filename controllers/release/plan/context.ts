@@ -3,6 +3,7 @@ import type { Engines, RenderGate } from "../../../shared/render/pipeline/mod.ts
 import type { SopsProgram } from "../../../shared/render/sops/mod.ts";
 import type { TargetDeps, Uses } from "../context.ts";
 import type { RenderInputLoader } from "../render/render_inputs.ts";
+import type { Pacer } from "./pacer.ts";
 
 /** `targets` are read-only, and no rollout uses the engines. */
 export interface PlanContext extends
@@ -19,6 +20,7 @@ export interface PlanContext extends
     | "signal"
   > {
   engines: Engines;
+  pacer: Pacer;
   gate: RenderGate;
   loader: RenderInputLoader;
   sops: SopsProgram;

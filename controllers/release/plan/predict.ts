@@ -37,7 +37,7 @@ export async function predict(
   sides: RenderedSides,
   peers: readonly PlannedPeer[],
 ): Promise<Prediction> {
-  await base.clock.awaitTimeSlice?.();
+  await base.pacer.awaitTurn(base.signal);
   const { before, after } = change;
   const { release } = (after ?? before)!;
   const active = activeRender(release.status);
@@ -159,6 +159,7 @@ async function useCluster(ctx: PredictContext, run: (ctx: ClusterContext) => Pro
     findings.addNotChecked(
       undefined,
       "the Release was restored from a backup, so its cluster may run another revision",
+      true,
     );
   } else if (activeRender(release.status) && !ctx.inventory()) {
     findings.addNotChecked(undefined, "the Release has no inventory, so its deletions are unknown", true);

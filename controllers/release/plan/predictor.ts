@@ -26,6 +26,7 @@ import { addIndexes } from "../common/indexes.ts";
 import { RenderInputLoader } from "../render/render_inputs.ts";
 import type { PlanContext } from "./context.ts";
 import { listEdited } from "./diff.ts";
+import { Pacer } from "./pacer.ts";
 import { findEdited } from "./placeholders/references.ts";
 import { recordEdits } from "./planned_peers.ts";
 import { predict } from "./predict.ts";
@@ -88,6 +89,7 @@ async function createContext(role: RoleContext, cleanup: DisposableStack): Promi
     listGrants: createGrantLister(caches.grants),
     missingDependencies: new MissingDependencyCache(artifacts),
     engines: own(createEngines({ workers: 1 })),
+    pacer: own(new Pacer({ ...caches, clock })),
     gate: new RenderGate(),
     loader: new RenderInputLoader(client, clock),
     sops: own(new SopsProgram({ allowlist: credentialPlugins, clock, logger })),

@@ -74,8 +74,7 @@ export async function renderChange(
   const placeholders = new Placeholders(isProbe ? "probe" : "");
   const shared: SharedInputs = { placeholders, meter, values: new ValuesReader(ctx.client, ctx.clock) };
   async function run<T>(side: ReleaseSide, render: (renderer: SideRenderer) => Promise<T>): Promise<T | RenderFailure> {
-    await ctx.clock.awaitTimeSlice?.();
-    ctx.signal.throwIfAborted();
+    await ctx.pacer.awaitTurn(ctx.signal);
     const source = await findSideSource(ctx, side);
     if (source instanceof RenderFailure) return source;
     const renderer = new SideRenderer(ctx, shared, side, source);

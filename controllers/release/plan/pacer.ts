@@ -1,0 +1,44 @@
+/** Gives rollouts priority on the event loop, which they share with plans. @module */
+import { activeRender, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
+import { Semaphore, sleep } from "../../../shared/base/runtime/mod.ts";
+import type { KubeObject } from "../../../shared/kube/client/mod.ts";
+import type { Uses } from "../context.ts";
+
+/** How long rollouts count as busy after the last sign of one. */
+const BUSY_MS = 500;
+/** The time between two steps meanwhile. Plans slow down but do not stop, because a large fleet is always busy. */
+const PAUSE_MS = 25;
+
+export class Pacer {
+  readonly #turn = new Semaphore(1);
+  readonly #removers: (() => void)[];
+  #busyUntil = -Infinity;
+
+  constructor(private readonly deps: Uses<"clock" | "releases" | "repositories">) {
+    const onChangeOf = <T extends KubeObject>(select: (object: T) => unknown[]) => {
+      const describe = (object: T): string =>
+        [object.metadata.generation, object.metadata.annotations?.[SYNC_REQUESTED_AT], ...select(object)].join();
+      return (old: T, current: T): void => {
+        if (describe(old) !== describe(current)) this.#busyUntil = deps.clock.monotonic() + BUSY_MS;
+      };
+    };
+    this.#removers = [
+      deps.repositories.addHandler({ onUpdate: onChangeOf(({ status }) => [status?.artifact?.digest]) }),
+      deps.releases.addHandler({
+        onUpdate: onChangeOf(({ status }) => [status?.renderRef, activeRender(status)?.renderRef]),
+      }),
+    ];
+  }
+
+  /** Resolves when a plan may start its next step, such as a render. */
+  async awaitTurn(signal: AbortSignal): Promise<void> {
+    const { clock } = this.deps;
+    const release = await this.#turn.acquire(signal);
+    // Even the shortest timer lets pending requests and responses go first.
+    await sleep(clock, clock.monotonic() < this.#busyUntil ? PAUSE_MS : 0, signal).finally(release);
+  }
+
+  close(): void {
+    for (const remove of this.#removers) remove();
+  }
+}
