@@ -179,8 +179,10 @@ spec: {group: ${name}.example.com, scope: Namespaced, names: {kind: Thing, plura
     await team.expect("ok", "InSync=False");
     const { code, out, err } = await team.runConvoy("diff", "ok");
     assert.equal(code, 1, err);
-    assert.match(out, /data\/v/);
-    assert.doesNotMatch(out + err, new RegExp(value));
+    assert.match(out, new RegExp(value), "the team's ServiceAccount may read its own ConfigMap");
+    const denied = await team.runConvoy("diff", "health", "--from", "live", "--revision", "latest");
+    assert.equal(denied.code, 2, denied.out);
+    assert.doesNotMatch(denied.out + denied.err, new RegExp(`${value}|${btoa(value)}`));
     assert.match((await runConvoy(world.kubeconfig, "diff", "ok", "-n", team.name)).out, new RegExp(value));
   },
 
