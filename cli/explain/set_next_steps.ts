@@ -61,7 +61,7 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): NextS
     case "Frozen":
       return [
         { command: "convoy get clusters", purpose: "show the frozen Clusters" },
-        run(
+        set.spec.items?.pullRequests ? tree : run(
           "pin",
           `${flag} --revision ${nextRevision ?? status.revision} --override-freeze REASON`,
           "deploy it as a hotfix",
