@@ -2,12 +2,14 @@
 import {
   getHeadCommit,
   getPullRequestRef,
+  hasAllLabels,
   type PullRequest,
   type Release,
   type ReleaseSet,
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
 import { activePin, isCurrent } from "../../shared/api/state/mod.ts";
+import { formatNames } from "../../shared/base/format/mod.ts";
 import {
   type Commit,
   type CommitInputs,
@@ -19,6 +21,19 @@ import {
 } from "./commit_state.ts";
 import { readSignals } from "./signals.ts";
 
+interface Environment {
+  releases: readonly Release[];
+  /** The sets that may deploy the pull request. */
+  sets: readonly ReleaseSet[];
+}
+
+/** Whether the set selects a pull request of the GitRepository `source`, without regard to `spec.where`. */
+export function mayDeploy({ metadata, spec }: ReleaseSet, source: string, pull: PullRequest): boolean {
+  if (!spec.items?.pullRequests || metadata.deletionTimestamp || spec.template.spec.observeOnly) return false;
+  const { namespace = metadata.namespace, repository, labels } = spec.items.pullRequests;
+  return `${namespace}/${repository}` === source && hasAllLabels(pull, labels);
+}
+
 /**
  * Returns undefined if the pull request has no environment.
  * @param members all Releases of each set
@@ -27,12 +42,17 @@ import { readSignals } from "./signals.ts";
 export function readEnvironmentState(
   inputs: CommitInputs,
   { number, commit }: PullRequest,
-  environment: readonly Release[],
+  environment: Environment,
   members: ReadonlyMap<ReleaseSet | undefined, Release[]>,
   before: Commit["state"] | undefined,
 ): CommitSummary | undefined {
-  const releases = environment.filter(deploysCommits);
-  if (releases.length === 0) return undefined;
+  const releases = environment.releases.filter(deploysCommits);
+  // A set with `where` may exclude the pull request, so it neither starts a status nor withdraws a success.
+  const isRollingOut = releases.length > 0 && before !== "Success";
+  const missing = environment.sets.filter((set) =>
+    (isRollingOut || !set.spec.where) && isMissing(set, members.get(set) ?? [], number)
+  );
+  if (releases.length === 0) return describeMissing(missing);
   const isComplete = before === "Success" ||
     new Set(releases.map(inputs.findSet)).values().every((set) =>
       set && hasAllReleases(set, members.get(set) ?? [], number)
@@ -41,7 +61,22 @@ export function readEnvironmentState(
     const progress = readHeadProgress(inputs, release, commit);
     return progress === "Succeeded" && !isComplete ? "Waiting" : progress;
   });
-  return summarizeProgress(byProgress, before);
+  const summary = summarizeProgress(byProgress, before);
+  return summary.state === "Failure" ? summary : describeMissing(missing) ?? summary;
+}
+
+/** Whether the set has yet to create its first Release for the pull request. */
+function isMissing(set: ReleaseSet, members: readonly Release[], number: number): boolean {
+  const exists = members.some((release) =>
+    !release.metadata.deletionTimestamp && getPullRequestRef(release)?.number === number
+  );
+  return !exists && !(set.spec.where && hasAllReleases(set, members, number));
+}
+
+function describeMissing(sets: readonly ReleaseSet[]): CommitSummary | undefined {
+  if (sets.length === 0) return undefined;
+  const names = formatNames(sets.map(({ metadata }) => metadata.name).sort());
+  return { state: "Pending", description: `Waiting for the Releases of ReleaseSet ${names}` };
 }
 
 /** Whether the pull request has a Release on every cluster of the set, or the set lacks no Release at all. */

@@ -12,16 +12,19 @@ import {
   type PullRequestPost,
   type PullRequestsStatus,
   type Release,
+  type ReleaseSet,
 } from "../../shared/api/mod.ts";
 import { findPullRequestPlan } from "../../shared/api/plan/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { sha256 } from "../common/mod.ts";
 import { type CommitInputs, getFollowedRepository, getTargetDigest } from "./commit_state.ts";
-import { readEnvironmentState } from "./environment_state.ts";
+import { mayDeploy, readEnvironmentState } from "./environment_state.ts";
+import { isItemSelected } from "./selection.ts";
 
 export interface PullRequestInputs extends CommitInputs {
   /** Returns the Plans of a GitRepository's pull requests. */
   listPlans(repositoryKey: string): Plan[];
+  listSets(namespace: string): ReleaseSet[];
 }
 
 export interface PostUpdate {
@@ -123,6 +126,7 @@ function listDesired(inputs: PullRequestInputs, notification: Notification, obse
   const settings = notification.spec.commitStatus!.plans;
   const target = getTargetDigest(notification);
   const plans = inputs.listPlans(keyOf(repository));
+  const allSets = inputs.listSets(notification.metadata.namespace!);
   const members = Map.groupBy(all, inputs.findSet);
   const environments = Map.groupBy(selected, (release) => {
     const ref = getPullRequestRef(release);
@@ -148,7 +152,11 @@ function listDesired(inputs: PullRequestInputs, notification: Notification, obse
     const type = "Environment";
     const last = records.get(getPostKey({ number, type }));
     const before = last?.sha === sha && !last.retry ? last.state : undefined;
-    const environment = readEnvironmentState(inputs, pull, environments.get(number) ?? [], members, before);
+    const sets = allSets.filter((set) =>
+      mayDeploy(set, keyOf(repository), pull) && isItemSelected(notification, set, `${number}`)
+    );
+    const releases = environments.get(number) ?? [];
+    const environment = readEnvironmentState(inputs, pull, { releases, sets }, members, before);
     if (environment) {
       const { state, description } = environment;
       updates.push({ post: { number, type, target, sha, state, version: state }, last, description });

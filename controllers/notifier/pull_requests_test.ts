@@ -51,10 +51,10 @@ class Fixture {
     });
   }
 
-  async notify(fields: object = { plans: {} }): Promise<void> {
+  async notify(fields: object = { plans: {} }, spec: object = {}): Promise<void> {
     const { type, apiURL, repository, token = "dummy" } = this.host;
     const commitStatus = { source: { name: "apps" }, repository, apiURL, context: "ci", ...fields };
-    await this.h.addNotification("git", { type, commitStatus }, { token });
+    await this.h.addNotification("git", { type, commitStatus, ...spec }, { token });
   }
 
   async finishPlan(pullRequest: number, digit: string, fields: Partial<PlanReport> = {}): Promise<void> {
@@ -226,4 +226,34 @@ test("GitHub", "an environment reports on its own commit, once all of its Releas
   await f.list({ 1: "d", 2: "e" });
   await f.expectStatuses("d ci/preview pending", "e ci/preview pending");
   assert.equal(f.host.comments.length, 0);
+});
+
+test("GitHub", "an environment is pending while a set that selects it has no Release for it", async (f) => {
+  const putSet = (name: string, total: number, fields: object = {}) => {
+    const template = { spec: { serviceAccountName: "preview", source: { git: { repository: "apps" } } } };
+    const spec = { clusters: { selector: {} }, items: { pullRequests: { repository: "apps" } }, template, ...fields };
+    return f.h.put(RELEASE_SETS, { name }, spec, { releases: { total, succeeded: 0 } });
+  };
+  const deploy = (set: string) => {
+    const ref = formatPullRequestRef({ source: "default/apps", number: 1, target: TARGET });
+    const annotations = { [PULL_REQUEST]: ref, [PULL_REQUEST_COMMIT]: sha("a") };
+    return f.h.setRelease(`${set}-1-x`, {}, { metadata: { labels: { [RELEASE_SET]: set }, annotations } });
+  };
+  await putSet("web", 1);
+  await putSet("db", 0);
+  await putSet("unreported", 1);
+  await putSet("filtered", 0, { where: "${{ item.number > 1 }}" });
+  await putSet("labeled", 0, { items: { pullRequests: { repository: "apps", labels: ["large"] } } });
+  await putSet("other", 0, { items: { pullRequests: { repository: "other" } } });
+  await f.list({ 1: "a" });
+  const matchExpressions = [{ key: RELEASE_SET, operator: "NotIn", values: ["unreported"] }];
+  await f.notify({}, { releases: { selector: { matchExpressions } } });
+  await f.expectStatuses("a ci/preview pending");
+  await deploy("web");
+  await f.expectStatuses();
+  await putSet("db", 1);
+  await deploy("db");
+  await f.expectStatuses("a ci/preview success");
+  await putSet("cache", 1);
+  await f.expectStatuses("a ci/preview pending");
 });

@@ -5,7 +5,6 @@
  */
 import {
   durationMs,
-  matchesLabels,
   type Notification,
   NOTIFICATIONS,
   type NotificationStatus,
@@ -24,6 +23,7 @@ import { deliver, type Delivery } from "./deliver.ts";
 import { NotificationFailure } from "./failure.ts";
 import { MAX_RETRY_MS, type Outcome, recordOutcome, reportPostProblem, setReady } from "./outcome.ts";
 import { planPosts, type PostUpdate, type PullRequestInputs } from "./pull_request_state.ts";
+import { isSelected } from "./selection.ts";
 import { findTransitions, groupTransitions, MAX_RELEASES } from "./transitions.ts";
 
 /** Continuous transitions postpone a message for at most this multiple of `spec.groupWait`. */
@@ -51,12 +51,6 @@ interface CacheEntry {
   isSending?: boolean;
   /** The result of a delivery, until the status records it. */
   outcome?: Outcome | undefined;
-}
-
-export function isSelected({ spec: { releases } }: Notification, { metadata }: Release): boolean {
-  const { names, selector } = releases ?? {};
-  if (!names && !selector) return true;
-  return names?.includes(metadata.name) || (selector !== undefined && matchesLabels(selector, metadata.labels ?? {}));
 }
 
 export class NotificationReconciler {

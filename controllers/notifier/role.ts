@@ -44,7 +44,7 @@ async function run(ctx: RoleContext): Promise<void> {
   const grants = informers.for<Grant>(GRANTS);
   const plans = informers.for<Plan>(PLANS);
   const watched = [releases, repositories, sets, grants, plans];
-  for (const informer of [notifications, releases]) {
+  for (const informer of [notifications, releases, sets]) {
     informer.addIndex(BY_NAMESPACE, ({ metadata }: KubeObject) => [metadata.namespace ?? ""]);
   }
   sets.addIndex(BY_LABEL, ({ metadata }) => [`${metadata.namespace}/${setLabel(metadata.name)}`]);
@@ -64,6 +64,7 @@ async function run(ctx: RoleContext): Promise<void> {
     hosts: getAllowedHosts(ctx.options),
     listGrants: createGrantLister(grants),
     listReleases: (namespace) => releases.byIndex(BY_NAMESPACE, namespace),
+    listSets: (namespace) => sets.byIndex(BY_NAMESPACE, namespace),
     listPlans: (key) => plans.byIndex(BY_SOURCE, key),
     isCacheLost: () => watched.some(({ isLost }) => isLost),
     enqueue: (key) => queue?.add(key),
