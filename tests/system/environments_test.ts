@@ -1,6 +1,15 @@
 /** A ReleaseSet keeps an independent environment for each pull request. */
 import assert from "node:assert/strict";
-import { GIT_REPOSITORIES, NAMESPACES, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../shared/api/mod.ts";
+import {
+  API_VERSION,
+  GIT_REPOSITORIES,
+  HELM_REGISTRIES,
+  NAMESPACES,
+  RELEASE_SETS,
+  RELEASES,
+  type ReleaseSet,
+} from "../../shared/api/mod.ts";
+import { ChartRepository } from "../support/sources/chart_repository.ts";
 import { Environments, until } from "../support/system/environments.ts";
 import { configMap } from "../support/system/manifests.ts";
 import { CONFIG_MAPS, hasCondition, NS } from "../support/system/system.ts";
@@ -221,4 +230,39 @@ Deno.test("environments: a broken pull request does not fail the parent that app
   await envs.untilValue(1, "fixed");
   envs.host.set(1, { state: "closed" });
   await envs.untilRemoved(1);
+});
+
+Deno.test("environments: each pull request waits only for its own chart or dependency", async () => {
+  await using charts = await ChartRepository.start();
+  await charts.add("lib", "2.0.0", { "templates/map.yaml": configMap("web", { value: "lib{{ .Values.tag }}" }) });
+  await using envs = await Environments.start();
+  const metadata = { name: "charts", namespace: NS };
+  await envs.system.apply(HELM_REGISTRIES, {
+    apiVersion: API_VERSION,
+    kind: "HelmRegistry",
+    metadata,
+    spec: { url: charts.url },
+  });
+  await envs.applySet();
+  for (const number of [1, 2]) {
+    const dependencies = [{ name: "lib", version: `${number}.x`, repository: charts.url }];
+    await envs.push(number, {
+      "web/Chart.yaml": JSON.stringify({ apiVersion: "v2", name: "web", version: "1.0.0", dependencies }),
+    });
+  }
+  await envs.untilValue(2, "lib");
+  assert.ok((await envs.system.release("web-2-c1")).spec.pinnedInputs?.dependencies);
+
+  await envs.applySet({
+    source: { chart: { registry: "charts", name: "lib", version: "${{ item.number }}.x" } },
+    render: {
+      targetNamespace: "pr-${{ item.number }}",
+      overrideNamespace: true,
+      helm: { values: { tag: "${{ item.commit }}" } },
+    },
+  });
+  const commit = await envs.push(2, files("unused"));
+  await succeed(envs, `wait web-2-c1 --revision ${commit}`);
+  assert.equal(await envs.value(2), `lib${commit}`);
+  await envs.untilSet(/Cannot roll out web-1-c1; 1 of 2/);
 });

@@ -246,6 +246,8 @@ Deno.test("a commit that loosens a deletion guard of a child or of a set's Relea
   await fleet.assertHeld(child("web", { deletionPolicy: "Orphan" }), raised);
   await fleet.assertHeld(child("web", { maxPrune: 1 }), /web \(loses deletionPolicy: Orphan/);
   await fleet.assertHeld(child("web", { ...guards, pruneHandover: "None" }), /web \(gets pruneHandover: None/);
+  const disposable = { render: { targetNamespace: "web" }, createNamespace: { deletionPolicy: "Delete" } };
+  await fleet.assertHeld(child("web", { ...guards, ...disposable }), /web \(gets createNamespace.deletionPolicy/);
   await fleet.assertHeld(child("kept"), /kept \(may prune more/);
   await fleet.assertHeld(annotated({}), /kept \(loses deletionPolicy: Orphan/);
   const member = /set-c1 \(may prune more/;

@@ -55,18 +55,19 @@ export async function removeNamespace(
   name: string,
 ): Promise<Blocked | undefined> {
   const { release, status, client, events, pruneCache } = ctx;
-  const wait = async (cause: string, isFailure: boolean): Promise<Blocked> => {
+  const redact = async (text: string): Promise<string> =>
+    (await loadRedactor(client, release, status.renderRef ?? ""))(text);
+  const wait = (cause: string, isFailure: boolean): Blocked => {
     const polls = pruneCache.deletionPolls++;
-    const redact = await loadRedactor(client, release, status.renderRef ?? "");
     const delay = isFailure ? requeueDelay(polls, MAX_RETRY_MS) : deletionPollDelay(polls);
-    return new Blocked("Deleting", `Namespace ${name} ${redact(cause)}`, delay);
+    return new Blocked("Deleting", `Namespace ${name} ${cause}`, delay);
   };
   try {
     const live = await readNamespace(ctx, name);
     if (!live) return undefined;
     const denial = await checkUse(ctx, live);
     if (!denial && live.metadata.deletionTimestamp) {
-      return await wait(["is terminating", ...findDeletionBlockers(live)].join("; "), false);
+      return wait(await redact(["is terminating", ...findDeletionBlockers(live)].join("; ")), false);
     }
     if (!denial && isFrozen(status)) {
       return new Blocked("Frozen", `The deletion of Namespace ${name} waits for the end of the Cluster's freeze`);
@@ -76,13 +77,13 @@ export async function removeNamespace(
       events.event(release, "Normal", "KeptOnDeletion", `Did not delete Namespace ${name}: ${result.reason}`);
       return undefined;
     }
-    if ("reason" in result) return await wait(`cannot be deleted yet: ${result.reason}`, true);
+    if ("reason" in result) return wait(`cannot be deleted yet: ${result.reason}`, true);
     events.event(release, "Normal", "Deleted", `Deleted Namespace ${name} with its remaining contents`);
     pruneCache.deletionPolls = 0;
-    return result.kind === "deleted" ? undefined : await wait("is terminating", false);
+    return result.kind === "deleted" ? undefined : wait("is terminating", false);
   } catch (error) {
     if (!(error instanceof StatusError || error instanceof DiscoveryError)) throw error;
-    return await wait(`cannot be deleted: ${error.message}`, true);
+    return wait(`cannot be deleted: ${await redact(error.message)}`, true);
   }
 }
 

@@ -5,7 +5,7 @@ import { isObject } from "../../../../shared/base/json/mod.ts";
 import { keyOf } from "../../../../shared/kube/client/mod.ts";
 import { DELETION_POLICY_ANNOTATION } from "../../common/queries.ts";
 import type { ApplyItem } from "../../desired/items.ts";
-import { explainLoosenedGuard, GUARD_FIELDS, hasGuard, toGuarded } from "./guards.ts";
+import { explainLoosenedGuard, hasGuard, setsGuard, toGuarded } from "./guards.ts";
 import { type ChangeContext, HubChanges, listHubItems, listRemovals, predictChange, readLive } from "./hub_changes.ts";
 import { explainUninstall } from "./release_effect.ts";
 import {
@@ -62,7 +62,7 @@ async function predictChanges(ctx: UninstallContext, items: readonly ApplyItem[]
   for (const { item, isEdited } of hubItems.filter(({ item }) => isSubject(item))) {
     const isSet = item.kind === "ReleaseSet";
     const { spec, metadata } = item.object;
-    const isRelevant = isAtRisk(spec) || (isObject(spec) && GUARD_FIELDS.some((field) => field in spec)) ||
+    const isRelevant = isAtRisk(spec) || (isObject(spec) && setsGuard(spec)) ||
       metadata.annotations?.[DELETION_POLICY_ANNOTATION] !== undefined;
     if (!isEdited && !isSet && !isRelevant) continue;
     const live = await readLive(ctx, item);

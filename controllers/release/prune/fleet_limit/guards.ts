@@ -7,7 +7,9 @@ type Limit = number | string;
 
 /** A Release, or the part of one that a ReleaseSet manages. Omitted fields have their defaults. */
 export interface Guarded {
-  spec: Partial<Pick<ReleaseSpec, "prune" | "maxPrune" | "pruneHandover" | "deletionPolicy" | "hub">>;
+  spec: Partial<
+    Pick<ReleaseSpec, "prune" | "maxPrune" | "pruneHandover" | "deletionPolicy" | "hub" | "createNamespace">
+  >;
   annotations?: Record<string, string> | undefined;
 }
 
@@ -16,6 +18,12 @@ export const GUARD_FIELDS: readonly string[] = [
   ...["prune", "maxPrune", "pruneHandover", "deletionPolicy", "hub"],
   ...["maxDelete", "deletionDelay"],
 ];
+
+/** Whether a spec or an override has a field that limits deletions. */
+export function setsGuard(spec: object): boolean {
+  return GUARD_FIELDS.some((field) => field in spec) ||
+    (spec as Guarded["spec"]).createNamespace?.deletionPolicy !== undefined;
+}
 
 export function toGuarded({ spec, metadata }: Release): Guarded {
   return { spec, annotations: metadata.annotations };
@@ -29,6 +37,7 @@ export function explainLoosenedGuard(before: Guarded, after: Guarded): string | 
   }
   if (allowsMore(getPruneLimit(before), getPruneLimit(after))) return "may prune more objects";
   if (keepsObjects(before) && !keepsObjects(after)) return "loses deletionPolicy: Orphan";
+  if (!deletesNamespace(before) && deletesNamespace(after)) return "gets createNamespace.deletionPolicy: Delete";
   if (before.spec.pruneHandover !== "None" && after.spec.pruneHandover === "None") return "gets pruneHandover: None";
   return undefined;
 }
@@ -44,6 +53,10 @@ export function loosensSetDeletion({ spec: old }: ReleaseSet, { spec }: ReleaseS
 /** Whether the Release has a guard that it would lose by omitting the field. */
 export function hasGuard(release: Guarded): boolean {
   return explainLoosenedGuard(release, { spec: {} }) !== undefined;
+}
+
+function deletesNamespace({ spec }: Guarded): boolean {
+  return spec.createNamespace?.deletionPolicy === "Delete";
 }
 
 function getPruneLimit({ spec }: Guarded): Limit {

@@ -18,7 +18,7 @@ import { ignoreNotFound } from "../../../../shared/kube/client/mod.ts";
 import { setLabel } from "../../../common/mod.ts";
 import { type DesiredRelease, ItemLister, ResolvedReleaseSet } from "../../../common/release_set/mod.ts";
 import type { Uses } from "../../context.ts";
-import { explainLoosenedGuard, GUARD_FIELDS, type Guarded, loosensSetDeletion, toGuarded } from "./guards.ts";
+import { explainLoosenedGuard, type Guarded, loosensSetDeletion, setsGuard, toGuarded } from "./guards.ts";
 import { HubChanges } from "./hub_changes.ts";
 import { changesFiles, type EffectContext, explainUninstall } from "./release_effect.ts";
 
@@ -38,7 +38,7 @@ export function canUninstall({ spec }: ReleaseSet): boolean {
 
 /** Whether an override can give a Release other guards when the set's inputs change. Expressions cannot set guards. */
 export function canAffectGuards({ spec }: ReleaseSet): boolean {
-  return (spec.overrides ?? []).some(({ spec = {} }) => GUARD_FIELDS.some((field) => field in spec));
+  return (spec.overrides ?? []).some(({ spec = {} }) => setsGuard(spec));
 }
 
 /** Whether the set might read a changed object. Its overrides can name a source in any namespace. */
