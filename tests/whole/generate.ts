@@ -23,6 +23,9 @@ const CHANCES: Partial<Record<Trait, number>> = {
   depends: 0.4,
   wave: 0.25,
   c2: 0.25,
+  annex: 0.1,
+  previews: 0.06,
+  prefiltered: 0.03,
 };
 
 const SET_CHANCES: Record<typeof SET_TRAITS[number], number> = {
@@ -64,6 +67,7 @@ const THEMES = [
   ["pause", "kill", "sync", "sync", "manual", "manual", "commit", "option", "unpause", "review"],
   ["network", "network", "delete", "create", "retire", "resume", "commit", "sync"],
   ["pin", "rollback", "unpin", "mutate", "preview", "review", "commit", "commit", "clock", "kill", "freeze"],
+  ["plan", "plan", "plan", "plan", "pause", "mutate", "drift", "network", "configmap", "secret", "grant", "confirm"],
 ];
 
 const SET_THEMES = [
@@ -72,7 +76,10 @@ const SET_THEMES = [
   ["commit", "commit", "configmap", "secret", "option", "crash", "drift", "kill", "network", "clock", "approve"],
   ["commit", "stream", "fail", "review", "reviewset", "approve", "waitset", "rollbackset", "endpoint", "close"],
   ["commit", "commit", "layout", "layout", "narrow", "approve", "pinstep", "spike", "gap", "configmap", "option"],
+  ["plan", "plan", "plan", "plan", "approve", "pinstep", "pauseset", "narrow", "configmap", "option", "freeze"],
 ];
+
+const PREVIEW_THEME = ["open", "open", "push", "label", "closepull", "host", "kill", "network", "backup", "restore"];
 
 export interface Limits {
   /** The number of actions of a seed. @default 14 */
@@ -108,6 +115,12 @@ function listConcerned({ releases }: World, args: readonly string[]): ReleaseMod
   return named.length > 0 ? named : releases;
 }
 
+function chooseTheme({ apps, gitHost }: World, random: Random): string[] | undefined {
+  if (gitHost) return PREVIEW_THEME;
+  if (apps.some((app) => app.has("set")) && random.chance(0.7)) return random.pick(SET_THEMES);
+  return random.chance(0.5) ? random.pick(THEMES) : undefined;
+}
+
 /** Each choice depends on the state that the previous steps have produced. */
 export function* generateSteps(
   world: World,
@@ -118,13 +131,8 @@ export function* generateSteps(
   const enabled = groups.filter((group) => !group || random.chance(group === "restore" ? 0.15 : 0.35));
   const names = Object.entries(ACTIONS).filter(([, { group }]) => enabled.includes(group))
     .flatMap(([name, { weight }]) => Array<string>(weight).fill(name));
-  const hasSets = world.apps.some((app) => app.has("set"));
   const hasSoak = world.apps.some((app) => app.has("soak"));
-  const theme = hasSets && random.chance(0.7)
-    ? random.pick(SET_THEMES)
-    : random.chance(0.5)
-    ? random.pick(THEMES)
-    : names;
+  const theme = chooseTheme(world, random) ?? names;
   if (random.chance(0.9)) yield ["sleep", String(Math.min(hasSoak ? 55 : 18, Math.max(18, maxSleepSeconds)))];
   let follower: string | undefined;
   let focus = world.releases;

@@ -1,64 +1,13 @@
 /** Deliberate bugs that the whole-system test must detect, at least one for each check. @module */
 import { type ReleaseStatus, SYNC_APPROVES } from "../../shared/api/mod.ts";
-import { type Transport, TransportError, type TransportRequest } from "../../shared/kube/client/mod.ts";
+import { type Transport, TransportError } from "../../shared/kube/client/mod.ts";
 import { parseApiPath } from "../../shared/kube/client/paths.ts";
-import type { Tamper } from "./platform/installation.ts";
-
-interface InjectedBug {
-  description: string;
-  tamper: Tamper;
-  /** A script that passes without the bug. */
-  script: string;
-  /** The rule that the script violates with the bug. */
-  rule: RegExp;
-}
-
-function withRequest(inner: Transport, request: Transport["request"]): Transport {
-  return { request, close: () => inner.close() };
-}
-
-/** The manager's matching writes to a cluster succeed without an effect. */
-function dropWrites(matches: (request: TransportRequest) => boolean): Tamper {
-  return (inner, process, side) =>
-    withRequest(inner, (request) => {
-      const isDropped = process === "manager" && side !== "hub" && request.method === "PATCH" && matches(request);
-      return inner.request(isDropped ? { ...request, path: `${request.path}&dryRun=All` } : request);
-    });
-}
-
-/** The manager reads Releases with this text replaced. */
-function misread(text: string, replacement: string): Tamper {
-  return editReads((json) => json.replaceAll(text, replacement));
-}
+import { CHANGE_BUGS } from "./injected_change_bugs.ts";
+import { dropWrites, editReads, type InjectedBug, misread, misreport, withRequest } from "./tampers.ts";
 
 function widenApproval(_key: string, value: ReleaseStatus | null): unknown {
   if (!value?.approval?.renderRef || !value.next) return value;
   return { ...value, approval: { ...value.approval, renderRef: value.next.renderRef } };
-}
-
-function editReads(edit: (json: string) => string): Tamper {
-  return (inner, process, side) =>
-    withRequest(inner, async (request) => {
-      const response = await inner.request(request);
-      if (process !== "manager" || side !== "hub") return response;
-      return {
-        ...response,
-        text: async () => edit(await response.text()),
-        async *lines() {
-          for await (const line of response.lines()) yield edit(line);
-        },
-      };
-    });
-}
-
-/** Users read a subresource with this text replaced. */
-function misreport(subresource: string, text: string, replacement: string): Tamper {
-  return (inner, process) =>
-    withRequest(inner, async (request) => {
-      const response = await inner.request(request);
-      if (process !== "user" || parseApiPath(request.path)?.subresource !== subresource) return response;
-      return { ...response, text: async () => (await response.text()).replaceAll(text, replacement) };
-    });
 }
 
 /** A proxy's 404 counts as a missing object, or as a collection without objects. */
@@ -77,6 +26,7 @@ function trustProxy(inner: Transport): Transport {
 }
 
 export const INJECTED_BUGS: Record<string, InjectedBug> = {
+  ...CHANGE_BUGS,
   "lost-update": {
     description: "an update of a ConfigMap is reported as applied, but never stored",
     tamper: dropWrites(({ path, body }) => path.includes("-config?") && !String(body).includes('"own":"v0"')),

@@ -15,9 +15,10 @@ import {
 import type { KubeClient, Resource } from "../../shared/kube/client/mod.ts";
 import { applyInputs } from "./actions/changes.ts";
 import { GRANT } from "./actions/fleet.ts";
+import { buildListing, installPreviews } from "./install_previews.ts";
 import type { App, Content } from "./model/app.ts";
 import { STAGES } from "./model/cluster.ts";
-import { buildOwner, SOURCE, TARGET_NAMESPACE, WIDGET_DEFINITION, WIDGETS } from "./model/fixtures.ts";
+import { ANNEX_SIDES, buildOwner, SOURCE, TARGET_NAMESPACE, WIDGET_DEFINITION, WIDGETS } from "./model/fixtures.ts";
 import { listSteps } from "./model/steps.ts";
 import { EDITOR, OUTSIDER, PROCESSES } from "./platform/installation.ts";
 import type { World } from "./world.ts";
@@ -55,8 +56,7 @@ export async function prepareCluster(world: World, client: KubeClient): Promise<
 
 export async function install(world: World): Promise<void> {
   const { apps, platform: { clusters, sources, receiver } } = world;
-  const create = (resource: Resource, name: string, spec: object, namespace = "default"): Promise<void> =>
-    world.apply(resource, { apiVersion: API_VERSION, kind: resource.kind, metadata: { namespace, name }, spec });
+  const create = world.create.bind(world);
   const createSecret = (name: string, stringData: object, namespace = "default"): Promise<void> =>
     world.apply(SECRETS, { apiVersion: "v1", kind: "Secret", metadata: { namespace, name }, stringData });
   const initial = (app: App): Content => ({
@@ -79,7 +79,14 @@ export async function install(world: World): Promise<void> {
       spec: { kubeconfigSecretRef: { name } },
     });
   }
-  await create(GIT_REPOSITORIES, SOURCE, sources.specs.git);
+  await create(GIT_REPOSITORIES, SOURCE, {
+    ...sources.specs.git,
+    ...world.gitHost && { pullRequests: buildListing(world) },
+  });
+  if (world.gitHost) {
+    await createSecret("git-host", { token: "dummy" });
+    await installPreviews(world);
+  }
   if (apps.some((app) => app.has("chart"))) await create(HELM_REGISTRIES, SOURCE, sources.specs.chart);
   if (apps.some((app) => app.has("oci"))) await create(OCI_REGISTRIES, SOURCE, sources.specs.oci);
   if (apps.some((app) => app.has("tenant"))) {
@@ -130,8 +137,19 @@ export async function install(world: World): Promise<void> {
     const source = { git: { repository: SOURCE, path: `inputs/${name}` } };
     await create(RELEASES, `${name}-inputs`, { cluster: { name: "convoy-hub" }, source, hub: {} });
   }
+  for (const app of apps.filter((app) => app.has("annex"))) await installAnnex(world, app);
   world.updateSteps();
   for (const name of PROCESSES) world.convoy.startProcess(name);
+}
+
+async function installAnnex(world: World, { name, clusters }: App): Promise<void> {
+  for (const side of ANNEX_SIDES) {
+    await world.create(RELEASES, `${name}-${side}`, {
+      cluster: { name: clusters[0] },
+      source: { git: { repository: SOURCE, path: `annex/${name}/${side}` } },
+      render: { targetNamespace: TARGET_NAMESPACE },
+    });
+  }
 }
 
 async function bindEditor(world: World, namespace: string, name: string): Promise<void> {

@@ -93,6 +93,7 @@ async function runSeeds({ seeds, jobs, seconds = Infinity }: Options): Promise<R
         seed,
         script: [],
         reporters: [],
+        counts: {},
         failure: { rule: "crash", message: "the process crashed" },
       });
       pending.unshift(...batch);
@@ -133,6 +134,9 @@ const results: RunResult[] = options.replay
   ? [await runScript(parseScript(options.replay), { ...runOptions, trace: options.trace ? console.log : undefined })]
   : await runSeeds(options);
 if (options.replay) printResult("The script", results[0]!);
+for (const name of [...new Set(results.flatMap(({ counts }) => Object.keys(counts)))].sort()) {
+  console.log(`${name}: ${results.reduce((sum, { counts }) => sum + (counts[name] ?? 0), 0)}`);
+}
 const failed = results.filter(({ failure }) => failure).length;
 const counts = { passed: results.length - failed, failed, skipped: 0 };
 if (options.countsTo) await Deno.writeTextFile(options.countsTo, JSON.stringify(counts));

@@ -2,16 +2,19 @@
 import type { StorageEvent } from "../../apiserver/storage/mod.ts";
 import type { Release } from "../../shared/api/mod.ts";
 import { checkClaims, type Claim } from "./checks/claims.ts";
+import { EnvironmentChecker } from "./checks/environments.ts";
 import { checkExpectations } from "./checks/expectations.ts";
 import { checkChanges } from "./checks/holds.ts";
 import { checkImages } from "./checks/images.ts";
 import { checkLiveReads } from "./checks/live_reads.ts";
 import { checkMember } from "./checks/members.ts";
+import { checkPredictions } from "./checks/predictions.ts";
 import { checkStored, checkSubresources, checkText } from "./checks/secrets.ts";
 import { checkSetStatus, probeSet } from "./checks/set_status.ts";
 import { respondToCheck } from "./model/check_endpoint.ts";
 import { watchCluster } from "./model/cluster_reader.ts";
 import { updateExpiry, updateFleetExpiry } from "./model/expiry.ts";
+import { TARGET_NAMESPACE } from "./model/fixtures.ts";
 import type { ReleaseModel } from "./model/release.ts";
 import { listTrueConditions, probeFleet, probeRelease, readConditions, readNotification } from "./reporters.ts";
 import type { World } from "./world.ts";
@@ -24,21 +27,26 @@ export class Oracle {
   /** Claims that wait until the watches of the clusters have caught up. */
   #claims: { claims: Claim[]; madeAt: number }[] = [];
   #conditionsReadAt = -Infinity;
+  readonly #environments: EnvironmentChecker | undefined;
 
-  constructor(private readonly world: World) {}
+  constructor(private readonly world: World) {
+    this.#environments = world.gitHost && new EnvironmentChecker(world, world.gitHost);
+  }
 
   async start(signal: AbortSignal): Promise<void> {
     const { world } = this;
     const { clock, clusters, noteActivity } = world.platform;
     world.platform.receiver.serveCheck = (url, cluster) => respondToCheck(world, url, cluster);
+    await this.#environments?.start(signal);
     await world.convoy.watchStorage((event) => {
       noteActivity();
       this.#onStored(event);
     });
     for (const [name, { client }] of Object.entries(clusters)) {
-      await watchCluster(name, client, { clock, signal }, (change) => {
+      await watchCluster(name, client, { clock, signal, namespace: TARGET_NAMESPACE }, (change) => {
         noteActivity();
-        world.writes++;
+        world.writes.push(name);
+        world.history.push(change);
         world.changes.push(change);
       });
     }
@@ -48,7 +56,7 @@ export class Oracle {
     const { world } = this;
     const [, , plural, , name] = event.key.split("/");
     if (plural === "leases") return;
-    world.writes++;
+    world.writes.push(plural!);
     this.#writes.push(event);
     if (plural === "clusters") world.clusters[name!]?.record(JSON.parse(event.value), world.step);
     if (plural !== "releases" && plural !== "releasesets") return;
@@ -103,6 +111,8 @@ export class Oracle {
     this.#claims = this.#claims.slice(due.length);
     for (const { claims, madeAt } of due) checkClaims(world, claims, madeAt);
     checkExpectations(world);
+    if (hasNews) checkPredictions(world);
+    this.#environments?.checkIdle();
     const [error] = world.convoy.logs.programmingErrors.splice(0);
     if (error) world.report({ rule: "exception", message: error });
     world.updateSteps();
@@ -112,7 +122,8 @@ export class Oracle {
   /** The disappearance of a Release reports that its uninstall has succeeded. */
   #onDeleted(release: ReleaseModel): void {
     const { world } = this;
-    if (!release.isBeingDeleted) {
+    // The Release of a renamed item may be replaced if that uninstalls nothing.
+    if (!release.isBeingDeleted && !(release.app.isRenamed && release.app.has("orphan"))) {
       world.report({ rule: "hold/deletion", message: `Convoy deleted the Release ${release.name}`, release });
     }
     release.hasOrphans ||= release.app.has("orphan") || release.lastObservedStep === world.step;

@@ -2,9 +2,11 @@
 import { Random } from "../history/random.ts";
 import { ACTIONS } from "./actions/mod.ts";
 import { converge } from "./checks/convergence.ts";
+import { endPredictions } from "./checks/predictions.ts";
 import { generateApps, generateSteps, type Limits } from "./generate.ts";
 import { install, prepareCluster } from "./install.ts";
 import { App, type Trait, TRAITS } from "./model/app.ts";
+import { PREVIEW } from "./model/pull_requests.ts";
 import { Oracle } from "./oracle.ts";
 import { Installation, type Tamper } from "./platform/installation.ts";
 import type { Platform } from "./platform/platform.ts";
@@ -29,6 +31,8 @@ export interface RunResult {
   failure?: { rule: string; message: string };
   /** The reporters whose claims were checked. */
   reporters: string[];
+  /** How often the checks that can be skipped have applied. */
+  counts: Record<string, number>;
 }
 
 /** @param declarations replaces the seed's applications */
@@ -63,6 +67,7 @@ async function run(
   const apps = createApps(declarations);
   const script = [...declarations];
   const clusters = [...new Set(apps.flatMap((app) => app.clusters))].sort();
+  if (apps.some((app) => app.has("previews"))) clusters.push(PREVIEW);
   await using platform =
     await (options.startPlatform?.() ?? startSimulatedPlatform(clusters, apps.some((app) => !app.isInGit)));
   await using convoy = await Installation.start(platform, options.tamper);
@@ -71,7 +76,8 @@ async function run(
   const startedAt = platform.clock.monotonic();
   const trace = options.trace &&
     ((line: string) => options.trace!(`${((world.now - startedAt) / 1000).toFixed(2)} ${line}`));
-  const world: World = new World(apps, platform, convoy, await platform.connectCli(convoy.server), {
+  const cli = await platform.connectCli(convoy.server, (hub) => options.tamper?.(hub, "user", "hub") ?? hub);
+  const world: World = new World(apps, platform, convoy, cli, {
     onIdle: () => oracle.checkIdle(),
     onViolation(violation) {
       if (!options.ignore?.test(violation.rule)) throw new ViolationError(violation);
@@ -82,6 +88,7 @@ async function run(
   async function runStep([name, ...args]: readonly string[]): Promise<void> {
     const action = ACTIONS[name!];
     if (!action) throw new Error(`Unknown action "${name}": use ${Object.keys(ACTIONS).join(", ")}`);
+    endPredictions(world, [name!, ...args]);
     world.beginStep();
     trace?.(`STEP ${world.step}: ${name} ${args.join(" ")}`);
     await action.run(world, args);
@@ -99,11 +106,11 @@ async function run(
     trace?.("CONVERGENCE");
     await converge(world, runStep);
     await oracle.checkStep(true);
-    return { script, reporters: [...world.reporters] };
+    return { script, reporters: [...world.reporters], counts: world.counts };
   } catch (error) {
     const { rule, message } = error instanceof ViolationError
       ? error.violation
       : { rule: "error", message: (error as Error).stack! };
-    return { script, failure: { rule, message }, reporters: [...world.reporters] };
+    return { script, failure: { rule, message }, reporters: [...world.reporters], counts: world.counts };
   }
 }

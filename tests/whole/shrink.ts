@@ -25,7 +25,7 @@ export async function shrink(failed: RunResult, options: RunOptions = {}): Promi
   for (const size of [8, 4, 2, 1]) await removeLines(size);
   // Traits and the edits of a commit are optional words.
   for (let line = 0; line < best.script.length; line++) {
-    const first = { app: 2, commit: 1 }[best.script[line]![0]!] ?? Infinity;
+    const first = { app: 2, commit: 1, plan: 1 }[best.script[line]![0]!] ?? Infinity;
     for (let index = best.script[line]!.length - 1; index >= first && line < best.script.length; index--) {
       await tryScript(best.script.with(line, best.script[line]!.toSpliced(index, 1)));
     }

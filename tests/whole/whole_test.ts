@@ -30,3 +30,34 @@ test("the oracle reads the successes of every reporter", async () => {
     ],
   ]);
 });
+
+const PLANNED = {
+  "inputs outside the path, hooks and deletions":
+    "app a kustomize hook; app b jsonnet keep; sleep 8; plan a:lib b:override; plan a:extra b:extra",
+  "a moved object": "app a annex; sleep 8; plan a:move",
+  "a child that is edited, removed and added":
+    "app a child; sleep 18; plan a:tag; plan a:remove; confirm; sleep 8; plan a:add",
+  "items and a values repository": "app a item; app b values; sleep 18; plan a:own b:values",
+  "an input that another Release applies": "app a sibling; sleep 18; plan a:setting",
+  "a tenant with a Secret input": "app a helm secret tenant; sleep 8; plan a:own",
+  "a step that needs an approval": "app a approval; sleep 18; approve a; sleep 18; plan a:own; approve a",
+};
+
+for (const [name, text] of Object.entries(PLANNED)) {
+  test(`plans are complete and exact for ${name}`, async () => {
+    const script = parseScript(text);
+    const result = await runScript(script);
+    assertPassed(result);
+    assert.equal(result.counts["plans verified in full"], script.filter(([word]) => word === "plan").length);
+  });
+}
+
+test("environments outlast a failing Git host, and end with a close, a removed label or their age", async () => {
+  const result = await runScript(parseScript(`
+    app a previews; open 1; open 2; open 3; open 4; sleep 8
+    host empty 20; kill manager 5; sleep 20; host missing 5; sleep 40
+    closepull 1; label 2; push 3 aged; sleep 40
+  `));
+  assertPassed(result);
+  assert.equal(result.counts["environments removed"], 3);
+});

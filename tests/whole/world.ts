@@ -1,13 +1,15 @@
 /** The state of one run: Convoy on its platform, and everything that the oracle knows. @module */
-import type { Release, ReleaseSet } from "../../shared/api/mod.ts";
+import { API_VERSION, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
 import type { KubeObject, Resource } from "../../shared/kube/client/mod.ts";
 import type { CommandResult } from "../support/system/run_convoy.ts";
-import type { App, Content } from "./model/app.ts";
+import type { Prediction } from "./checks/predictions.ts";
+import type { App, Content, Draft } from "./model/app.ts";
 import { ClusterModel } from "./model/cluster.ts";
 import type { Change } from "./model/cluster_reader.ts";
 import { listVersions, type Version } from "./model/expected.ts";
-import { buildFiles, buildRepository } from "./model/fixtures.ts";
+import { buildFiles, buildRepository, type Files } from "./model/fixtures.ts";
 import { Metrics } from "./model/metrics.ts";
+import { buildPreviewFiles, GitHostModel } from "./model/pull_requests.ts";
 import { isMutated, PATCH_NAMES, ReleaseModel, type SetUpdate } from "./model/release.ts";
 import { SetModel } from "./model/set.ts";
 import { findSteps } from "./model/steps.ts";
@@ -51,8 +53,10 @@ export class World {
   seenStep = 0;
   /** The last step whose requests the controller manager knows before its next write. */
   knownStep = 0;
-  /** The number of writes to Convoy's API server and to the clusters. */
-  writes = 0;
+  /** The plural of each object that was written in the hub, and the name of the cluster for each other write. */
+  readonly writes: string[] = [];
+  /** The newest commit of the branch `main`. */
+  headCommit = "";
   /** The last step during which a fault was active. */
   lastFaultStep = -1;
   /** The step that revoked the tenants' Grant. */
@@ -65,6 +69,14 @@ export class World {
   readonly stored = new Map<string, KubeObject>();
   /** Changes on the clusters, and updates of Releases by their sets, that the oracle has not evaluated yet. */
   readonly changes: (Change | SetUpdate)[] = [];
+  /** All changes on the clusters. */
+  readonly history: Change[] = [];
+  /** Unset unless an application has the trait `previews`. */
+  readonly gitHost: GitHostModel | undefined;
+  /** What the plan of the last merge has said, as far as it is still open. */
+  predictions: Prediction[] = [];
+  /** How often the checks that can be skipped have applied. */
+  readonly counts: Record<string, number> = {};
   readonly metrics: Metrics = new Metrics(this);
   expectations: Expectation[] = [];
   /** The Releases whose pods crash. */
@@ -95,6 +107,7 @@ export class World {
     this.releases = apps.flatMap((app) => app.clusters.map((cluster) => new ReleaseModel(app, cluster)));
     this.clusters = Object.fromEntries(Object.keys(platform.clusters).map((name) => [name, new ClusterModel(name)]));
     for (const app of apps) this.#sets.set(app, new SetModel(this, app));
+    if (apps.some((app) => app.has("previews"))) this.gitHost = new GitHostModel(() => platform.clock.now());
   }
 
   get now(): number {
@@ -135,7 +148,7 @@ export class World {
     return this.stored.get(`releases/${name}`) as Release | undefined;
   }
 
-  readSet({ name }: App): ReleaseSet | undefined {
+  readSet({ name }: { name: string }): ReleaseSet | undefined {
     return this.stored.get(`releasesets/${name}`) as ReleaseSet | undefined;
   }
 
@@ -282,6 +295,15 @@ export class World {
     await this.convoy.client.apply(resource, object as KubeObject, { fieldManager: "user", force: true });
   }
 
+  /** Applies an object of Convoy's API group. */
+  create(resource: Resource, name: string, spec: object, namespace = "default"): Promise<void> {
+    return this.apply(resource, { apiVersion: API_VERSION, kind: resource.kind, metadata: { namespace, name }, spec });
+  }
+
+  buildRepository(draft: Partial<Draft> = {}): Files {
+    return { ...buildRepository(this.apps, draft), ...this.gitHost && buildPreviewFiles("v0") };
+  }
+
   /** Publishes new content. All applications in Git share one commit, which is also made for an empty map. */
   async publish(
     changed: ReadonlyMap<App, Content>,
@@ -299,13 +321,17 @@ export class World {
     const inGit = new Map(
       this.apps.filter((app) => app.isInGit).map((app) => [app, changed.get(app) ?? app.head.value]),
     );
-    const id = await sources.commit(buildRepository(this.apps, inGit));
+    const id = this.headCommit = await sources.commit(this.buildRepository({ contents: inGit }));
     for (const [app, value] of inGit) app.revisions.push({ id, step, value });
   }
 
   /** Requires a result of the current step within a time limit, unless a fault or another request intervenes. */
   expect(release: ReleaseModel, command: string, description: string, isMet: () => boolean): void {
     this.expectations.push({ command, description, release, step: this.step, at: this.now, isMet });
+  }
+
+  count(name: string): void {
+    this.counts[name] = (this.counts[name] ?? 0) + 1;
   }
 
   report(violation: Violation): void {

@@ -80,6 +80,7 @@ export const BACKUP: Record<string, Action> = {
     choose: () => undefined,
     async run(world) {
       for (const release of world.releases) release.isRestoreConfirmed = true;
+      if (world.gitHost) world.gitHost.isRestoreConfirmed = true;
       for (const { namespace, name } of listBlocked(world)) await confirmRestore(world, namespace!, name);
     },
     finish: (world) => listBlocked(world).length > 0 ? [["acceptall"]] : [],

@@ -9,8 +9,8 @@ import {
   RELEASES,
   SECRETS,
 } from "../../../shared/api/mod.ts";
-import { hasReason } from "../../../shared/kube/client/mod.ts";
-import { type App, type Content, type Defect, DEFECTS, type Settings } from "../model/app.ts";
+import { hasReason, type Resource } from "../../../shared/kube/client/mod.ts";
+import { type App, type Content, type Defect, DEFECTS, type Draft, type Settings } from "../model/app.ts";
 import { formatPassword } from "../model/expected.ts";
 import { buildOwner, SOURCE } from "../model/fixtures.ts";
 import { buildOverrideEntries } from "../model/set_spec.ts";
@@ -24,6 +24,15 @@ function canHave(app: App, defect: Defect): boolean {
   return defect === "hook" ? app.has("hook") : defect === "syntax" || defect === "image" || app.has("secret");
 }
 
+/** The edits of a child's spec. */
+function editChild(world: World, app: App, word: string, token: string): Partial<Settings> | undefined {
+  if (word === "option") return { option: token };
+  if (word === "tag") return { imageTag: token };
+  if (word === "remove" && !world.apps.some(({ dependency }) => dependency === app)) return { isRemoved: true };
+  if (word === "add" && !app.has("set") && !world.readRelease(app)) return { isRemoved: false };
+  return undefined;
+}
+
 /** The edits that a commit can contain, by their word in a script. */
 function edit(world: World, app: App, content: Content, word: string): Content {
   const token = world.createToken();
@@ -35,7 +44,9 @@ function edit(world: World, app: App, content: Content, word: string): Content {
   if (word === "override" && (app.has("helm") || app.has("jsonnet"))) {
     return { ...content, override: content.override ? undefined : token };
   }
-  if (word === "option" && content.settings) return { ...content, settings: { ...content.settings, option: token } };
+  if (word === "move" && app.has("annex")) return { ...content, isMoved: !content.isMoved };
+  const settings = content.settings && editChild(world, app, word, token);
+  if (settings) return { ...content, settings: { ...content.settings!, ...settings } };
   if (word === "rename" && app.has("item") && !app.has("listed")) return { ...content, directory: `${app.name}x` };
   if (word === "revert") {
     return {
@@ -47,13 +58,32 @@ function edit(world: World, app: App, content: Content, word: string): Content {
   return content;
 }
 
-/** Annotates the sources as a webhook does. */
-async function requestFetch(world: World, apps: readonly App[]): Promise<void> {
-  const kinds = apps.map((app) => app.isInGit ? GIT_REPOSITORIES : app.has("oci") ? OCI_REGISTRIES : HELM_REGISTRIES);
+/** Annotates a source as a webhook does. */
+export async function announce(world: World, kind: Resource): Promise<void> {
   const body = { metadata: { annotations: { [FETCH_REQUESTED_AT]: `step ${world.step}` } } };
-  for (const kind of new Set(kinds)) {
-    await world.convoy.client.patch(kind, { namespace: "default", name: SOURCE }, { type: "merge", body });
+  await world.convoy.client.patch(kind, { namespace: "default", name: SOURCE }, { type: "merge", body });
+}
+
+/** Applies the words of the form `APP:EDIT` to the newest files. */
+export function draftCommit(world: World, words: readonly string[]): Draft {
+  const { contents, values }: Draft = { contents: new Map(), values: new Map() };
+  for (const [name, word] of words.map((text) => text.split(":"))) {
+    const app = world.apps.find((app) => app.name === name);
+    if (word === "values" && app?.has("values")) values.set(app, world.createToken());
+    else if (app) contents.set(app, edit(world, app, contents.get(app) ?? app.head.value, word!));
   }
+  return { contents, values };
+}
+
+export async function publishDraft(world: World, { contents, values }: Draft, isPolled: boolean): Promise<void> {
+  for (const app of [...contents.keys(), ...values.keys()]) touch(world, app);
+  for (const [app, value] of values) app.values.push({ value, step: world.step });
+  const kinds = new Set(
+    contents.keys().map((app) => app.isInGit ? GIT_REPOSITORIES : app.has("oci") ? OCI_REGISTRIES : HELM_REGISTRIES),
+  );
+  if (values.size > 0) kinds.add(GIT_REPOSITORIES);
+  await world.publish(contents, kinds.has(GIT_REPOSITORIES));
+  for (const kind of isPolled ? [] : kinds) await announce(world, kind);
 }
 
 function touch(world: World, app: App): void {
@@ -66,7 +96,7 @@ export async function changeSettings(world: World, app: App, change: Partial<Set
   touch(world, app);
   if (app.has("child")) {
     await world.publish(new Map([[app, { ...app.head.value, settings: value }]]));
-    await requestFetch(world, [app]);
+    await announce(world, GIT_REPOSITORIES);
     return true;
   }
   if (world.listReleases(app).some(({ requests }) => requests.deleted !== undefined)) return false;
@@ -129,17 +159,7 @@ export const CHANGES: Record<string, Action> = {
       });
       return random.chance(0.2) ? [...edits, "polled"] : edits;
     },
-    async run(world, edits) {
-      const changed = new Map<App, Content>();
-      for (const [name, word] of edits.map((text) => text.split(":"))) {
-        const app = world.apps.find((app) => app.name === name);
-        if (!app) continue;
-        changed.set(app, edit(world, app, changed.get(app) ?? app.head.value, word!));
-        touch(world, app);
-      }
-      await world.publish(changed);
-      if (!edits.includes("polled")) await requestFetch(world, [...changed.keys()]);
-    },
+    run: (world, words) => publishDraft(world, draftCommit(world, words), words.includes("polled")),
     finish(world) {
       const edits = world.apps.filter(({ head }) => head.value.defect).map(({ name }) => `${name}:own`);
       return edits.length > 0 ? [["commit", ...edits]] : [];
@@ -150,10 +170,7 @@ export const CHANGES: Record<string, Action> = {
     weight: 4,
     suits: (app) => app.has("values"),
     async run(world, app) {
-      if (!app.has("values")) return;
-      touch(world, app);
-      app.values.push({ value: world.createToken(), step: world.step });
-      await world.publish(new Map(), true);
+      if (app.has("values")) await publishDraft(world, draftCommit(world, [`${app.name}:values`]), true);
     },
   }),
 

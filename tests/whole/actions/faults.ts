@@ -3,6 +3,7 @@ import { CONFIG_MAPS } from "../../../shared/api/mod.ts";
 import type { Random } from "../../history/random.ts";
 import { DRIFTED } from "../model/cluster_reader.ts";
 import { TARGET_NAMESPACE } from "../model/fixtures.ts";
+import { PREVIEW } from "../model/pull_requests.ts";
 import { PROCESSES, type ProcessName } from "../platform/installation.ts";
 import { LINK_FAULTS, type LinkFault } from "../platform/link.ts";
 import { type Action, onRelease } from "./action.ts";
@@ -45,7 +46,8 @@ export const FAULTS: Record<string, Action> = {
     group: "network",
     followers: ["delete", "delete", "retire", "commit", "sync", "sync"],
     choose(world, random) {
-      const side = random.pick(["hub", ...world.releases.flatMap(({ cluster }) => [cluster, cluster])]);
+      const clusters = [...world.releases.map(({ cluster }) => cluster), ...world.gitHost ? [PREVIEW] : []];
+      const side = random.pick(["hub", ...clusters, ...clusters]);
       return [
         side,
         random.pick(side === "hub" ? ["down", "slow", "502"] : [...LINK_FAULTS, "404", "flaky", "flaky"]),

@@ -3,6 +3,8 @@ import type { Action } from "./action.ts";
 import { BACKUP } from "./backup.ts";
 import { CHANGES } from "./changes.ts";
 import { CLUSTER_ACTIONS } from "./clusters.ts";
+import { PLANS } from "./plans.ts";
+import { PULL_REQUESTS } from "./pull_requests.ts";
 import { PROGRESS } from "./progress.ts";
 import { SETS } from "./sets.ts";
 import { FAULTS } from "./faults.ts";
@@ -21,5 +23,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   ...REQUESTS,
   ...MUTATIONS,
   ...REVIEWS,
+  ...PLANS,
+  ...PULL_REQUESTS,
   ...FAULTS,
 };

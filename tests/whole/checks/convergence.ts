@@ -5,6 +5,7 @@ import { isMutated, type ReleaseModel } from "../model/release.ts";
 import { listTrueConditions } from "../reporters.ts";
 import type { Violation } from "../violation.ts";
 import type { World } from "../world.ts";
+import { listUnconvergedEnvironments } from "./environments.ts";
 
 /** Longer than any backoff, and shorter than a resync, which would hide a missing trigger. */
 const LIMIT_MS = 420_000;
@@ -60,7 +61,8 @@ function listViolations(world: World): Violation[] {
 /** Lets each action end what it started, as a user would, until all Releases run their newest version. */
 export async function converge(world: World, runStep: (words: readonly string[]) => Promise<void>): Promise<void> {
   for (const end of world.faults.values()) end();
-  const isConverged = (): boolean => world.releases.every((release) => !findProblem(world, release));
+  const isConverged = (): boolean =>
+    world.releases.every((release) => !findProblem(world, release)) && listUnconvergedEnvironments(world).length === 0;
   const end = world.now + LIMIT_MS + world.apps.filter((app) => app.has("soak") || app.has("window")).length * STEPS_MS;
   do {
     for (const action of Object.values(ACTIONS)) {
@@ -68,5 +70,5 @@ export async function converge(world: World, runStep: (words: readonly string[])
     }
     await world.runUntil(isConverged, ROUND_MS);
   } while (world.now < end && !isConverged());
-  for (const violation of listViolations(world)) world.report(violation);
+  for (const violation of [...listViolations(world), ...listUnconvergedEnvironments(world)]) world.report(violation);
 }

@@ -30,7 +30,8 @@ export function checkImages(world: World, release: ReleaseModel): void {
     // A mutation changes only the other image.
     const shown = images.filter((image) => !image.startsWith("side:")).join();
     if (!expected.includes(shown)) report(`${row.revision} renders to the images ${[...new Set(expected)]}`);
-    if ((chart !== undefined) !== app.has("helm")) report(`it has ${chart ? "no" : "a"} chart`);
+    // An empty directory is no chart.
+    if ((chart !== undefined) !== (app.has("helm") && shown !== "")) report(`it has ${chart ? "no" : "a"} chart`);
     // Several versions of a chart can result in one Render.
     const chartVersions = app.isInGit ? ["1.0.0"] : world.listVersions(app)
       .filter(({ objects }) => (objects["web"]?.split(" ")[0] ?? "") === shown).map(({ revision }) =>

@@ -46,7 +46,7 @@ const PREVIEW = "diff?values=true&unified=true&from=live&to=latest";
 /** Lets no time pass in a simulation, so it abandons the requests that a fault delays. */
 export async function checkLiveReads(world: World, release: ReleaseModel): Promise<void> {
   const { convoy: { editor, viewer, outsider }, platform } = world;
-  const { writes } = world;
+  const writes = world.writes.length;
   const objects = await listObjects(world, release);
   const cluster = new ClusterState(world, release, objects);
   const requests = new Map(objects.map((object) => [formatRead(object), object]));
@@ -65,7 +65,7 @@ export async function checkLiveReads(world: World, release: ReleaseModel): Promi
     if (status !== 403) cluster.report("access", `${query} returns ${status} to a user without the permission`);
   }
   const replies = await read(world, release, editor, queries);
-  if (platform.lagMs === 0 && world.writes !== writes) cluster.report("write", "reading has changed something");
+  if (platform.lagMs === 0 && world.writes.length !== writes) cluster.report("write", "reading has changed something");
   for (const [query, { status, text }] of replies) {
     checkText(world, `releases/${query.split("?")[0]}`, text);
     const subject = requests.get(query) ?? logs.get(query);

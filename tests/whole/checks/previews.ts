@@ -52,18 +52,19 @@ export async function runPreview(
   [command, ...flags]: readonly string[],
   target = release.name,
 ): Promise<Preview> {
-  const { now, writes } = world;
+  const { now } = world;
+  const writes = world.writes.length;
   const before = await readLines(world, release);
   const { code, out, err } = await world.run([command!, target, "--namespace", release.app.namespace, ...flags]);
   // In real time, the controllers continue during the command.
-  if (world.writes !== writes && world.now === now) {
+  if (world.writes.length !== writes && world.now === now) {
     world.report({
       rule: "command/preview/write",
       message: `convoy ${command} ${flags.join(" ")} has changed something`,
       release,
     });
   }
-  if (world.writes !== writes || code > (command === "diff" ? 1 : 0) || /instead|incomplete/.test(err)) {
+  if (world.writes.length !== writes || code > (command === "diff" ? 1 : 0) || /instead|incomplete/.test(err)) {
     return undefined;
   }
   return { command: command!, lines: applyDiff(before, out), expiries: release.expiries };

@@ -56,6 +56,9 @@ export const TRAITS = {
   guarded: "is a ReleaseSet whose every deletion needs an approval",
   child: "is kept in Git and applied by the root Release",
   tenant: "is in another namespace and needs a Grant",
+  annex: "has two more Releases, between which a commit can move an object",
+  previews: "is in a repository whose labeled pull requests get environments on another cluster",
+  prefiltered: "is in such a repository, which lists only the labeled pull requests",
 } as const;
 
 export type Trait = keyof typeof TRAITS;
@@ -123,11 +126,20 @@ export interface Content {
   /** The value in the ConfigMap that a sibling applies. */
   setting?: string | undefined;
   hasExtra: boolean;
+  /** Whether the object of the annex is in its second Release. */
+  isMoved?: boolean;
   defect?: Defect | undefined;
   /** The name of the application's directory. */
   directory: string;
   /** The spec of a child, which is part of the same commit. */
   settings?: Settings;
+}
+
+/** Changes that are not published yet. */
+export interface Draft {
+  contents: Map<App, Content>;
+  /** The new tokens in the values repository. */
+  values: Map<App, string>;
 }
 
 /** A value, and the step of the script that set it. */
@@ -180,7 +192,9 @@ export class App {
     exclude("sibling", "values", "chart", "oci", "tenant", "configmap");
     if (traits.has("values")) traits.add("chart");
     if (traits.has("chart") || traits.has("item")) traits.add("helm");
-    exclude("chart", "oci");
+    if (traits.has("prefiltered")) traits.add("previews");
+    exclude("chart", "oci", "annex");
+    exclude("oci", "annex");
     exclude("helm", "kustomize", "jsonnet");
     exclude("kustomize", "jsonnet");
     exclude("set", "c2", "manual", "observe");

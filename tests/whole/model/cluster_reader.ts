@@ -2,7 +2,7 @@
 import { CONFIG_MAPS, SECRETS } from "../../../shared/api/mod.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import type { KubeClient, KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
-import { TARGET_NAMESPACE, WIDGETS } from "./fixtures.ts";
+import { WIDGETS } from "./fixtures.ts";
 import type { Snapshot } from "./release.ts";
 
 export const DEPLOYMENTS = {
@@ -36,6 +36,7 @@ interface LiveObject extends KubeObject {
 
 export interface Change {
   cluster: string;
+  namespace: string;
   app: string;
   /** The end of the object's name. */
   suffix: string;
@@ -47,32 +48,46 @@ export interface Change {
   details: Partial<Snapshot>;
 }
 
+interface WatchScope {
+  /** @default all namespaces */
+  namespace?: string;
+  signal: AbortSignal;
+}
+
+/** Resolves when the watch has started. */
+export async function followResource<T extends KubeObject>(
+  client: KubeClient,
+  resource: Resource,
+  scope: WatchScope,
+  onEvent: (object: T, isDeleted: boolean) => void,
+): Promise<void> {
+  const events = await client.watch<T>(resource, scope);
+  (async () => {
+    for await (const { type, object } of events) {
+      if (type === "ADDED" || type === "MODIFIED" || type === "DELETED") onEvent(object, type === "DELETED");
+    }
+  })().catch((error) => {
+    if (!scope.signal.aborted) throw error;
+  });
+}
+
 /** Also acts as the operator of Widgets, which quotes their URL when it fails. */
 export async function watchCluster(
   cluster: string,
   client: KubeClient,
-  { clock, signal }: { clock: Clock; signal: AbortSignal },
+  { clock, ...scope }: WatchScope & { clock: Clock },
   onChange: (change: Change) => void,
 ): Promise<void> {
-  async function follow(resource: Resource): Promise<void> {
-    const events = await client.watch<LiveObject>(resource, { namespace: TARGET_NAMESPACE, signal });
-    (async () => {
-      for await (const { type, object } of events) {
-        if (type !== "ADDED" && type !== "MODIFIED" && type !== "DELETED") continue;
-        const [, app, suffix] = /^(\w+)-(config|web|extra|secret|widget|lamp|migrate)$/.exec(object.metadata.name) ??
-          [];
-        if (!app || !suffix) continue;
-        const resourceVersion = Number(object.metadata.resourceVersion);
-        const state = type === "DELETED"
-          ? { fields: undefined, isHealthy: true, details: {} }
-          : describe(suffix, object);
-        onChange({ cluster, app, suffix, at: clock.monotonic(), resourceVersion, ...state });
-        if (resource === WIDGETS && type !== "DELETED") operateWidget(client, object);
-      }
-    })().catch((error) => {
-      if (!signal.aborted) throw error;
+  const follow = (resource: Resource): Promise<void> =>
+    followResource<LiveObject>(client, resource, scope, (object, isDeleted) => {
+      const { name, namespace = "" } = object.metadata;
+      const [, app, suffix] = /^(\w+)-(config|web|extra|secret|widget|lamp|migrate)$/.exec(name) ?? [];
+      if (!app || !suffix) return;
+      const resourceVersion = Number(object.metadata.resourceVersion);
+      const state = isDeleted ? { fields: undefined, isHealthy: true, details: {} } : describe(suffix, object);
+      onChange({ cluster, namespace, app, suffix, at: clock.monotonic(), resourceVersion, ...state });
+      if (resource === WIDGETS && !isDeleted) operateWidget(client, object);
     });
-  }
   await Promise.all([CONFIG_MAPS, SECRETS, DEPLOYMENTS, JOBS, WIDGETS].map(follow));
 }
 

@@ -3,7 +3,7 @@
  * engine, no cache and no other code of Convoy.
  * @module
  */
-import type { App, Entry, Revision, Settings } from "./app.ts";
+import type { App, Draft, Entry, Revision, Settings } from "./app.ts";
 
 /** The objects of an application by the suffix of their name, each reduced to the fields that its inputs determine. */
 export type Objects = Readonly<Record<string, string>>;
@@ -38,17 +38,32 @@ export function listVersions(app: App): Version[] {
   );
   return app.revisions.flatMap((revision) => {
     // The spec of a child belongs to its commit.
-    const { settings: inGit, defect } = revision.value;
+    const { settings: inGit } = revision.value;
     // A Release that is missing from the commit has no spec there, so it keeps an earlier one.
     const commits = inGit?.isRemoved && !app.has("set")
       ? app.revisions.filter(({ value }) => !value.settings!.isRemoved)
       : [revision];
     const allSettings = inGit ? commits.map(({ value, step }) => ({ value: value.settings!, step })) : app.settings;
     return allSettings.flatMap((settings) => {
-      if ((defect === "syntax" || defect === "template") && !settings.value.isRemoved) return [];
+      if (failsToRender(revision, settings.value)) return [];
       return inputs.map((input) => render(app, revision, settings, input, input === inputs.at(-1)));
     });
   });
+}
+
+function failsToRender({ value: { defect } }: Revision, { isRemoved }: Settings): boolean {
+  return (defect === "syntax" || defect === "template") && !isRemoved;
+}
+
+/** Returns the objects and the hook for the newest inputs with the draft on top, unless they fail to render. */
+export function renderDraft(app: App, draft?: Draft): Objects | undefined {
+  const revision = { ...app.head, value: draft?.contents.get(app) ?? app.head.value };
+  const settings = { value: revision.value.settings ?? app.currentSettings, step: 0 };
+  if (failsToRender(revision, settings.value)) return undefined;
+  const values = { value: draft?.values.get(app) ?? app.values.at(-1)!.value, step: 0 };
+  const inputs = { configMap: app.configMap.at(-1)!, secret: app.secret.at(-1)!, values };
+  const { objects, hook } = render(app, revision, settings, inputs, true);
+  return { ...objects, ...hook && { migrate: hook } };
 }
 
 function render(

@@ -1,7 +1,7 @@
 /** Builds the files and the specs of the applications. `expected.ts` states separately what they render to. @module */
 import { API_VERSION } from "../../../shared/api/mod.ts";
 import type { KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
-import type { App, Content, Settings } from "./app.ts";
+import type { App, Content, Draft, Settings } from "./app.ts";
 import { buildSetSpec } from "./set_spec.ts";
 
 export type Files = Record<string, string>;
@@ -9,6 +9,8 @@ export type Files = Record<string, string>;
 export const TARGET_NAMESPACE = "shop";
 /** The name of the GitRepository, the HelmRegistry and the OCIRegistry. */
 export const SOURCE = "apps";
+/** The suffixes of the two Releases of an annex. */
+export const ANNEX_SIDES = ["left", "right"] as const;
 export const WIDGETS: Resource = {
   group: "demo.example",
   version: "v1",
@@ -131,15 +133,26 @@ export function buildFiles(app: App, content: Content, chartVersion = "1.0.0"): 
   };
 }
 
-/** Returns the files of the Git repository. */
-export function buildRepository(apps: readonly App[], contents: ReadonlyMap<App, Content>): Files {
+function buildAnnex({ name }: App, { isMoved }: Content): Files {
+  const configMap = (name: string): string =>
+    json({ apiVersion: "v1", kind: "ConfigMap", metadata: { name }, data: { own: "v0" } });
+  return Object.fromEntries([
+    ...ANNEX_SIDES.map((side) => [`annex/${name}/${side}/marker.yaml`, configMap(`${name}-${side}`)]),
+    [`annex/${name}/${ANNEX_SIDES[isMoved ? 1 : 0]}/extra.yaml`, configMap(`${name}annex-extra`)],
+  ]);
+}
+
+/** Returns the newest files of the Git repository, with the draft on top. */
+export function buildRepository(apps: readonly App[], draft: Partial<Draft>): Files {
   const marker = { apiVersion: "v1", kind: "ConfigMap", metadata: { name: "root-marker" } };
   const files: Files = { "hub/marker.yaml": json(marker) };
   for (const app of apps) {
-    if (app.has("values")) files[`values/${app.name}.yaml`] = json({ lib: app.values.at(-1)!.value });
-    const content = contents.get(app);
-    if (!content) continue;
-    Object.assign(files, buildFiles(app, content));
+    if (app.has("values")) {
+      files[`values/${app.name}.yaml`] = json({ lib: draft.values?.get(app) ?? app.values.at(-1)!.value });
+    }
+    if (!app.isInGit) continue;
+    const content = draft.contents?.get(app) ?? app.head.value;
+    Object.assign(files, buildFiles(app, content), app.has("annex") && buildAnnex(app, content));
     if (app.has("filed")) files[`items/${app.name}/excluded/Chart.yaml`] = json({ name: "excluded" });
     const { settings, setting } = content;
     const input = { apiVersion: "v1", kind: "ConfigMap", metadata: { name: `${app.name}-input` }, data: { setting } };

@@ -1,8 +1,11 @@
 /** Runs the real source controllers on repositories in memory. Only git and the registry clients are replaced. @module */
 import { createHash } from "node:crypto";
-import { registryRole, SourceFailure } from "../../../controllers/sources/common/mod.ts";
+import { wirePlanRole } from "../../../cli/run/plan_role.ts";
+import { registryRole, type RegistrySession, SourceFailure } from "../../../controllers/sources/common/mod.ts";
 import { withDependencies } from "../../../controllers/sources/dependencies/mod.ts";
+import type { fetchChange, fetchSource } from "../../../controllers/sources/git/mod.ts";
 import { createGitRepositoryRole } from "../../../controllers/sources/gitrepository/mod.ts";
+import { createPlanSources } from "../../../controllers/sources/plan/mod.ts";
 import { HELM_REGISTRIES, OCI_REGISTRIES } from "../../../shared/api/mod.ts";
 import type { Resource } from "../../../shared/kube/client/mod.ts";
 import type { ArtifactStore, NewEntry } from "../../../shared/render/artifact/mod.ts";
@@ -19,6 +22,7 @@ interface Published {
   stored?: string;
 }
 
+const MAIN = "refs/heads/main";
 const interval = "15s";
 
 export class MemorySources implements Sources {
@@ -30,28 +34,31 @@ export class MemorySources implements Sources {
   readonly roles: Role[];
   /** The revisions of each chart and OCI repository by name, and those of the Git repository under "". */
   readonly #published = new Map<string, Published[]>();
+  /** The commits of the other branches, each with the files of its parent. */
+  readonly #branches: (Published & { parent: Files })[] = [];
   #isDown = false;
 
   constructor(usesRegistries: boolean) {
-    const git = createGitRepositoryRole(async ({ ref }, _secrets, _previous, { artifacts }) => {
-      const found = this.#find("", ref?.commit);
-      const revision = `${ref?.commit ? "" : "main@"}sha1:${found.hash}`;
-      const digest = await store(artifacts, found);
-      return {
-        revision,
-        digest,
-        ref: ref?.commit ? "" : "refs/heads/main",
-        message: `Fetched ${revision}`,
-        pointers: [],
-      };
-    });
-    this.roles = [git];
+    const plan = wirePlanRole((ctx) =>
+      createPlanSources(ctx, {
+        fetchSource: this.#fetchSource,
+        fetchChange: this.#fetchChange,
+        openRegistry: async () => this.#openRegistry(ctx.artifacts),
+      })
+    );
+    this.roles = [createGitRepositoryRole(this.#fetchSource), plan];
     if (!usesRegistries) return;
     this.roles.push(this.#createRole(HELM_REGISTRIES, "HelmRegistry"), this.#createRole(OCI_REGISTRIES, "OCIRegistry"));
   }
 
   async commit(files: Files): Promise<string> {
     return this.#publish("", "main", files, "sha1");
+  }
+
+  async commitToBranch(branch: string, files: Files): Promise<string> {
+    const hash = createHash("sha1").update(`branch ${this.#branches.length}`).digest("hex");
+    this.#branches.push({ version: branch, hash, files, parent: this.#published.get("")!.at(-1)!.files });
+    return hash;
   }
 
   async publishChart(name: string, version: string, files: Files): Promise<void> {
@@ -77,22 +84,52 @@ export class MemorySources implements Sources {
   #find(name: string, reference = ""): Published {
     if (this.#isDown) throw new SourceFailure("FetchFailed", "Cannot fetch: the connection was refused");
     const all = this.#published.get(name)!;
-    return all.find(({ hash, version }) => reference.endsWith(hash) || reference === version) ?? all.at(-1)!;
+    return [...all, ...this.#branches].find(({ hash, version }) => reference.endsWith(hash) || reference === version) ??
+      all.at(-1)!;
+  }
+
+  readonly #fetchSource: typeof fetchSource = async ({ ref }, _secrets, _previous, { artifacts }) => {
+    const found = this.#find("", ref?.commit);
+    const revision = `${ref?.commit ? "" : "main@"}sha1:${found.hash}`;
+    const digest = await store(artifacts, found);
+    return { revision, digest, ref: ref?.commit ? "" : MAIN, message: `Fetched ${revision}`, pointers: [] };
+  };
+
+  /** Merges whole files, because no script changes a file on both sides. */
+  readonly #fetchChange: typeof fetchChange = async (_spec, _secrets, { ref }, { artifacts }) => {
+    const base = this.#find("");
+    const head = this.#branches.findLast(({ hash, version }) => ref === hash || ref === version);
+    if (!head) throw new SourceFailure("InvalidReference", `${ref} not found`);
+    const entries = Object.keys({ ...base.files, ...head.files })
+      .map((path) => [path, (head.files[path] === head.parent[path] ? base : head).files[path]]);
+    const files = Object.fromEntries(entries.filter(([, text]) => text !== undefined));
+    const hash = createHash("sha1").update(base.hash + head.hash).digest("hex");
+    return {
+      ref: MAIN,
+      headCommit: head.hash,
+      base: { revision: `main@sha1:${base.hash}`, digest: await store(artifacts, base) },
+      merged: { revision: `main@sha1:${hash}`, digest: await store(artifacts, { version: "main", hash, files }) },
+      holds: [],
+    };
+  };
+
+  #openRegistry(artifacts: ArtifactStore): RegistrySession {
+    return {
+      check: async () => {},
+      close() {},
+      fetch: async ({ name, reference }) => {
+        const found = this.#find(name, reference);
+        const { version, hash } = found;
+        return { version, revision: `${version}@sha256:${hash}`, digest: await store(artifacts, found) };
+      },
+    };
   }
 
   #createRole(resource: Resource, kind: "HelmRegistry" | "OCIRegistry"): Role {
     const role = registryRole({
       name: kind.toLowerCase(),
       resource: { ...resource, kind },
-      prepare: async ({ artifacts }) => async () => ({
-        check: async () => {},
-        close() {},
-        fetch: async ({ name, reference }) => {
-          const found = this.#find(name, reference);
-          const { version, hash } = found;
-          return { version, revision: `${version}@sha256:${hash}`, digest: await store(artifacts, found) };
-        },
-      }),
+      prepare: async ({ artifacts }) => async () => this.#openRegistry(artifacts),
     });
     return withDependencies(role, kind);
   }

@@ -6,6 +6,9 @@ import type { ProcessClock } from "../../crash/clock.ts";
 import type { CommandResult } from "../../support/system/run_convoy.ts";
 import type { Files } from "../model/fixtures.ts";
 
+/** The path of the Git host's API below the receiver's URL. */
+export const GIT_HOST_PATH = "/api/v3";
+
 export interface TargetCluster {
   /** A client that no fault affects. */
   client: KubeClient;
@@ -23,6 +26,8 @@ export interface Sources {
   specs: Record<"git" | "chart" | "oci", object>;
   /** Replaces all files of the repository, and returns the commit. */
   commit(files: Files): Promise<string>;
+  /** Like `commit`, on a branch that starts at the newest commit of `main`. */
+  commitToBranch(branch: string, files: Files): Promise<string>;
   publishChart(name: string, version: string, files: Files): Promise<void>;
   /** Moves the tag `latest`, and returns the digest without its algorithm. */
   pushArtifact(name: string, files: Files): Promise<string>;
@@ -44,9 +49,14 @@ export interface Platform extends AsyncDisposable {
     requests: { path: string; text: string }[];
     /** @param cluster the cluster whose service proxy has received the request */
     serveCheck?(url: URL, cluster?: string): Response | undefined;
+    /** Serves the requests below `GIT_HOST_PATH` in a simulation. */
+    serveGitHost?(request: Request): Promise<Response>;
   };
-  /** Returns a function that runs a command against the server. */
-  connectCli(server: RunningApiServer): Promise<(args: readonly string[]) => Promise<CommandResult>>;
+  /** Returns a function that runs a command against the server. Only a simulation calls `wrap`. */
+  connectCli(
+    server: RunningApiServer,
+    wrap: (hub: Transport) => Transport,
+  ): Promise<(args: readonly string[]) => Promise<CommandResult>>;
   /** Resolves when all work that is due has been done. */
   settle(): Promise<void>;
   /** Lets time pass, by at most `ms`, and settles. */

@@ -1,5 +1,6 @@
 /** A platform in real time with git, HTTP registries and a real control plane as the first cluster. @module */
 import { join } from "node:path";
+import { wirePlanRole } from "../../../cli/run/plan_role.ts";
 import { gitRepositoryRole } from "../../../controllers/sources/gitrepository/mod.ts";
 import { helmRegistryRole } from "../../../controllers/sources/helmregistry/mod.ts";
 import { ociRegistryRole } from "../../../controllers/sources/ociregistry/mod.ts";
@@ -11,6 +12,7 @@ import { Receiver } from "../../support/notifier/receiver.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { TestRepository } from "../../support/sources/repository.ts";
 import { runConvoy } from "../../support/system/run_convoy.ts";
+import type { Files } from "../model/fixtures.ts";
 import type { Platform } from "./platform.ts";
 import { startSimulatedCluster } from "./simulated.ts";
 
@@ -27,6 +29,10 @@ export async function startRealPlatform(real: { client: KubeClient; kubeconfigTe
   const charts = stack.use(await ChartRepository.start());
   const registry = stack.use(await FakeRegistry.start());
   let paths: string[] = [];
+  const withRemovals = (files: Files): Record<string, string | null> => ({
+    ...Object.fromEntries(paths.map((path) => [path, null])),
+    ...files,
+  });
   return {
     clock,
     lagMs: LAG_MS,
@@ -41,17 +47,18 @@ export async function startRealPlatform(real: { client: KubeClient; kubeconfigTe
       c2: { ...await startSimulatedCluster("c2", systemClock, stack), kubeconfig: "c2" },
     },
     sources: {
-      roles: [gitRepositoryRole, helmRegistryRole, ociRegistryRole],
+      roles: [gitRepositoryRole, helmRegistryRole, ociRegistryRole, wirePlanRole()],
       specs: {
         git: { url: repository.url, ref: { branch: "main" }, interval },
         chart: { url: charts.url, interval },
         oci: { url: registry.url, insecure: true, interval },
       },
       commit(files) {
-        const removed = paths.filter((path) => !(path in files)).map((path) => [path, null]);
+        const changes = withRemovals(files);
         paths = Object.keys(files);
-        return repository.commit({ ...Object.fromEntries(removed), ...files });
+        return repository.commit(changes);
       },
+      commitToBranch: (branch, files) => repository.commitToBranch(branch, withRemovals(files)),
       publishChart: async (name, version, files) => void await charts.add(name, version, files),
       pushArtifact: async (name, files) => (await registry.pushFiles(name, "latest", files)).split(":")[1]!,
     },

@@ -10,7 +10,7 @@ import type { Transport } from "../../../shared/kube/client/mod.ts";
 import { runConvoy } from "../../support/system/run_convoy.ts";
 import { MemorySources } from "./memory_sources.ts";
 import { patch } from "./patch.ts";
-import type { Platform, TargetCluster } from "./platform.ts";
+import { GIT_HOST_PATH, type Platform, type TargetCluster } from "./platform.ts";
 import { VirtualTime } from "./virtual_time.ts";
 
 const ADMIN = { name: "admin", groups: ["system:masters", "system:authenticated"] };
@@ -80,6 +80,9 @@ export async function startSimulatedPlatform(names: readonly string[], usesRegis
   stack.defer(() => time.settle());
   const receiver: Platform["receiver"] = { url: "http://receiver.invalid", requests: [] };
   stack.use(patch(HttpSession.prototype, "send", () => async (url, request) => {
+    if (url.pathname.startsWith(GIT_HOST_PATH)) {
+      return await time.track(receiver.serveGitHost!(new Request(url, request as RequestInit)));
+    }
     const response = receiver.serveCheck?.(url);
     if (response) return response;
     receiver.requests.push({ path: url.pathname, text: String(request?.body) });
@@ -98,10 +101,10 @@ export async function startSimulatedPlatform(names: readonly string[], usesRegis
     clusters,
     sources: new MemorySources(usesRegistries),
     receiver,
-    async connectCli(server) {
+    async connectCli(server, wrap) {
       const file = join(dir, "kubeconfig");
       await Deno.writeTextFile(file, formatKubeconfig("hub"));
-      const hub = inProcessTransport(server.handler, ADMIN);
+      const hub = wrap(inProcessTransport(server.handler, ADMIN));
       stack.use(patch(Http1Agent.prototype, "request", () => (request) => {
         const [, name, path] = /^\/(\w+)(.*)$/.exec(request.path)!;
         const transport = name === "hub" ? hub : clusters[name!]!.connect();
