@@ -8,16 +8,17 @@ const values = createCommand("bench:rollout", "Roll out many Releases and report
   .addOption(new Option("--only <PART...>", "benchmark parts to run").choices(PARTS).default([...PARTS]))
   .option(
     "--releases <N>",
-    "number of Releases in each part; default: commits 500, real 1000, simulated 10000, dead 2000",
+    "number of Releases in each part; default: commits and plan 500, fleet-plan and real 1000, simulated 10000, dead 2000",
     integerAtLeast(1),
   )
-  .option("--clusters <N>", "number of simulated clusters", integerAtLeast(1), 100)
+  .option("--clusters <N>", "number of clusters in the parts simulated and dead", integerAtLeast(1), 100)
   .addOption(
-    new Option("--target <KIND>", "target cluster of the part commits").choices(["real", "simulated"]).default("real"),
+    new Option("--target <KIND>", "target cluster of the parts commits and plan").choices(["real", "simulated"])
+      .default("real"),
   )
   .option(
     "--rounds <N>",
-    "number of commits that change one application, and of comparisons with unreachable clusters",
+    "number of commits or plans that change one application, and of comparisons with unreachable clusters",
     integerAtLeast(1),
     3,
   )

@@ -3,8 +3,9 @@ import { median } from "../apiserver/run.ts";
 import { createRow, type Row } from "../rows.ts";
 import { OBJECTS } from "./apps.ts";
 import { applyDirectly } from "./bare_client.ts";
-import { type Change, withTarget } from "./kustomizations.ts";
-import { sum, withConvoy, type WorkloadResult } from "./workloads.ts";
+import { sum } from "./hub.ts";
+import { type Change, spreadApps, withTarget } from "./kustomizations.ts";
+import { withConvoy, type WorkloadResult } from "./workloads.ts";
 
 export interface CommitOptions {
   releases: number;
@@ -41,9 +42,7 @@ export async function benchCommits(options: CommitOptions): Promise<Row[]> {
       };
       const installed = await measure("install", install);
       const singles: WorkloadResult[] = [];
-      for (let round = 1; round <= rounds; round++) {
-        // The applications are spread over the list, so that their position in a queue cannot favor the result.
-        const app = Math.ceil(releases * round / rounds) - 1;
+      for (const [round, app] of spreadApps(releases, rounds).entries()) {
         singles.push(await measure("one", { apps: [app], version: `round-${round}` }));
       }
       const middle = median(singles.map(({ seconds }) => seconds));

@@ -18,6 +18,11 @@ export interface Change {
   version: string;
 }
 
+/** Returns one application per round. They are spread over the list, so that no position in a queue favors the result. */
+export function spreadApps(count: number, rounds: number): number[] {
+  return Array.from({ length: rounds }, (_, round) => Math.ceil(count * (round + 1) / rounds) - 1);
+}
+
 const manifests = (app: number, version: string): string =>
   appManifests(appName(app), `app: ${appName(app)}, version: ${version}`);
 

@@ -2,25 +2,26 @@
 import { median } from "../apiserver/run.ts";
 import { createRow, type Row } from "../rows.ts";
 import { benchCommits } from "./commits.ts";
+import { benchFleetPlan, benchSmallPlan } from "./plans.ts";
 import { type Measurements, rollOut } from "./scenario.ts";
 import { realTarget, simulatedTargets } from "./targets.ts";
 
 /**
- * The benchmark parts: commits to many kustomizations, and first rollouts to a real control plane, to many simulated
- * clusters and to a fleet with unreachable clusters.
+ * The benchmark parts: commits to many kustomizations, plans for one of them and for a chart on many clusters, and
+ * first rollouts to a real control plane, to many simulated clusters and to a fleet with unreachable clusters.
  */
-export const PARTS = ["commits", "real", "simulated", "dead"] as const;
+export const PARTS = ["commits", "plan", "fleet-plan", "real", "simulated", "dead"] as const;
 export type Part = typeof PARTS[number];
 
 export interface RolloutOptions {
   parts: readonly Part[];
-  /** Releases in each part. @default commits 500, real 1000, simulated 10000, dead 2000 */
+  /** Releases in each part. @default commits and plan 500, fleet-plan and real 1000, simulated 10000, dead 2000 */
   releases?: number;
   /** Number of simulated clusters. */
   clusters: number;
-  /** Whether the part "commits" deploys to a real control plane or to a simulated cluster. */
+  /** Whether the parts "commits" and "plan" deploy to a real control plane or to a simulated cluster. */
   target: "real" | "simulated";
-  /** Number of commits that change one application, and of comparisons with and without unreachable clusters. */
+  /** Number of commits or plans that change one application, and of comparisons with and without unreachable clusters. */
   rounds: number;
   /** Duration of the steady state measurement in seconds. */
   steady: number;
@@ -29,7 +30,14 @@ export interface RolloutOptions {
   progress(line: string): void;
 }
 
-const SIZES: Record<Part, number> = { commits: 500, real: 1_000, simulated: 10_000, dead: 2_000 };
+const SIZES: Record<Part, number> = {
+  commits: 500,
+  plan: 500,
+  "fleet-plan": 1_000,
+  real: 1_000,
+  simulated: 10_000,
+  dead: 2_000,
+};
 /** The number of Releases that the time and memory goals refer to. */
 const GOAL_RELEASES = 1_000;
 
@@ -39,6 +47,8 @@ export async function benchRollout(options: RolloutOptions): Promise<Row[]> {
     if (!options.parts.includes(part)) continue;
     const releases = options.releases ?? SIZES[part];
     if (part === "commits") rows.push(...await benchCommits({ ...options, releases }));
+    else if (part === "plan") rows.push(...await benchSmallPlan({ ...options, releases }));
+    else if (part === "fleet-plan") rows.push(...await benchFleetPlan({ ...options, releases }));
     else if (part === "dead") rows.push(...await benchUnreachable(options, releases));
     else rows.push(...await benchTargets(options, part, releases));
   }

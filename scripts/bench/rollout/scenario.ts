@@ -104,6 +104,20 @@ async function measure(scenario: Scenario, convoy: ConvoyProcess, repository: st
   };
 }
 
+export async function createObject(
+  client: KubeClient,
+  resource: Resource,
+  name: string,
+  content: object,
+): Promise<void> {
+  await client.create<KubeObject>(resource, {
+    apiVersion: resource.group === "" ? resource.version : API_VERSION,
+    kind: resource.kind,
+    metadata: { name, namespace: NAMESPACE },
+    ...content,
+  });
+}
+
 /** Creates the repository, Clusters and Releases through the API with concurrent requests. */
 export async function createObjects(
   client: KubeClient,
@@ -111,22 +125,15 @@ export async function createObjects(
   clusters: readonly [name: string, kubeconfig: string][],
   perCluster: number,
 ): Promise<void> {
-  const create = (resource: Resource, name: string, content: object) =>
-    client.create<KubeObject>(resource, {
-      apiVersion: resource.group === "" ? resource.version : API_VERSION,
-      kind: resource.kind,
-      metadata: { name, namespace: NAMESPACE },
-      ...content,
-    });
-  await create(GIT_REPOSITORIES, "apps", { spec: { url: repository } });
+  await createObject(client, GIT_REPOSITORIES, "apps", { spec: { url: repository } });
   await inParallel(clusters, async ([name, kubeconfig]) => {
-    await create(SECRETS, name, { stringData: { kubeconfig } });
-    await create(CLUSTERS, name, { spec: { kubeconfigSecretRef: { name } } });
+    await createObject(client, SECRETS, name, { stringData: { kubeconfig } });
+    await createObject(client, CLUSTERS, name, { spec: { kubeconfigSecretRef: { name } } });
   });
   const releases = Array.from({ length: perCluster }, (_, i) => clusters.map(([cluster]) => ({ i, cluster }))).flat();
   await inParallel(releases, async ({ i, cluster }) => {
     const source = { git: { repository: "apps", path: appName(i) } };
-    await create(RELEASES, `${appName(i)}-${cluster}`, { spec: { cluster: { name: cluster }, source } });
+    await createObject(client, RELEASES, `${appName(i)}-${cluster}`, { spec: { cluster: { name: cluster }, source } });
   });
 }
 

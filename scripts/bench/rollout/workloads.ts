@@ -1,14 +1,12 @@
 /** Measures how Convoy installs many kustomizations and rolls out commits to them. @module */
-import { Buffer } from "node:buffer";
-import { type Release, RELEASES, type Secret, SECRETS } from "../../../shared/api/mod.ts";
 import { TestRepository } from "../../../tests/support/sources/repository.ts";
 import { freePort } from "../../../tests/support/base/ports.ts";
-import { type ConvoyProcess, readUsage, type Samples, startConvoy, waitUntilStable } from "../convoy_process.ts";
+import { readUsage, type Samples } from "../convoy_process.ts";
 import { startProfile } from "../cpu_profile.ts";
 import { appName } from "./apps.ts";
+import { countApiRequests, hasCondition, startHub } from "./hub.ts";
 import { type Change, changedFiles, type WatchedTarget } from "./kustomizations.ts";
 import { createObjects } from "./scenario.ts";
-import { Watches } from "./watches.ts";
 
 /** Times are in seconds since the first object was created or the webhook was sent. */
 export interface WorkloadResult {
@@ -29,23 +27,16 @@ export interface WorkloadResult {
 /** Rolls out a change. The first call installs the applications. `profile` is the file for a CPU profile. */
 export type RunWorkload = (change: Change, profile?: string) => Promise<WorkloadResult>;
 
-const QUIET_MS = 3_000;
-
 /** Runs `task` with a new Convoy process that has default settings, and `releases` applications. */
 export async function withConvoy<T>(
   target: WatchedTarget,
   options: { releases: number; profile?: string },
   task: (run: RunWorkload) => Promise<T>,
 ): Promise<T> {
-  await using cleanup = new AsyncDisposableStack();
-  const dir = await Deno.makeTempDir({ prefix: "convoy-bench-" });
-  cleanup.defer(() => Deno.remove(dir, { recursive: true }));
-  const repository = await TestRepository.create(dir);
   const inspector = options.profile && `127.0.0.1:${await freePort()}`;
-  const convoy = cleanup.adopt(await startConvoy(dir, inspector, {}), (process) => process.stop());
-  const releases = cleanup.adopt(new Watches<Release>(convoy.client, [RELEASES], "default"), (w) => w.stop());
-  await releases.start();
-  const sendWebhook = await prepareWebhook(convoy, repository.url);
+  await using hub = await startHub(inspector);
+  const { convoy, releases } = hub;
+  const repository = await TestRepository.create(hub.dir);
   let trigger = () => createObjects(convoy.client, repository.url, [...target.kubeconfigs], options.releases);
   const readCpu = async () => ({ convoy: (await readUsage(convoy.pid)).cpu, target: await target.cpu() });
 
@@ -65,9 +56,8 @@ export async function withConvoy<T>(
       ),
       trigger(),
     ]);
-    trigger = sendWebhook;
-    await releases.waitFor("rollouts have succeeded", options.releases, (r) => hasCondition(r, "RolloutSucceeded"));
-    await waitUntilStable(async () => sum(countApiRequests(await convoy.metrics())), QUIET_MS);
+    trigger = () => hub.sendWebhook(repository.url);
+    await hub.waitUntilIdle(options.releases);
     if (profile) await Deno.writeTextFile(profileFile, JSON.stringify(await profile.end()));
     const after = await convoy.metrics();
     const usage = await readUsage(convoy.pid);
@@ -86,23 +76,6 @@ export async function withConvoy<T>(
   });
 }
 
-function hasCondition({ status }: Release, type: string, commit = ""): boolean {
-  return !!status?.source?.revision.includes(commit) &&
-    !!status.conditions?.some((condition) => condition.type === type && condition.status === "True");
-}
-
-/** Returns a function that sends a push webhook for the repository. */
-async function prepareWebhook({ client, transport }: ConvoyProcess, url: string): Promise<() => Promise<void>> {
-  const { data } = await client.get<Secret>(SECRETS, { namespace: "convoy-system", name: "convoy-hooks" });
-  const path = `/hook/${Buffer.from(data!["token"]!, "base64").toString()}`;
-  const body = JSON.stringify({ url, ref: "refs/heads/main" });
-  return async () => {
-    const response = await transport.request({ method: "POST", path, body });
-    const text = await response.text();
-    if (response.status !== 202) throw new Error(`The webhook failed with HTTP ${response.status}: ${text}`);
-  };
-}
-
 function countTargetRequests(metrics: Samples): Map<string, number> {
   return metrics.sumBy(
     "convoy_kube_requests_total",
@@ -110,18 +83,6 @@ function countTargetRequests(metrics: Samples): Map<string, number> {
   );
 }
 
-/** Omits watches and Leases, which do not depend on the workload. */
-function countApiRequests(metrics: Samples): Map<string, number> {
-  return metrics.sumBy(
-    "convoy_apiserver_requests_total",
-    ({ verb, resource }) => verb === "watch" || resource === "leases" ? undefined : `${verb} ${resource}`,
-  );
-}
-
 function subtract(after: Map<string, number>, before: Map<string, number>): Map<string, number> {
   return new Map([...after].map(([key, n]) => [key, n - (before.get(key) ?? 0)] as const).filter(([, n]) => n > 0));
-}
-
-export function sum(counts: Map<string, number>): number {
-  return counts.values().reduce((total, n) => total + n, 0);
 }
