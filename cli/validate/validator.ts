@@ -16,6 +16,7 @@ interface Server {
 
 /** kube-apiserver's warning, whose end is cut off if there are too many. */
 const UNKNOWN_FIELD = /^unknown field "(.*?)"?$/s;
+const METADATA_TYPE = /cannot unmarshal (\w+) into Go struct field ObjectMeta\.(\S+) of type (\S+)$/;
 
 /** Validates objects with a dry run against an API server in this process, which has no listener and no data. */
 export class Validator {
@@ -42,7 +43,7 @@ export class Validator {
     }));
     if (!error) return unknown;
     const causes = error.status.details?.causes ?? [];
-    if (causes.length === 0) return [...unknown, { field: "", message: error.message }];
+    if (causes.length === 0) return [...unknown, explainRejection(error)];
     const invalid = causes.map(({ field = "", message = "" }): FieldProblem => {
       if (field === "<nil>") return { field: "", message: message.replace(/^Invalid value: null: /, "") };
       const hint = findHint(field) ?? suggestFix(message);
@@ -93,6 +94,14 @@ export class Validator {
     const client = createKubeClient(inProcessTransport(handler, { name: "convoy-validate", groups: [] }));
     return { client, handler, admission };
   }
+}
+
+/** kube-apiserver reports a wrong type in the metadata as a decoding error, which has no causes. */
+function explainRejection({ message }: StatusError): FieldProblem {
+  const [, found, field, expected] = METADATA_TYPE.exec(message) ?? [];
+  if (!field) return { field: "", message };
+  const fix = expected === "string" ? ": put quotes around the value" : "";
+  return { field: `metadata.${field}`, message: `expected ${expected}, but found ${found}${fix}` };
 }
 
 /** Adds the fix to those messages of kube-apiserver that have none. */

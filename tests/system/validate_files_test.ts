@@ -95,6 +95,7 @@ Deno.test("convoy validate fails for a misspelled type or an unreadable Convoy f
         version,
       ): [string, RegExp] => [RELEASE.replace(API_VERSION, version), /:1: .* use "convoy.kumodo.io\/v1alpha1"/]),
     [`${RELEASE}\tprune: true\n`, /:10: invalid YAML/],
+    [RELEASE.replace("web}", "web, labels: {v: 1}}"), /:3: Release web: metadata.labels: .*put quotes/],
     [RELEASE + CLUSTER, /:10: .*occurs twice/],
     [`apiVersion:${API_VERSION}\nkind:Release\n`, /put a space/],
     [`{\n// The shop\n"apiVersion": "${API_VERSION}", "kind": "Release"}`, /^bad.yaml:/],
