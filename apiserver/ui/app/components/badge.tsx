@@ -1,6 +1,6 @@
 /** Shows a state as a shape, a word and a color. @module */
 import type { ComponentChildren, JSX } from "preact";
-import { Icon } from "./icon.tsx";
+import { Icon, type IconName } from "./icon.tsx";
 
 export type Tone = "ok" | "bad" | "warn" | "progress" | "paused" | "unknown" | "stale";
 
@@ -14,11 +14,16 @@ export interface SignalCondition {
 }
 
 export function Badge(
-  { tone, title, children }: { tone: Tone; title?: string | undefined; children: ComponentChildren },
+  { tone, icon = tone, title, children }: {
+    tone: Tone;
+    icon?: IconName;
+    title?: string | undefined;
+    children: ComponentChildren;
+  },
 ): JSX.Element {
   return (
     <span class={`badge tone-${tone}`} title={title}>
-      <Icon name={tone} />
+      <Icon name={icon} />
       {children}
     </span>
   );

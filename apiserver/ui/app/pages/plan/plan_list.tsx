@@ -11,7 +11,7 @@ import { Time } from "../common/time.tsx";
 import { describeChange, PlanBadge } from "./plan_state.tsx";
 
 const COLUMNS: Column<Plan>[] = [
-  { title: "Change", cell: describeChange },
+  { title: "Change", cell: (plan) => plan.spec.pullRequest ? `#${plan.spec.pullRequest}` : describeChange(plan) },
   { title: "Result", width: "9rem", cell: (plan) => <PlanBadge plan={plan} /> },
   { title: "Repository", width: "14%", isSecondary: true, cell: ({ spec }) => spec.source.name },
   { title: "Requested by", width: "15%", isSecondary: true, cell: ({ spec }) => spec.requester?.username ?? "Convoy" },

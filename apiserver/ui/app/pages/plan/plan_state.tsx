@@ -3,20 +3,21 @@ import type { JSX } from "preact";
 import type { GitRepository, Plan } from "../../../../../shared/api/mod.ts";
 import type { PlanResult } from "../../../../../shared/api/plan/mod.ts";
 import { Badge, type Tone } from "../../components/badge.tsx";
+import type { IconName } from "../../components/icon.tsx";
 import { findCondition } from "../common/conditions.tsx";
 import { formatCount } from "../common/format.ts";
 
-/** Only a complete plan has a check mark. */
-export const RESULT_TONES: Record<PlanResult, Tone> = {
-  Unchanged: "ok",
-  Changed: "ok",
-  Failing: "bad",
-  Incomplete: "warn",
+/** A plan with changes needs a review, so it has no check mark. */
+export const RESULT_STYLES: Record<PlanResult, { tone: Tone; icon: IconName }> = {
+  Unchanged: { tone: "ok", icon: "ok" },
+  Changed: { tone: "progress", icon: "Plans" },
+  Failing: { tone: "bad", icon: "bad" },
+  Incomplete: { tone: "warn", icon: "warn" },
 };
 
 export function PlanBadge({ plan }: { plan: Plan }): JSX.Element {
   const result = plan.status?.result;
-  if (result) return <Badge tone={RESULT_TONES[result]}>{result}</Badge>;
+  if (result) return <Badge {...RESULT_STYLES[result]}>{result}</Badge>;
   return <Badge tone="progress">{findCondition(plan, "Succeeded")?.reason ?? "Pending"}</Badge>;
 }
 

@@ -14,7 +14,7 @@ import type { Tone } from "../../components/badge.tsx";
 import { Icon, type IconName } from "../../components/icon.tsx";
 import { DiffGroup } from "./diff_group.tsx";
 import { Paged } from "./paged.tsx";
-import { RESULT_TONES } from "./plan_state.tsx";
+import { RESULT_STYLES } from "./plan_state.tsx";
 import { ReleaseLinks } from "./release_links.tsx";
 
 const EXPLANATIONS: Record<PlanResult, string> = {
@@ -44,8 +44,8 @@ export function Report({ report }: { report: PlanReport }): JSX.Element {
   const { result, headline, sections, diffs } = useMemo(() => summarizePlan(report), [report]);
   return (
     <>
-      <section class={`card verdict tone-${RESULT_TONES[result]}`} aria-label="Verdict">
-        <Icon name={RESULT_TONES[result]} />
+      <section class={`card verdict tone-${RESULT_STYLES[result].tone}`} aria-label="Verdict">
+        <Icon name={RESULT_STYLES[result].icon} />
         <div>
           <h2>{headline}</h2>
           <p class="muted">{EXPLANATIONS[result]}</p>
