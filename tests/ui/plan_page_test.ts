@@ -37,7 +37,7 @@ function buildLargeReport(): PlanReport {
     { length: 300 },
     (_, i) => i === 1 ? { objects, text: PATCH, truncated: true } : { objects, text: `${PATCH}+image: web:2\n` },
   );
-  const subject = { kind: "Release", namespace, name: "web-c9" };
+  const subject = { kind: "Release", namespace, name: "db-c9" };
   return { ...EMPTY, releases, diffs, notChecked: [{ subject, message: "Cluster c9 is unreachable" }] };
 }
 
@@ -91,6 +91,7 @@ Deno.test("a plan is started from its repository, shows 1,000 clusters with cons
     assert.equal(await page.getByText("No differences").count(), 0);
     assert.ok(await page.locator("main *").count() < 500);
     await checkBothSizes(page, "plan");
+    await page.getByRole("region", { name: "Not checked" }).getByRole("link", { name: "db-c9" }).waitFor();
     const restarts = page.getByRole("region", { name: "Pods that restart" });
     await restarts.getByRole("button", { name: "Show more Releases (996 left)" }).click();
     assert.equal(

@@ -5,16 +5,16 @@ import { type Diff, DiffView, parseDiff } from "../common/diff.tsx";
 import { formatObject } from "../common/format.ts";
 import { Banner } from "../common/layout.tsx";
 import { Paged } from "./paged.tsx";
-import { ReleaseLinks } from "./release_links.tsx";
+import { SubjectLinks } from "./subject_links.tsx";
 
 /** Shows the diff that some Releases share. If its text omits anything, all changed objects are listed as well. */
-export function DiffGroup({ group: { scope, releases, counts, diff } }: { group: SummaryDiff }): JSX.Element {
+export function DiffGroup({ group: { scope, subjects, releases, counts, diff } }: { group: SummaryDiff }): JSX.Element {
   const parsed = useMemo(() => parseCompleteObjects(diff.text), [diff]);
   return (
     <div class="card section" role="group" aria-label={`Diff of ${scope}`}>
       <div class="split">
         <h3 class="message">{scope}</h3>
-        <ReleaseLinks releases={releases} />
+        <SubjectLinks subjects={subjects} releases={releases} />
       </div>
       {(diff.truncated || !parsed || parsed.objects.length < diff.objects.length) && (
         <>

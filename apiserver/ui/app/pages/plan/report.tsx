@@ -15,7 +15,7 @@ import { Icon, type IconName } from "../../components/icon.tsx";
 import { DiffGroup } from "./diff_group.tsx";
 import { Paged } from "./paged.tsx";
 import { RESULT_STYLES } from "./plan_state.tsx";
-import { ReleaseLinks } from "./release_links.tsx";
+import { SubjectLinks } from "./subject_links.tsx";
 
 const EXPLANATIONS: Record<PlanResult, string> = {
   Unchanged: "The plan is complete. Merging this change deploys nothing.",
@@ -84,12 +84,12 @@ function Consequences({ section: { type, title, entries } }: { section: SummaryS
 
 /** Shows entries that concern the same Releases. */
 function Entries({ entries }: { entries: SummaryEntry[] }): JSX.Element {
-  const { scope, releases } = entries[0]!;
+  const { scope, subjects, releases } = entries[0]!;
   return (
     <div class="plan-entries">
       <div class="message">
         <strong>{scope || "The whole plan"}</strong>
-        <ReleaseLinks releases={releases} />
+        <SubjectLinks subjects={subjects} releases={releases} />
       </div>
       <div>
         <Paged items={entries} size={10} label="objects">
