@@ -14,6 +14,7 @@ import {
   FAILING_PATH,
   readDemoObjects,
 } from "../demo/objects.ts";
+import { BRANCH, createDemoBranch } from "../demo/branch.ts";
 import { createProblems, DRIFTED, FAILING, revertDrift } from "../demo/problems.ts";
 import { preparePromotion, type PromotionOptions } from "../demo/promotion.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
@@ -116,6 +117,7 @@ async function runDemo(flags: DemoFlags, timeoutMs: number, print: Print): Promi
       const seconds = ((performance.now() - started) / 1000).toFixed(1);
       print(`\nAll ${releases.size} Releases are Applied, InSync, Healthy and rolled out after ${seconds} s.`);
       if (flags.once) return;
+      await createDemoBranch(repository);
       await createProblems(running.admin!, kubeconfigs);
       await printHintsAndWait(running, print, {
         repository: relativeIfInside(repository),
@@ -157,6 +159,9 @@ Failing rollout: ${FAILING} has a wrong image tag. Show it, then fix it:
   ${convoy} status ${FAILING}
   ${convoy} tree ${FAILING}
   Commit another tag in ${join(options.repository, FAILING_PATH)}
+
+Plan: the branch ${BRANCH} is ready for review. Show what merging it would do:
+  ${convoy} plan apps --ref ${BRANCH}
 
 Web UI:
   ${ui.url}

@@ -18,7 +18,7 @@ export const FAILING_PATH = "apps/search";
 /** The application that a ReleaseSet promotes. */
 export const PROMOTED_PATH = "apps/checkout";
 
-const AUTHOR = ["-c", "user.name=Convoy demo", "-c", "user.email=demo@convoy.invalid"];
+export const AUTHOR = ["-c", "user.name=Convoy demo", "-c", "user.email=demo@convoy.invalid"];
 const RESOURCES = [NAMESPACES, SECRETS, CLUSTERS, GIT_REPOSITORIES, GRANTS, RELEASES, RELEASE_SETS];
 
 export interface DemoObject {
@@ -105,7 +105,7 @@ export function bindDemoObjects(
   return [...secrets, ...bound].sort((a, b) => rank(a) - rank(b));
 }
 
-async function git(cwd: string, ...args: string[]): Promise<string> {
+export async function git(cwd: string, ...args: string[]): Promise<string> {
   const { success, stdout, stderr } = await new Deno.Command("git", { args, cwd }).output().catch((error) => {
     throw new Error(`Cannot write the demo repository: failed to run git: ${error.message}`);
   });

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { allConditionsTrue } from "../../cli/demo/live_table.ts";
+import { BRANCH } from "../../cli/demo/branch.ts";
+import { AUTHOR, git } from "../../cli/demo/objects.ts";
 import { convoyCommand } from "../../cli/common/self.ts";
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
 import { createKubeClient, kubeconfigFileTransport } from "../../shared/kube/client/mod.ts";
@@ -28,8 +30,8 @@ function readVersions(dir: string): Promise<string[]> {
   }));
 }
 
-/** Runs the commands that the demo prints for the promotion. */
-async function approvePromotion(demo: Deno.ChildProcess, dir: string): Promise<void> {
+/** Reads the demo's output up to its last instruction. */
+async function readInstructions(demo: Deno.ChildProcess): Promise<string> {
   let output = "";
   const reader = demo.stdout.getReader();
   while (!/\/ui\/releasesets\/payments\/checkout#token=/.test(output)) {
@@ -37,6 +39,40 @@ async function approvePromotion(demo: Deno.ChildProcess, dir: string): Promise<v
     output += new TextDecoder().decode(value);
     assert.ok(value && !output.includes("Cannot prepare"), output);
   }
+  return output;
+}
+
+/** Runs the plan that the demo offers, and compares it with the README and with the result of the merge. */
+async function planAndMerge(output: string, dir: string): Promise<void> {
+  const readme = await Deno.readTextFile(new URL("../../README.md", import.meta.url));
+  const [, command = "", shown = ""] = /^\$ convoy (plan .*)\n([^`]+)/m.exec(readme) ??
+    assert.fail("no plan in the README");
+  assert.ok(output.includes(`${command}\n`), output);
+  const { code, out, err } = await runConvoy(join(dir, "kubeconfig"), ...command.split(" "));
+  assert.equal(code, 1, out + err);
+  for (const part of shown.split("…")) assert.ok(out.includes(part.trim()), `${part}\nis not in\n${out}`);
+  assert.match(out, /web:1\.4\.2 -> .*1\.5\.0/);
+
+  const client = createKubeClient(await kubeconfigFileTransport(join(dir, "south.kubeconfig")));
+  const list = async (api: string, plural: string): Promise<string> =>
+    JSON.stringify(await client.raw({ method: "GET", path: `${api}/namespaces/shop/${plural}` }));
+  try {
+    assert.match(await list("/apis/batch/v1", "cronjobs"), /"name":"report"/);
+    await git(join(dir, "repository"), ...AUTHOR, "merge", "--no-edit", BRANCH);
+    await eventually(
+      async () =>
+        !(await list("/apis/batch/v1", "cronjobs")).includes('"name":"report"') &&
+        (await list("/apis/apps/v1", "deployments")).includes("web:1.5.0"),
+      { timeout: 60_000, on: "the merged branch" },
+    );
+    assert.match(await list("/api/v1", "persistentvolumeclaims"), /"name":"reports"/);
+  } finally {
+    client.close();
+  }
+}
+
+/** Runs the commands that the demo prints for the promotion. */
+async function approvePromotion(output: string, dir: string): Promise<void> {
   async function runPrinted(verb: string): Promise<string> {
     const [printed] = new RegExp(`${verb} releaseset/.*`).exec(output) ?? assert.fail(output);
     const { code, out, err } = await runConvoy(join(dir, "kubeconfig"), ...printed.split(" "));
@@ -54,7 +90,7 @@ async function approvePromotion(demo: Deno.ChildProcess, dir: string): Promise<v
   });
 }
 
-Deno.test("the demo resumes after SIGKILL, promotes a version on approval, and exits with 0 under --once", async () => {
+Deno.test("the demo resumes after SIGKILL, promotes a version on approval, plans a branch, and exits with 0 under --once", async () => {
   const dir = await Deno.makeTempDir({ prefix: "convoy-demo-" });
   try {
     const killed = startDemo(dir);
@@ -99,7 +135,9 @@ Deno.test("the demo resumes after SIGKILL, promotes a version on approval, and e
       assert.equal(text.trim().split("\n").length, 14);
       assert.match((await runKubectl("describe", "release", "north-web")).text, /RolloutSucceeded/);
       assert.match((await runKubectl("explain", "release.spec.clusterWave")).text, /lower\s+clusterWave/);
-      await approvePromotion(running, dir);
+      const instructions = await readInstructions(running);
+      await approvePromotion(instructions, dir);
+      await planAndMerge(instructions, dir);
     } finally {
       running.kill("SIGTERM");
       assert.equal((await running.status).code, 0, "SIGTERM ends the demo cleanly");
