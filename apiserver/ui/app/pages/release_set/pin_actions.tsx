@@ -23,6 +23,8 @@ import { formatClusterNames } from "./steps.ts";
 const PAUSED = "The ReleaseSet is paused. No cluster changes until you unpause it.";
 
 export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
+  // Each environment follows its own pull request, so the API server rejects pins.
+  if (set.spec.items?.pullRequests) return [];
   const pins = listActivePins(set, now);
   // With `commits: Follow`, a revision contains no commit, so a rollback would undo none.
   const canRollBack = set.spec.strategy.commits !== "Follow";
