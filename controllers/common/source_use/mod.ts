@@ -1,11 +1,4 @@
 /** Finds and compares the sources and other inputs that Releases use. @module */
 export { digestDependencies, findDependencies, type FoundDependencies } from "./dependencies.ts";
 export { getSourceObject, type SourceDeps, sourceKey } from "./source_object.ts";
-export {
-  getSourceArtifact,
-  isPartial,
-  isSameRevision,
-  normalizeRemote,
-  type SourceOverlap,
-  sourceOverlap,
-} from "./source_overlap.ts";
+export { getSourceArtifact, isPartial, isSameRevision, type SourceOverlap, sourceOverlap } from "./source_overlap.ts";

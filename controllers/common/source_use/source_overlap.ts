@@ -75,7 +75,7 @@ export function isPartial(release: Release, sources: SourceDeps): boolean {
 }
 
 /** Reduces a URL to host and path, ignoring scheme, user, port and `.git`. */
-export function normalizeRemote(url: string): string {
+function normalizeRemote(url: string): string {
   const short = /^[^@:/ ]+@([^:/ ]+):(?!\/\/)(.*)$/.exec(url);
   const [, host, path] = short ?? /^[a-z+]+:\/\/(?:[^@/]*@)?([^/:]*)(?::\d+)?(.*)$/i.exec(url) ?? [, "", url];
   return `${host}/${path!.replace(/^\/+|\/+$/g, "").replace(/\.git$/, "")}`.toLowerCase();
