@@ -3,7 +3,7 @@ import { kindDefinitions } from "./convoy/mod.ts";
 import { builtinKinds } from "./builtin/mod.ts";
 import type { ActionHandler, KindDefinition, ReadHandler } from "./generic/mod.ts";
 import { releaseActions, releaseSetActions } from "./convoy/actions/mod.ts";
-import { createValidator } from "./convoy/admission/mod.ts";
+import { createValidator, erasePlanFiles } from "./convoy/admission/mod.ts";
 import { EVENT_TTL_SECONDS } from "./maintenance/expire_events.ts";
 import { initialNamespaces } from "./maintenance/namespaces.ts";
 
@@ -40,7 +40,7 @@ export function servedKinds(
     const validate = createValidator(kind.kind);
     return {
       ...kind,
-      ...(validate ? { strategy: { validate } } : {}),
+      ...(validate ? { strategy: { validate, ...(kind.kind === "Plan" ? { allocate: erasePlanFiles } : {}) } } : {}),
       ...(kind.kind === "Release" ? { actions: releaseActions, reads: reads.Release ?? {} } : {}),
       ...(kind.kind === "ReleaseSet" ? { actions: releaseSetActions, reads: reads.ReleaseSet ?? {} } : {}),
       ...(kind.kind === "Plan" ? { reads: reads.Plan ?? {} } : {}),

@@ -154,3 +154,20 @@ Deno.test("Plan: its files reach neither the audit log nor a backup, and a resto
       assert.deepEqual((await eventually(() => client.list(PLANS))).items, []);
     });
   }));
+
+Deno.test("Plan: the write of the result erases the contents of its files", () =>
+  withCli({}, async (_, client) => {
+    const others = [{ path: "deleted" }, { path: "link", content: btoa("target"), symlink: true }];
+    const manifest = buildPlan("a", { files: [...FILES, ...others] });
+    const annotations = { "kubectl.kubernetes.io/last-applied-configuration": JSON.stringify(manifest) };
+    const plan = await client.create<Plan>(PLANS, { ...manifest, metadata: { ...KEY, annotations } });
+    const erased = [{ path: "secret.yaml", content: "" }, ...others];
+    const setFiles = (files: object[]) =>
+      client.patch(PLANS, KEY, { type: "merge", body: { spec: { files }, status: { result: "Changed" } } } as never);
+    await assert.rejects(setFiles(erased), /immutable/);
+    await finishPlan(client, plan);
+    const finished = await client.get<Plan>(PLANS, KEY);
+    assert.deepEqual([finished.spec.files, finished.metadata.generation], [erased, 1]);
+    assert.ok(!JSON.stringify(finished).includes(CONTENT));
+    await assert.rejects(setFiles([{ path: "secret.yaml", content: btoa("other") }, ...others]), /immutable/);
+  }));

@@ -1,9 +1,10 @@
 /** Tests that encrypted data survives whatever happens to the keys Secret. A second Convoy server is the host. */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { type Secret, SECRETS } from "../../shared/api/mod.ts";
+import { type Plan, PLANS, type Secret, SECRETS } from "../../shared/api/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { connectWith, pastClock } from "../../tests/support/apiserver/keys.ts";
+import { buildPlan } from "../../tests/support/apiserver/plans.ts";
 import { withServer, withTempDir } from "../../tests/support/apiserver/server.ts";
 import { captureLogger, eventually } from "../../tests/support/base/mod.ts";
 import { type KeyOptions, startApiServer, type StartApiServerOptions } from "../mod.ts";
@@ -69,6 +70,20 @@ Deno.test("the keys Secret", (t) =>
           assert.equal(it.hasPlaintext(), !encrypt);
         }
         await it.run(assertReadable, { secret: undefined, encrypt: false });
+      });
+
+      await t.step("--encrypt covers Plans, also with a Secret from before that kind", async () => {
+        const it = createInstallation(host, dir, "plans");
+        await it.run(create);
+        const config = atob((await it.read())["encryption.yaml"]!).replace(/ *- plans\.convoy.*\n/, "");
+        assert.doesNotMatch(config, /plans/);
+        await it.patch({ data: { "encryption.yaml": btoa(config) } });
+        const plan = buildPlan("a", { files: [{ path: "secret.yaml", content: VALUE }] });
+        await it.run(async (client) => {
+          await client.create(PLANS, plan);
+          assert.deepEqual((await client.get<Plan>(PLANS, plan.metadata)).spec.files, plan.spec.files);
+        });
+        assert.ok(!it.hasPlaintext());
       });
 
       await t.step("a missing, different or damaged Secret stops the start and is left unchanged", async () => {

@@ -1,7 +1,7 @@
 /** Waits for a Plan to finish. @module */
-import { type Plan, PLANS } from "../../shared/api/mod.ts";
+import { PLAN_UNFINISHED, PLANS } from "../../shared/api/mod.ts";
 import type { ServedPlanReport } from "../../shared/api/plan/mod.ts";
-import { collectionPath } from "../../shared/kube/client/mod.ts";
+import { collectionPath, StatusError } from "../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { poll, type PollOptions } from "../wait/poll.ts";
 
@@ -19,10 +19,13 @@ export function awaitReport(
   const path = `${collectionPath(PLANS, namespace)}/${encodeURIComponent(name)}/diff`;
   const startDeadline = performance.now() + START_TIMEOUT_MS;
   return poll<ServedPlanReport>(async (signal) => {
-    const { status } = await client.get<Plan>(PLANS, { namespace, name }, { signal });
-    if (status?.result) return { done: await client.raw<ServedPlanReport>({ method: "GET", path, signal }) };
-    const progress = status?.conditions?.find(({ type }) => type === "Succeeded");
-    if (progress) return { pending: progress.message || progress.reason };
+    try {
+      return { done: await client.raw<ServedPlanReport>({ method: "GET", path, signal }) };
+    } catch (error) {
+      const cause = error instanceof StatusError ? error.status.details?.causes?.[0] : undefined;
+      if (cause?.reason !== PLAN_UNFINISHED) throw error;
+      if (cause.message) return { pending: cause.message };
+    }
     return performance.now() < startDeadline
       ? { pending: NOT_STARTED }
       : { failed: `Plan "${name}" did not start: ${NOT_STARTED}` };

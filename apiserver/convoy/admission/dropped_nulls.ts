@@ -2,7 +2,7 @@
 import { isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import type { OpenApiSchema } from "../../../shared/kube/ssa/mod.ts";
 
-const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
+export const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 const MAX_WARNINGS = 5;
 const MAX_DEPTH = 64;
 

@@ -23,6 +23,7 @@ import {
 } from "../../../shared/api/releaseset/mod.ts";
 import { Range } from "../../../shared/base/semver/mod.ts";
 import { asArray, type FieldError, objectField } from "../../generic/mod.ts";
+import { checkPlanUpdate } from "./plan_erasure.ts";
 import { checkPlanFiles, checkPlanRef } from "./plan_fields.ts";
 import { checkSetExpressions } from "./set_expressions.ts";
 
@@ -126,6 +127,7 @@ export function createValidator(
   const checks = Object.hasOwn(CHECKS, kind) ? CHECKS[kind] : undefined;
   if (!checks) return undefined;
   return (object, old) => {
+    if (old && kind === "Plan") return checkPlanUpdate(object, old);
     if (old && equalJson(object["spec"], old["spec"])) return [];
     const errors: FieldError[] = [];
     const spec = objectField(object, "spec");

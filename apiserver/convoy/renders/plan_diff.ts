@@ -1,5 +1,14 @@
 /** The read-only `plans/diff` subresource, which serves the report of a Plan. @module */
-import { API_VERSION, GROUP, type Plan, PLANS, RELEASE_SETS, RELEASES, VERSION } from "../../../shared/api/mod.ts";
+import {
+  API_VERSION,
+  GROUP,
+  type Plan,
+  PLAN_UNFINISHED,
+  PLANS,
+  RELEASE_SETS,
+  RELEASES,
+  VERSION,
+} from "../../../shared/api/mod.ts";
 import {
   formatPlanText,
   formatSubject,
@@ -18,6 +27,11 @@ import { getPlanReport } from "../../../shared/rollout/mod.ts";
 import { authorize, type Authorizer, type ReadHandler, type UserInfo } from "../../generic/mod.ts";
 import { negotiateFormat, streamResponse } from "./output_format.ts";
 
+interface Cause {
+  reason: string;
+  message?: string;
+}
+
 const FORMATTERS = {
   json: stringifyJson,
   yaml: toYaml,
@@ -34,7 +48,9 @@ export function createPlanDiffRead(client: () => KubeClient, authorizer: Authori
       const stored = await getPlanReport(client(), plan).catch((error) => {
         throw error instanceof RenderStoreError ? notFound(name, "it is no longer stored. Plan again") : error;
       });
-      if (!stored) throw notFound(name, "it has not finished. Wait until status.result is set");
+      if (!stored) {
+        throw notFound(name, "it has not finished. Wait until status.result is set", [describeProgress(plan)]);
+      }
       const report = await restrictToUser(stored, authorizer, ctx.user);
       const served: ServedPlanReport = {
         apiVersion: API_VERSION,
@@ -79,6 +95,17 @@ async function restrictToUser(report: PlanReport, authorizer: Authorizer, user: 
   return restrictReport(report, (subject) => readable.has(formatSubject(subject)), why);
 }
 
-function notFound(name: string, cause: string): StatusError {
-  return failure(404, "NotFound", `Plan "${name}" has no report: ${cause}`, { name, group: GROUP, kind: PLANS.plural });
+/** Lets a client wait without the permission to read Plans, which contain the files of other users. */
+function describeProgress({ status }: Plan): Cause {
+  const progress = status?.conditions?.find(({ type }) => type === "Succeeded");
+  return { reason: PLAN_UNFINISHED, ...progress && { message: progress.message || progress.reason } };
+}
+
+function notFound(name: string, cause: string, causes?: Cause[]): StatusError {
+  return failure(404, "NotFound", `Plan "${name}" has no report: ${cause}`, {
+    name,
+    group: GROUP,
+    kind: PLANS.plural,
+    ...causes && { causes },
+  });
 }

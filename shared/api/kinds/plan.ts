@@ -3,12 +3,14 @@ import * as z from "zod";
 import type { KubeObject, Resource } from "../../kube/client/mod.ts";
 import { GROUP, VERSION } from "../resources.ts";
 import { atomicList, conditions, int, observedGeneration, time } from "../schema/common_schemas.ts";
-import { forbidPattern, label, objectName, text, withRules } from "../schema/rules.ts";
+import { forbidPattern, label, objectName, text } from "../schema/rules.ts";
 
 export const PLANS: Resource = { group: GROUP, version: VERSION, plural: "plans", kind: "Plan", namespaced: true };
 
 /** The names of the Plans for pull requests start with this. Only Convoy can use it. */
 export const PULL_REQUEST_PLAN_PREFIX = "pr.";
+/** The cause in the 404 response of `plans/diff` until the result is set. Its message is the progress, if there is any. */
+export const PLAN_UNFINISHED = "PlanUnfinished";
 export const MAX_PLAN_FILES = 2000;
 /** The limit for all paths and base64 contents of `spec.files`. It allows 1 MiB, and keeps a Plan within etcd's limit. */
 export const MAX_PLAN_FILES_LENGTH = 1_400_000;
@@ -21,7 +23,7 @@ const ref = text(
   ),
 );
 
-const change = z.object({
+export const planSpec = z.object({
   source: z.object({
     name: objectName().describe("Name of the GitRepository."),
     namespace: label().optional().describe("Namespace of the GitRepository. Another namespace needs a Grant."),
@@ -31,7 +33,7 @@ const change = z.object({
     z.object({
       path: text(4096).describe("Path from the root of the repository."),
       content: text(MAX_PLAN_FILES_LENGTH).optional().describe(
-        "The new content in base64. A file without it is deleted.",
+        "The new content in base64. A file without it is deleted. It is emptied when the Plan finishes.",
       ),
       symlink: z.boolean().optional().describe("Whether the content is the target of a symbolic link."),
     }),
@@ -44,13 +46,6 @@ const change = z.object({
   }).optional().describe(
     "The user whose permissions limit the plan. The API server sets it, except for a pull request.",
   ),
-});
-
-export const planSpec = withRules(change, {
-  rule: "self == oldSelf",
-  message: "a Plan is immutable: create another one",
-  // Other reasons would quote the files.
-  reason: "FieldValueForbidden",
 }).describe("The change to plan. It is immutable.");
 
 export const planStatus = z.object({
