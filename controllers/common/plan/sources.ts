@@ -52,6 +52,8 @@ export interface OpenChange extends ChangeCommits {
    * not among them, because they stay at their commits.
    */
   repositories: ReadonlyMap<string, ChangedRepository | NotFetched>;
+  /** The sources with a remote base that follows the merged branch, as `Kind namespace/name`. */
+  dependents: ReadonlySet<string>;
   /**
    * Fetches what a render of the Release needs: its artifact, values repository, chart dependencies and remote bases. The
    * Release need not exist. Equal fetches are shared, and calls may be concurrent.

@@ -11,6 +11,7 @@ import {
 } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import type { OpenChange, PlanSide } from "../../common/plan/mod.ts";
+import { sourceKey } from "../../common/source_use/mod.ts";
 import type { HubView } from "./hub_view.ts";
 import type { Edit } from "./types.ts";
 
@@ -22,7 +23,8 @@ export function changesRepository({ repositories }: OpenChange, key: string): bo
 }
 
 export function readsChangedRepository(change: OpenChange, release: Release): boolean {
-  return listSourceUses(release).some((use) => use.spec.source.git && changesRepository(change, sourceObjectKey(use)));
+  return change.dependents.has(sourceKey(release)) ||
+    listSourceUses(release).some((use) => use.spec.source.git && changesRepository(change, sourceObjectKey(use)));
 }
 
 /** A set renews the pins of its Releases when the referenced data changes. */

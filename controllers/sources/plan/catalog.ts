@@ -29,8 +29,12 @@ export class SourceCatalog {
     this.#byNamespace = Map.groupBy(this.#byId.values(), ({ metadata }) => metadata.namespace);
   }
 
+  listAll(): SourceObject[] {
+    return [...this.#byId.values()];
+  }
+
   listRepositories(): GitRepository[] {
-    return [...this.#byId.values()].filter(isRepository);
+    return this.listAll().filter(isRepository);
   }
 
   listExisting(namespace: string): readonly SourceObject[] {

@@ -1,5 +1,5 @@
 /** Finds the GitRepositories that receive a merge, and fetches it for each with its own filters and credentials. @module */
-import type { GitRepository } from "../../../shared/api/mod.ts";
+import type { Dependency, GitRepository } from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { normalizeGitUrl } from "../../../shared/base/net/mod.ts";
@@ -9,6 +9,7 @@ import type { ChangedRepository } from "../../common/plan/mod.ts";
 import { type FetchedArtifact, SourceFailure } from "../common/mod.ts";
 import { type FetchedChange, parseRevision } from "../git/mod.ts";
 import { getSourceId } from "./catalog.ts";
+import { getCloneUrl } from "./dependencies.ts";
 import type { PlanFetcher } from "./fetcher.ts";
 
 export class MergedRepositories {
@@ -39,9 +40,11 @@ export class MergedRepositories {
     };
   }
 
-  /** Whether a revision of the repository at `url` was resolved from the branch that receives the merge. */
-  isMergedBranch(url: string, revision: string): boolean {
-    return this.#isSameRemote(url) && `refs/heads/${parseRevision(revision).name}` === this.change.ref;
+  /** Whether a remote was resolved from the branch that receives the merge. */
+  isMergedBranch(entry: Dependency): boolean {
+    const url = getCloneUrl(entry);
+    return url !== undefined && this.#isSameRemote(url) &&
+      `refs/heads/${parseRevision(entry.revision ?? "").name}` === this.change.ref;
   }
 
   #isSameRemote(url: string): boolean {

@@ -99,11 +99,15 @@ async function openChange(ctx: DependencyContext, plan: Plan): Promise<Omit<Open
     if (changed) found.set(keyOf(repository), changed);
   });
   const repositories = new Map(sortByKey(found));
+  const dependents = catalog.listAll().filter(({ status }) =>
+    status?.dependencies?.some((entry) => merge.isMergedBranch(entry))
+  );
   const context = { ...ctx, merge, repositories };
   return {
     baseCommit: parseRevision(change.base.revision).commit,
     headCommit: change.headCommit,
     repositories,
+    dependents: new Set(dependents.map(getSourceId)),
     resolve: (release, side, edited) => new SideResolver(context, side, edited).resolve(release),
     getRepository: (key, side, edited) => new SideResolver(context, side, edited).getRepository(key),
   };

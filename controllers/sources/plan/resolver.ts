@@ -25,7 +25,7 @@ import type {
 import { sourceKey } from "../../common/source_use/mod.ts";
 import { type ArtifactRequest, SourceFailure } from "../common/mod.ts";
 import { isRepository } from "./catalog.ts";
-import { type DependencyContext, fetchDependencies, getCloneUrl } from "./dependencies.ts";
+import { type DependencyContext, fetchDependencies } from "./dependencies.ts";
 import { type MergedRepositories, toArtifactRef } from "./merged_repositories.ts";
 import { isNotFetched, toNotFetched } from "./not_fetched.ts";
 
@@ -96,8 +96,7 @@ export class SideResolver {
   /** Whether and when such a remote receives the merge depends on webhooks, so its old files prove nothing. */
   #rejectMergedRemotes(dependencies: readonly Dependency[]): void {
     for (const entry of dependencies) {
-      const url = getCloneUrl(entry);
-      if (!url || !this.ctx.merge.isMergedBranch(url, entry.revision ?? "")) continue;
+      if (!this.ctx.merge.isMergedBranch(entry)) continue;
       const problem = `The ${describeDependency(entry)} follows the branch that the change is merged into`;
       throw new SourceFailure("Unsupported", `${problem}; reference it by a relative path or a commit`);
     }
