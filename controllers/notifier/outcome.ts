@@ -54,6 +54,7 @@ function recordPost(
     ...attempted,
     state: "Pending",
     ...(known?.id && { id: known.id }),
+    ...(known?.count && { count: known.count }),
     retry: { ...scheduleRetry(retry, failure, now), message: failure.message },
   };
   status.pullRequests = [...others, record];

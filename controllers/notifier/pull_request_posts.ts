@@ -17,6 +17,9 @@ import { buildCommitStatus, getContext } from "./requests.ts";
 
 /** GitHub allows 65,536 characters. The rest is for the marker and the last line. */
 const MAX_REPORT_BYTES = 64_000;
+/** GitHub accepts 1,000 statuses per commit and context, and the last one stands forever. Lost responses are not counted. */
+const MAX_STATUSES = 900;
+const EXHAUSTED = { state: "Failure", description: "This commit has too many statuses: push another one" } as const;
 const SUFFIXES = { Plan: "/plan", Environment: "/preview" };
 
 /** Returns the new record. @throws GitHostError or NotificationFailure */
@@ -50,13 +53,21 @@ export async function sendPost(
     const id = await putComment(host, comment);
     return { ...record, ...(id && { id }) };
   }
-  const description = report ? formatHeadline(report) : update.description;
   const known = last?.sha === sha ? last : undefined;
-  const status = buildCommitStatus(notification, { sha, state, description, pipeline: known?.id }, SUFFIXES[type]);
-  // Each commit to the base branch causes a new Plan, but GitHub accepts only 1,000 statuses per commit and context.
-  const digest = sha256(JSON.stringify([state, description])).slice(0, 16);
-  const id = known?.digest === digest ? known.id : await setCommitStatus(host, status);
-  return { ...record, digest, ...(id && { id }) };
+  const count = known?.count ?? 0;
+  const summary = count < MAX_STATUSES
+    ? { state, description: report ? describeReport(report) : update.description }
+    : EXHAUSTED;
+  const status = buildCommitStatus(notification, { sha, ...summary, pipeline: known?.id }, SUFFIXES[type]);
+  const digest = sha256(JSON.stringify(summary)).slice(0, 16);
+  const isSent = known?.digest === digest;
+  const id = isSent ? known.id : await setCommitStatus(host, status);
+  return { ...record, state: summary.state, digest, count: isSent ? count : count + 1, ...(id && { id }) };
+}
+
+/** The base comes first, because a long description is truncated. */
+function describeReport(report: PlanReport): string {
+  return (report.baseCommit ? `Base ${report.baseCommit.slice(0, 7)}. ` : "") + formatHeadline(report);
 }
 
 /** Admission has checked that the Notification's author may read the diffs of these namespaces. */

@@ -14,7 +14,7 @@ import {
   type Release,
   type ReleaseSet,
 } from "../../shared/api/mod.ts";
-import { findPullRequestPlan } from "../../shared/api/plan/mod.ts";
+import { findPullRequestPlan, listPullRequestPlans } from "../../shared/api/plan/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { sha256 } from "../common/mod.ts";
 import { type CommitInputs, getFollowedRepository, getTargetDigest } from "./commit_state.ts";
@@ -136,11 +136,16 @@ function listDesired(inputs: PullRequestInputs, notification: Notification, obse
     const { number, commit: sha } = pull;
     const updates: PostUpdate[] = [];
     const plan = findPullRequestPlan(plans, repository, pull);
+    const newest = listPullRequestPlans(plans, repository, number).find(({ spec }) => spec.ref === sha);
+    const isPlanning = newest !== undefined && !newest.status?.result;
     for (const type of settings ? ["Comment", "Plan"] as const : []) {
       const last = records.get(getPostKey({ number, type }));
       const post: PullRequestPost = { number, type, target, sha, state: "Pending", version: "Pending" };
       const update = { post, last, description: "Planning" };
-      if (plan?.status?.result) {
+      if (type === "Plan" && isPlanning) {
+        // A newer Plan withdraws a success. A failure stands, so that each retry does not hide it.
+        updates.push(last?.sha === sha && last.state === "Failure" ? { ...update, post: last } : update);
+      } else if (plan?.status?.result) {
         const version = sha256(JSON.stringify([plan.metadata.uid, settings])).slice(0, 16);
         updates.push({ ...update, post: { ...post, version }, plan });
       } else {

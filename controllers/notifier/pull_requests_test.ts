@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import {
   formatPullRequestRef,
   GIT_REPOSITORIES,
+  NOTIFICATIONS,
   type Plan,
   PLANS,
   PULL_REQUEST,
@@ -10,8 +11,8 @@ import {
   RELEASE_SET,
   RELEASE_SETS,
 } from "../../shared/api/mod.ts";
-import { PLAN_SEQUENCE, type PlannedRelease, type PlanReport, readPlanResult } from "../../shared/api/plan/mod.ts";
-import { putPlanReport } from "../../shared/rollout/mod.ts";
+import { PLAN_SEQUENCE, type PlannedRelease, type PlanReport } from "../../shared/api/plan/mod.ts";
+import { finishPlan } from "../../tests/support/apiserver/plans.ts";
 import { FakeGitHost, TOKEN_USER } from "../../tests/support/git_host/fake_git_host.ts";
 import { type Conditions, NotifierHarness } from "../../tests/support/notifier/harness.ts";
 
@@ -57,13 +58,16 @@ class Fixture {
     await this.h.addNotification("git", { type, commitStatus, ...spec }, { token });
   }
 
-  async finishPlan(pullRequest: number, digit: string, fields: Partial<PlanReport> = {}): Promise<void> {
+  startPlan(pullRequest: number, digit: string): Promise<Plan> {
     const metadata = { name: `plan-${++this.#plans}`, annotations: { [PLAN_SEQUENCE]: `${this.#plans}` } };
-    const spec = { source: { name: "apps" }, ref: sha(digit), pullRequest };
-    const report = { headCommit: sha(digit), examined: 1, releases: [], diffs: [], notChecked: [], ...fields };
-    const plan = await this.h.put<Plan>(PLANS, metadata, spec);
-    const reportRef = await putPlanReport(this.h.system.client, plan, report, "convoy-system");
-    await this.h.put(PLANS, metadata, spec, { result: readPlanResult(report), reportRef });
+    return this.h.put<Plan>(PLANS, metadata, { source: { name: "apps" }, ref: sha(digit), pullRequest });
+  }
+
+  async finishPlan(pullRequest: number, digit: string, fields: Partial<PlanReport> = {}): Promise<void> {
+    await finishPlan(this.h.system.client, await this.startPlan(pullRequest, digit), {
+      headCommit: sha(digit),
+      ...fields,
+    });
   }
 
   /** Checks the statuses that were sent since the last call. */
@@ -256,4 +260,33 @@ test("GitHub", "an environment is pending while a set that selects it has no Rel
   await f.expectStatuses("a ci/preview success");
   await putSet("cache", 1);
   await f.expectStatuses("a ci/preview pending");
+});
+
+test("GitHub", "a success names its base, and ends with the next Plan and before the limit of statuses", async (f) => {
+  const { h, host } = f;
+  await f.list({ 1: "a", 2: "b" });
+  await f.finishPlan(1, "a", { baseCommit: sha("0") });
+  await f.finishPlan(2, "b", { notChecked: [{ message: "unreachable" }] });
+  await f.notify();
+  assert.match((await h.until(() => host.statuses[0])).description, /^Base 0000000\. No changes/);
+  await f.expectStatuses("a ci/plan success", "b ci/plan failure");
+  await f.startPlan(2, "b");
+  await f.startPlan(1, "a");
+  await f.expectStatuses("a ci/plan pending");
+  await f.expectComment(/No changes/);
+
+  await h.stopNotifier();
+  const notification = await h.read("git");
+  notification.status!.pullRequests!.find(({ number, type }) => number === 1 && type === "Plan")!.count = 899;
+  await h.system.client.update(NOTIFICATIONS, notification, { subresource: "status" });
+  h.startNotifier();
+  await f.finishPlan(1, "a", { baseCommit: sha("1") });
+  await f.expectStatuses("a ci/plan success");
+  await f.startPlan(1, "a");
+  await f.expectStatuses("a ci/plan failure");
+  await f.finishPlan(1, "a", { baseCommit: sha("2") });
+  await f.expectStatuses();
+  await f.finishPlan(1, "c");
+  await f.list({ 1: "c" });
+  await f.expectStatuses("c ci/plan success");
 });

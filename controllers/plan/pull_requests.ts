@@ -29,11 +29,23 @@ const KNOWN_BASE = "convoy.kumodo.io/plan-base";
 const KNOWN_READERS = "convoy.kumodo.io/plan-readers";
 /** Annotation: how many consecutive Plans before this one had a transient failure. */
 const RETRIES = "convoy.kumodo.io/plan-retries";
+/** Annotation: how many consecutive Plans before this one were superseded soon after they had finished, or earlier. */
+const STREAK = "convoy.kumodo.io/plan-streak";
 
 const MIN_PAUSE_MS = 10_000;
 const MAX_PAUSE_MS = 3_600_000;
-/** A Plan is renewed for a new base only after this multiple of its duration, which includes its time in the queue. */
+/** A pause lasts at least this multiple of the Plan's duration, which includes its time in the queue. */
 const PAUSE_FACTOR = 4;
+const MAX_STREAK = 5;
+
+interface Renewal {
+  /** The ms until the next Plan is due. */
+  delay: number;
+  streak: number;
+}
+
+const NEVER: Renewal = { delay: Infinity, streak: 0 };
+const IMMEDIATELY: Renewal = { delay: 0, streak: 0 };
 
 /** What a Plan depends on in addition to its head commit. */
 interface Basis {
@@ -60,12 +72,12 @@ export async function reconcilePullRequests(
     const [newest] = ofHead;
     // The last result stays readable while its successor is in progress.
     needed.add(newest).add(ofHead.find(({ status }) => status?.result));
-    const delay = newest ? getRenewalDelay(newest, basis, ctx.clock.now()) : 0;
+    const { delay, streak } = newest ? scheduleRenewal(newest, basis, ctx.clock.now()) : IMMEDIATELY;
     if (delay > 0) after = Math.min(after, delay);
     else {
       const retries = newest && isTransient(newest) ? readRetries(newest) + 1 : 0;
       const sequence = all[0] ? readPlanSequence(all[0]) + 1 : 1;
-      await createPlan(ctx, repository!, { ...basis, number, commit, retries, sequence }, signal);
+      await createPlan(ctx, repository!, { ...basis, number, commit, retries, streak, sequence }, signal);
     }
   }
   for (const plan of plans) if (!needed.has(plan)) await deletePlan(ctx, plan, signal);
@@ -92,28 +104,41 @@ function readRetries({ metadata }: Plan): number {
   return Number(metadata.annotations?.[RETRIES]) || 0;
 }
 
-/** A Plan in progress is never replaced for a new base, so that frequent commits cannot keep it from finishing. */
-function getRenewalDelay(plan: Plan, { base, readers }: Basis, now: number): number {
+function readStreak({ metadata }: Plan): number {
+  return Number(metadata.annotations?.[STREAK]) || 0;
+}
+
+/**
+ * The successor of a Plan withdraws its commit status, so it starts immediately. Two exceptions give a pull request a result
+ * under frequent commits: a Plan in progress finishes first, and one in a series of renewals stands for a while.
+ */
+function scheduleRenewal(plan: Plan, { base, readers }: Basis, now: number): Renewal {
   const { metadata, status } = plan;
-  if (!status?.completionTime) return Infinity;
+  if (!status?.completionTime) return NEVER;
   const hasNewBase = base !== "" && base !== status.baseCommit && base !== metadata.annotations?.[KNOWN_BASE];
   const hasMoved = hasNewBase || readers !== metadata.annotations?.[KNOWN_READERS];
-  if (!hasMoved && !isTransient(plan)) return Infinity;
+  if (!hasMoved && !isTransient(plan)) return NEVER;
   const completed = Date.parse(status.completionTime);
+  const age = now - completed;
   // The clock was set back, so the age of the Plan is unknown.
-  if (completed > now) return 0;
+  if (age < 0) return IMMEDIATELY;
+  const streak = readStreak(plan);
   const duration = completed - Date.parse(metadata.creationTimestamp!);
-  const backoff = MIN_PAUSE_MS * (hasMoved ? 1 : 2 ** readRetries(plan));
-  return completed - now + Math.min(MAX_PAUSE_MS, Math.max(backoff, PAUSE_FACTOR * duration));
+  const backoff = MIN_PAUSE_MS * 2 ** (hasMoved ? streak : readRetries(plan));
+  const pause = Math.min(MAX_PAUSE_MS, Math.max(backoff, PAUSE_FACTOR * duration));
+  return {
+    delay: hasMoved && streak === 0 ? 0 : pause - age,
+    streak: hasMoved && age < 2 * pause ? Math.min(streak + 1, MAX_STREAK) : 0,
+  };
 }
 
 async function createPlan(
   ctx: RoleContext,
   repository: GitRepository,
-  request: Basis & { number: number; commit: string; retries: number; sequence: number },
+  request: Basis & { number: number; commit: string; retries: number; streak: number; sequence: number },
   signal: AbortSignal,
 ): Promise<void> {
-  const { number, commit, base, readers, retries, sequence } = request;
+  const { number, commit, base, readers, retries, streak, sequence } = request;
   const { namespace = "", name } = repository.metadata;
   const metadata = {
     namespace,
@@ -123,6 +148,7 @@ async function createPlan(
       [KNOWN_BASE]: base,
       [KNOWN_READERS]: readers,
       [RETRIES]: `${retries}`,
+      [STREAK]: `${streak}`,
     },
   };
   const spec = { source: { name }, ref: commit, pullRequest: number };

@@ -1,5 +1,6 @@
 /** The `plan` role: its loops compute Plans, queue and expire them, and create them for pull requests. @module */
 import {
+  getPullRequests,
   GIT_REPOSITORIES,
   type GitRepository,
   HELM_REGISTRIES,
@@ -8,6 +9,7 @@ import {
   PLANS,
   RELEASES,
 } from "../../shared/api/mod.ts";
+import { equalJson } from "../../shared/base/json/mod.ts";
 import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
 import { runRoleController } from "../common/mod.ts";
@@ -24,6 +26,8 @@ const STORE_TIMEOUT_MS = 60_000;
 const CLEANUP_DELAY_MS = 5_000;
 /** Combines the changes of many Releases into one reconcile of the pull requests. */
 const RELEASES_DELAY_MS = 5_000;
+/** A new base is often the merge of a pull request. This lets the listing remove it before it is planned again. */
+const BASE_DELAY_MS = 5_000;
 const BY_LISTING = "repository-by-pull-request-listing";
 const BY_REPOSITORY = "pull-request-plan-by-repository";
 
@@ -122,8 +126,11 @@ function runPullRequests(ctx: RoleContext, plans: Informer<Plan>): Promise<void>
         }),
         plans.addHandler({ onAdd: onPlan, onUpdate: onPlan, onDelete: onPlan }),
         repositories.addHandler({
-          onUpdate(_, repository) {
-            if (repository.spec.pullRequests) enqueue.add(keyOf(repository));
+          onUpdate(old, repository) {
+            if (!repository.spec.pullRequests) return;
+            const hasSameItems = equalJson(getPullRequests(old)?.items, getPullRequests(repository)?.items);
+            if (hasSameItems) enqueue.addAfter(keyOf(repository), BASE_DELAY_MS);
+            else enqueue.add(keyOf(repository));
           },
         }),
       ];

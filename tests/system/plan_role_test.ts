@@ -122,26 +122,31 @@ Deno.test("a pull request gets a new Plan for a new head, base or Release, and a
 
   for (const base of "234") await publish(base, "b");
   running.finish(CONFLICT);
-  await role.untilReasons("Incomplete");
-  const renewed = await role.untilFetch(2, 1_000);
+  // The first renewal needs no time to pass, but the next one in a series does.
+  const immediate = await role.untilFetch(2);
+  await publish("5", "b");
+  immediate.finish(CONFLICT);
+  const { plan: { status } } = await untilPlanned(client, immediate.plan);
+  const renewed = await role.untilFetch(3, 1_000);
+  assert.ok(role.clock.now() - Date.parse(status!.completionTime!) >= 20_000);
   await role.untilReasons("Incomplete,Planning");
   renewed.finish({ notFetched: "outage", isTransient: true });
   await role.untilReasons("TransientFailure");
   role.clock.shiftWallClock(-7 * 86_400_000);
   await role.restart();
-  (await role.untilFetch(3, 1_000)).finish(CONFLICT);
+  (await role.untilFetch(4, 1_000)).finish(CONFLICT);
   await role.untilReasons("Incomplete");
 
   await system.addRelease("new");
-  const extended = await role.untilFetch(4, 1_000);
+  const extended = await role.untilFetch(5, 1_000);
   extended.finish(CONFLICT);
   await untilPlanned(client, extended.plan);
 
   await role.clock.advance(7_200_000);
-  await publish("4");
+  await publish("5");
   await role.untilReasons("");
   assert.deepEqual(
     role.fetches.map(({ plan }) => plan.metadata.name),
-    ["aaaaaaa-1", "bbbbbbb-2", "bbbbbbb-3", "bbbbbbb-4", "bbbbbbb-5"].map((end) => `pr.apps-42-${end}`),
+    ["aaaaaaa-1", "bbbbbbb-2", "bbbbbbb-3", "bbbbbbb-4", "bbbbbbb-5", "bbbbbbb-6"].map((end) => `pr.apps-42-${end}`),
   );
 });

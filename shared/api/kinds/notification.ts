@@ -107,6 +107,7 @@ const post = commit.extend({
   ),
   version: z.string().describe("Identifies the reported Plan or state."),
   digest: z.string().optional().describe("Digest of the status that was sent."),
+  count: int(0).optional().describe("Number of statuses that were sent for the commit."),
   id: int(1).optional().describe("ID of the comment, or of the GitLab pipeline that has the status."),
   retry: retry.extend({ message: z.string().describe("Why the last attempt failed.") }).optional().describe(
     "Backoff after a failure.",

@@ -17,18 +17,12 @@ export function listPullRequestPlans(plans: readonly Plan[], repository: KubeObj
   ).sort((a, b) => readPlanSequence(b) - readPlanSequence(a));
 }
 
-/**
- * Returns the newest finished Plan of a pull request's head commit, or else the one in progress.
- * @param baseCommit if set, a Plan that merged into another commit does not count
- */
+/** Returns the newest finished Plan of a pull request's head commit, or else the one in progress. */
 export function findPullRequestPlan(
   plans: readonly Plan[],
   repository: KubeObject,
   { number, commit }: { number: number; commit: string },
-  baseCommit?: string,
 ): Plan | undefined {
-  const matches = listPullRequestPlans(plans, repository, number).filter(({ spec, status }) =>
-    spec.ref === commit && (!baseCommit || !status?.baseCommit || status.baseCommit === baseCommit)
-  );
+  const matches = listPullRequestPlans(plans, repository, number).filter(({ spec }) => spec.ref === commit);
   return matches.find(({ status }) => status?.result) ?? matches[0];
 }

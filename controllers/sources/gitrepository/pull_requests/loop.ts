@@ -53,5 +53,6 @@ export function startPullRequestLoop(
 
 /** Returns the values whose change causes a listing before the next poll. */
 function listTriggers(repository: GitRepository): unknown[] {
-  return [requestedAt(repository), findFollowedRef(repository), repository.status?.handledSyncRequests];
+  const { handledSyncRequests, artifact } = repository.status ?? {};
+  return [requestedAt(repository), findFollowedRef(repository), handledSyncRequests, artifact?.revision];
 }
