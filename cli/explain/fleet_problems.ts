@@ -53,6 +53,8 @@ interface Finding {
   message: string;
   /** The command to run. */
   next?: string;
+  /** The namespace to run it in. The default is that of the object. */
+  nextNamespace?: string | undefined;
 }
 
 export interface Problem extends Finding {
@@ -95,7 +97,7 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
   const query = { ...(namespace && { namespace }), labelSelector: selector ?? "" };
   const add = (
     { kind, metadata: { namespace = "", name } }: KubeObject,
-    finding: Finding,
+    { nextNamespace = namespace, ...finding }: Finding,
     cluster?: string,
     list = fleet.problems,
   ): void => {
@@ -106,7 +108,7 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
       namespace,
       name,
       ...(cluster && { cluster }),
-      next: next + flag(namespace),
+      next: next + flag(nextNamespace),
     });
   };
   async function check<T extends KubeObject>(resource: Resource, inspect: (object: T) => Finding[]): Promise<void> {
@@ -219,7 +221,8 @@ function requireFalse({ status }: Reporter, ...types: string[]): Finding[] {
 
 function inspectReleaseSet(set: ReleaseSet): Finding[] {
   const { name } = set.metadata;
-  const next = suggestSetCommands(set, Date.now())[0]?.command ?? `convoy status releaseset/${name}`;
+  const [suggested] = suggestSetCommands(set, Date.now());
+  const next = suggested?.command ?? `convoy status releaseset/${name}`;
   // No Release reports these, because the set cannot write it.
   const unbuilt = (set.status?.problems ?? []).filter(({ reason }) =>
     ["InvalidTemplate", "InvalidItem"].includes(reason)
@@ -230,7 +233,11 @@ function inspectReleaseSet(set: ReleaseSet): Finding[] {
       message: `Cluster ${cluster}${item ? `, item ${item}` : ""}: ${message}`,
     }));
   return [
-    ...requireTrue(set, "RolloutSucceeded").map((finding) => ({ ...finding, next })),
+    ...requireTrue(set, "RolloutSucceeded").map((finding) => ({
+      ...finding,
+      next,
+      nextNamespace: suggested?.namespace,
+    })),
     ...unbuilt,
     ...requireFalse(set, "DeletionBlocked", "DeletionPending"),
   ];

@@ -4,8 +4,13 @@ import { findRollbackTarget, findStep, isCurrent, listSteps } from "../../shared
 import type { NextStep } from "./next_steps.ts";
 import { getRolloutCondition } from "../set/progress.ts";
 
+interface SetCommand extends NextStep {
+  /** The namespace to run it in. The default is that of the set. */
+  namespace?: string | undefined;
+}
+
 /** The commands have no `-n` flag. Those for the step that the set's condition describes come first. */
-export function suggestSetCommands(set: ReleaseSet, now: number): NextStep[] {
+export function suggestSetCommands(set: ReleaseSet, now: number): SetCommand[] {
   const target = `releaseset/${set.metadata.name}`;
   const condition = getRolloutCondition(set);
   if (set.spec.suspend) return [{ command: `convoy unpause ${target}`, purpose: "continue the rollout" }];
@@ -20,7 +25,7 @@ export function suggestSetCommands(set: ReleaseSet, now: number): NextStep[] {
   return all.filter(({ command }, index) => all.findIndex((other) => other.command === command) === index);
 }
 
-function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): NextStep[] {
+function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCommand[] {
   const { name } = set.metadata;
   const { step, nextRevision, checks = [] } = status;
   const isNameUsable = /^[\w.][\w.-]*$/.test(status.name ?? "") && findStep(set, status.name!) === step;
@@ -60,7 +65,7 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): NextS
       return [tree, run("approve", `${flag} --skip --reason TEXT`, "continue without this step")];
     case "Frozen":
       return [
-        { command: "convoy get clusters", purpose: "show the frozen Clusters" },
+        { command: "convoy get clusters", purpose: "show the frozen Clusters", namespace: set.spec.clusters.namespace },
         set.spec.items?.pullRequests ? tree : run(
           "pin",
           `${flag} --revision ${nextRevision ?? status.revision} --override-freeze REASON`,

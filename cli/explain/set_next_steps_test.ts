@@ -1,17 +1,31 @@
 import assert from "node:assert/strict";
 import type { ReleaseSet } from "../../shared/api/mod.ts";
 import { suggestSetCommands } from "./set_next_steps.ts";
+import { buildPipeline } from "./set_pipeline.ts";
 
 Deno.test("a frozen set suggests a pin only if it accepts pins", () => {
   const suggestsPin = (items: object): boolean => {
     const conditions = [{ type: "RolloutSucceeded", status: "Unknown", reason: "Frozen", observedGeneration: 1 }];
     const set = {
       metadata: { name: "web", generation: 1 },
-      spec: { items, strategy: {} },
+      spec: { items, clusters: {}, strategy: {} },
       status: { conditions, finalStep: { step: 1, reason: "Frozen", revision: "a" } },
     } as unknown as ReleaseSet;
     return suggestSetCommands(set, 0).some(({ command }) => command.startsWith("convoy pin"));
   };
   assert.equal(suggestsPin({ list: [] }), true);
   assert.equal(suggestsPin({ pullRequests: { repository: "apps" } }), false);
+});
+
+Deno.test("the command that lists frozen Clusters names their namespace", () => {
+  const conditions = [{ type: "RolloutSucceeded", status: "Unknown", reason: "Frozen", observedGeneration: 1 }];
+  const set = {
+    metadata: { namespace: "previews", name: "web", generation: 1 },
+    spec: { items: { pullRequests: { repository: "apps" } }, clusters: { namespace: "fleet" }, strategy: {} },
+    status: { conditions, finalStep: { step: 1, reason: "Frozen" } },
+  } as unknown as ReleaseSet;
+  assert.deepEqual(
+    buildPipeline(set, (namespace) => ` -n ${namespace}`, 0).next.map(({ command }) => command),
+    ["convoy get clusters -n fleet", "convoy tree releaseset/web -n previews"],
+  );
 });

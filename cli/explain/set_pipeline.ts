@@ -58,7 +58,7 @@ export function buildPipeline(set: ReleaseSet, flag: NamespaceFlag, now: number)
       pin: pins.find(({ step }) => step === status.step),
     })),
     next: suggestSetCommands(set, now).filter(({ command }) => !command.startsWith("convoy status"))
-      .map((step) => ({ ...step, command: step.command + flag(namespace) })),
+      .map((step) => ({ command: step.command + flag(step.namespace ?? namespace), purpose: step.purpose })),
   };
 }
 
