@@ -2,6 +2,7 @@
 import {
   checkSourceGrant,
   getPullRequestRef,
+  getRestoreState,
   getSourceRef,
   GIT_REPOSITORIES,
   type GitRepository,
@@ -16,7 +17,7 @@ import {
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
 import { activePin, findReleaseStep, findRevisions, isCurrent, listSteps } from "../../shared/api/state/mod.ts";
-import { type Informer, keyOf, type Resource } from "../../shared/kube/client/mod.ts";
+import { type Condition, type Informer, keyOf, type Resource } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { sha256 } from "../common/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
@@ -154,12 +155,18 @@ export function readProgress(
   const hasFailed = applied?.status === "False"
     ? isAttempted && (applied.reason !== "SourceFailed" || isFetched && !isDeployed)
     : isDeployed || parseCommit(status?.history?.at(-1)?.revision) === sha;
-  if (Failed.present && hasFailed) return "Failed";
+  if ((Failed.present ?? findRestoredFailure(release)) && hasFailed) return "Failed";
   if (!isDeployed) return "Waiting";
   if (Failed.absent) return "Succeeded";
   return Degraded.present && findCondition(status?.conditions, "RolloutSucceeded")?.status === "True"
     ? "Degraded"
     : "Unverified";
+}
+
+/** A Release has no signals until its first rollout after a restore, which a commit that cannot be rendered never starts. */
+export function findRestoredFailure(release: Release): Condition | undefined {
+  const applied = getRestoreState(release) && findCondition(release.status?.conditions, "Applied");
+  return applied?.status === "False" && applied.reason !== "RestoreBlocked" ? applied : undefined;
 }
 
 /** Returns what a set knows about the commit that the conditions of its Release do not show: a check or a rollback. */

@@ -1,13 +1,5 @@
 /** Derives the status of a pull request's head commit from the Releases of its environment. @module */
-import {
-  getHeadCommit,
-  getPullRequestRef,
-  hasAllLabels,
-  type PullRequest,
-  type Release,
-  type ReleaseSet,
-  sourceObjectKey,
-} from "../../shared/api/mod.ts";
+import { getHeadCommit, type Release, sourceObjectKey } from "../../shared/api/mod.ts";
 import { activePin, isCurrent } from "../../shared/api/state/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import {
@@ -15,76 +7,38 @@ import {
   type CommitInputs,
   type CommitSummary,
   deploysCommits,
+  findRestoredFailure,
   type Progress,
   readProgress,
   summarizeProgress,
 } from "./commit_state.ts";
+import type { EnvironmentMember } from "./environment_members.ts";
 import { readSignals } from "./signals.ts";
-
-interface Environment {
-  releases: readonly Release[];
-  /** The sets that may deploy the pull request. */
-  sets: readonly ReleaseSet[];
-}
-
-/** Whether the set selects a pull request of the GitRepository `source`, without regard to `spec.where`. */
-export function mayDeploy({ metadata, spec }: ReleaseSet, source: string, pull: PullRequest): boolean {
-  if (!spec.items?.pullRequests || metadata.deletionTimestamp || spec.template.spec.observeOnly) return false;
-  const { namespace = metadata.namespace, repository, labels } = spec.items.pullRequests;
-  return `${namespace}/${repository}` === source && hasAllLabels(pull, labels);
-}
 
 /**
  * Returns undefined if the pull request has no environment.
- * @param members all Releases of each set
  * @param before the state that was last sent for the commit
  */
 export function readEnvironmentState(
   inputs: CommitInputs,
-  { number, commit }: PullRequest,
-  environment: Environment,
-  members: ReadonlyMap<ReleaseSet | undefined, Release[]>,
+  commit: string,
+  existing: readonly Release[],
+  desired: readonly EnvironmentMember[],
   before: Commit["state"] | undefined,
 ): CommitSummary | undefined {
-  const releases = environment.releases.filter(deploysCommits);
-  // A set with `where` may exclude the pull request, so it neither starts a status nor withdraws a success.
-  const isRollingOut = releases.length > 0 && before !== "Success";
-  const missing = environment.sets.filter((set) =>
-    (isRollingOut || !set.spec.where) && isMissing(set, members.get(set) ?? [], number)
-  );
-  if (releases.length === 0) return describeMissing(missing);
-  const isComplete = before === "Success" ||
-    new Set(releases.map(inputs.findSet)).values().every((set) =>
-      set && hasAllReleases(set, members.get(set) ?? [], number)
-    );
-  const byProgress = Map.groupBy(releases, (release): Progress => {
+  const byProgress = Map.groupBy(existing.filter(deploysCommits), (release): Progress => {
     const progress = readHeadProgress(inputs, release, commit);
-    return progress === "Succeeded" && !isComplete ? "Waiting" : progress;
+    // Without the set, its other Releases are unknown.
+    return progress === "Succeeded" && !inputs.findSet(release) ? "Unverified" : progress;
   });
-  const summary = summarizeProgress(byProgress, before);
-  return summary.state === "Failure" ? summary : describeMissing(missing) ?? summary;
-}
-
-/** Whether the set has yet to create its first Release for the pull request. */
-function isMissing(set: ReleaseSet, members: readonly Release[], number: number): boolean {
-  const exists = members.some((release) =>
-    !release.metadata.deletionTimestamp && getPullRequestRef(release)?.number === number
+  const summary = byProgress.size > 0 ? summarizeProgress(byProgress, before) : undefined;
+  const byCluster = Map.groupBy(existing, ({ spec }): string | undefined => spec.cluster?.name);
+  const missing = desired.filter(({ set, cluster }) =>
+    !byCluster.get(cluster)?.some((release) => inputs.findSet(release) === set && !release.metadata.deletionTimestamp)
   );
-  return !exists && !(set.spec.where && hasAllReleases(set, members, number));
-}
-
-function describeMissing(sets: readonly ReleaseSet[]): CommitSummary | undefined {
-  if (sets.length === 0) return undefined;
-  const names = formatNames(sets.map(({ metadata }) => metadata.name).sort());
+  if (missing.length === 0 || summary?.state === "Failure") return summary;
+  const names = formatNames([...new Set(missing.map(({ set }) => set.metadata.name))].sort());
   return { state: "Pending", description: `Waiting for the Releases of ReleaseSet ${names}` };
-}
-
-/** Whether the pull request has a Release on every cluster of the set, or the set lacks no Release at all. */
-function hasAllReleases({ status }: ReleaseSet, members: readonly Release[], number: number): boolean {
-  const live = members.filter(({ metadata }) => !metadata.deletionTimestamp);
-  return live.filter((release) => getPullRequestRef(release)?.number === number).length >=
-      (status?.clusters?.total || Infinity) ||
-    live.length - (status?.unmatched?.count ?? 0) === status?.releases?.total;
 }
 
 function readHeadProgress(inputs: CommitInputs, release: Release, sha: string): Progress {
@@ -95,6 +49,6 @@ function readHeadProgress(inputs: CommitInputs, release: Release, sha: string): 
   // With another source, the commit is only in the spec, for example as an image tag.
   if (activePin(release) || release.spec.suspend) return "Waiting";
   const { Failed } = readSignals(release, inputs.heartbeats);
-  if (isCurrent(Failed.present, release)) return "Failed";
+  if (isCurrent(Failed.present ?? findRestoredFailure(release), release)) return "Failed";
   return Failed.absent ? "Succeeded" : "Unverified";
 }

@@ -12,19 +12,17 @@ import {
   type PullRequestPost,
   type PullRequestsStatus,
   type Release,
-  type ReleaseSet,
 } from "../../shared/api/mod.ts";
 import { findPullRequestPlan, listPullRequestPlans } from "../../shared/api/plan/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { sha256 } from "../common/mod.ts";
 import { type CommitInputs, getFollowedRepository, getTargetDigest } from "./commit_state.ts";
-import { mayDeploy, readEnvironmentState } from "./environment_state.ts";
-import { isItemSelected } from "./selection.ts";
+import { listEnvironmentMembers, type MemberInputs } from "./environment_members.ts";
+import { readEnvironmentState } from "./environment_state.ts";
 
-export interface PullRequestInputs extends CommitInputs {
+export interface PullRequestInputs extends CommitInputs, MemberInputs {
   /** Returns the Plans of a GitRepository's pull requests. */
   listPlans(repositoryKey: string): Plan[];
-  listSets(namespace: string): ReleaseSet[];
 }
 
 export interface PostUpdate {
@@ -48,15 +46,11 @@ export function getPostKey({ number, type }: Pick<PullRequestPost, "number" | "t
   return `${number}/${type}`;
 }
 
-/**
- * @param all the Releases of the namespace
- * @throws NotificationFailure (SourceNotReady)
- */
+/** @throws NotificationFailure (SourceNotReady) */
 export function planPosts(
   inputs: PullRequestInputs,
   notification: Notification,
   selected: readonly Release[],
-  all: readonly Release[],
 ): PostPlan {
   const repository = getFollowedRepository(inputs, notification);
   const listing = getPullRequests(repository);
@@ -67,7 +61,7 @@ export function planPosts(
 
   const records = new Map(posts.map((post) => [getPostKey(post), post]));
   const desired = listing && !mismatch
-    ? listDesired(inputs, notification, { repository, listing, records, selected, all })
+    ? listDesired(inputs, notification, { repository, listing, records, selected })
     : [];
   const commits = new Map(desired.map(({ post }) => [getPostKey(post), post.sha]));
   // A pending status gets a final state before it is forgotten. A comment is rewritten for the next commit instead.
@@ -118,16 +112,17 @@ interface Observed {
   listing: PullRequestsStatus;
   records: ReadonlyMap<string, PullRequestPost>;
   selected: readonly Release[];
-  all: readonly Release[];
 }
 
 function listDesired(inputs: PullRequestInputs, notification: Notification, observed: Observed): PostUpdate[] {
-  const { repository, listing, records, selected, all } = observed;
+  const { repository, listing, records, selected } = observed;
   const settings = notification.spec.commitStatus!.plans;
   const target = getTargetDigest(notification);
   const plans = inputs.listPlans(keyOf(repository));
-  const allSets = inputs.listSets(notification.metadata.namespace!);
-  const members = Map.groupBy(all, inputs.findSet);
+  const members = Map.groupBy(
+    listEnvironmentMembers(inputs, notification, repository, listing),
+    ({ number }) => number,
+  );
   const environments = Map.groupBy(selected, (release) => {
     const ref = getPullRequestRef(release);
     return ref?.source === keyOf(repository) && ref.target === listing.target ? ref.number : undefined;
@@ -157,11 +152,8 @@ function listDesired(inputs: PullRequestInputs, notification: Notification, obse
     const type = "Environment";
     const last = records.get(getPostKey({ number, type }));
     const before = last?.sha === sha && !last.retry ? last.state : undefined;
-    const sets = allSets.filter((set) =>
-      mayDeploy(set, keyOf(repository), pull) && isItemSelected(notification, set, `${number}`)
-    );
     const releases = environments.get(number) ?? [];
-    const environment = readEnvironmentState(inputs, pull, { releases, sets }, members, before);
+    const environment = readEnvironmentState(inputs, sha, releases, members.get(number) ?? [], before);
     if (environment) {
       const { state, description } = environment;
       updates.push({ post: { number, type, target, sha, state, version: state }, last, description });

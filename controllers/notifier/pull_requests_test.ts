@@ -1,6 +1,7 @@
 /** Tests the comments and statuses of pull requests against local servers with the APIs of GitHub and GitLab. */
 import assert from "node:assert/strict";
 import {
+  CLUSTERS,
   formatPullRequestRef,
   GIT_REPOSITORIES,
   NOTIFICATIONS,
@@ -203,21 +204,17 @@ test("GitHub", "a plan goes only to the listed repository, and shows only the na
 
 test("GitHub", "an environment reports on its own commit, once all of its Releases run it", async (f) => {
   const template = { spec: { serviceAccountName: "preview", source: { git: { repository: "apps" } } } };
-  const clusters = {
-    total: 2,
-    updated: 0,
-    succeeded: 0,
-    progressing: 0,
-    pending: 2,
-    failed: 0,
-    unreachable: 0,
-    held: 0,
-  };
-  await f.h.put(RELEASE_SETS, { name: "web" }, { clusters: { selector: {} }, template }, { clusters });
+  const items = { pullRequests: { repository: "apps" } };
+  const where = "${{ item.number < 3 }}";
+  await f.h.put(RELEASE_SETS, { name: "web" }, { clusters: { selector: {} }, items, where, template });
+  for (const name of ["x", "y"]) await f.h.put(CLUSTERS, { name }, { kubeconfigSecretRef: { name } });
   const deploy = (name: string, number: number, digit: string, conditions: Conditions = {}) => {
     const ref = formatPullRequestRef({ source: "default/apps", number, target: TARGET });
     const annotations = { [PULL_REQUEST]: ref, [PULL_REQUEST_COMMIT]: sha(digit) };
-    return f.h.setRelease(name, conditions, { metadata: { labels: { [RELEASE_SET]: "web" }, annotations } });
+    return f.h.setRelease(name, conditions, {
+      metadata: { labels: { [RELEASE_SET]: "web" }, annotations },
+      spec: { cluster: { name: name.at(-1) } },
+    });
   };
   await f.list({ 1: "a", 2: "b", 3: "c" });
   await f.h.setRelease("main", {}, { status: { source: { revision: `main@sha1:${sha("0")}` } } });
@@ -230,36 +227,6 @@ test("GitHub", "an environment reports on its own commit, once all of its Releas
   await f.list({ 1: "d", 2: "e" });
   await f.expectStatuses("d ci/preview pending", "e ci/preview pending");
   assert.equal(f.host.comments.length, 0);
-});
-
-test("GitHub", "an environment is pending while a set that selects it has no Release for it", async (f) => {
-  const putSet = (name: string, total: number, fields: object = {}) => {
-    const template = { spec: { serviceAccountName: "preview", source: { git: { repository: "apps" } } } };
-    const spec = { clusters: { selector: {} }, items: { pullRequests: { repository: "apps" } }, template, ...fields };
-    return f.h.put(RELEASE_SETS, { name }, spec, { releases: { total, succeeded: 0 } });
-  };
-  const deploy = (set: string) => {
-    const ref = formatPullRequestRef({ source: "default/apps", number: 1, target: TARGET });
-    const annotations = { [PULL_REQUEST]: ref, [PULL_REQUEST_COMMIT]: sha("a") };
-    return f.h.setRelease(`${set}-1-x`, {}, { metadata: { labels: { [RELEASE_SET]: set }, annotations } });
-  };
-  await putSet("web", 1);
-  await putSet("db", 0);
-  await putSet("unreported", 1);
-  await putSet("filtered", 0, { where: "${{ item.number > 1 }}" });
-  await putSet("labeled", 0, { items: { pullRequests: { repository: "apps", labels: ["large"] } } });
-  await putSet("other", 0, { items: { pullRequests: { repository: "other" } } });
-  await f.list({ 1: "a" });
-  const matchExpressions = [{ key: RELEASE_SET, operator: "NotIn", values: ["unreported"] }];
-  await f.notify({}, { releases: { selector: { matchExpressions } } });
-  await f.expectStatuses("a ci/preview pending");
-  await deploy("web");
-  await f.expectStatuses();
-  await putSet("db", 1);
-  await deploy("db");
-  await f.expectStatuses("a ci/preview success");
-  await putSet("cache", 1);
-  await f.expectStatuses("a ci/preview pending");
 });
 
 test("GitHub", "a success names its base, and ends with the next Plan and before the limit of statuses", async (f) => {

@@ -111,7 +111,7 @@ export class NotificationReconciler {
         const selected = all.filter((release) => isSelected(notification, release));
         if (notification.spec.commitStatus) {
           update = planCommitStatus(this.inputs, notification, selected, all);
-          const { posts, updates, problem } = planPosts(this.inputs, notification, selected, all);
+          const { posts, updates, problem } = planPosts(this.inputs, notification, selected);
           if (posts.length > 0) status.pullRequests = posts;
           else delete status.pullRequests;
           reportPostProblem(status, problem, now);

@@ -1,5 +1,7 @@
 /** Connects the Notification reconciler to its informers. @module */
 import {
+  type Cluster,
+  CLUSTERS,
   createGrantLister,
   GIT_REPOSITORIES,
   type GitRepository,
@@ -43,7 +45,8 @@ async function run(ctx: RoleContext): Promise<void> {
   const sets = informers.for<ReleaseSet>(RELEASE_SETS);
   const grants = informers.for<Grant>(GRANTS);
   const plans = informers.for<Plan>(PLANS);
-  const watched = [releases, repositories, sets, grants, plans];
+  const clusters = informers.for<Cluster>(CLUSTERS);
+  const watched = [releases, repositories, sets, grants, plans, clusters];
   for (const informer of [notifications, releases, sets]) {
     informer.addIndex(BY_NAMESPACE, ({ metadata }: KubeObject) => [metadata.namespace ?? ""]);
   }
@@ -65,6 +68,7 @@ async function run(ctx: RoleContext): Promise<void> {
     listGrants: createGrantLister(grants),
     listReleases: (namespace) => releases.byIndex(BY_NAMESPACE, namespace),
     listSets: (namespace) => sets.byIndex(BY_NAMESPACE, namespace),
+    listClusters: () => [...clusters.list()],
     listPlans: (key) => plans.byIndex(BY_SOURCE, key),
     isCacheLost: () => watched.some(({ isLost }) => isLost),
     enqueue: (key) => queue?.add(key),
@@ -89,6 +93,7 @@ async function run(ctx: RoleContext): Promise<void> {
       return [
         follow(releases, inNamespace),
         follow(sets, inNamespace),
+        follow(clusters, () => [...sets.list()].filter(({ spec }) => spec.items?.pullRequests).flatMap(inNamespace)),
         follow(repositories, (repository) => notifications.byIndex(BY_SOURCE, keyOf(repository))),
         follow(plans, (plan) => listPlannedSources(plan).flatMap((key) => notifications.byIndex(BY_SOURCE, key))),
         watchGrants(grants, () => enqueueAll(notifications.list())),

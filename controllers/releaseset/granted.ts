@@ -4,11 +4,11 @@ import {
   clusterKey,
   getClusterAccess,
   type GrantLister,
-  listClusterGrants,
   type Release,
   type ReleaseSet,
 } from "../../shared/api/mod.ts";
 import type { Informer } from "../../shared/kube/client/mod.ts";
+import { mayUseCluster } from "../common/release_set/mod.ts";
 import { listInNamespace } from "./indexes.ts";
 
 interface GrantedDeps {
@@ -19,13 +19,6 @@ interface GrantedDeps {
 export function listUsableClusters({ clusters, listGrants }: GrantedDeps, set: ReleaseSet): Cluster[] {
   return listInNamespace(clusters, set.spec.clusters.namespace ?? set.metadata.namespace ?? "")
     .filter((cluster) => mayUseCluster(listGrants, set, cluster));
-}
-
-export function mayUseCluster(listGrants: GrantLister, { metadata, spec }: ReleaseSet, cluster: Cluster): boolean {
-  const { namespace = "" } = metadata;
-  const owner = spec.clusters.namespace ?? namespace;
-  return cluster.metadata.namespace === owner &&
-    (owner === namespace || listClusterGrants(listGrants, namespace, cluster).length > 0);
 }
 
 /** Returns why one of the set's Releases may not use its Cluster, or undefined if it may. */

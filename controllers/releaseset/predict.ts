@@ -5,7 +5,7 @@ import { describeStep, findReleaseStep, listActivePins } from "../../shared/api/
 import type { ParentDeps } from "../common/parent/mod.ts";
 import type { PreviewedMember, PreviewedSet, SetPreviewInput } from "../common/plan/mod.ts";
 import { describeUnconfirmed, hasEnded } from "./environments/removal.ts";
-import { mayUseCluster } from "./granted.ts";
+import { mayUseCluster } from "../common/release_set/mod.ts";
 import { releaseName } from "./names.ts";
 import { type ObservedMember, observeMembers } from "./observe/members.ts";
 import { describeParentLimit } from "./removal/parent_limit.ts";

@@ -1,6 +1,7 @@
 /** Resolves a ReleaseSet to its Releases, for its own controller, for previews and for the deletion limit of a parent. @module */
 export { type DesiredRelease, readClusterFacts, ResolvedReleaseSet } from "./desired.ts";
 export { type Item, ItemLister, nameItems } from "./items.ts";
+export { mayUseCluster } from "./usable_cluster.ts";
 export { findUsableSource } from "./usable_source.ts";
 export * from "./source_pins.ts";
 export { loadRevision, type PinnedRelease, SetRevision } from "./revision.ts";
