@@ -11,6 +11,8 @@ const PAUSE_MS = 25;
 
 export class Pacer {
   readonly #turn = new Semaphore(1);
+  /** One job runs while the next is prepared. A longer queue would keep the engine busy after a rollout has started. */
+  readonly #engineJobs = new Semaphore(2);
   readonly #removers: (() => void)[];
   #busyUntil = -Infinity;
 
@@ -36,6 +38,18 @@ export class Pacer {
     const release = await this.#turn.acquire(signal);
     // Even the shortest timer lets pending requests and responses go first.
     await sleep(clock, clock.monotonic() < this.#busyUntil ? PAUSE_MS : 0, signal).finally(release);
+  }
+
+  /** Runs an engine, which competes with those of rollouts for the processor. */
+  async runEngine<T>(run: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    const { clock } = this.deps;
+    const release = await this.#engineJobs.acquire(signal);
+    try {
+      if (clock.monotonic() < this.#busyUntil) await sleep(clock, 4 * PAUSE_MS, signal);
+      return await run();
+    } finally {
+      release();
+    }
   }
 
   close(): void {

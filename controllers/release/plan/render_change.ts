@@ -18,6 +18,7 @@ import { checkEmptyRender } from "../render/prepare_job.ts";
 import type { PlanContext } from "./context.ts";
 import { findInspectedKey } from "./placeholders/branches.ts";
 import { Placeholders } from "./placeholders/placeholders.ts";
+import { isKnownPure } from "./placeholders/purity.ts";
 import { createNameRestorer, haveSameShape, restoreValues } from "./placeholders/restore.ts";
 import {
   catchFailures,
@@ -100,7 +101,7 @@ async function renderBase(renderer: SideRenderer, placeholders: Placeholders): P
   const job = await renderer.prepare();
   const hasSecrets = rendersSecrets(renderer.side.release) || placeholders.doubts.size > 0;
   const real = await renderer.resolveReal(hasSecrets ? await renderer.prepareReal() : job);
-  const resolved = hasSecrets || hasCharts(job) ? await renderer.render(job, "Fixed", real.rollout) : real;
+  const resolved = hasSecrets || !isKnownPure(job) ? await renderer.render(job, "Fixed", real.rollout) : real;
   if (equalJson(resolved.objects, real.objects)) {
     return { job, resolved, hasSecrets, shown: real.objects, real: real.objects, restoreNames: (objects) => objects };
   }

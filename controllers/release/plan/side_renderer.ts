@@ -181,13 +181,12 @@ export class SideRenderer {
   }
 
   #getEngines(): Engines {
-    const engines = this.shared.meter.engines(this.ctx.engines);
-    const { signal } = this.ctx;
-    return {
-      ...engines,
-      helm: (job) => engines.helm(job, { signal }),
-      kustomize: (job) => engines.kustomize(job, { signal }),
-      jsonnet: (job) => engines.jsonnet(job, { signal }),
-    };
+    const { engines, pacer, signal } = this.ctx;
+    return this.shared.meter.engines({
+      helm: (job) => pacer.runEngine(() => engines.helm(job, { signal }), signal),
+      kustomize: (job) => pacer.runEngine(() => engines.kustomize(job, { signal }), signal),
+      jsonnet: (job) => pacer.runEngine(() => engines.jsonnet(job, { signal }), signal),
+      close() {},
+    });
   }
 }
