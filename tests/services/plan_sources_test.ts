@@ -89,6 +89,7 @@ Deno.test("every GitRepository on the branch receives the merge, with its own fi
   const spec = { url: servers.gitUrl, ref: { branch: "main" }, secretRef: await addLogin(system) };
   const variants = {
     apps: {},
+    alias: { url: servers.repository.url, secretRef: undefined },
     anonymous: { secretRef: undefined },
     filtered: { url: `${servers.gitUrl}.git`, ref: undefined, include: ["b"] },
     suspended: { ref: undefined, suspend: true },
@@ -103,11 +104,13 @@ Deno.test("every GitRepository on the branch receives the merge, with its own fi
   const change = await process.open({ a: "2", b: "2" });
   assert.deepEqual(
     [...change.repositories.keys()],
-    ["anonymous", "apps", "filtered", "suspended"].map((name) => `${NS}/${name}`),
+    ["alias", "anonymous", "apps", "filtered", "suspended"].map((name) => `${NS}/${name}`),
   );
   const use = (repository: string) => resolve(change, createRelease({ git: { repository, path: "." } }));
   const read = async (name: string) => await readArtifact(process.artifacts, (await use(name)).artifact);
   assert.deepEqual(await read("apps"), { a: "2", b: "2" });
+  assert.deepEqual(await read("alias"), { a: "2", b: "2" });
+  assert.match((await use("alias")).holds.join(), /has another URL/);
   assert.deepEqual(await read("filtered"), { b: "2" });
   assert.deepEqual(await read("stable"), { a: "1", b: "1" });
   assert.deepEqual((await use("suspended")).holds, ["GitRepository default/suspended is suspended (spec.suspend)"]);

@@ -12,6 +12,8 @@ import { getSourceId } from "./catalog.ts";
 import { getCloneUrl } from "./dependencies.ts";
 import type { PlanFetcher } from "./fetcher.ts";
 
+const OTHER_URL = "has another URL, and receives the merge only if that is the same repository or a mirror";
+
 export class MergedRepositories {
   /** @param planned the GitRepository that the Plan names, for which `change` was fetched */
   constructor(
@@ -35,7 +37,11 @@ export class MergedRepositories {
     return {
       base: toArtifactRef(base),
       merged: toArtifactRef(merged),
-      holds: [...holds, ...repository.spec.suspend ? ["is suspended (spec.suspend)"] : []]
+      holds: [
+        ...holds,
+        ...repository.spec.suspend ? ["is suspended (spec.suspend)"] : [],
+        ...this.#isSameRemote(repository.spec.url) ? [] : [OTHER_URL],
+      ]
         .map((hold) => `${getSourceId(repository)} ${hold}`),
     };
   }
@@ -52,10 +58,17 @@ export class MergedRepositories {
     return (normalizeGitUrl(url) ?? url) === (normalizeGitUrl(planned) ?? planned);
   }
 
+  /** Only the commit reveals a mirror, or another host name of the same server. */
+  #hasSameRevision({ status }: GitRepository): boolean {
+    const revision = status?.artifact?.revision;
+    return revision !== undefined &&
+      [this.change.base.revision, this.planned.status?.artifact?.revision].includes(revision);
+  }
+
   async #receivesMerge(repository: GitRepository, existing: GitRepository | undefined): Promise<boolean> {
     const { planned, change } = this;
     const { spec: { url, ref = {} }, status } = repository;
-    if (!this.#isSameRemote(url)) return false;
+    if (!this.#isSameRemote(url) && !this.#hasSameRevision(repository)) return false;
     const hasSameRef = equalJson(ref, planned.spec.ref ?? {});
     if (hasSameRef && keyOf(repository) === keyOf(planned)) return true;
     if (ref.commit || ref.tag || ref.name?.startsWith("refs/tags/")) return false;
