@@ -1,7 +1,7 @@
 /** A short run of the whole-system test, with a real control plane, git and registries. `CONVOY_SEED` selects it. */
 import assert from "node:assert/strict";
 import { startRealPlatform } from "../whole/platform/real.ts";
-import { runSeed } from "../whole/run.ts";
+import { runScript, runSeed } from "../whole/run.ts";
 import { formatScript, parseScript } from "../whole/script.ts";
 import { realCluster } from "./suite.ts";
 
@@ -22,4 +22,12 @@ Deno.test("a random sequence of actions and faults passes all checks on a real c
     maxSleepSeconds: 8,
   }, APPS);
   assert.equal(failure, undefined, `${failure?.rule}: ${failure?.message}\n${formatScript(script)}`);
+});
+
+Deno.test("a merge does exactly what its plan says on a real control plane", async () => {
+  await using real = await realCluster();
+  const script = parseScript("app p kustomize hook; wait p; plan p:own p:lib p:extra");
+  const { failure, counts } = await runScript(script, { startPlatform: () => startRealPlatform(real) });
+  assert.equal(failure, undefined, `${failure?.rule}: ${failure?.message}`);
+  assert.equal(counts["plans verified in full"], 1);
 });

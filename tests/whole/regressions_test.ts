@@ -63,6 +63,12 @@ const SCRIPTS = {
   "the commands that end a hold or delete do what their dry run and their wait report":
     "app a; sleep 18; pause a; commit a:own; sleep 8; review a dry; pin a previous --wait; unpin a --wait; " +
     "removecluster a; delete a cli --wait",
+  "a plan is complete while the Git host cannot list pull requests":
+    "app a previews; sleep 18; host 500 20; plan a:own",
+  "a pull request's plan is repeated after an outage, also if the clock is set back":
+    "app a previews; sleep 18; network preview down 5; open 1; sleep 3; clock 3600; kill manager 1",
+  "a pull request's plan is repeated when a restored Release has caught up":
+    "app a previews; sleep 18; backup; open 1; sleep 40; network preview 404 45; sleep 8; commit a:image; sleep 20; restore",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

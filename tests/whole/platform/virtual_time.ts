@@ -5,6 +5,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
+import { Pacer } from "../../../controllers/release/plan/pacer.ts";
 import { Blobs } from "../../../shared/render/artifact/blobs.ts";
 import { DiskArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import { EnginePool } from "../../../shared/render/pipeline/engine/pool.ts";
@@ -46,6 +47,8 @@ export class VirtualTime implements Disposable {
     const random = new Random(1);
     this.#patches.use(patch(Math, "random", () => () => random.next()));
     this.#patches.use(patch(Date, "now", () => () => this.hostClock.now()));
+    // Without its pauses, a plan finishes before any timer fires, so every write meanwhile is its own.
+    this.#patches.use(patch(Pacer.prototype, "awaitTurn", () => () => this.track(setImmediate())));
     this.#replaceTimers();
     this.#shareEngines();
     this.#trackMethods(DiskArtifactStore.prototype);
