@@ -10,7 +10,7 @@ import { addTenant } from "../support/ui/fleet.ts";
 import { confirm, openSection, openTab, preview, see } from "../support/ui/pages.ts";
 
 const namespace = "shop";
-const TIME = "2026-01-01T00:00:00Z";
+const TIME = "2020-01-01T00:00:00Z";
 const MARKUP = "<img src=x onerror=alert(1)>";
 const COMMITS = { baseCommit: "a1".repeat(20), headCommit: "b2".repeat(20) };
 const EMPTY: PlanReport = { ...COMMITS, examined: 1200, releases: [], diffs: [], notChecked: [] };
@@ -110,6 +110,9 @@ Deno.test("pull requests link to their plans, and an incomplete, outdated or for
   withServer({}, async (server, as) => {
     const admin = await as("admin", "system:masters");
     const setStatus = await addRepository(admin);
+    // The repository has yet to fetch the base of the plans, which does not make them outdated.
+    const revision = `main@sha1:${"d4".repeat(20)}`;
+    await setStatus({ artifact: { revision, digest: `sha256:${"0".repeat(64)}`, size: 1, lastUpdateTime: TIME } });
     const conflict = { ...EMPTY, notChecked: [{ message: "The merge has a conflict in web.yaml" }] };
     for (const [index, report] of [EMPTY, conflict, EMPTY].entries()) {
       const metadata = { namespace, name: `pr.apps-${index + 1}` };
@@ -149,8 +152,7 @@ Deno.test("pull requests link to their plans, and an incomplete, outdated or for
     await see(page, "1 of 3");
     await page.getByRole("link", { name: "pr.apps-1" }).click();
     await see(page, /^No changes/);
-    const revision = `main@sha1:${"d4".repeat(20)}`;
-    await setStatus({ artifact: { revision, digest: `sha256:${"0".repeat(64)}`, size: 1, lastUpdateTime: TIME } });
+    await setStatus({ artifact: { lastUpdateTime: "2999-01-01T00:00:00Z" } });
     await see(page, /^Outdated:/);
     await page.getByRole("link", { name: "apps", exact: true }).click();
     await openTab(page, "Pull requests");

@@ -30,8 +30,10 @@ export function describeChange({ spec: { pullRequest, ref, files } }: Plan): str
   return formatCommit(ref) + (files?.length ? ` with ${formatCount(files.length, "local file")}` : "");
 }
 
-/** Whether the repository has another commit than the one into which the plan merged the change. */
-export function isOutdated({ status }: Plan, repository: GitRepository | undefined): boolean {
-  const revision = repository?.status?.artifact?.revision;
-  return !!revision && !!status?.baseCommit && !revision.endsWith(status.baseCommit);
+/** Whether the repository has moved past the commit into which the plan merged the change. */
+export function isOutdated({ metadata, status }: Plan, repository: GitRepository | undefined): boolean {
+  const artifact = repository?.status?.artifact;
+  if (!artifact || !status?.baseCommit || artifact.revision.endsWith(status.baseCommit)) return false;
+  // A plan fetches the branch itself, so its base can be newer than an artifact from before it.
+  return Date.parse(artifact.lastUpdateTime) >= Date.parse(metadata.creationTimestamp!);
 }
