@@ -122,7 +122,9 @@ function checkRelease(world: World, run: PlanRun, release: ReleaseModel): void {
   if (!before && after?.["web"] && !planned) fail("diff", "is repaired by the merge, but the plan has");
   if (!before || !after || before["widget"] === "rejected" || after["widget"] === "rejected") return;
 
-  const expected = listDifferences(app, before, after).sort();
+  const leavesObjects = planned?.action === "Uninstall" &&
+    (app.has("orphan") || world.readRelease(release)?.spec.observeOnly);
+  const expected = leavesObjects ? [] : listDifferences(app, before, after).sort();
   const { objects = [], text = "" } = report.diffs[planned?.diff ?? -1] ?? {};
   const listed = objects.map(({ change, name }) => `${change} ${name}`).sort();
   if (listed.join() !== expected.join()) fail("diff", `has {${expected}}, but the plan has {${listed}}`);
