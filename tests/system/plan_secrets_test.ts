@@ -4,9 +4,17 @@ import { SECRETS } from "../../shared/api/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
 import { managedEntries } from "../../shared/status/inventory/mod.ts";
 import { configMap, deployment } from "../support/system/manifests.ts";
-import { assertPlan, CHART, deploy, job, readText, startWithFiles } from "../support/system/plan_apps.ts";
+import {
+  assertPlan,
+  CHART,
+  deploy,
+  job,
+  mergeAndRollOut,
+  readText,
+  startWithFiles,
+} from "../support/system/plan_apps.ts";
 import { type FinishedPlan, planChange } from "../support/system/plans.ts";
-import { CONFIG_MAPS, NS, type System } from "../support/system/system.ts";
+import { CONFIG_MAPS, DEPLOYMENTS, NS, type System } from "../support/system/system.ts";
 
 const PASSWORD = "wombat-lantern";
 const VALUES_FROM = { render: { helm: { valuesFrom: [{ kind: "Secret", name: "input", key: "values.yaml" }] } } };
@@ -78,8 +86,12 @@ Deno.test("a template that branches on a Secret value makes the plan incomplete"
 
   const commit = await system.repository.commit({ "web/templates/b.yaml": indirect });
   await system.until("web", ({ status }) => status!.source!.revision.endsWith(commit), "the commit");
-  const plan = await planChange(system, visible);
-  assertPlan(plan, "Incomplete", []);
+  const plan = await planChange(system, {
+    "web/templates/a.yaml": job("migrate", { "helm.sh/hook": "pre-upgrade" }),
+    "web/templates/c.yaml": configMap("c", {}),
+  });
+  assertPlan(plan, "Incomplete", ["Hook Job/migrate"]);
+  assert.equal(plan.notChecked.find(({ object }) => object?.name === "a")?.message, "it may be deleted");
   assert.match(readText(plan), /determines which objects or fields are rendered/);
 });
 
@@ -177,4 +189,23 @@ Deno.test("SOPS values are placeholders, and a changed file is a change", async 
   assertPlan(await edit(/ +user: .*\n/, ""), "Failing", ["Reject"]);
   assertPlan(await edit('"123"', '"124"'), "Incomplete", []);
   assertPlan(await planChange(system, { "web/login.yaml": read("foreign.yaml") }), "Failing", ["Reject"]);
+});
+
+Deno.test("a lookup whose result has changed since the last rollout restarts Pods with any edit", async () => {
+  await using system = await startWithFiles({
+    "web/Chart.yaml": CHART,
+    "web/templates/web.yaml": withEnv(
+      '{{ lookup "v1" "Secret" "apps" "login" | dig "data" "password" (randAlphaNum 9) | sha256sum }}',
+    ),
+    "web/templates/login.yaml": JSON.stringify(secret("login", "apps", { password: PASSWORD })),
+  });
+  await deploy(system, "web");
+  assertPlan(await planChange(system, { "web/README.md": "Text" }), "Changed", ["Restart Deployment/web"]);
+  assertPlan(await planChange(system, { "web/templates/a.yaml": configMap("a", {}) }), "Changed", [
+    "Restart Deployment/web",
+  ]);
+  await mergeAndRollOut(system, "web");
+  const live = await (await system.cluster().client()).get(DEPLOYMENTS, { namespace: "apps", name: "web" });
+  assert.equal(live.metadata.generation, 2);
+  assertPlan(await planChange(system, { "web/templates/b.yaml": configMap("b", {}) }), "Changed", []);
 });

@@ -1,6 +1,12 @@
 import type { Consequence, PlanObject } from "../../../shared/api/plan/mod.ts";
 import type { Prediction } from "../../common/plan/mod.ts";
 
+const POSSIBILITIES: Partial<Record<Consequence["type"], string>> = {
+  Delete: "it may be deleted",
+  Recreate: "it may be deleted and recreated",
+  Reject: "it may be rejected",
+};
+
 /** Collects a prediction. Every message must already be redacted. */
 export class Findings {
   readonly prediction: Prediction = {
@@ -11,8 +17,13 @@ export class Findings {
     isTransient: false,
   };
 
+  /** Set if the objects may not be the real ones. A destructive consequence or a rejection is then only a possibility. */
+  isDoubtful = false;
+
   add(type: Consequence["type"], object: PlanObject | undefined, message?: string): void {
     this.prediction.isChanged = true;
+    const possible = this.isDoubtful && POSSIBILITIES[type];
+    if (possible) return this.addNotChecked(object, message ? `${possible}: ${message}` : possible);
     this.prediction.consequences.push({
       type,
       ...object && { object: toPlanObject(object) },

@@ -120,8 +120,8 @@ async function predictUpdate(
       "The base is not deployed, so the consequences include changes that the diff does not show",
     );
   }
-  // Wrong objects would lead to wrong deletions and rejections.
-  if (prediction.notChecked.length > 0) return;
+  if (!from) return;
+  findings.isDoubtful = sides.doubts.length > 0;
   const probe = async () => {
     const { merged } = await renderChange(ctx, change, true);
     return !merged || merged instanceof RenderFailure ? [] : merged.applied;

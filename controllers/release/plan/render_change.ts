@@ -62,6 +62,8 @@ interface PreparedBase extends BaseRender {
   job: RenderJob;
   resolved: ResolvedRender;
   hasSecrets: boolean;
+  /** `real` with the current results of its lookups. A deployed Render has those from the time of its rollout. */
+  current: Objects;
   restoreNames(objects: Objects): Objects;
 }
 
@@ -100,19 +102,30 @@ export async function renderChange(
 async function renderBase(renderer: SideRenderer, placeholders: Placeholders): Promise<PreparedBase> {
   const job = await renderer.prepare();
   const hasSecrets = rendersSecrets(renderer.side.release) || placeholders.doubts.size > 0;
-  const real = await renderer.resolveReal(hasSecrets ? await renderer.prepareReal() : job);
+  const realJob = hasSecrets ? await renderer.prepareReal() : job;
+  const real = await renderer.resolveReal(realJob);
   const resolved = hasSecrets || !isKnownPure(job) ? await renderer.render(job, "Fixed", real.rollout) : real;
-  if (equalJson(resolved.objects, real.objects)) {
-    return { job, resolved, hasSecrets, shown: real.objects, real: real.objects, restoreNames: (objects) => objects };
+  const current =
+    (renderer.reader.hasRead && resolved !== real ? await renderer.renderReal(realJob, real.rollout) : real).objects;
+  if (equalJson(resolved.objects, real.objects) && equalJson(current, real.objects)) {
+    return {
+      job,
+      resolved,
+      hasSecrets,
+      current,
+      shown: real.objects,
+      real: real.objects,
+      restoreNames: (objects) => objects,
+    };
   }
   const restoreNames = createNameRestorer(resolved.objects, real.objects);
   const shown = restoreNames(resolved.objects);
-  if (!haveSameShape(shown, real.objects)) {
+  if (!haveSameShape(shown, current)) {
     placeholders.doubts.add(
       "Secret data, a lookup or a generated value determines which objects or fields are rendered",
     );
   }
-  return { job, resolved, hasSecrets, shown, real: real.objects, restoreNames };
+  return { job, resolved, hasSecrets, current, shown, real: real.objects, restoreNames };
 }
 
 async function renderMerged(
@@ -139,7 +152,8 @@ async function renderMerged(
   const empty = checkEmptyRender(release, source, result.shown);
   const shown = base?.restoreNames(result.shown) ?? result.shown;
   const next = base?.restoreNames(result.next) ?? result.next;
-  const isChanged = !base || (base.job.digest !== job.digest && !equalJson(next, base.shown));
+  const isChanged = !base ||
+    (base.job.digest !== job.digest && !(equalJson(next, base.shown) && equalJson(base.current, base.real)));
   if (placeholders.isUsed && base?.job.digest !== job.digest) {
     addDoubts(placeholders, job, shown, isChanged ? undefined : base?.job);
   }
@@ -151,7 +165,7 @@ async function renderMerged(
     revision: source.artifact.revision,
     ...result.action && { action: result.action },
     shown,
-    applied: base && !isChanged ? base.real : isHidden ? restoreValues(next, base.shown, base.real) : next,
+    applied: base && !isChanged ? base.real : isHidden ? restoreValues(next, base.shown, base.current) : next,
     isExact: !isHidden && !placeholders.isUsed && placeholders.doubts.size === 0 &&
       equalJson(result.fresh, result.shown),
     isChanged,

@@ -141,6 +141,11 @@ export class SideRenderer {
     return resolveRender(job, { ...this.#getContext(this.#getEngines()), load });
   }
 
+  /** Like {@link resolveReal}, but repeats the lookups, as any rollout does. */
+  renderReal(job: RenderJob, rollout: number): Promise<ResolvedRender> {
+    return renderAtRevision(job, this.#getContext(this.#getEngines()), rollout);
+  }
+
   /** Selects the Render as the Release controller does, given this status and these stored Renders. */
   resolve(
     job: RenderJob,
