@@ -55,7 +55,7 @@ export interface Platform extends AsyncDisposable {
   /** Returns a function that runs a command against the server. Only a simulation calls `wrap`. */
   connectCli(
     server: RunningApiServer,
-    wrap: (hub: Transport) => Transport,
+    wrap?: (hub: Transport) => Transport,
   ): Promise<(args: readonly string[]) => Promise<CommandResult>>;
   /** Resolves when all work that is due has been done. */
   settle(): Promise<void>;

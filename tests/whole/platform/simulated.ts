@@ -101,7 +101,7 @@ export async function startSimulatedPlatform(names: readonly string[], usesRegis
     clusters,
     sources: new MemorySources(usesRegistries),
     receiver,
-    async connectCli(server, wrap) {
+    async connectCli(server, wrap = (hub) => hub) {
       const file = join(dir, "kubeconfig");
       await Deno.writeTextFile(file, formatKubeconfig("hub"));
       const hub = wrap(inProcessTransport(server.handler, ADMIN));
