@@ -6,7 +6,9 @@ import type { Uses } from "../context.ts";
 
 /** How long rollouts count as busy after the last sign of one. */
 const BUSY_MS = 500;
-/** The time between two steps meanwhile. Plans slow down but do not stop, because a large fleet is always busy. */
+/** How long plans stop when rollouts become busy. They then continue slowly, because a large fleet is always busy. */
+const MAX_STOP_MS = 3_000;
+/** The time between two steps of a plan that continues slowly. */
 const PAUSE_MS = 25;
 
 export class Pacer {
@@ -14,6 +16,7 @@ export class Pacer {
   /** One job runs while the next is prepared. A longer queue would keep the engine busy after a rollout has started. */
   readonly #engineJobs = new Semaphore(2);
   readonly #removers: (() => void)[];
+  #busySince = -Infinity;
   #busyUntil = -Infinity;
 
   constructor(private readonly deps: Uses<"clock" | "releases" | "repositories">) {
@@ -21,11 +24,19 @@ export class Pacer {
       const describe = (object: T): string =>
         [object.metadata.generation, object.metadata.annotations?.[SYNC_REQUESTED_AT], ...select(object)].join();
       return (old: T, current: T): void => {
-        if (describe(old) !== describe(current)) this.#busyUntil = deps.clock.monotonic() + BUSY_MS;
+        if (describe(old) === describe(current)) return;
+        const now = deps.clock.monotonic();
+        if (now >= this.#busyUntil) this.#busySince = now;
+        this.#busyUntil = now + BUSY_MS;
       };
     };
     this.#removers = [
-      deps.repositories.addHandler({ onUpdate: onChangeOf(({ status }) => [status?.artifact?.digest]) }),
+      // A webhook announces a commit with an annotation.
+      deps.repositories.addHandler({
+        onUpdate: onChangeOf((
+          { metadata, status },
+        ) => [status?.artifact?.digest, ...Object.values(metadata.annotations ?? {})]),
+      }),
       deps.releases.addHandler({
         onUpdate: onChangeOf(({ status }) => [status?.renderRef, activeRender(status)?.renderRef]),
       }),
@@ -34,22 +45,27 @@ export class Pacer {
 
   /** Resolves when a plan may start its next step, such as a render. */
   async awaitTurn(signal: AbortSignal): Promise<void> {
-    const { clock } = this.deps;
     const release = await this.#turn.acquire(signal);
-    // Even the shortest timer lets pending requests and responses go first.
-    await sleep(clock, clock.monotonic() < this.#busyUntil ? PAUSE_MS : 0, signal).finally(release);
+    await this.#pause(PAUSE_MS, signal).finally(release);
   }
 
   /** Runs an engine, which competes with those of rollouts for the processor. */
   async runEngine<T>(run: () => Promise<T>, signal: AbortSignal): Promise<T> {
-    const { clock } = this.deps;
     const release = await this.#engineJobs.acquire(signal);
     try {
-      if (clock.monotonic() < this.#busyUntil) await sleep(clock, 4 * PAUSE_MS, signal);
+      if (this.deps.clock.monotonic() < this.#busyUntil) await this.#pause(4 * PAUSE_MS, signal);
       return await run();
     } finally {
       release();
     }
+  }
+
+  async #pause(ms: number, signal: AbortSignal): Promise<void> {
+    const { clock } = this.deps;
+    // Even the shortest timer lets pending requests and responses go first.
+    do await sleep(clock, clock.monotonic() < this.#busyUntil ? ms : 0, signal); while (
+      clock.monotonic() < Math.min(this.#busyUntil, this.#busySince + MAX_STOP_MS)
+    );
   }
 
   close(): void {

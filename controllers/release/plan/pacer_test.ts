@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
 import { Pacer } from "./pacer.ts";
 
-Deno.test("the steps of a plan slow down while a rollout starts", async () => {
+Deno.test("a plan stops while a rollout starts, and continues slowly if rollouts never end", async () => {
   const clock = new FakeClock();
   const handlers: { onUpdate(old: object, current: object): void }[] = [];
   const informer = { addHandler: (handler: never) => handlers.push(handler) } as never;
@@ -15,6 +15,10 @@ Deno.test("the steps of a plan slow down while a rollout starts", async () => {
     return steps;
   };
   assert.equal(await run(60), 10);
-  handlers[0]!.onUpdate({ metadata: {} }, { metadata: {}, status: { artifact: { digest: "new" } } });
-  assert.equal(await run(60), 12);
+  handlers[0]!.onUpdate({ metadata: {} }, { metadata: { annotations: { webhook: "now" } } });
+  for (let elapsed = 60; elapsed < 3_000; elapsed += 60) {
+    assert.equal(await run(60), 10);
+    handlers[0]!.onUpdate({ metadata: {} }, { metadata: {}, status: { artifact: { digest: "new" } } });
+  }
+  assert.equal(await run(120), 13);
 });
