@@ -81,13 +81,16 @@ export function planCommitStatus(
     const progress = readProgress(inputs, release, set, sha);
     const verdict = set && readStepVerdict(release, set, sha);
     if (verdict === "Failed" || (verdict && progress === "Succeeded")) return verdict;
-    // A set creates the Releases of a later step only when that step begins.
-    const isIncomplete = (set?.status?.clusters?.total ?? 0) > (members.get(set)?.length ?? 0);
-    return isIncomplete && progress === "Succeeded" ? "Waiting" : progress;
+    return set && lacksReleases(set, members.get(set)?.length ?? 0) && progress === "Succeeded" ? "Waiting" : progress;
   });
   const known = last?.sha === sha ? last : undefined;
   const { state, description } = summarizeProgress(byProgress, known?.state);
   return state === known?.state ? undefined : { commit: { ...known, sha, state, target }, description };
+}
+
+/** A set creates the Releases of a later step only when that step begins. */
+function lacksReleases({ status }: ReleaseSet, existing: number): boolean {
+  return ((status?.releases ?? status?.clusters)?.total ?? 0) > existing - (status?.unmatched?.count ?? 0);
 }
 
 function getFollowedRef({ metadata, spec }: Notification): { resource: Resource; namespace: string; name: string } {

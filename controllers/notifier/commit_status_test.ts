@@ -139,6 +139,35 @@ Deno.test("a commit is pending until a ReleaseSet has created and updated the Re
   await expectStatuses(h, "github", "2 success");
 });
 
+Deno.test("neither a second item nor an unmatched Release stands in for a Release of a later step", async () => {
+  const clusters = {
+    total: 2,
+    updated: 1,
+    succeeded: 1,
+    progressing: 0,
+    pending: 1,
+    failed: 0,
+    unreachable: 0,
+    held: 0,
+  };
+  const unmatched = { count: 1, releases: ["b"], since: "2026-01-01T00:00:00Z", id: "1" };
+  for (const status of [{ releases: { total: 3, succeeded: 2 } }, { unmatched }]) {
+    await using h = await NotifierHarness.start();
+    const metadata = { labels: { [RELEASE_SET]: "web" } };
+    const spec = { clusters: { selector: {} }, template: { spec: { source: { git: { repository: "apps" } } } } };
+    const addMember = (name: string) =>
+      h.setRelease(name, {}, { metadata, status: { source: { revision: revision("2") } } });
+    await h.put(RELEASE_SETS, { name: "web" }, spec, { clusters, ...status });
+    await fetchCommit(h, "2");
+    await addMember("a");
+    await addMember("b");
+    await addNotification(h, "GitHub");
+    await expectStatuses(h, "github", "2 pending");
+    await addMember("prod");
+    await expectStatuses(h, "github", "2 success");
+  }
+});
+
 Deno.test("GitHub: a rate limit without Retry-After postpones the next attempt", async () => {
   await using h = await NotifierHarness.start();
   const now = h.clock.now();
