@@ -1,5 +1,6 @@
 /** States the outcome of a plan in one line. @module */
 import { formatCount } from "../../base/format/mod.ts";
+import { combineNotChecked } from "./not_checked.ts";
 import { type Consequence, type PlanReport, readPlanResult } from "./report.ts";
 
 /** GitHub's limit for the description of a commit status. */
@@ -8,7 +9,8 @@ const NOUNS = [["Delete", "deletion"], ["Recreate", "recreation"], ["Restart", "
 
 /** The line contains only counts, so it needs no escaping. */
 export function formatHeadline(report: PlanReport): string {
-  const { releases, notChecked, examined } = report;
+  const { releases, examined } = report;
+  const notChecked = combineNotChecked(report);
   const result = readPlanResult(report);
   if (result === "Unchanged") {
     return `No changes: ${examined > 0 ? `${formatCount(examined, "Release")} examined` : "no Release is affected"}.`;

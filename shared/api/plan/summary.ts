@@ -1,6 +1,7 @@
 /** Groups and orders a report for people. The terminal, Markdown and the web UI all show this model. @module */
 import { formatObjectRef } from "../../base/format/mod.ts";
 import { formatHeadline } from "./headline.ts";
+import { combineNotChecked } from "./not_checked.ts";
 import {
   type Consequence,
   type PlanDiff,
@@ -114,12 +115,12 @@ function toMember(release: PlannedRelease): Member {
   return { kind: "Release", namespace: release.namespace, name: release.name, release };
 }
 
-function listFindings({ releases, notChecked }: PlanReport): Finding[] {
+function listFindings(report: PlanReport): Finding[] {
   const findings: Finding[] = [];
   const add = (type: SectionType, member?: Member, message?: string, object?: PlanObject): void =>
     void findings.push({ type, members: member ? [member] : [], message, object: object && formatObjectRef(object) });
   const members = new Map<string, Member>();
-  for (const release of releases) {
+  for (const release of report.releases) {
     const { action, consequences, diff, holds = [] } = release;
     const member = toMember(release);
     members.set(formatSubject(member), member);
@@ -127,7 +128,7 @@ function listFindings({ releases, notChecked }: PlanReport): Finding[] {
     for (const { type, message, object } of consequences) add(type, member, message, object);
     for (const hold of holds) add("Hold", member, hold);
   }
-  for (const { subject, message, object } of notChecked) {
+  for (const { subject, message, object } of combineNotChecked(report)) {
     add("NotChecked", subject && (members.get(formatSubject(subject)) ?? subject), message, object);
   }
   return findings;

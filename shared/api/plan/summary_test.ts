@@ -114,3 +114,26 @@ Deno.test("restrictReport: omits the text of a diff that a withheld Release shar
   const { diffs } = restrictReport(buildFleet(2), ({ name }) => name === "web-eu-1");
   assert.deepEqual(diffs, [{ objects: DIFF.objects, text: "", truncated: true }]);
 });
+
+Deno.test("new objects that are not checked for one reason take one line, and other objects keep their names", () => {
+  const objects = ["a", "b", "c", "d", "e"].map((name) => ({ ...WEB, name }));
+  const report = buildFleet(2, () => ({ consequences: [] }));
+  report.diffs = [{ ...DIFF, objects: objects.map((one, i) => ({ ...one, change: i < 3 ? "Added" : "Removed" })) }];
+  report.notChecked = report.releases.flatMap(({ namespace, name }) =>
+    objects.map((object, i) => ({
+      subject: { kind: "Release", namespace, name },
+      object,
+      message: i < 3 ? "no namespace" : "it may be deleted",
+    }))
+  );
+  const { headline, sections } = summarizePlan(report);
+  assert.deepEqual(sections[0]!.entries.map(({ scope, object, message }) => [scope, object, message]), [
+    ["web on eu-0, eu-1", undefined, "3 new objects: no namespace"],
+    ["web on eu-0, eu-1", "Deployment shop/d", "it may be deleted"],
+    ["web on eu-0, eu-1", "Deployment shop/e", "it may be deleted"],
+  ]);
+  assert.match(headline, /6 parts not checked/);
+  for (const format of [formatPlanText, formatPlanMarkdown]) {
+    assert.equal(format(report).match(/no namespace/g)!.length, 1);
+  }
+});
