@@ -95,6 +95,20 @@ test("rendering with the engines", {}, {
     );
   },
 
+  "helm() names the chart and the path of each value that violates a schema": async (engines) => {
+    const port = { anyOf: [{ type: "integer" }, { type: "null" }] };
+    const job = chart({}, {
+      "values.schema.json": '{"required": ["image"]}',
+      "charts/db/Chart.yaml": "{apiVersion: v2, name: db, version: 1.0.0}",
+      "charts/db/values.schema.json": JSON.stringify({ properties: { "a/b": { items: { properties: { port } } } } }),
+      "values.yaml": "db: {a/b: [{port: http}]}",
+    });
+    await assert.rejects(engines.helm(job), {
+      message: "the values do not match values.schema.json of chart demo: missing property 'image'; " +
+        "of chart db: a/b[0].port: 'anyOf' failed (a/b[0].port: got string, want integer; a/b[0].port: got string, want null)",
+    });
+  },
+
   "kustomize() builds from a folder, reads files anywhere in the artifact and nothing outside it": async (engines) => {
     const configMap = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n";
     const job = {

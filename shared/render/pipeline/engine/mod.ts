@@ -15,6 +15,7 @@ import type {
   KustomizeOutput,
 } from "./contract.ts";
 import { EngineError, TemplateError } from "./failure.ts";
+import { formatSchemaError } from "./schema_error.ts";
 import { decodeResult, encodeJob } from "./frame.ts";
 import { compileEngines, getWorkerUrl } from "./load.ts";
 import { EnginePool } from "./pool.ts";
@@ -151,7 +152,7 @@ class WasmEngines implements Engines {
     signal?.throwIfAborted();
     // Each caller decodes the response, so that no objects are shared.
     const { body, files: out } = decoded ?? decodeResult<EngineResponse<T>>(response);
-    if (body.error !== undefined) throw new EngineError(body.error);
+    if (body.error !== undefined) throw new EngineError(formatSchemaError(body.error));
     return { result: body.result, files: out, warnings: [...new Set(body.warnings ?? [])] };
   }
 }
