@@ -9,6 +9,7 @@ const WITHOUT_ROLLOUT = [
   ...["status", "tree", "logs", "get", "history", "ui", "events", "render", "diff", "health", "wait", "pause"],
   ...["cluster add", "cluster list", "cluster shards", "import argocd", "import flux", "demo", "run", "up", "check"],
   ...["backup", "restore", "storage check", "storage migrate", "api crds", "completion", "version"],
+  ...["plan", "validate", "api schemas"],
 ];
 
 /** Returns the flags in the help of each command that has an action. */
@@ -43,7 +44,8 @@ Deno.test("U19: every command that starts a rollout or deletes has the same flag
 });
 
 Deno.test("U19: the help of every command selects a Render with --revision", () => {
-  const selecting = listFlags().filter(([name]) => !name.startsWith("storage"))
+  // The --ref of a plan names a Git ref.
+  const selecting = listFlags().filter(([name]) => !name.startsWith("storage") && name !== "plan")
     .map((
       [name, flags],
     ) => [name, ...flags.filter((flag) => ["--revision", "--render", "--ref", "--to"].includes(flag))])

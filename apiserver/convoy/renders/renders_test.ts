@@ -242,11 +242,12 @@ Deno.test("releases/render and releases/diff require separate permissions and ap
       path: "/apis/convoy.kumodo.io/v1alpha1",
     });
     const found = resources.filter((r) => /render$|diff$/.test(r.name)).map((r) => [r.name, r.kind, ...r.verbs]);
-    assert.deepEqual(found, [["releases/render", "List", "get"], ["releases/diff", "ReleaseDiff", "get"], [
-      "releasesets/diff",
-      "ReleaseDiff",
-      "get",
-    ]]);
+    assert.deepEqual(found, [
+      ["releases/render", "List", "get"],
+      ["releases/diff", "ReleaseDiff", "get"],
+      ["releasesets/diff", "ReleaseDiff", "get"],
+      ["plans/diff", "PlanReport", "get"],
+    ]);
   }));
 
 Deno.test("a large Render is served intact over TLS and is omitted from the audit log", () =>
