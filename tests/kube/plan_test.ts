@@ -47,6 +47,23 @@ spec:
   versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
 `;
 
+const APP_ACCOUNT = ACCOUNT.replaceAll("deployer", "app");
+const limit = (kind: string, spec: object): string =>
+  JSON.stringify({ apiVersion: "v1", kind, metadata: { name: "limit", namespace: "apps" }, spec });
+const RESTRICTED = namespace().replace("apps}", "apps, labels: {pod-security.kubernetes.io/enforce: restricted}}");
+
+const NEW_RULES: [name: string, file: string, text: string, unchecked: string[]][] = [
+  ["a stricter policy", "policy", POLICY.replace("'debug'", "'trace'"), ["ConfigMap"]],
+  ["a label on a policy", "policy", POLICY.replace("no-debug}", "no-debug, labels: {a: b}}"), []],
+  ["a quota", "limit", limit("ResourceQuota", { hard: { "count/configmaps": "1" } }), ["ConfigMap"]],
+  ["a LimitRange", "limit", limit("LimitRange", { limits: [{ type: "Pod", max: { cpu: "1" } }] }), ["Deployment"]],
+  ["a Pod Security label", "namespace", RESTRICTED, ["Deployment"]],
+  ["a narrower role", "account", ACCOUNT.replace("configmaps, ", ""), ["ConfigMap"]],
+  ["a removed binding", "account", ACCOUNT.split("---")[0]!, ["ConfigMap", "Deployment"]],
+  ["a wider role", "account", ACCOUNT.replace("jobs]", "jobs, secrets]"), []],
+  ["a narrower role of an application", "app", APP_ACCOUNT.replace("configmaps, ", ""), []],
+];
+
 const web = (config = "first") =>
   deployment("web").replace("name: c,", `name: c, envFrom: [{configMapRef: {name: ${config}}}],`);
 
@@ -58,6 +75,7 @@ Deno.test("a plan predicts what a real cluster accepts", async (t) => {
     "platform/namespace.yaml": namespace(),
     "platform/policy.yaml": POLICY,
     "platform/account.yaml": ACCOUNT,
+    "platform/app.yaml": APP_ACCOUNT,
     "web/web.yaml": web(),
     "web/config.yaml": configMap("first", {}),
     "web/service.yaml": "apiVersion: v1\nkind: Service\nmetadata: {name: web}\nspec: {ports: [{port: 80}]}",
@@ -111,6 +129,18 @@ Deno.test("a plan predicts what a real cluster accepts", async (t) => {
       [],
     );
   });
+
+  for (const [name, file, text, unchecked] of NEW_RULES) {
+    await t.step(`${name} in the same change leaves ${unchecked.join(" and ") || "nothing"} unchecked`, async () => {
+      const plan = await planChange(system, {
+        "web/web.yaml": web().replace("img:1", "img:2"),
+        "web/new.yaml": configMap("new", {}),
+        [`platform/${file}.yaml`]: text,
+      });
+      assert.equal(plan.result, unchecked.length > 0 ? "Incomplete" : "Changed", readText(plan));
+      assert.deepEqual(plan.notChecked.map(({ object }) => object?.kind).sort(), unchecked, readText(plan));
+    });
+  }
 
   await t.step("invalid objects and hooks are rejected, and a new kind is not checked", async () => {
     const invalid = {

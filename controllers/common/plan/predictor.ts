@@ -41,6 +41,8 @@ export interface PlannedPeer {
   release: Release;
   /** Its objects after the merge: empty if it is uninstalled, and unset if they are unknown. */
   objects: readonly Unstructured[] | undefined;
+  /** The `before` of its {@link RenderedChange}. */
+  before?: readonly Unstructured[] | undefined;
   isUninstalled?: boolean;
 }
 

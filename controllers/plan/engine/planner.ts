@@ -190,6 +190,7 @@ export class Planner {
       .filter(({ release }) => this.view.locate(release) !== this.view.locate(parent))
       .map((peer) => ({
         ...peer,
+        before: undefined,
         objects: peer.objects?.filter((object) =>
           [parent, peer.release].every((release) => goesToHub(release, getGroupVersionKind(object).group))
         ),
@@ -232,6 +233,7 @@ function toPeer(subject: Subject, rendered: RenderedChange | undefined): Planned
   return {
     release: getRelease(subject),
     objects: subject.merged ? rendered?.after : [],
+    before: rendered?.before,
     isUninstalled: !subject.merged,
   };
 }

@@ -22,6 +22,6 @@ export interface PlanContext extends
   engines: Engines;
   pacer: Pacer;
   gate: RenderGate;
-  loader: RenderInputLoader;
+  loader: Pick<RenderInputLoader, "capabilities">;
   sops: SopsProgram;
 }

@@ -83,9 +83,17 @@ export function hideStoredTexts(stored: Objects, merged: Objects): Objects {
   return stored.map((object) => hide(object, findMerged(object), "") as Unstructured);
 }
 
-/** Returns the objects that are added, changed or removed. */
-export function listEdited(from: Objects, to: Objects): Objects {
-  const findOld = createCounterpartFinder(from);
-  const findNew = createCounterpartFinder(to);
-  return [...to.filter((object) => !equalJson(findOld(object), object)), ...from.filter((object) => !findNew(object))];
+/** An object that is added, changed or removed. */
+export interface Edit {
+  from?: Unstructured | undefined;
+  to?: Unstructured | undefined;
+}
+
+export function listEdits(before: Objects, after: Objects): Edit[] {
+  const findOld = createCounterpartFinder(before);
+  const findNew = createCounterpartFinder(after);
+  return [
+    ...after.map((to) => ({ from: findOld(to), to })).filter(({ from, to }) => !equalJson(from, to)),
+    ...before.filter((object) => !findNew(object)).map((from) => ({ from })),
+  ];
 }

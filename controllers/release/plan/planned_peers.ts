@@ -10,21 +10,24 @@ import { createManifestFinder } from "../../common/mod.ts";
 import type { PlannedPeer } from "../../common/plan/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { releasesOfTenant } from "../common/indexes.ts";
-import { isDeletedOrRetired, isPassive } from "../common/queries.ts";
+import { isDeletedOrRetired, isOrphaned, isPassive } from "../common/queries.ts";
 import { resolveItems } from "../desired/items.ts";
 import { type Peer, PeerReleases } from "../peers/peers.ts";
 import type { PlanContext } from "./context.ts";
+import { type Edit, listEdits } from "./diff.ts";
+import type { BaseRender } from "./render_change.ts";
 
 type Objects = readonly Unstructured[];
 
 /** Every Release of a plan reads the objects of all others on its cluster, so what follows from them is computed once. */
 const finders = new WeakMap<Objects, ReturnType<typeof createManifestFinder>>();
 const entries = new WeakMap<Objects, ManagedEntry[]>();
-const edits = new WeakMap<Objects, Objects>();
+const edits = new WeakMap<PlannedPeer, Edit[]>();
+const realObjects = new WeakMap<Objects, Objects>();
 
-/** Records which objects the change adds, edits or removes in the Release that renders `objects`. */
-export function recordEdits(objects: Objects, edited: Objects): void {
-  edits.set(objects, edited);
+/** Makes the real objects available to the predictions of other Releases, without passing them to the plan role. */
+export function recordBase({ shown, real }: BaseRender): void {
+  realObjects.set(shown, real);
 }
 
 export class PlannedPeers {
@@ -41,8 +44,29 @@ export class PlannedPeers {
     );
   }
 
+  listChanges(): Edit[] {
+    return this.#others.flatMap((peer) => {
+      if (!edits.has(peer)) edits.set(peer, listPeerEdits(peer));
+      return edits.get(peer)!;
+    });
+  }
+
   listEdits(): Objects {
-    return this.#listActive().flatMap(({ objects = [] }) => edits.get(objects) ?? objects);
+    return this.listChanges().map(({ from, to }) => (to ?? from)!);
+  }
+
+  listObjects(): Objects {
+    return this.#listActive().flatMap(({ objects = [] }) => objects);
+  }
+
+  /** Returns the manifest that the Release with this key has at the base. */
+  findBase(owner: string, object: EntryKey): Partial<Record<keyof BaseRender, Unstructured | undefined>> {
+    const { release, before } = this.#find(owner) ?? {};
+    if (!release || !before) return {};
+    return {
+      shown: findManifest(before, release, object),
+      real: findManifest(realObjects.get(before) ?? [], release, object),
+    };
   }
 
   /** Whether `spec.createNamespace` of this Release or of another one creates the namespace. */
@@ -110,10 +134,19 @@ export class PlannedPeers {
   }
 }
 
+function listPeerEdits({ release, before = [], objects, isUninstalled }: PlannedPeer): Edit[] {
+  if (isUninstalled && isOrphaned(release)) return [];
+  if (isUninstalled || isDeletedOrRetired(release)) return listEdits(selectManagedObjects(before), []);
+  return objects && !isPassive(release) ? listEdits(before, objects) : [];
+}
+
 function renders({ release, objects }: PlannedPeer, object: EntryKey): boolean {
-  if (!objects || isDeletedOrRetired(release)) return false;
+  return objects !== undefined && !isDeletedOrRetired(release) && findManifest(objects, release, object) !== undefined;
+}
+
+function findManifest(objects: Objects, release: Release, object: EntryKey): Unstructured | undefined {
   if (!finders.has(objects)) finders.set(objects, createManifestFinder(objects, release));
-  return finders.get(objects)!(object) !== undefined;
+  return finders.get(objects)!(object);
 }
 
 async function listEntries(objects: Objects, release: Release, target: Target): Promise<ManagedEntry[]> {

@@ -13,6 +13,7 @@ import type { PlannedPeer, Prediction, ReleaseChange } from "../../common/plan/m
 import { isOrphaned } from "../common/queries.ts";
 import { isTransient } from "../hooks/live.ts";
 import { getTarget } from "../preconditions.ts";
+import { explainChangedRead } from "./cluster_reads.ts";
 import type { PlanContext } from "./context.ts";
 import { addImageChanges, hideStoredTexts, listChangedSettings, listChanges, toDiff } from "./diff.ts";
 import { Findings } from "./findings.ts";
@@ -54,8 +55,17 @@ export async function predict(
   if (settings.length > 0) ctx.findings.add("Note", undefined, `Changed settings: ${settings.join(", ")}`);
   const isRetiring = before && selectMode(release) === "Retire" && selectMode(before.release) !== "Retire";
   if (!sides.merged || isRetiring) await predictRemoval(ctx, sides, after ? "Retire" : "Delete");
-  else if (sides.merged instanceof RenderFailure) addFailure(ctx.findings, sides.merged, sides.base);
-  else await predictUpdate(ctx, change, sides, sides.merged);
+  else {
+    const read = await explainChangedRead(base, change, sides, ctx.peers.listChanges());
+    const { merged, doubts } = sides;
+    if (merged instanceof RenderFailure) {
+      const isOpen = read && merged.kind === "Invalid";
+      const failure = isOpen
+        ? new RenderFailure("Unknown", `the render fails, but ${read}: ${merged.message}`)
+        : merged;
+      addFailure(ctx.findings, failure, sides.base);
+    } else await predictUpdate(ctx, change, { ...sides, doubts: doubts.concat(read ?? []) }, merged);
+  }
   if (sides.encryptedFiles.has("Unverified")) {
     const cause = "a plan uses no cloud or Vault key, and verifies no file with new unencrypted values";
     ctx.findings.addNotChecked(
@@ -105,7 +115,9 @@ async function predictUpdate(
   const from = base?.shown ?? replaceBase(ctx, sides, merged);
   const changes = from ? listChanges(from, merged.shown) : [];
   prediction.diff = toDiff(changes);
-  if (merged.isExact) prediction.renderRef = computeRenderRef({ namespace, name }, merged.applied);
+  if (merged.isExact && sides.doubts.length === 0) {
+    prediction.renderRef = computeRenderRef({ namespace, name }, merged.applied);
+  }
 
   const mode = selectMode(release);
   if (mode !== "Manage") return findings.addHold(PASSIVE_HOLDS[mode]);
@@ -123,7 +135,7 @@ async function predictUpdate(
   if (!from) return;
   findings.isDoubtful = sides.doubts.length > 0;
   const probe = async () => {
-    const { merged } = await renderChange(ctx, change, true);
+    const { merged } = await renderChange(ctx, change, { isProbe: true });
     return !merged || merged instanceof RenderFailure ? [] : merged.applied;
   };
   await useCluster(

@@ -2,7 +2,6 @@
 import { activeRender, goesToHub, type Release } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { checkOwnership, OWNER_ANNOTATION } from "../../../shared/cluster/apply/mod.ts";
-import { changedFields } from "../../../shared/cluster/diff/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
   computeRenderRef,
@@ -25,14 +24,16 @@ import { BlockedRolloutError, previewObjects } from "../preview/preview_rollout.
 import { checkEdits } from "../prune/fleet_limit.ts";
 import type { PlanContext } from "./context.ts";
 import { locateManifest, previewCreation } from "./creations.ts";
-import { listEdited } from "./diff.ts";
+import { type Edit, listEdits } from "./diff.ts";
 import type { Findings } from "./findings.ts";
+import { hasNewOverrides, listHiddenEdits } from "./guesses.ts";
+import { reportNewRules } from "./new_rules.ts";
 import type { PlannedPeers } from "./planned_peers.ts";
-import { explainNewPolicy, explainNewSchema } from "./rejections.ts";
 import type { BaseRender, MergedRender } from "./render_change.ts";
 import { type ReportContext, reportPreviews } from "./report_previews.ts";
 import { addRestart } from "./restarts.ts";
 import { loadRender } from "./side_renderer.ts";
+import { listHiddenRenders, withholdGuesses } from "./withhold_guesses.ts";
 
 type Objects = readonly Unstructured[];
 
@@ -41,7 +42,7 @@ export interface ClusterContext extends PlanContext, Uses<"release" | "target" |
   peers: PlannedPeers;
 }
 
-interface Rollout {
+export interface Rollout {
   /** The Release at the base, if it exists. */
   before: Release | undefined;
   base: BaseRender | undefined;
@@ -58,6 +59,12 @@ const NEW_RENDER = "planned";
 export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Promise<void> {
   const { release, target, findings, peers } = ctx;
   const { base, merged, deployed } = rollout;
+  if (listHiddenRenders(ctx, rollout).length > 0 && hasNewOverrides(rollout.before, release)) {
+    return findings.addNotChecked(
+      undefined,
+      "a plan does not apply new mutations or ignore rules to objects with Secret data or generated values",
+    );
+  }
   const input = createInput(ctx, rollout);
   const preview = await previewObjects(input).catch((error) => {
     if (!(error instanceof BlockedRolloutError)) throw error;
@@ -80,17 +87,19 @@ export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Pro
     [...prerequisites, ...new Set(started.map(({ object }) => object))],
     (manifest) => previewCreation(ctx, manifest),
   );
-  const results = preview.results.map((result) => ids.has(entryId(result.key)) ? checkClaim(ctx, result) : result);
+  const results = (await withholdGuesses(ctx, rollout, preview.results)).map((result) =>
+    ids.has(entryId(result.key)) ? checkClaim(ctx, result) : result
+  );
 
-  const report = createReportContext(ctx, rollout, input);
+  const edits = listOwnEdits(ctx, rollout, preview.results.filter(({ key }) => !ids.has(entryId(key))));
+  await reportNewRules(ctx, results, created, { edits, objects: merged.shown });
+  const report = createReportContext(ctx, rollout, input, edits);
   await reportPreviews(report, [
     ...results,
     ...created.filter(({ key, owner }) => !owner || !peers.findGiver(owner, key)),
   ]);
-  const findHidden = createManifestFinder(listHiddenEdits(rollout, "/spec/template"), release);
+  const findHidden = createManifestFinder(selectHiddenEdits(ctx, rollout, "/spec/template"), release);
   for (const result of results.filter(({ desired, cause }) => desired && !cause)) {
-    const unvalidated = explainNewSchema(result.key, report) ?? explainNewPolicy(result.key, report);
-    if (unvalidated) findings.addNotChecked(result.key, unvalidated);
     if (!result.effect && !result.note) addRestart(findings, result, findHidden(result.key) !== undefined);
   }
   const notes = base && deployed
@@ -117,7 +126,7 @@ function createInput(ctx: ClusterContext, rollout: Rollout): Required<ObjectsInp
   const current = isApplied && before && deployed && equalJson(before.spec.drift, release.spec.drift) &&
     applyOverrides(deployed.objects, before, now);
   const findCurrent = createCounterpartFinder(!current || current instanceof Blocked ? [] : current.objects);
-  const findHidden = createCounterpartFinder(listHiddenEdits(rollout));
+  const findHidden = createCounterpartFinder(selectHiddenEdits(ctx, rollout));
   const isActive = installState(status) !== "Retired" && !applied.some(findHidden) &&
     computeRenderRef({ namespace, name }, applied) === active;
   const renders = [
@@ -157,19 +166,28 @@ function createInput(ctx: ClusterContext, rollout: Rollout): Required<ObjectsInp
  * Lists the objects in which the change edits a hidden value below `prefix`. They count as changed even if they equal the
  * deployed ones, because the report would otherwise confirm a guess of such a value.
  */
-function listHiddenEdits({ base, merged }: Rollout, prefix = ""): Objects {
-  if (!base || base.real === base.shown) return [];
-  const findShown = createCounterpartFinder(base.shown);
-  const findReal = createCounterpartFinder(base.real);
-  return merged.shown.filter((object) => {
-    const old = findShown(object);
-    if (!old) return false;
-    const listPaths = (other = old) => changedFields(old, other).map(({ path }) => path);
-    const hidden = listPaths(findReal(object)).filter((path) => path.startsWith(prefix));
-    return listPaths(object).some((edited) =>
-      hidden.some((path) => path.startsWith(edited) || edited.startsWith(path))
-    );
-  });
+function selectHiddenEdits(ctx: ClusterContext, rollout: Rollout, prefix = ""): Objects {
+  const findShown = createCounterpartFinder(rollout.base?.shown ?? []);
+  const finders = listHiddenRenders(ctx, rollout).map(createCounterpartFinder);
+  return rollout.merged.shown.filter((merged) =>
+    listHiddenEdits({ merged, shown: findShown(merged), hidden: finders.flatMap((find) => find(merged) ?? []) })
+      .some(([path]) => path.startsWith(prefix))
+  );
+}
+
+/** Lists the edits up to the base separately, so that the change is not compared with real values. */
+function listOwnEdits(
+  { release }: ClusterContext,
+  { base, merged, deployed }: Rollout,
+  prerequisites: readonly ObjectPreview[],
+): Edit[] {
+  const previous = installState(release.status) === "Installed" && deployed?.objects || [];
+  return [
+    ...base ? listEdits(previous, base.real) : [],
+    ...listEdits(base?.shown ?? previous, merged.shown),
+    ...prerequisites.filter(({ key, live, desired }) => key.kind === "Namespace" && live && desired)
+      .map(({ live, desired }) => ({ from: live, to: desired })),
+  ];
 }
 
 function listHooks(
@@ -219,21 +237,24 @@ async function findFleetHold(
 
 function createReportContext(
   ctx: ClusterContext,
-  { merged, deployed, probe }: Rollout,
+  rollout: Rollout,
   { rendered }: ObjectsInput,
+  ownEdits: readonly Edit[],
 ): ReportContext {
+  const { base, merged, probe } = rollout;
   const find = (objects: Objects) => createManifestFinder(objects, ctx.release, { hooks: true });
   let edits: Objects | undefined;
   let finders: Promise<ReturnType<typeof find>[]> | undefined;
-  const previous = installState(ctx.release.status) === "Installed" ? deployed?.objects : undefined;
   return {
     ...ctx,
     mask: rendered.mask,
     shown: merged.shown,
+    reviewed: base?.shown ?? [],
+    hasHiddenValues: listHiddenRenders(ctx, rollout).length > 0,
     // The objects of hooks may have been deleted after their last run.
     listEdits: () =>
       edits ??= [
-        ...listEdited(previous ?? [], merged.applied),
+        ...ownEdits.map(({ from, to }) => (to ?? from)!),
         ...merged.applied.filter(isHook),
         ...ctx.peers.listEdits(),
       ],

@@ -12,6 +12,7 @@ import { mapLimit, type ObjectPreview, orUnknown } from "../preview/object_previ
 import { previewDeletion } from "../preview/preview_stale.ts";
 import { checkUninstall } from "../preview/preview_uninstall.ts";
 import { locateManifest, previewCreation } from "./creations.ts";
+import { reportNewRules } from "./new_rules.ts";
 import type { ClusterContext } from "./predict_rollout.ts";
 import { reportPreviews } from "./report_previews.ts";
 import { loadRender } from "./side_renderer.ts";
@@ -38,13 +39,17 @@ export async function predictUninstall(
       if (reason) return { effect: ctx.peers.findRival(entryKey(entry)) ? "HandOver" : "Keep", reason };
       return failed.has(entry) ? { error: failed.get(entry)! } : await previewDeletion(ctx, entry, true);
     }));
+  const hooks = await predictDeleteHooks(ctx, peers);
+  await reportNewRules(ctx, previews, hooks);
   await reportPreviews({
     ...ctx,
     mask: createRenderRedactor(release, [deployed ?? { objects: [], secretInputs: true }]),
     shown: [],
+    reviewed: [],
+    hasHiddenValues: false,
     listEdits: () => [...deployed?.objects.filter(isHook) ?? [], ...ctx.peers.listEdits()],
     isApproximate: () => Promise.resolve(false),
-  }, [...previews, ...await predictDeleteHooks(ctx, peers)]);
+  }, [...previews, ...hooks]);
 }
 
 /** Covers `createNamespace.deletionPolicy: Delete`. Returns the name of the namespace if it is deleted. */

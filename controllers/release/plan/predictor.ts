@@ -25,10 +25,9 @@ import type { Predictor, ReleaseSide } from "../../common/plan/mod.ts";
 import { addIndexes } from "../common/indexes.ts";
 import { RenderInputLoader } from "../render/render_inputs.ts";
 import type { PlanContext } from "./context.ts";
-import { listEdited } from "./diff.ts";
 import { Pacer } from "./pacer.ts";
 import { findEdited } from "./placeholders/references.ts";
-import { recordEdits } from "./planned_peers.ts";
+import { recordBase } from "./planned_peers.ts";
 import { predict } from "./predict.ts";
 import { renderChange } from "./render_change.ts";
 import { findSideSource, RenderFailure } from "./side_renderer.ts";
@@ -51,7 +50,7 @@ export function createPredictor(role: RoleContext): Predictor {
       const [from, to] = [sides.base, sides.merged].map((side) =>
         side instanceof RenderFailure ? undefined : side?.shown
       );
-      if (from && to) recordEdits(to, listEdited(from, to));
+      if (sides.base && !(sides.base instanceof RenderFailure)) recordBase(sides.base);
       return { before: from, after: to, predict: (peers, signal) => predict({ ...ctx, signal }, change, sides, peers) };
     },
     close: () => cleanup.dispose(),

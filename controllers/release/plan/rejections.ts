@@ -1,5 +1,4 @@
 /** Decides whether the failure of a dry run shows that the rollout fails. @module */
-import { GROUP } from "../../../shared/api/mod.ts";
 import { typingErrors } from "../../../shared/cluster/apply/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
@@ -41,22 +40,12 @@ export function isOutage({ cause }: ObjectPreview): boolean {
 }
 
 /** Returns why any dry run of the object uses another schema than the rollout, if it does. */
-export function explainNewSchema(
+function explainNewSchema(
   { group, kind }: EntryKey,
   { listEdits }: Pick<Surroundings, "listEdits">,
 ): string | undefined {
   const crd = group.includes(".") && findCustomKinds(listEdits()).get(`${group}/${kind}`);
   return crd ? `no dry run is possible before the change has applied CustomResourceDefinition ${crd.name}` : undefined;
-}
-
-/** Returns why the rollout may be rejected although the dry run succeeded, if the change edits an admission policy. */
-export function explainNewPolicy(
-  { group }: EntryKey,
-  { listEdits }: Pick<Surroundings, "listEdits">,
-): string | undefined {
-  if (group === "admissionregistration.k8s.io" || group === GROUP) return undefined;
-  const policy = listEdits().find(({ kind }) => kind.startsWith("ValidatingAdmissionPolicy"));
-  return policy && `the dry run succeeds, but the change also affects ${policy.kind} ${policy.metadata.name}`;
 }
 
 /** Returns why the object cannot have a dry run, if that is the cause of the failure. */

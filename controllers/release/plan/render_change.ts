@@ -8,7 +8,6 @@ import {
   computeRenderRef,
   hasCharts,
   installState,
-  listSources,
   type RenderContent,
   type RenderJob,
   type ResolvedRender,
@@ -16,10 +15,10 @@ import {
 import { hasPlaceholder, type ReleaseChange, type ReleaseSide } from "../../common/plan/mod.ts";
 import { checkEmptyRender } from "../render/prepare_job.ts";
 import type { PlanContext } from "./context.ts";
-import { findInspectedKey } from "./placeholders/branches.ts";
 import { Placeholders } from "./placeholders/placeholders.ts";
 import { isKnownPure } from "./placeholders/purity.ts";
 import { createNameRestorer, haveSameShape, restoreValues } from "./placeholders/restore.ts";
+import { explainHiddenEffect, hasMatchingPatch } from "./placeholders/uses.ts";
 import {
   catchFailures,
   findSideSource,
@@ -55,6 +54,16 @@ export interface RenderedSides {
   /** Why the objects do not predict the rollout. */
   doubts: string[];
   encryptedFiles: Placeholders["encryptedFiles"];
+  /** What the merged side reads from the cluster. */
+  lookups: SideRenderer["lookups"];
+  readsCapabilities: boolean;
+}
+
+interface RenderOptions {
+  /** Renders with other placeholders and generated values, which shows the objects that depend on them. */
+  isProbe?: boolean;
+  /** Changes `.Capabilities.APIVersions` for the merged side. */
+  editApiVersions?(current: readonly string[]): string[];
 }
 
 /** The base while its job is still needed. */
@@ -67,20 +76,28 @@ interface PreparedBase extends BaseRender {
   restoreNames(objects: Objects): Objects;
 }
 
-/** @param isProbe renders with other placeholders and generated values, which shows the objects that depend on them */
 export async function renderChange(
   ctx: PlanContext,
   { before, after }: ReleaseChange,
-  isProbe = false,
+  { isProbe = false, editApiVersions }: RenderOptions = {},
 ): Promise<RenderedSides> {
   using meter = ctx.gate.enter();
   const placeholders = new Placeholders(isProbe ? "probe" : "");
   const shared: SharedInputs = { placeholders, meter, values: new ValuesReader(ctx.client, ctx.clock) };
+  const reads: Pick<RenderedSides, "lookups" | "readsCapabilities"> = { lookups: [], readsCapabilities: false };
+  const loader: PlanContext["loader"] = {
+    async capabilities(...args) {
+      reads.readsCapabilities = true;
+      const found = await ctx.loader.capabilities(...args);
+      return editApiVersions ? { ...found, apiVersions: editApiVersions(found.apiVersions ?? []) } : found;
+    },
+  };
   async function run<T>(side: ReleaseSide, render: (renderer: SideRenderer) => Promise<T>): Promise<T | RenderFailure> {
     await ctx.pacer.awaitTurn(ctx.signal);
     const source = await findSideSource(ctx, side);
     if (source instanceof RenderFailure) return source;
-    const renderer = new SideRenderer(ctx, shared, side, source);
+    const renderer = new SideRenderer(side === after ? { ...ctx, loader } : ctx, shared, side, source);
+    if (side === after) reads.lookups = renderer.lookups;
     const result = await catchFailures(side.release, () => render(renderer));
     if (!(result instanceof RenderFailure)) return result;
     // Without the revision, the same failure has the same message on both sides.
@@ -94,6 +111,7 @@ export async function renderChange(
   return {
     base: prepared ? { shown: prepared.shown, real: prepared.real } : base,
     merged,
+    ...reads,
     doubts: [...placeholders.doubts],
     encryptedFiles: placeholders.encryptedFiles,
   };
@@ -141,7 +159,7 @@ async function renderMerged(
   if (result instanceof RenderFailure) {
     // Go reports a syntax error before it runs any template.
     const mayBeCaused = placeholders.doubts.size > 0 ||
-      (placeholders.isUsed && (hasCharts(job) || !base) &&
+      (placeholders.isUsed && (hasCharts(job) || !base || hasMatchingPatch(job, placeholders)) &&
         !/^Cannot render: Chart\.yaml: parse error at /.test(result.message));
     if (result.kind !== "Invalid" || !mayBeCaused) return result;
     return new RenderFailure(
@@ -155,7 +173,7 @@ async function renderMerged(
   const isChanged = !base ||
     (base.job.digest !== job.digest && !(equalJson(next, base.shown) && equalJson(base.current, base.real)));
   if (placeholders.isUsed && base?.job.digest !== job.digest) {
-    addDoubts(placeholders, job, shown, isChanged ? undefined : base?.job);
+    addDoubts(placeholders, job, shown, base?.job, isChanged);
   }
   if (empty) {
     return placeholders.doubts.size > 0 ? new RenderFailure("Unknown", empty.message) : RenderFailure.from(empty);
@@ -221,13 +239,14 @@ function createStandIn(release: Release, { real, resolved }: PreparedBase): { re
   return { release: { ...release, status: { ...status, renders } }, renderRef };
 }
 
-/** @param unchanged the job of the base, if it renders the same objects */
 function addDoubts(
-  { doubts, keys }: Placeholders,
+  placeholders: Placeholders,
   job: RenderJob,
   objects: Objects,
-  unchanged: RenderJob | undefined,
+  base: RenderJob | undefined,
+  isChanged: boolean,
 ): void {
+  const { doubts } = placeholders;
   if (
     objects.some(({ apiVersion, kind, metadata }) =>
       hasPlaceholder([apiVersion, kind, metadata.namespace, metadata.name].join())
@@ -235,10 +254,10 @@ function addDoubts(
   ) {
     doubts.add("the name of an object comes from Secret data or a lookup");
   }
-  if (!hasCharts(job) || (unchanged && equalJson(listTemplateInputs(job), listTemplateInputs(unchanged)))) return;
-  const key = findInspectedKey(listSources(job), keys);
-  if (key !== undefined) doubts.add(`a template compares or parses "${key}", which comes from Secret data or a lookup`);
-  else if (unchanged) {
+  if (base && !isChanged && equalJson(listTemplateInputs(job), listTemplateInputs(base))) return;
+  const effect = explainHiddenEffect(placeholders, job, base, objects);
+  if (effect) doubts.add(effect);
+  else if (!isChanged && hasCharts(job)) {
     doubts.add("the change has no effect with placeholders, but may have one with the real Secret data");
   }
 }

@@ -1,7 +1,6 @@
 /** Turns the previews of objects into consequences. No part of a live object or of a dry run's result leaves this module. @module */
 import { formatList } from "../../../shared/base/format/mod.ts";
-import { stringifyJson } from "../../../shared/base/json/mod.ts";
-import { checkOwnership } from "../../../shared/cluster/apply/mod.ts";
+import { checkOwnership, typingErrors } from "../../../shared/cluster/apply/mod.ts";
 import { createRedactor, type Redact } from "../../../shared/cluster/redaction/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
@@ -17,6 +16,10 @@ export interface ReportContext extends Uses<"release" | "target" | "signal">, Om
   mask: Redact;
   /** The objects whose names and fields a message may show. */
   shown: readonly Unstructured[];
+  /** Like `shown`, at the base. */
+  reviewed: readonly Unstructured[];
+  /** Whether the requests may have had real values that the change must not learn. */
+  hasHiddenValues: boolean;
   /** Whether the manifest in the dry run had a placeholder or a generated value. */
   isApproximate(key: EntryKey): Promise<boolean>;
 }
@@ -67,17 +70,19 @@ async function reportFailure(ctx: ReportContext, preview: ObjectPreview, deleted
 
 /**
  * A server can quote the live object. Only known words are kept if it quotes a structure, which includes the fields of
- * other managers, or if the change names an object that the Release does not manage.
+ * other managers, or if the change names an object that the Release does not manage. The words of the change do not
+ * count as known, and are dropped before real values are masked. Otherwise the result would confirm a guess.
  */
 async function redactFailure(ctx: ReportContext, { key, cause, error, note }: ObjectPreview): Promise<string> {
-  const { release, mask, shown } = ctx;
+  const { release, mask, shown, reviewed, hasHiddenValues } = ctx;
   if (!(cause instanceof StatusError)) return error ?? note!;
   const found = await findLive(ctx, key).catch((error) =>
     error instanceof StatusError ? undefined : Promise.reject(error)
   );
   const isForeign = found !== undefined && checkOwnership(found.live, release) !== "own";
-  if (!isForeign && !/\{\s*"?\w+"?:/.test(error!)) return mask(error!);
-  return createRedactor({ hasSecretInputs: true, objects: shown, publicTexts: () => [stringifyJson(release.spec)] })(
-    mask(error!),
-  );
+  if (!isForeign && !hasHiddenValues && !/\{\s*"?\w+"?:/.test(error!)) return mask(error!);
+  const keepWords = (objects: readonly Unstructured[]) => createRedactor({ hasSecretInputs: true, objects })(error!);
+  // A typing error quotes only the fields that the change has written.
+  const isTyping = typingErrors(cause.cause instanceof StatusError ? cause.cause : cause);
+  return isTyping ? keepWords(shown) : mask(keepWords(reviewed));
 }

@@ -8,6 +8,7 @@ import {
   type Engines,
   getRender,
   installState,
+  type LookupResponse,
   renderAtRevision,
   type RenderContent,
   RenderError,
@@ -108,6 +109,8 @@ export interface SharedInputs {
 export class SideRenderer {
   /** Whether a manifest has had fresh values. */
   hasGenerated = false;
+  /** The lookups that were made with placeholders. Those of the real base may have secret arguments. */
+  readonly lookups: LookupResponse["request"][] = [];
   readonly reader: TargetReader;
 
   constructor(
@@ -182,7 +185,19 @@ export class SideRenderer {
   }
 
   #protect(generated: GeneratedValues): Engines {
-    return withPlaceholders(this.#getEngines(), this.shared.placeholders, generated, () => this.hasGenerated = true);
+    const engines = withPlaceholders(
+      this.#getEngines(),
+      this.shared.placeholders,
+      generated,
+      () => this.hasGenerated = true,
+    );
+    return {
+      ...engines,
+      helm: (job, limits) => {
+        this.lookups.push(...job.lookups?.map(({ request }) => request) ?? []);
+        return engines.helm(job, limits);
+      },
+    };
   }
 
   #getEngines(): Engines {

@@ -1,53 +1,232 @@
 /**
- * Looks for templates whose result depends on the content of a replaced value. Rendering the change with the real value
- * would answer that exactly, but would let its author test guesses.
+ * Follows replaced values through all branches of a chart's templates. A function that is not listed here counts as
+ * depending on their content. Rendering with the real values would be exact, but would let an author test guesses.
  * @module
  */
+import { findKey, type Flow, join, type ReplacedNames, select } from "./flow.ts";
+import { type Action, type Operand, parseTemplate, type Pipeline } from "./template_syntax.ts";
 
-/** The functions that compare or parse their argument. A test for emptiness has the same result with a placeholder. */
-const INSPECTS =
-  /(?<![\w.$"-])(eq|ne|lt|le|gt|ge|contains|has|hasPrefix|hasSuffix|deepEqual|semverCompare|until\w*|split\w*|(must)?([rR]egex(Match|Find|Split)|[fF]rom(Json|Yaml|Toml))\w*)(?![\w"-])/;
-/** A variable, the last field of a path, a quoted key, or the dot itself. */
-const OPERAND = /\$\w+(?![\w.])|(?<=\.)\w+(?![\w.])|(?<=")[\w.-]+(?=")|(?<!\S)\.(?!\S)/g;
-const TESTS_EMPTINESS = /\b(eq|ne) (\S+ ""|"" \S+)[\s-]*$/;
-
-/** Returns one of the keys whose value a template inspects, directly or through variables. */
-export function findInspectedKey(sources: Iterable<string>, keys: ReadonlySet<string>): string | undefined {
-  for (const text of sources) {
-    const variables = new Map<string, string>();
-    for (const part of text.split("{{").slice(1)) {
-      const action = part.split("}}", 1)[0]!.replace(/^-?\s*/, "");
-      if (action.startsWith("/*")) continue;
-      if (action.startsWith("define ")) variables.clear();
-      const { key, isInspected } = traceAction(
-        action,
-        (operand) => variables.get(operand) ?? (keys.has(operand) ? operand : undefined),
-      );
-      if (isInspected) return key;
-      const isScope = /^(with|range) /.test(action);
-      if (isScope) variables.delete(".");
-      const assigned = /(\$\w+)\s*:?=/.exec(action)?.[1] ?? (isScope ? "." : undefined);
-      if (assigned && key) variables.set(assigned, key);
-    }
-  }
-  return undefined;
+export interface ChartTexts {
+  templates: readonly string[];
+  /** The values and other files, which run only through `tpl`. */
+  snippets: readonly string[];
+  /** The key of a replaced value in the result of a lookup. */
+  lookedUp?: string | undefined;
 }
 
-/** Finds the key from which an action's result comes. A function sees only what is within its own parentheses. */
-function traceAction(
-  action: string,
-  findKey: (operand: string) => string | undefined,
-): { key?: string; isInspected?: true } {
-  const groups: { text: string; key?: string }[] = [{ text: "" }];
-  for (const token of `(${action})`.split(/([()])/)) {
-    if (token === "(") groups.push({ text: "" });
-    else if (token !== ")" || groups.length === 1) groups.at(-1)!.text += token;
-    else {
-      const { text, key = text.match(OPERAND)?.map(findKey).find(Boolean) } = groups.pop()!;
-      if (!key) continue;
-      if (INSPECTS.test(text) && !TESTS_EMPTINESS.test(text)) return { key, isInspected: true };
-      groups.at(-1)!.key = key;
-    }
+export interface Trace {
+  /** The key of a value whose content may decide what is rendered. */
+  inspected?: string | undefined;
+  /** The calls that may alter a real value but not its placeholder. */
+  alterations: string[];
+}
+
+type Scope = Map<string, { flow: Flow }>;
+
+const toSet = (text: string) => new Set(text.split(/\s+/));
+/** These read only keys, types and emptiness, which placeholders preserve. */
+const READS_SHAPE = toSet("not empty hasKey keys kindIs kindOf typeIs typeIsLike typeOf fail all any");
+const RETURNS_ARGUMENT = toSet(`and or default coalesce required ternary deepCopy pick omit unset list tuple append
+  prepend concat compact first last rest initial reverse merge mergeOverwrite`);
+const PRINTS = toSet(`print printf println cat join quote squote indent nindent toString toStrings toYaml toYamlPretty
+  toJson toRawJson toPrettyJson toToml b64enc b64dec b32enc sha1sum sha256sum sha512sum adler32sum htpasswd bcrypt`);
+const ALTERS = toSet("lower upper title trim trimAll trimPrefix trimSuffix trunc replace nospace urlquery int int64");
+const MAX_STEPS = 300_000;
+const MAX_DEPTH = 200;
+
+export function traceValues(chart: ChartTexts, names: ReplacedNames): Trace {
+  return new Tracer(chart, names).trace();
+}
+
+class Tracer {
+  readonly #result: Trace = { alterations: [] };
+  readonly #definitions = new Map<string, Action[][]>();
+  readonly #snippets = new Map<string, Action[]>();
+  readonly #calls = new Map<Action[], Map<string, Flow>>();
+  readonly #root: Flow;
+  #steps = 0;
+  #depth = 0;
+
+  constructor(private readonly chart: ChartTexts, private readonly names: ReplacedNames) {
+    this.#root = { holds: [...names.keys][0] };
   }
-  return groups[0]!;
+
+  trace(): Trace {
+    for (const text of this.chart.snippets) this.#snippets.set(text, this.#parse(text));
+    for (const actions of this.chart.templates.map((text) => this.#parse(text))) this.#invoke(actions, this.#root);
+    return this.#result;
+  }
+
+  #parse(text: string): Action[] {
+    const actions = parseTemplate(text);
+    for (const { keyword, pipeline, body } of actions) {
+      if (keyword !== "define" && keyword !== "block") continue;
+      const name = String(pipeline[0]![0]).slice(1, -1);
+      this.#definitions.set(name, [...this.#definitions.get(name) ?? [], body]);
+    }
+    return actions;
+  }
+
+  #inspect(flow: Flow): Flow {
+    this.#result.inspected ??= findKey(flow);
+    return {};
+  }
+
+  /** A chart that exceeds the limits counts as inspecting its values. */
+  #step(run: () => Flow): Flow {
+    if (this.#result.inspected || ++this.#steps > MAX_STEPS || this.#depth > MAX_DEPTH) {
+      return this.#inspect(this.#root);
+    }
+    this.#depth++;
+    const flow = run();
+    this.#depth--;
+    return flow;
+  }
+
+  /** Returns what a template prints. */
+  #invoke(actions: Action[], dot: Flow): Flow {
+    const calls = this.#calls.get(actions) ?? new Map<string, Flow>();
+    this.#calls.set(actions, calls);
+    const id = JSON.stringify(dot);
+    this.#steps += id.length / 100;
+    if (!calls.has(id)) {
+      // A recursive call with the same argument prints nothing that the outer call does not.
+      calls.set(id, {});
+      calls.set(id, this.#run(actions, new Map([[".", { flow: dot }], ["$", { flow: dot }]])));
+    }
+    return calls.get(id)!;
+  }
+
+  #run(actions: readonly Action[], scope: Scope): Flow {
+    return { key: actions.map((action) => findKey(this.#step(() => this.#execute(action, scope)))).find(Boolean) };
+  }
+
+  #execute({ keyword, variables, isDeclaration, pipeline, body, otherwise }: Action, outer: Scope): Flow {
+    if (keyword === "define") return {};
+    if (keyword === "block") return this.#invoke(body, this.#evaluate(pipeline.with(0, pipeline[0]!.slice(1)), outer));
+    const value = this.#evaluate(pipeline, outer);
+    const flow = keyword === "range" ? select(this.names, value) : value;
+    const scope = keyword ? new Map(outer) : outer;
+    if (isDeclaration) { for (const name of variables) scope.set(name, { flow: {} }); }
+    const variable = scope.get(variables.at(-1) ?? "");
+    if (variable) variable.flow = isDeclaration ? flow : join(variable.flow, flow);
+    if (!keyword) return variables.length > 0 ? {} : flow;
+    if (value.isParsed) this.#inspect(value);
+    const runBody = () => this.#run(body, keyword === "if" ? new Map(scope) : new Map(scope).set(".", { flow }));
+    const readState = () => keyword === "range" && [...scope.values()].map(({ flow }) => !findKey(flow)).join();
+    let state;
+    let printed;
+    // An iteration sees what the previous one has assigned.
+    do {
+      state = readState();
+      printed = runBody();
+    } while (state !== readState());
+    return join(printed, this.#run(otherwise, scope));
+  }
+
+  #evaluate(pipeline: Pipeline, scope: Scope): Flow {
+    let piped: Flow[] = [];
+    for (const [head = "", ...operands] of pipeline) {
+      const args = [...operands.map((operand) => this.#read(operand, scope)), ...piped];
+      if (typeof head !== "string" || !/^[a-z]/.test(head)) {
+        // These are the arguments of a method, such as `.Files.Get`.
+        this.#inspect(join(...args));
+        piped = [this.#read(head, scope)];
+        continue;
+      }
+      const name = head.replace(/^must(.)/, (_, first) => first.toLowerCase());
+      const result = this.#call(name, args);
+      if (/^(set|merge)/.test(name) && args.slice(1).some(findKey)) this.#store(operands[0], result, scope);
+      piped = [result];
+    }
+    return piped[0]!;
+  }
+
+  /** Records a change in place. It can be followed only in a dictionary that the template has built. */
+  #store(target: Operand | undefined, flow: Flow, scope: Scope): void {
+    const head = typeof target === "object" ? target.pipeline[0]![0] : target;
+    if (/^(dict|deepCopy|mustDeepCopy)$/.test(String(head))) return;
+    const variable = /^\$\w+$/.test(String(target)) && scope.get(String(target));
+    if (variable && !variable.flow.holds) variable.flow = flow;
+    else this.#inspect(flow);
+  }
+
+  #read(operand: Operand, scope: Scope): Flow {
+    const follow = (flow: Flow, path: string) =>
+      path.split(".").slice(1).filter(Boolean).reduce((parent, name) => select(this.names, parent, name), flow);
+    if (typeof operand !== "string") {
+      return follow(this.#step(() => this.#evaluate(operand.pipeline, scope)), operand.path);
+    }
+    if (/^[.$]/.test(operand)) return follow(scope.get(operand.split(".")[0] || ".")?.flow ?? {}, operand);
+    if (!/^["`]/.test(operand)) return /^-?\d/.test(operand) ? { literal: operand } : {};
+    const literal = operand.slice(1, -1).replaceAll('\\"', '"').replaceAll("\\n", "\n");
+    if (literal.includes("{{") && !this.#snippets.has(literal)) this.#snippets.set(literal, this.#parse(literal));
+    return { literal };
+  }
+
+  #call(name: string, args: Flow[]): Flow {
+    const [first = {}, second = {}] = args;
+    const all = join(...args);
+    const key = findKey(all);
+    switch (name) {
+      case "include":
+      case "template":
+        return this.#include(first, second);
+      case "tpl":
+        return join({ key: findKey(first) }, ...[...this.#snippets.values()].map((one) => this.#invoke(one, second)));
+      case "lookup":
+        return { ...this.#inspect(all), holds: this.chart.lookedUp };
+      case "dict":
+        return this.#createDictionary(args);
+      case "set":
+        return join(first, this.#createDictionary(args.slice(1)));
+      case "index":
+      case "get":
+        return this.#index(first, args.slice(1));
+      case "dig":
+        return join(this.#index(args.at(-1) ?? {}, args.slice(0, -2)), args.at(-2) ?? {});
+      case "len":
+        return this.#inspect({ key: first.key });
+    }
+    if (!key) return { isPath: name.startsWith("print") && args.some(({ literal }) => literal?.includes("/")) };
+    if (PRINTS.has(name)) return { key };
+    if (/^(hasKey|pick|omit|unset)$/.test(name)) this.#inspect(join(...args.slice(1)));
+    if (RETURNS_ARGUMENT.has(name)) return all;
+    const testsEmptiness = /^(eq|ne)$/.test(name) && args.length === 2 && args.some(({ literal }) => literal === "");
+    if (READS_SHAPE.has(name) || testsEmptiness) return all.isParsed ? this.#inspect(all) : {};
+    const options = args.slice(0, -1).map(({ literal }) => literal);
+    const isParsed = /^from(Yaml|Json)/.test(name);
+    // A search for a word, or for a computed text, is a comparison.
+    if (!(isParsed || ALTERS.has(name)) || options.some((text) => text === undefined || /[a-z]/i.test(text))) {
+      return this.#inspect(all);
+    }
+    this.#result.alterations.push(JSON.stringify([name, options, key]));
+    return { key, isParsed };
+  }
+
+  #include(name: Flow, dot: Flow): Flow {
+    this.#inspect(name);
+    const known = this.#definitions.get(name.literal ?? "");
+    if (known) return join(...known.map((body) => this.#invoke(body, dot)));
+    // The name is computed, or is that of a file. Every file is traced with the root context anyway.
+    if (dot !== this.#root) return this.#inspect(dot);
+    if (!name.isPath) {
+      for (const body of [...this.#definitions.values()].flat()) this.#invoke(body, dot);
+    }
+    return { key: findKey(dot) };
+  }
+
+  #index(parent: Flow, path: Flow[]): Flow {
+    this.#inspect(join(...path));
+    return path.reduce(
+      (flow, { literal }) => select(this.names, flow, /^\d+$/.test(literal ?? "") ? undefined : literal),
+      parent,
+    );
+  }
+
+  #createDictionary(args: Flow[]): Flow {
+    const names = args.filter((_, i) => i % 2 === 0);
+    this.#inspect(join(...names));
+    return { fields: names.map(({ literal = "*" }, i) => [literal, args[2 * i + 1] ?? {}]) };
+  }
 }

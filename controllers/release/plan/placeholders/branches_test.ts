@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
-import { findInspectedKey } from "./branches.ts";
+import { traceValues } from "./branches.ts";
 
-const KEYS = new Set(["mode"]);
+const NAMES = { keys: new Set(["mode"]), parents: new Map([["Values", "mode"], ["db", "mode"]]) };
+const findInspected = (template: string) => traceValues({ templates: [template], snippets: [] }, NAMES).inspected;
 
 Deno.test("a template that compares or parses a replaced value is found", () => {
   const templates = [
@@ -10,8 +11,17 @@ Deno.test("a template that compares or parses a replaced value is found", () => 
     '{{ if and .Values.on (ne (index .Values "mode" | lower) "ha") }}',
     '{{ $a := .Values.mode }}{{ $b := upper $a }}{{ range splitList "," $b }}',
     '{{ with .Values.mode }}{{ if contains "a" . }}',
+    '{{ define "m" }}{{ .Values.mode }}{{ end }}{{ if .a }}{{ else if eq (include "m" $) "ha" }}{{ end }}',
+    '{{ tpl "{{ eq . `ha` }}" .Values.mode }}',
+    '{{ range $k, $v := .Values.db }}{{ eq $v "ha" }}{{ end }}',
+    '{{ $a := 0 }}{{ range .list }}{{ eq $a "ha" }}{{ $a = $.Values.mode }}{{ end }}',
+    '{{ $d := dict }}{{ $_ := set $d "a" .Values.mode }}{{ eq $d.a "ha" }}',
+    "{{ index .Values.sizes .Values.mode }}",
+    "{{ if (fromYaml .Values.mode).on }}",
+    '{{ .Values.mode | replace "ha" "" }}',
+    `{{ ${"(".repeat(50_000)} 1 ${")".repeat(50_000)} }}`,
   ];
-  for (const template of templates) assert.equal(findInspectedKey([template], KEYS), "mode", template);
+  for (const template of templates) assert.equal(findInspected(template), "mode", template);
 });
 
 Deno.test("printing a replaced value or testing whether it is set does not depend on its content", () => {
@@ -20,7 +30,9 @@ Deno.test("printing a replaced value or testing whether it is set does not depen
     '{{ if ne .Values.mode "" -}}',
     '{{ if and .Values.mode (eq .Values.type "a") }}',
     '{{ if eq .Values.mode.other "a" }}',
+    '{{ include (print $.Template.BasePath "/secret.yaml") . | sha256sum }}',
+    '{{ define "m" }}{{ eq .a 1 }}{{ .b }}{{ end }}{{ include "m" (dict "a" .Values.db.size "b" .Values.mode) }}',
     "{{/* eq .Values.mode */}} {{ ) ) (",
   ];
-  for (const template of templates) assert.equal(findInspectedKey([template], KEYS), undefined, template);
+  for (const template of templates) assert.equal(findInspected(template), undefined, template);
 });

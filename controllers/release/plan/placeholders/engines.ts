@@ -63,6 +63,7 @@ function replaceObject(
     ? metadata
     : {};
   const replaced = placeholders.replaceValue({ ...fields, metadata: rest }, seed) as JsonObject;
+  placeholders.lookups.set(seed, { ...replaced });
   if (kind === "Secret" && isObject(replaced.data)) {
     replaced.data = Object.fromEntries(
       Object.entries(replaced.data).map(([key, value]) => [key, Buffer.from(`${value}`).toString("base64")]),

@@ -6,7 +6,7 @@
 import { isObject, type JsonValue } from "../../../../shared/base/json/mod.ts";
 import type { DecryptionKeys } from "../../../../shared/render/sops/mod.ts";
 import { sha256 } from "../../../common/mod.ts";
-import { formatPlaceholder } from "../../../common/plan/mod.ts";
+import { formatPlaceholder, hasPlaceholder } from "../../../common/plan/mod.ts";
 
 /** The placeholders of one Release. The base is rendered first, and determines what the change may read. */
 export class Placeholders {
@@ -16,6 +16,8 @@ export class Placeholders {
   readonly doubts = new Set<string>();
   /** The states of the SOPS files that the change adds or edits. */
   readonly encryptedFiles = new Set<"Verified" | "Unverified">();
+  /** The objects that lookups have returned, with placeholders. */
+  readonly lookups = new Map<string, JsonValue>();
   #isBase = true;
   readonly #readByBase = new Set<string>();
   readonly #numbers = new Map<number, string>();
@@ -25,6 +27,11 @@ export class Placeholders {
 
   get isUsed(): boolean {
     return this.keys.size > 0;
+  }
+
+  /** Whether the text has a placeholder for a string or a number. */
+  occursIn(text: string): boolean {
+    return hasPlaceholder(text) || (text.match(/\b\d{5}\b/g) ?? []).some((digits) => this.#numbers.has(Number(digits)));
   }
 
   /** Everything that is rendered from now on is unreviewed. */

@@ -1,0 +1,112 @@
+/** Finds the steps of a render that may treat a real value differently from its placeholder. @module */
+import { equalJson, isObject, stringifyJson } from "../../../../shared/base/json/mod.ts";
+import { parseDocuments, YamlError } from "../../../../shared/base/yaml/mod.ts";
+import type { Unstructured } from "../../../../shared/kube/client/mod.ts";
+import { hasCharts, isChartFile, listSources, type RenderJob } from "../../../../shared/render/pipeline/mod.ts";
+import { hasPlaceholder } from "../../../common/plan/mod.ts";
+import { type Trace, traceValues } from "./branches.ts";
+import type { ReplacedNames } from "./flow.ts";
+import type { Placeholders } from "./placeholders.ts";
+
+/** A substitution that cuts, replaces or converts its variable. Defaults depend only on emptiness. */
+const EXPRESSION = /\$\{(\w+)(?:[#%/^,]|:[ \d])[^}\n]{0,200}\}/g;
+/** The parts of a kustomization or patch that match or split a value. */
+const MATCHER = /(?:(?:label|annotation)Selector|delimiter)"?: *[^\s{].{0,200}|\bop"?: *"?test\b|\.\[\w+=.{0,200}/g;
+/** The fields by which Kustomize identifies an image or a list item. */
+const IDENTIFIER = /"(?:image|name|mountPath)":"[^"]*"/g;
+
+/** Returns why `objects`, which `job` has rendered with placeholders, may miss an effect of the change. */
+export function explainHiddenEffect(
+  placeholders: Placeholders,
+  job: RenderJob,
+  base: RenderJob | undefined,
+  objects: readonly Unstructured[],
+): string | undefined {
+  const { inspected, alterations } = traceJob(job, placeholders);
+  if (inspected) return `a template may compare or parse "${inspected}", which comes from Secret data or a lookup`;
+  if (base && !equalJson(alterations.sort(), traceJob(base, placeholders).alterations.sort())) {
+    return "the change edits how a value from Secret data or a lookup is converted";
+  }
+  const patches = listPatches(job, placeholders);
+  const oldPatches = base ? listPatches(base, placeholders) : [];
+  const edited = new Set(patches).symmetricDifference(new Set(oldPatches));
+  const listMatchers = (texts: string[]) => texts.flatMap((text) => text.match(MATCHER) ?? []);
+  const mayMatch = !equalJson(listMatchers(patches), listMatchers(oldPatches)) ||
+    (edited.size > 0 && stringifyJson(objects).match(IDENTIFIER)?.some(hasPlaceholder));
+  return mayMatch ? "a Kustomize patch may match a value that comes from Secret data or a lookup" : undefined;
+}
+
+/** Whether Kustomize may fail only because it tests a placeholder. */
+export function hasMatchingPatch(job: RenderJob, placeholders: Placeholders): boolean {
+  return listPatches(job, placeholders).some((text) => text.match(MATCHER));
+}
+
+function listKustomizeFiles(job: RenderJob) {
+  return (job.type === "Kustomize" ? job.job : job.postRender)?.files ?? [];
+}
+
+function listValues(job: RenderJob): string[] {
+  const charts = listKustomizeFiles(job).filter(isChartFile).map(({ chart }) => chart.job);
+  return [...charts, ...job.type === "Helm" ? [job.job] : []].flatMap(({ values }) => values.map(({ text }) => text));
+}
+
+/** Returns the files of Kustomize if it sees a placeholder. Variables are substituted after it has run. */
+function listPatches(job: RenderJob, { lookups }: Placeholders): string[] {
+  const texts = listKustomizeFiles(job).map(({ data }) => new TextDecoder().decode(data));
+  if (texts.length === 0 || lookups.size > 0) return texts;
+  return [...listSources(job), ...listValues(job)].some(hasPlaceholder) ? texts : [];
+}
+
+function traceJob(job: RenderJob, placeholders: Placeholders): Trace {
+  const sources = [...listSources(job)];
+  const trace = hasCharts(job) ? traceCharts(sources.slice(1), listValues(job), placeholders) : { alterations: [] };
+  const expressions = (job.settings.substitute ? sources : []).flatMap((text) => [...text.matchAll(EXPRESSION)])
+    .filter(([, name]) => placeholders.keys.has(name!)).map(([text]) => text);
+  return { ...trace, alterations: [...trace.alterations, ...expressions] };
+}
+
+function traceCharts(sources: string[], values: string[], placeholders: Placeholders): Trace {
+  const names: ReplacedNames = { keys: new Set(), parents: new Map() };
+  const templates: string[] = [];
+  const snippets: string[] = [];
+  const visit = (value: unknown, path: string[]): void => {
+    if (Array.isArray(value)) return value.forEach((item) => visit(item, path));
+    if (isObject(value)) return Object.entries(value).forEach(([name, item]) => visit(item, [...path, name]));
+    if (`${value}`.includes("{{")) snippets.push(`${value}`);
+    if (!placeholders.occursIn(`${value}`)) return;
+    const key = path.at(-1) ?? "";
+    names.keys.add(key);
+    for (const parent of path.slice(0, -1)) names.parents.set(parent, key || parent);
+  };
+  for (const object of placeholders.lookups.values()) visit(object, ["items"]);
+  const [lookedUp] = names.keys;
+  const visitValues = (text: string) => visit(parseValues(text), ["Subcharts", "AsMap", "Values"]);
+  values.forEach(visitValues);
+  for (const [path, text] of listFiles(sources)) {
+    if (/(^|\/)values\.yaml$/.test(path) && !path.includes("templates/")) visitValues(text);
+    else if (hasPlaceholder(text)) { for (const method of ["Get", "Lines", "Glob"]) visit(text, ["Files", method]); }
+    else if (/\.md$|NOTES\.txt$/.test(path)) continue;
+    else (path.includes("templates/") ? templates : snippets).push(text);
+  }
+  return names.keys.size > 0 ? traceValues({ templates, snippets, lookedUp }, names) : { alterations: [] };
+}
+
+/** Yields the files with templates or placeholders. In a tar archive, NUL characters separate the paths and the texts. */
+function* listFiles(sources: string[]): Generator<[path: string, text: string]> {
+  for (let i = 0; i < sources.length; i += 2) {
+    let path = sources[i]!;
+    for (const text of path.endsWith(".tgz") ? sources[i + 1]!.split("\0") : [sources[i + 1]!]) {
+      if (text.includes("{{") || hasPlaceholder(text)) yield [path, text];
+      else if (text.includes("/") && !text.includes("\n")) path = text;
+    }
+  }
+}
+
+function parseValues(text: string): unknown {
+  try {
+    return parseDocuments(text, { duplicates: "report" }).map(({ value }) => value);
+  } catch (error) {
+    if (error instanceof YamlError) return text;
+    throw error;
+  }
+}
