@@ -2,7 +2,6 @@
 import { activeRender, type Release, rendersSecrets } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
-import { sha256 } from "../../../shared/render/artifact/mod.ts";
 import { ValuesReader } from "../../../shared/render/inputs/mod.ts";
 import {
   computeRenderRef,
@@ -18,6 +17,7 @@ import type { PlanContext } from "./context.ts";
 import { Placeholders } from "./placeholders/placeholders.ts";
 import { isKnownPure } from "./placeholders/purity.ts";
 import { createNameRestorer, haveSameShape, restoreValues } from "./placeholders/restore.ts";
+import { haveSameTemplateInputs } from "./placeholders/template_inputs.ts";
 import { explainHiddenEffect, hasMatchingPatch } from "./placeholders/uses.ts";
 import {
   catchFailures,
@@ -74,6 +74,8 @@ interface PreparedBase extends BaseRender {
   /** `real` with the current results of its lookups. A deployed Render has those from the time of its rollout. */
   current: Objects;
   restoreNames(objects: Objects): Objects;
+  /** Whether rendering the same inputs again gives `real`. Secret data can enable a generated value. */
+  isRepeatable(): Promise<boolean>;
 }
 
 export async function renderChange(
@@ -125,6 +127,7 @@ async function renderBase(renderer: SideRenderer, placeholders: Placeholders): P
   const resolved = hasSecrets || !isKnownPure(job) ? await renderer.render(job, "Fixed", real.rollout) : real;
   const current =
     (renderer.reader.hasRead && resolved !== real ? await renderer.renderReal(realJob, real.rollout) : real).objects;
+  const isRepeatable = async () => equalJson((await renderer.renderReal(realJob, real.rollout)).objects, real.objects);
   if (equalJson(resolved.objects, real.objects) && equalJson(current, real.objects)) {
     return {
       job,
@@ -134,6 +137,7 @@ async function renderBase(renderer: SideRenderer, placeholders: Placeholders): P
       shown: real.objects,
       real: real.objects,
       restoreNames: (objects) => objects,
+      isRepeatable,
     };
   }
   const restoreNames = createNameRestorer(resolved.objects, real.objects);
@@ -143,7 +147,7 @@ async function renderBase(renderer: SideRenderer, placeholders: Placeholders): P
       "Secret data, a lookup or a generated value determines which objects or fields are rendered",
     );
   }
-  return { job, resolved, hasSecrets, current, shown, real: real.objects, restoreNames };
+  return { job, resolved, hasSecrets, current, shown, real: real.objects, restoreNames, isRepeatable };
 }
 
 async function renderMerged(
@@ -173,7 +177,7 @@ async function renderMerged(
   const isChanged = !base ||
     (base.job.digest !== job.digest && !(equalJson(next, base.shown) && equalJson(base.current, base.real)));
   if (placeholders.isUsed && base?.job.digest !== job.digest) {
-    addDoubts(placeholders, job, shown, base?.job, isChanged);
+    await addDoubts(placeholders, job, shown, base, isChanged);
   }
   if (empty) {
     return placeholders.doubts.size > 0 ? new RenderFailure("Unknown", empty.message) : RenderFailure.from(empty);
@@ -239,13 +243,13 @@ function createStandIn(release: Release, { real, resolved }: PreparedBase): { re
   return { release: { ...release, status: { ...status, renders } }, renderRef };
 }
 
-function addDoubts(
+async function addDoubts(
   placeholders: Placeholders,
   job: RenderJob,
   objects: Objects,
-  base: RenderJob | undefined,
+  base: PreparedBase | undefined,
   isChanged: boolean,
-): void {
+): Promise<void> {
   const { doubts } = placeholders;
   if (
     objects.some(({ apiVersion, kind, metadata }) =>
@@ -254,17 +258,10 @@ function addDoubts(
   ) {
     doubts.add("the name of an object comes from Secret data or a lookup");
   }
-  if (base && !isChanged && equalJson(listTemplateInputs(job), listTemplateInputs(base))) return;
-  const effect = explainHiddenEffect(placeholders, job, base, objects);
+  if (base && !isChanged && haveSameTemplateInputs(job, base.job) && await base.isRepeatable()) return;
+  const effect = explainHiddenEffect(placeholders, job, base?.job, objects);
   if (effect) doubts.add(effect);
   else if (!isChanged && hasCharts(job)) {
     doubts.add("the change has no effect with placeholders, but may have one with the real Secret data");
   }
-}
-
-/** Omits the documentation of a chart. */
-function listTemplateInputs(job: RenderJob): unknown {
-  if (job.type !== "Helm") return job.digest;
-  const files = job.job.files.filter(({ path }) => !/^[^/]+\.md$/.test(path));
-  return [job.settings, job.job.values, files.map(({ path, data }) => [path, sha256(data)])];
 }
