@@ -4,17 +4,11 @@ import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
 import { field, listField } from "../../../shared/cluster/deletion/mod.ts";
 import { parseQuantity } from "../../../shared/cluster/drift/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
-import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { findResource } from "../desired/items.ts";
 import type { ObjectPreview } from "../preview/object_preview.ts";
 import type { Edit } from "./diff.ts";
-import { includesName, mayRevoke } from "./permissions.ts";
-import type { ClusterContext } from "./predict_rollout.ts";
-
-export interface Request extends EntryKey {
-  plural: string;
-  operation: "CREATE" | "UPDATE" | "DELETE";
-}
+import { includesName, mayRevoke, type Request } from "./permissions.ts";
+import type { ClusterContext } from "./cluster_context.ts";
 
 const POD_KINDS = /^(Pod|Deployment|StatefulSet|DaemonSet|ReplicaSet|ReplicationController|Job|CronJob)$/;
 const CLAIM_KINDS = /^(PersistentVolumeClaim|StatefulSet)$/;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
-import { mayRestrict, type Request } from "./new_rules.ts";
+import { mayRestrict } from "./new_rules.ts";
+import type { Request } from "./permissions.ts";
 
 const LAMP: Request = {
   group: "plan.example",

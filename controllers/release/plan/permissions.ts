@@ -3,9 +3,14 @@ import type { Release } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { field, listField } from "../../../shared/cluster/deletion/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
 import type { Edit } from "./diff.ts";
-import type { Request } from "./new_rules.ts";
+
+export interface Request extends EntryKey {
+  plural: string;
+  operation: "CREATE" | "UPDATE" | "DELETE";
+}
 
 type Context = Uses<"release" | "target" | "signal">;
 

@@ -13,13 +13,14 @@ import type { PlannedPeer, Prediction, ReleaseChange } from "../../common/plan/m
 import { isOrphaned } from "../common/queries.ts";
 import { isTransient } from "../hooks/live.ts";
 import { getTarget } from "../preconditions.ts";
+import type { ClusterContext } from "./cluster_context.ts";
 import { explainChangedRead } from "./cluster_reads.ts";
 import type { PlanContext } from "./context.ts";
 import { addImageChanges, hideStoredTexts, listChangedSettings, listChanges, toDiff } from "./diff.ts";
 import { Findings } from "./findings.ts";
 import { listHolds } from "./holds.ts";
 import { PlannedPeers } from "./planned_peers.ts";
-import { type ClusterContext, predictRollout } from "./predict_rollout.ts";
+import { predictRollout } from "./predict_rollout.ts";
 import { predictUninstall } from "./predict_uninstall.ts";
 import { type MergedRender, renderChange, type RenderedSides } from "./render_change.ts";
 import { catchFailures, loadRender, RenderFailure } from "./side_renderer.ts";

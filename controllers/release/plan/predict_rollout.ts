@@ -1,5 +1,5 @@
 /** Predicts the rollout from what a cluster runs now to the merged objects. @module */
-import { activeRender, goesToHub, type Release } from "../../../shared/api/mod.ts";
+import { activeRender, goesToHub } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { checkOwnership, OWNER_ANNOTATION } from "../../../shared/cluster/apply/mod.ts";
 import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
@@ -9,49 +9,29 @@ import {
   createRenderRedactor,
   installState,
   isHook,
-  type StoredRender,
 } from "../../../shared/render/pipeline/mod.ts";
 import { explainChanges, type RenderHook, selectRolloutHooks } from "../../../shared/rollout/mod.ts";
 import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { createManifestFinder } from "../../common/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
 import { applyOverrides } from "../desired/overrides.ts";
 import { settingsDigest } from "../desired/plan_apply.ts";
 import { mapLimit, type ObjectPreview, type ObjectsInput } from "../preview/object_preview.ts";
 import { BlockedRolloutError, previewObjects } from "../preview/preview_rollout.ts";
 import { checkEdits } from "../prune/fleet_limit.ts";
-import type { PlanContext } from "./context.ts";
+import type { ClusterContext, Rollout } from "./cluster_context.ts";
 import { locateManifest, previewCreation } from "./creations.ts";
 import { type Edit, listEdits } from "./diff.ts";
-import type { Findings } from "./findings.ts";
 import { hasNewOverrides, listHiddenEdits } from "./guesses.ts";
 import { reportNewRules } from "./new_rules.ts";
-import type { PlannedPeers } from "./planned_peers.ts";
-import type { BaseRender, MergedRender } from "./render_change.ts";
+import type { MergedRender } from "./render_change.ts";
 import { type ReportContext, reportPreviews } from "./report_previews.ts";
 import { addRestart } from "./restarts.ts";
 import { loadRender } from "./side_renderer.ts";
 import { listHiddenRenders, withholdGuesses } from "./withhold_guesses.ts";
 
 type Objects = readonly Unstructured[];
-
-export interface ClusterContext extends PlanContext, Uses<"release" | "target" | "inventory"> {
-  findings: Findings;
-  peers: PlannedPeers;
-}
-
-export interface Rollout {
-  /** The Release at the base, if it exists. */
-  before: Release | undefined;
-  base: BaseRender | undefined;
-  merged: MergedRender;
-  /** The active Render. */
-  deployed: StoredRender | undefined;
-  /** Returns `merged.applied` with other placeholders and generated values. */
-  probe(): Promise<Objects>;
-}
 
 /** The name of a Render that is not stored. */
 const NEW_RENDER = "planned";

@@ -13,7 +13,7 @@ import { previewDeletion } from "../preview/preview_stale.ts";
 import { checkUninstall } from "../preview/preview_uninstall.ts";
 import { locateManifest, previewCreation } from "./creations.ts";
 import { reportNewRules } from "./new_rules.ts";
-import type { ClusterContext } from "./predict_rollout.ts";
+import type { ClusterContext } from "./cluster_context.ts";
 import { reportPreviews } from "./report_previews.ts";
 import { loadRender } from "./side_renderer.ts";
 

@@ -7,7 +7,7 @@ import { createManifestFinder } from "../../common/mod.ts";
 import { findLive } from "../hooks/live.ts";
 import { mapLimit, type ObjectPreview } from "../preview/object_preview.ts";
 import { explainGuess, listHiddenEdits, type Versions } from "./guesses.ts";
-import type { ClusterContext, Rollout } from "./predict_rollout.ts";
+import type { ClusterContext, Rollout } from "./cluster_context.ts";
 
 type Objects = readonly Unstructured[];
 
