@@ -77,6 +77,7 @@ Deno.test("an indirect use of a Secret value is not checked, also next to a visi
     container: branch('contains ": ha" (toYaml .Values.db)'),
     tpl: { "web/values.yaml": `{color: blue, text: '{{ include "isHa" (dict "it" .Values.db.mode) }}'}` },
     function: { "web/templates/mode.yaml": mode("{{ .Values.db.mode | lower }}") },
+    schema: { "web/values.schema.json": '{"properties": {"db": {"properties": {"mode": {"minLength": 3}}}}}' },
     substitution: { "plain/a.yaml": configMap("plain", { token: "${token/wom/com}", b: "c" }) },
   };
   for (const [name, files] of Object.entries(cases)) {

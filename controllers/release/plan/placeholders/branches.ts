@@ -44,6 +44,8 @@ class Tracer {
   readonly #snippets = new Map<string, Action[]>();
   readonly #calls = new Map<Action[], Map<string, Flow>>();
   readonly #root: Flow;
+  /** What templates have stored in dictionaries. An alias can show it in any dictionary that a template has built. */
+  #stored: Flow = {};
   #steps = 0;
   #depth = 0;
 
@@ -105,7 +107,7 @@ class Tracer {
     if (keyword === "define") return {};
     if (keyword === "block") return this.#invoke(body, this.#evaluate(pipeline.with(0, pipeline[0]!.slice(1)), outer));
     const value = this.#evaluate(pipeline, outer);
-    const flow = keyword === "range" ? select(this.names, value) : value;
+    const flow = keyword === "range" ? this.#select(value) : value;
     const scope = keyword ? new Map(outer) : outer;
     if (isDeclaration) { for (const name of variables) scope.set(name, { flow: {} }); }
     const variable = scope.get(variables.at(-1) ?? "");
@@ -147,13 +149,20 @@ class Tracer {
     const head = typeof target === "object" ? target.pipeline[0]![0] : target;
     if (/^(dict|deepCopy|mustDeepCopy)$/.test(String(head))) return;
     const variable = /^\$\w+$/.test(String(target)) && scope.get(String(target));
-    if (variable && !variable.flow.holds) variable.flow = flow;
-    else this.#inspect(flow);
+    if (!variable || variable.flow.holds) return void this.#inspect(flow);
+    variable.flow = flow;
+    const stored = join(this.#stored, { fields: flow.fields?.filter(([, field]) => findKey(field)) ?? [] });
+    if (JSON.stringify(stored) !== JSON.stringify(this.#stored)) this.#calls.clear();
+    this.#stored = stored;
+  }
+
+  #select(parent: Flow, name?: string): Flow {
+    return select(this.names, parent.isBuilt && findKey(this.#stored) ? join(parent, this.#stored) : parent, name);
   }
 
   #read(operand: Operand, scope: Scope): Flow {
     const follow = (flow: Flow, path: string) =>
-      path.split(".").slice(1).filter(Boolean).reduce((parent, name) => select(this.names, parent, name), flow);
+      path.split(".").slice(1).filter(Boolean).reduce((parent, name) => this.#select(parent, name), flow);
     if (typeof operand !== "string") {
       return follow(this.#step(() => this.#evaluate(operand.pipeline, scope)), operand.path);
     }
@@ -188,7 +197,12 @@ class Tracer {
       case "len":
         return this.#inspect({ key: first.key });
     }
-    if (!key) return { isPath: name.startsWith("print") && args.some(({ literal }) => literal?.includes("/")) };
+    if (!key) {
+      return {
+        isBuilt: all.isBuilt,
+        isPath: name.startsWith("print") && args.some(({ literal }) => literal?.includes("/")),
+      };
+    }
     if (PRINTS.has(name)) return { key };
     if (/^(hasKey|pick|omit|unset)$/.test(name)) this.#inspect(join(...args.slice(1)));
     if (RETURNS_ARGUMENT.has(name)) return all;
@@ -219,7 +233,7 @@ class Tracer {
   #index(parent: Flow, path: Flow[]): Flow {
     this.#inspect(join(...path));
     return path.reduce(
-      (flow, { literal }) => select(this.names, flow, /^\d+$/.test(literal ?? "") ? undefined : literal),
+      (flow, { literal }) => this.#select(flow, /^\d+$/.test(literal ?? "") ? undefined : literal),
       parent,
     );
   }
@@ -227,6 +241,6 @@ class Tracer {
   #createDictionary(args: Flow[]): Flow {
     const names = args.filter((_, i) => i % 2 === 0);
     this.#inspect(join(...names));
-    return { fields: names.map(({ literal = "*" }, i) => [literal, args[2 * i + 1] ?? {}]) };
+    return { isBuilt: true, fields: names.map(({ literal = "*" }, i) => [literal, args[2 * i + 1] ?? {}]) };
   }
 }

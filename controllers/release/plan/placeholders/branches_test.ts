@@ -16,6 +16,10 @@ Deno.test("a template that compares or parses a replaced value is found", () => 
     '{{ range $k, $v := .Values.db }}{{ eq $v "ha" }}{{ end }}',
     '{{ $a := 0 }}{{ range .list }}{{ eq $a "ha" }}{{ $a = $.Values.mode }}{{ end }}',
     '{{ $d := dict }}{{ $_ := set $d "a" .Values.mode }}{{ eq $d.a "ha" }}',
+    '{{ $d := dict }}{{ $e := $d }}{{ $_ := set $e "a" .Values.mode }}{{ eq $d.a "ha" }}',
+    '{{ $d := dict }}{{ $e := default dict $d }}{{ $_ := merge $d (dict "a" .Values.mode) }}{{ eq (get $e "a") "ha" }}',
+    '{{ define "s" }}{{ $e := .d }}{{ $_ := set $e "a" .v }}{{ end }}{{ $d := dict }}' +
+    '{{ include "s" (dict "d" $d "v" .Values.mode) }}{{ eq $d.a "ha" }}',
     "{{ index .Values.sizes .Values.mode }}",
     "{{ if (fromYaml .Values.mode).on }}",
     '{{ .Values.mode | replace "ha" "" }}',

@@ -10,6 +10,8 @@ export interface Flow {
   isParsed?: boolean | undefined;
   /** The entries of a dictionary that a template builds. `*` stands for any name. */
   fields?: [name: string, flow: Flow][];
+  /** Whether the result may be such a dictionary. */
+  isBuilt?: boolean | undefined;
   literal?: string;
   /** Whether the result is a computed path of a file. */
   isPath?: boolean;
@@ -33,6 +35,7 @@ export function join(...flows: Flow[]): Flow {
     key: flows.find(({ key }) => key)?.key,
     holds: flows.find(({ holds }) => holds)?.holds,
     isParsed: flows.some(({ isParsed }) => isParsed),
+    isBuilt: flows.some(({ isBuilt }) => isBuilt),
     fields: [...fields].map(([name, entries]) => [name, join(...entries.map(([, flow]) => flow))]),
   };
 }

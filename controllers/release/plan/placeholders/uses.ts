@@ -27,6 +27,13 @@ export function explainHiddenEffect(
   if (base && !equalJson(alterations.sort(), traceJob(base, placeholders).alterations.sort())) {
     return "the change edits how a value from Secret data or a lookup is converted";
   }
+  const oldSchemas = base ? listSchemas(base) : [];
+  if (
+    listValues(job).some((text) => placeholders.occursIn(text)) &&
+    listSchemas(job).some((text) => !oldSchemas.includes(text))
+  ) {
+    return "the chart has a new values schema, which was not checked against the values from Secret data";
+  }
   const patches = listPatches(job, placeholders);
   const oldPatches = base ? listPatches(base, placeholders) : [];
   const edited = new Set(patches).symmetricDifference(new Set(oldPatches));
@@ -48,6 +55,14 @@ function listKustomizeFiles(job: RenderJob) {
 function listValues(job: RenderJob): string[] {
   const charts = listKustomizeFiles(job).filter(isChartFile).map(({ chart }) => chart.job);
   return [...charts, ...job.type === "Helm" ? [job.job] : []].flatMap(({ values }) => values.map(({ text }) => text));
+}
+
+/** In a tar archive, NUL characters separate the path, the other header fields and the text of a file. */
+function listSchemas(job: RenderJob): string[] {
+  const parts = [...listSources(job)].flatMap((text) => text.split(/\0+/));
+  return parts.flatMap((part, i) =>
+    part.endsWith("values.schema.json") ? parts.slice(i + 1).find((text) => text.includes("{")) ?? [] : []
+  );
 }
 
 /** Returns the files of Kustomize if it sees a placeholder. Variables are substituted after it has run. */
