@@ -194,3 +194,20 @@ Deno.test("a plan shows the freeze of a Cluster and the rejection by a Grant", a
   assertPlan(frozen, "Changed", ["Delete ConfigMap/a"]);
   assert.match(frozen.releases[0]!.holds!.join(), /frozen.*sale/);
 });
+
+Deno.test("a public value may have the same name as a key of a looked-up Secret", async () => {
+  await using system = await startWithFiles({
+    "web/Chart.yaml": CHART,
+    "web/values.yaml": "{color: red, db: {token: public}}",
+    "web/templates/a.yaml": configMap("a", {
+      color: "{{ .Values.color }} {{ eq .Values.db.token `public` }}",
+      copy: `{{ (lookup \`v1\` \`Secret\` \`${NS}\` \`input\`).data.token }}`,
+    }),
+  });
+  await system.apply(SECRETS, INPUT);
+  await (await system.cluster().client()).create(SECRETS, INPUT);
+  await deploy(system, "web", {
+    render: { helm: { valuesFrom: [{ kind: "Secret", name: "input", key: "values.yaml" }] } },
+  });
+  assertPlan(await planChange(system, { "web/values.yaml": "{color: blue, db: {token: public}}" }), "Changed", []);
+});

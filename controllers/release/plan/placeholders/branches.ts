@@ -31,11 +31,25 @@ const RETURNS_ARGUMENT = toSet(`and or default coalesce required ternary deepCop
 const PRINTS = toSet(`print printf println cat join quote squote indent nindent toString toStrings toYaml toYamlPretty
   toJson toRawJson toPrettyJson toToml b64enc b64dec b32enc sha1sum sha256sum sha512sum adler32sum htpasswd bcrypt`);
 const ALTERS = toSet("lower upper title trim trimAll trimPrefix trimSuffix trunc replace nospace urlquery int int64");
+/** Marks the scope of a loop, where `break` can skip an assignment. */
+const IN_LOOP = "range";
 const MAX_STEPS = 300_000;
 const MAX_DEPTH = 200;
 
 export function traceValues(chart: ChartTexts, names: ReplacedNames): Trace {
   return new Tracer(chart, names).trace();
+}
+
+/** Runs two branches from the same state. Each variable may then have the value from either. */
+function runEither(scope: Scope, runFirst: () => Flow, runSecond: () => Flow): Flow {
+  const save = () => [...scope.values()].map((variable) => [variable, variable.flow] as const);
+  const before = save();
+  const first = runFirst();
+  const afterFirst = save();
+  for (const [variable, flow] of before) variable.flow = flow;
+  const second = runSecond();
+  for (const [variable, flow] of afterFirst) if (variable.flow !== flow) variable.flow = join(variable.flow, flow);
+  return join(first, second);
 }
 
 class Tracer {
@@ -111,11 +125,13 @@ class Tracer {
     const scope = keyword ? new Map(outer) : outer;
     if (isDeclaration) { for (const name of variables) scope.set(name, { flow: {} }); }
     const variable = scope.get(variables.at(-1) ?? "");
-    if (variable) variable.flow = isDeclaration ? flow : join(variable.flow, flow);
+    if (keyword === "range") scope.set(IN_LOOP, { flow: {} });
+    if (variable) variable.flow = isDeclaration || !scope.has(IN_LOOP) ? flow : join(variable.flow, flow);
     if (!keyword) return variables.length > 0 ? {} : flow;
     if (value.isParsed) this.#inspect(value);
     const runBody = () => this.#run(body, keyword === "if" ? new Map(scope) : new Map(scope).set(".", { flow }));
-    const readState = () => keyword === "range" && [...scope.values()].map(({ flow }) => !findKey(flow)).join();
+    if (keyword !== "range") return runEither(scope, runBody, () => this.#run(otherwise, new Map(scope)));
+    const readState = () => [...scope.values()].map(({ flow }) => !findKey(flow)).join();
     let state;
     let printed;
     // An iteration sees what the previous one has assigned.

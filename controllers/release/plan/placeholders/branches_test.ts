@@ -20,6 +20,10 @@ Deno.test("a template that compares or parses a replaced value is found", () => 
     '{{ $d := dict }}{{ $e := default dict $d }}{{ $_ := merge $d (dict "a" .Values.mode) }}{{ eq (get $e "a") "ha" }}',
     '{{ define "s" }}{{ $e := .d }}{{ $_ := set $e "a" .v }}{{ end }}{{ $d := dict }}' +
     '{{ include "s" (dict "d" $d "v" .Values.mode) }}{{ eq $d.a "ha" }}',
+    '{{ $a := .Values.mode }}{{ if .x }}{{ $a = "b" }}{{ end }}{{ eq $a "ha" }}',
+    '{{ $a := .Values.mode }}{{ if .x }}{{ $a = "b" }}{{ else }}{{ eq $a "ha" }}{{ end }}',
+    '{{ $a := 0 }}{{ if .x }}{{ $a = .Values.mode }}{{ else }}{{ $a = "b" }}{{ end }}{{ eq $a "ha" }}',
+    '{{ $a := 0 }}{{ range .x }}{{ $a = $.Values.mode }}{{ break }}{{ $a = 0 }}{{ end }}{{ eq $a "ha" }}',
     "{{ index .Values.sizes .Values.mode }}",
     "{{ if (fromYaml .Values.mode).on }}",
     '{{ .Values.mode | replace "ha" "" }}',
@@ -36,6 +40,7 @@ Deno.test("printing a replaced value or testing whether it is set does not depen
     '{{ if eq .Values.mode.other "a" }}',
     '{{ include (print $.Template.BasePath "/secret.yaml") . | sha256sum }}',
     '{{ define "m" }}{{ eq .a 1 }}{{ .b }}{{ end }}{{ include "m" (dict "a" .Values.db.size "b" .Values.mode) }}',
+    "{{ $a := .Values.mode }}{{ if not $a }}{{ $a = randAscii 9 }}{{ $a = shuffle $a }}{{ end }}{{ $a }}",
     "{{/* eq .Values.mode */}} {{ ) ) (",
   ];
   for (const template of templates) assert.equal(findInspected(template), undefined, template);

@@ -81,20 +81,21 @@ function traceJob(job: RenderJob, placeholders: Placeholders): Trace {
 }
 
 function traceCharts(sources: string[], values: string[], placeholders: Placeholders): Trace {
-  const names: ReplacedNames = { keys: new Set(), parents: new Map() };
+  // These are traced separately, because a key of a Secret often has the name of a public value.
+  const ofValues: ReplacedNames = { keys: new Set(), parents: new Map() };
+  const ofLookups: ReplacedNames = { keys: new Set(), parents: new Map() };
   const templates: string[] = [];
   const snippets: string[] = [];
-  const visit = (value: unknown, path: string[]): void => {
-    if (Array.isArray(value)) return value.forEach((item) => visit(item, path));
-    if (isObject(value)) return Object.entries(value).forEach(([name, item]) => visit(item, [...path, name]));
+  const visit = (value: unknown, path: string[], names = ofValues): void => {
+    if (Array.isArray(value)) return value.forEach((item) => visit(item, path, names));
+    if (isObject(value)) return Object.entries(value).forEach(([name, item]) => visit(item, [...path, name], names));
     if (`${value}`.includes("{{")) snippets.push(`${value}`);
     if (!placeholders.occursIn(`${value}`)) return;
     const key = path.at(-1) ?? "";
     names.keys.add(key);
     for (const parent of path.slice(0, -1)) names.parents.set(parent, key || parent);
   };
-  for (const object of placeholders.lookups.values()) visit(object, ["items"]);
-  const [lookedUp] = names.keys;
+  for (const object of placeholders.lookups.values()) visit(object, ["items"], ofLookups);
   const visitValues = (text: string) => visit(parseValues(text), ["Subcharts", "AsMap", "Values"]);
   values.forEach(visitValues);
   for (const [path, text] of listFiles(sources)) {
@@ -103,7 +104,13 @@ function traceCharts(sources: string[], values: string[], placeholders: Placehol
     else if (/\.md$|NOTES\.txt$/.test(path)) continue;
     else (path.includes("templates/") ? templates : snippets).push(text);
   }
-  return names.keys.size > 0 ? traceValues({ templates, snippets, lookedUp }, names) : { alterations: [] };
+  const traces = [ofValues, ofLookups].filter(({ keys }) => keys.size > 0).map((names) =>
+    traceValues({ templates, snippets, lookedUp: names === ofLookups ? [...names.keys][0] : undefined }, names)
+  );
+  return {
+    inspected: traces.find(({ inspected }) => inspected)?.inspected,
+    alterations: traces.flatMap(({ alterations }) => alterations),
+  };
 }
 
 /** Yields the files with templates or placeholders. In a tar archive, NUL characters separate the paths and the texts. */
