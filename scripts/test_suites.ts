@@ -68,8 +68,9 @@ export const SUITES: Record<string, Suite> = {
     environments: [{ CONVOY_LONG: "1" }],
   },
   restarts: {
-    // Imports and previews run in the CLI, so a restart of the controller does not affect them.
-    includes: (file) => inFolder("system")(file) && !/^tests\/system\/(import|preview)_/.test(file),
+    // Imports, previews, validation and plans run outside the Release controller, so its restart does not affect them.
+    includes: (file) =>
+      inFolder("system")(file) && !/^tests\/system\/(import|preview|validate|json_schemas|plan)_/.test(file),
     parallel: true,
     environments: [{ CONVOY_RESTART: "before" }, { CONVOY_RESTART: "down" }],
   },

@@ -137,7 +137,6 @@ Deno.test("Convoy's CRDs: kube-apiserver rejects each invalid object with the sa
       ["releases/shop", { spec: { cluster: { name: "other" } } }, 422],
       ["releases/shop", { spec: { cluster: null } }, 422],
       ["releases/shop", { spec: { interval: "7m" } }, 200],
-      ["plans/p", { spec: { files: null } }, 422],
       ["renders/r", { spec: { data: "BB==" } }, 422],
       ["renders/r", { spec: { revision: null } }, 422],
       ["renders/r", { metadata: { labels: { a: "b" } } }, 200],

@@ -121,7 +121,9 @@ export class System {
     repository.commit = (...args) =>
       withRestart(async () => {
         const head = await commit(...args);
-        if (RESTART_MODE === "down") await this.#untilFetched(head);
+        if (RESTART_MODE === "down" && (await repository.git("branch", "--show-current")).trim() === "main") {
+          await this.#untilFetched(head);
+        }
         return head;
       });
   }
