@@ -62,8 +62,10 @@ async function deleteDuringGap(simulation: Simulation, opensGap: (request: Serve
     return { ...response, body: JSON.stringify(document) };
   };
   await simulation.deleteRelease();
-  await simulation.runFor(3_000);
+  // A restarted controller first waits for discovery to settle.
+  for (let i = 0; i < 60 && !isOpen; i++) await simulation.runFor(500);
   assert(isOpen);
+  await simulation.runFor(3_000);
   cluster.handle = handle;
   await simulation.runFor(MINUTE);
   assert.deepEqual((await simulation.client.list(RELEASES)).items, []);
