@@ -46,7 +46,8 @@ export async function connect(
   slots: Semaphore,
   signal: AbortSignal,
 ): Promise<Pick<Inspection, "target" | "reader">> {
-  const limit = (target: Target): Target => withClient(target, limitClient(target.client, slots, signal));
+  const { namespace = "" } = release.metadata;
+  const limit = (target: Target): Target => withClient(target, limitClient(target.client, slots, signal, namespace));
   const shared = await getReleaseTarget(deps, release);
   const { grant, unconfined } = shared;
   const target = Object.assign(limit(shared), grant && { grant }, unconfined && { unconfined: limit(unconfined) });

@@ -1,6 +1,6 @@
 /** Keeps the requests of users from starving the loops, which share the connection to a target cluster. @module */
 import { clusterKey, type Release, tenantKey } from "../../shared/api/mod.ts";
-import { Semaphore } from "../../shared/base/runtime/mod.ts";
+import { runAsTenant, Semaphore } from "../../shared/base/runtime/mod.ts";
 import { failure, type KubeClient } from "../../shared/kube/client/mod.ts";
 
 /** Concurrent requests to one cluster. The loops have at least four unless the cluster throttles Convoy. */
@@ -43,11 +43,11 @@ export class InspectLimits {
 }
 
 /** Returns a client whose requests wait for a slot, and which sends only reads and dry runs. A log takes no slot. */
-export function limitClient(client: KubeClient, slots: Semaphore, signal: AbortSignal): KubeClient {
+export function limitClient(client: KubeClient, slots: Semaphore, signal: AbortSignal, namespace: string): KubeClient {
   async function limit<T>(send: () => Promise<T>, isAllowed: boolean | undefined): Promise<T> {
     if (!isAllowed) throw new TypeError(READ_ONLY);
-    const release = await slots.acquire(signal);
-    return await send().finally(release);
+    const release = await slots.acquire(signal, namespace);
+    return await runAsTenant(namespace, send).finally(release);
   }
   return {
     ...client,

@@ -7,7 +7,7 @@ export { forEachLimit, inParallel } from "./concurrency.ts";
 export { escapeControls } from "../format/mod.ts";
 export { PausableTimer, pauseTimers } from "./pausable_timer.ts";
 export { redactText } from "./redact.ts";
-export { Semaphore } from "./semaphore.ts";
+export { runAsTenant, Semaphore } from "./semaphore.ts";
 export { parseListenAddress, serveHealth } from "./serve_health.ts";
 export { stopOnSignals } from "./stop_signals.ts";
 export { limitEntries } from "./limit_entries.ts";

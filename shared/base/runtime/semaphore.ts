@@ -1,4 +1,12 @@
 /** A counting semaphore at which tenants take turns. @module */
+import { AsyncLocalStorage } from "node:async_hooks";
+
+const currentTenant = new AsyncLocalStorage<string>();
+
+/** Runs `task` so that it, and everything that it starts, takes the turns of `tenant` at every semaphore. */
+export function runAsTenant<T>(tenant: string, task: () => T): T {
+  return currentTenant.run(tenant, task);
+}
 
 interface Waiter {
   grant(): void;
@@ -42,9 +50,9 @@ export class Semaphore {
 
   /**
    * Waits for a permit and returns a function that releases it. Rejects with the signal's reason if aborted.
-   * @param tenant usually the namespace for which the work is done
+   * @param tenant usually the namespace for which the work is done. The default is that of {@link runAsTenant}
    */
-  acquire(signal?: AbortSignal, tenant = ""): Promise<() => void> {
+  acquire(signal?: AbortSignal, tenant: string = currentTenant.getStore() ?? ""): Promise<() => void> {
     if (signal?.aborted) return Promise.reject(signal.reason);
     if (this.#mayTake(tenant)) return Promise.resolve(this.#take(tenant));
     return new Promise((resolve, reject) => {

@@ -44,7 +44,7 @@ export class AdaptiveLimit {
     this.#set(INITIAL_LIMIT);
   }
 
-  /** Waits for a slot, in order of arrival. Rejects with the signal's reason if aborted. */
+  /** Waits for a slot, for which namespaces take turns. Rejects with the signal's reason if aborted. */
   async acquire(signal?: AbortSignal): Promise<Slot> {
     const release = await this.#semaphore.acquire(signal);
     const { clock } = this.#options;

@@ -1,5 +1,5 @@
 /** Runs a controller: informer events fill a work queue, and a worker pool reconciles its keys. @module */
-import type { BackoffOptions, Clock, Logger, Metrics } from "../../base/runtime/mod.ts";
+import { type BackoffOptions, type Clock, type Logger, type Metrics, runAsTenant } from "../../base/runtime/mod.ts";
 import { type Informer, keyOf, type KubeClient, type KubeObject, StatusError } from "../client/mod.ts";
 import { CachePoller } from "./cache_poller.ts";
 import { type Action, NotReadyError, TransientError } from "./contract.ts";
@@ -7,7 +7,7 @@ import { LeadershipLostError } from "./leader_election.ts";
 import { runWorkerPool } from "./worker_pool.ts";
 import { shouldEnqueueOnUpdate } from "./should_enqueue.ts";
 import { StallReporter } from "./stall_reporter.ts";
-import { WorkQueue } from "./work_queue.ts";
+import { getNamespace, WorkQueue } from "./work_queue.ts";
 
 const DEFAULT_PARTITION_BUDGET = 2;
 /** The default time that a reconcile gets to finish before it is canceled. */
@@ -208,13 +208,8 @@ async function reconcileOne<T extends KubeObject>(
 ): Promise<{ result: Result; ended: Promise<unknown> } & Pick<Action, "when">> {
   const deadline = startDeadline(options, move);
   deletion?.addEventListener("abort", () => deadline.abort(deletion.reason));
-  const work = (async () =>
-    await options.reconcile(key, {
-      signal: deadline.signal,
-      logger,
-      clock: options.clock,
-      failures: queue.failures(key),
-    }))();
+  const context = { signal: deadline.signal, logger, clock: options.clock, failures: queue.failures(key) };
+  const work = runAsTenant(getNamespace(key), async () => await options.reconcile(key, context));
   const ended = work.then(() => {}, () => {});
   try {
     const action = await Promise.race([work, deadline.abandoned]);

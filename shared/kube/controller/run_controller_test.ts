@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { createMetrics, sleep } from "../../base/runtime/mod.ts";
+import { createMetrics, Semaphore, sleep } from "../../base/runtime/mod.ts";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
 import { failure, type Informer, type InformerHandler, type KubeObject, type Resource } from "../client/mod.ts";
 import { captureLogger } from "../../../tests/support/base/mod.ts";
@@ -559,5 +559,24 @@ Deno.test("runController() reports keys that wait behind slow reconciles, and ne
   for (const name of ["slow", "next"]) controller.add(release(name));
   await controller.clock.advance(60_000);
   assert.deepEqual(events, ["start n/slow", "reported n/next", "start n/next"]);
+  await controller.stop();
+});
+
+Deno.test("namespaces take turns at every semaphore that their reconciles use", async () => {
+  const slots = new Semaphore(1);
+  const served: string[] = [];
+  const controller = start(async (key, { clock }) => {
+    await Promise.all([1, 2, 3].map(async () => {
+      const release = await slots.acquire();
+      served.push(key);
+      await sleep(clock, 100).finally(release);
+    }));
+    return await wait();
+  });
+  controller.add(inNamespace("busy", "a"));
+  await controller.clock.advance(10);
+  controller.add(inNamespace("other", "b"));
+  await controller.clock.advance(1_000);
+  assert.deepEqual(served.slice(0, 3), ["busy/a", "other/b", "busy/a"]);
   await controller.stop();
 });

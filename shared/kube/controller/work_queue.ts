@@ -254,7 +254,7 @@ export class WorkQueue {
   }
 
   #getPartition(key: string): Partition {
-    const namespace = key.slice(0, Math.max(0, key.indexOf("/")));
+    const namespace = getNamespace(key);
     if (namespace) this.#isShared ||= (this.#firstNamespace ??= namespace) !== namespace;
     let tenant = this.#tenants.get(namespace);
     if (!tenant) {
@@ -343,4 +343,9 @@ function takeFirst(partition: Partition): string | undefined {
     return key;
   }
   return undefined;
+}
+
+/** Returns the namespace of a key, which is empty for a cluster-scoped object. */
+export function getNamespace(key: string): string {
+  return key.slice(0, Math.max(0, key.indexOf("/")));
 }
