@@ -1,5 +1,6 @@
 /** Parses and validates kubeconfigs. Error messages never quote credentials from the file. @module */
 import { isAbsolute, join, resolve } from "node:path";
+import { unescape } from "node:querystring";
 import { isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
 import { parseProxyUrl, ProxyError } from "../../../base/net/mod.ts";
 import type { ExecSpec } from "./exec_plugin.ts";
@@ -30,6 +31,7 @@ export interface KubeconfigOptions {
 
 /** The connection settings and credentials of one kubeconfig context. */
 export interface KubeconfigContext {
+  /** The server's URL, without a username or password. */
   server: string;
   namespace?: string;
   /** The cluster's settings for an exec plugin, from its extension `client.authentication.k8s.io/exec`. */
@@ -68,9 +70,10 @@ export function parseKubeconfig(text: string, options: KubeconfigOptions): Kubec
   const userName = asString(context.user);
   const user = userName ? reader.findEntry(root, "users", "user", userName) : {};
   const namespace = typeof context.namespace === "number" ? String(context.namespace) : asString(context.namespace);
+  const { urlLogin, ...connection } = reader.readCluster(cluster, clusterName);
   return {
-    ...reader.readCluster(cluster, clusterName),
-    user: isPlainAddress(cluster) ? {} : reader.readUser(user, userName ?? ""),
+    ...connection,
+    user: isPlainAddress(cluster) ? {} : reader.readUser(user, userName ?? "", urlLogin),
     ...(namespace ? { namespace } : {}),
   };
 }
@@ -110,17 +113,18 @@ class KubeconfigReader {
     this.fail(`it has no ${field} named "${name}"`);
   }
 
-  readCluster(cluster: JsonObject, name: string): Pick<KubeconfigContext, "server" | "tls" | "execConfig"> {
+  readCluster(
+    cluster: JsonObject,
+    name: string,
+  ): Pick<KubeconfigContext, "server" | "tls" | "execConfig"> & { urlLogin: string | undefined } {
     const entryName = `cluster "${name}"`;
     const server = isPlainAddress(cluster) ? `http://${cluster.server}` : asString(cluster.server);
     if (!server) this.fail(`${entryName} has no server`);
     if (!URL.canParse(server) || !/^https?:$/.test(new URL(server).protocol)) {
       this.fail(`the server of ${entryName} is not an http or https address`, "write it as https://HOST:PORT");
     }
-    const { username, password } = new URL(server);
-    if (username || password) {
-      this.fail(`the server URL of ${entryName} contains a username or password`, "use a token");
-    }
+    const url = new URL(server);
+    const urlLogin = url.username || url.password ? unescape(`${url.username}:${url.password}`) : undefined;
     const proxy = this.#readProxy(asString(cluster["proxy-url"]), entryName);
     const insecure = this.#readBoolean(cluster, "insecure-skip-tls-verify", entryName);
     const ca = this.#readPem(cluster, "certificate-authority", entryName, "CERTIFICATE");
@@ -131,7 +135,8 @@ class KubeconfigReader {
     const execConfig = (Array.isArray(cluster.extensions) ? cluster.extensions : []).filter(isObject)
       .find(({ name }) => name === "client.authentication.k8s.io/exec")?.extension;
     return {
-      server,
+      server: urlLogin ? Object.assign(url, { username: "", password: "" }).href : server,
+      urlLogin,
       ...(execConfig === undefined ? {} : { execConfig }),
       tls: {
         ...(ca ? { ca } : {}),
@@ -166,7 +171,7 @@ class KubeconfigReader {
     return asString(from[field]);
   }
 
-  readUser(user: JsonObject, name: string): KubeconfigContext["user"] {
+  readUser(user: JsonObject, name: string, urlLogin: string | undefined): KubeconfigContext["user"] {
     const entryName = `user "${name}"`;
     const token = this.#readString(user, "token", entryName)?.trim();
     if (token && /[^\x21-\x7e]/.test(token)) {
@@ -174,9 +179,12 @@ class KubeconfigReader {
     }
     const tokenFile = this.#readFilePath(user, "tokenFile", entryName);
     const username = this.#readString(user, "username", entryName);
-    const basicAuth = username && `${username}:${this.#readString(user, "password", entryName) ?? ""}`;
+    const basicAuth = urlLogin ?? (username && `${username}:${this.#readString(user, "password", entryName) ?? ""}`);
     if (basicAuth && (token || tokenFile)) {
-      this.fail(`${entryName} has both a token and a username`, "remove one of them");
+      const conflict = urlLogin
+        ? "a token, and the server URL has a username or password"
+        : "both a token and a username";
+      this.fail(`${entryName} has ${conflict}`, "remove one of them");
     }
     if (user.exec && user["auth-provider"]) {
       this.fail(`${entryName} has both exec and auth-provider`, "remove one of them");

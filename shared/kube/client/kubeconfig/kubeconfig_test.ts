@@ -56,6 +56,15 @@ contexts:
   assert.throws(() => parse(text), /no current-context; set "current-context"/);
 });
 
+Deno.test("parseKubeconfig() moves a login from the server URL to the user, whose own login it replaces", () => {
+  for (const [login, basicAuth] of [["a:p%40w%", "a:p@w%"], ["a", "a:"], [":b", ":b"]]) {
+    for (const user of [{}, { username: "other", password: SECRET }, { exec: { command: "login" } }]) {
+      const got = parse(config({ server: `https://${login}@h:6443/prefix` }, user));
+      assert.deepEqual([got.server, got.user], ["https://h:6443/prefix", { basicAuth }]);
+    }
+  }
+});
+
 const INVALID_CONFIGS: [string, string, RegExp][] = [
   ["empty input", "", /it is empty/],
   ["plain text", `just ${SECRET}`, /it is not a kubeconfig; provide a complete kubeconfig/],
@@ -70,9 +79,9 @@ const INVALID_CONFIGS: [string, string, RegExp][] = [
   ["no server", config({ server: "" }), /cluster "k" has no server/],
   ["a server that is not a URL", config({ server: `//${SECRET}` }), /not an http or https address/],
   [
-    "a password in the address",
+    "a token and a password in the address",
     config({ server: `https://a:${SECRET}@h` }),
-    /contains a username or password; use a token/,
+    /user "u" has a token, and the server URL has a username or password; remove one of them/,
   ],
   ["a SOCKS4 proxy", config({ "proxy-url": `socks4://${SECRET}` }), /proxy-url .*not an http, https or socks5/],
   ["a proxy's password with a bare /", config({ "proxy-url": `http://${SECRET}:12/3@proxy` }), /percent-encode/],
