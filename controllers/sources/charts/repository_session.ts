@@ -1,7 +1,6 @@
 /** Fetches charts from an HTTP(S) chart repository. @module */
 import { createHash } from "node:crypto";
 import { rm } from "node:fs/promises";
-import { unescape } from "node:querystring";
 import type { HelmRegistry } from "../../../shared/api/mod.ts";
 import {
   basicAuthHeader,
@@ -207,14 +206,9 @@ class ChartRepository implements RegistrySession {
     const { http, authorization, passCredentials, url: index } = this.connection;
     const isDowngrade = index.protocol === "https:" && url.protocol === "http:";
     const isTrusted = url.origin === index.origin || (passCredentials && !isDowngrade);
-    // As in Helm, a login in the entry's URL applies unless the repository's login is sent.
-    const { username, password } = url;
-    const own = username || password
-      ? basicAuthHeader({ username: unescape(username), password: unescape(password) })
-      : undefined;
-    const response = await http.send(Object.assign(new URL(url), { username: "", password: "" }), {
+    const response = await http.send(url, {
       headers: { "accept-encoding": "identity" },
-      authorization: (isTrusted ? authorization : undefined) ?? own,
+      authorization: isTrusted ? authorization : undefined,
       allowDowngrade: downgrade,
       signal,
     });

@@ -5,6 +5,7 @@
  */
 import { Buffer } from "node:buffer";
 import { createPrivateKey, X509Certificate } from "node:crypto";
+import { unescape } from "node:querystring";
 import {
   type Environment,
   HttpSession,
@@ -15,16 +16,19 @@ import {
   validCertificates,
 } from "../../../shared/base/net/mod.ts";
 import { connectionFailure, getHostLimit, printable, SourceFailure } from "../common/mod.ts";
-import type { Credentials } from "./credentials.ts";
+import { basicAuthHeader, type Credentials } from "./credentials.ts";
 import { requirePublic } from "./public_host.ts";
 
-const MAX_REDIRECTS = 5;
+const MAX_REDIRECTS = 10;
 
 export interface HttpRequest {
   method?: "GET" | "HEAD" | "POST";
   headers?: Record<string, string>;
   body?: string;
-  /** The `Authorization` header. It is dropped when a redirect changes the scheme, host or port. */
+  /**
+   * The `Authorization` header. It is dropped when a redirect changes the origin, except to the same URL with TLS.
+   * @default the login in the URL, as in Go
+   */
   authorization?: string | undefined;
   /** Allows redirects from HTTPS to HTTP. Set this only if the content is verified against a digest. @default false */
   allowDowngrade?: boolean;
@@ -73,6 +77,11 @@ export class HttpClient {
     const encoding = { "accept-encoding": /\.t(ar\.)?gz$/.test(address.pathname) ? "identity" : "gzip" };
     let authorization = request.authorization;
     for (let hops = 0; hops <= MAX_REDIRECTS; hops++) {
+      const { username, password } = url;
+      if (username || password) {
+        authorization ??= basicAuthHeader({ username: unescape(username), password: unescape(password) });
+        url = Object.assign(new URL(url), { username: "", password: "" });
+      }
       const response = await this.#sendOnce(url, {
         method,
         headers: { ...encoding, ...request.headers, ...(authorization ? { authorization } : {}) },
@@ -82,7 +91,11 @@ export class HttpClient {
       const location = response.headers.get("location");
       if (response.status < 300 || response.status > 399 || response.status === 304 || !location) return response;
       await response.body?.cancel();
-      const next = URL.parse(location, url);
+      // A header has one character per byte, which the URL parser would encode as UTF-8 again.
+      const next = URL.parse(
+        location.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`),
+        url,
+      );
       if (!next || !/^https?:$/.test(next.protocol) || method === "POST") {
         throw new SourceFailure(
           "FetchFailed",
@@ -93,7 +106,7 @@ export class HttpClient {
         const hint = "set spec.url to the final HTTPS URL, because content received over HTTP cannot be trusted";
         throw new SourceFailure("FetchFailed", `Cannot fetch: ${url.host} redirects from https to http; ${hint}`);
       }
-      if (next.origin !== url.origin) authorization = undefined;
+      if (next.origin !== url.origin && !isTlsUpgrade(url, next)) authorization = undefined;
       url = next;
     }
     throw new SourceFailure("FetchFailed", `Cannot fetch: ${address.host} redirects more than ${MAX_REDIRECTS} times`);
@@ -113,6 +126,11 @@ export class HttpClient {
     this.#originSession.close();
     this.#crossOriginSession.close();
   }
+}
+
+function isTlsUpgrade(from: URL, to: URL): boolean {
+  return from.protocol === "http:" && to.protocol === "https:" &&
+    (["hostname", "pathname", "search"] as const).every((part) => from[part] === to[part]);
 }
 
 function isValidPem(ca: string | undefined, client: Credentials["client"]): boolean {

@@ -11,7 +11,7 @@ import { HttpClient, readBody } from "./http.ts";
 
 const authority = await createTestCa();
 const { ca } = authority;
-const tls = await authority.server("127.0.0.1", "charts.localhost");
+const tls = await authority.server("127.0.0.1", "localhost", "charts.localhost");
 const ok: http.RequestListener = (_, response) => response.end("ok");
 
 async function get(url: string, ...[credentials = {}, options]: Partial<Rest>): Promise<string> {
@@ -84,4 +84,41 @@ Deno.test("P4 HttpClient limits a decompressed index, and does not decompress a 
     message: `Cannot fetch index.yaml: the response from ${host} exceeds the limit of 1 KiB`,
   });
   assert.equal(await get(`http://${host}/app-1.0.0.tgz`), compressed.toString("latin1"));
+});
+
+Deno.test("HttpClient follows 10 redirects", async () => {
+  await using server = await listenOnLoopback(http.createServer(({ url }, response) => {
+    const hops = Number(url!.slice(1));
+    response.writeHead(hops > 0 ? 302 : 200, { location: `/${hops - 1}` }).end("ok");
+  }));
+  assert.equal(await get(`http://127.0.0.1:${server.port}/10`), "ok");
+  await assert.rejects(get(`http://127.0.0.1:${server.port}/11`), /redirects more than 10 times/);
+});
+
+Deno.test("HttpClient selects the path and the login of a redirected request", async (t) => {
+  let location = "";
+  const echo: http.RequestListener = ({ url, headers }, response) => response.end(`${url} ${headers.authorization}`);
+  await using from = await listenOnLoopback(http.createServer((_, r) => r.writeHead(301, { location }).end()));
+  await using plain = await listenOnLoopback(http.createServer(echo));
+  await using secure = await listenOnLoopback(https.createServer(tls, echo));
+  const cases = [
+    ["UTF-8", `http://127.0.0.1:${plain.port}/b\xc3\xbcro`, "/b%C3%BCro undefined"],
+    ["a login in the URL", `http://u:p%40w@127.0.0.1:${plain.port}/b`, `/b Basic ${btoa("u:p@w")}`],
+    ["the same URL with TLS", `https://127.0.0.1:${secure.port}/a`, "/a Bearer own"],
+    ["another path with TLS", `https://127.0.0.1:${secure.port}/b`, "/b undefined"],
+    ["another query with TLS", `https://127.0.0.1:${secure.port}/a?signed`, "/a?signed undefined"],
+    ["another host with TLS", `https://localhost:${secure.port}/a`, "/a undefined"],
+    ["another port without TLS", `http://127.0.0.1:${plain.port}/a`, "/a undefined"],
+  ] as const;
+  for (const [name, target, expected] of cases) {
+    await t.step(name, async () => {
+      location = target;
+      const url = new URL(`http://127.0.0.1:${from.port}/a`);
+      using cleanup = new DisposableStack();
+      const client = cleanup.adopt(new HttpClient(url.origin, { ca }, { env: {} }), (client) => client.close());
+      const response = await client.send(url, { authorization: "Bearer own", signal: new AbortController().signal });
+      assert.equal(await response.text(), expected);
+      assert.doesNotMatch(response.url, /@/);
+    });
+  }
 });
