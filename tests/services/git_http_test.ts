@@ -221,3 +221,34 @@ test("A11 the URL's user name is used if the Secret has none", async (env, http)
   assert.equal(await fetchAs("organization", { password: AUTH.password }), "AuthFailed");
   assert.equal(await fetchAs("organization", { username: AUTH.user, password: AUTH.password }), "Succeeded");
 }, { auth: AUTH });
+
+test("a repository on a static file server is fetched, within the size limit", async (env) => {
+  await using server = Deno.serve(
+    { hostname: "127.0.0.1", port: 0, onListen() {} },
+    ({ url }) =>
+      Deno.readFile(env.git.bare + new URL(url).pathname)
+        .then((data) => new Response(data), () => new Response(null, { status: 404 })),
+  );
+  const url = `http://127.0.0.1:${server.addr.port}`;
+  const publish = async (files: Record<string, string>) => {
+    const commit = await env.git.commit(files);
+    await env.git.run(env.git.bare, "update-server-info");
+    await env.reconcile();
+    return commit;
+  };
+  env.api.put({ url, exclude: ["large"] });
+  const first = await publish({ a: "1" });
+  assert.equal(env.api.ready.status, "True", env.api.ready.message);
+  await publish({ a: "2" });
+  assert.deepEqual(await env.files(), { a: "2" });
+  await env.git.git("reset", "-q", "--hard", first);
+  await publish({ a: "3" });
+  assert.equal(env.api.events.filter((event) => event.includes("ForcePushed")).length, 1);
+  env.api.put({ url, ref: { commit: first } });
+  await env.reconcile();
+  assert.deepEqual(await env.files(), { a: "1" });
+  // Such a server sends loose objects, which are not stored as a pack.
+  env.api.put({ url, exclude: ["large"] });
+  await publish({ large: randomBytes(2 ** 21).toString("base64") });
+  assert.equal(env.api.ready.reason, "TooLarge");
+}, { limits: { packBytes: 2 ** 20 } });

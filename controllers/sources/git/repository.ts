@@ -17,7 +17,7 @@ import { pickRef, refPatterns, type RefSpec, type ResolvedRef } from "./remote_r
 export interface FetchLimits {
   /** Maximum size of the remote's ref list. @default 32 MiB */
   refBytes: number;
-  /** Maximum size of the downloaded pack files. @default 2 GiB */
+  /** Maximum size of the downloaded objects. @default 2 GiB */
   packBytes: number;
   /** Maximum memory of one git command with its helpers. @default 512 MiB */
   memoryBytes: number;
@@ -257,13 +257,16 @@ export class RemoteRepository {
     return this.#optionsFor(name);
   }
 
-  /** Runs `git fetch` and aborts it if the pack files exceed the size limit. */
+  /** Runs `git fetch` and aborts it if the downloaded objects exceed the size limit. */
   async #fetch(repository: GitOptions, flags: string[], specs: string[], input?: string): Promise<GitResult> {
     const tooLarge = new AbortController();
     const git = { ...repository, signal: AbortSignal.any([this.options.signal, tooLarge.signal]) };
+    const isTooLarge = async () => await directorySize(join(git.cwd, "objects")) > this.options.limits.packBytes;
+    let checking: Promise<void> | undefined;
     const watch = setInterval(() => {
-      directorySize(join(git.cwd, "objects", "pack")).then((bytes) => {
-        if (bytes > this.options.limits.packBytes) tooLarge.abort();
+      checking ??= isTooLarge().then((exceeds) => {
+        if (exceeds) tooLarge.abort();
+        checking = undefined;
       });
     }, this.options.limits.watchMs);
     try {
@@ -278,9 +281,14 @@ export class RemoteRepository {
       // Partial fetches require a named remote, so the URL is configured as "origin". Like git's own lazy fetch, a
       // fetch by object ID disables negotiation, which would look up the objects' history.
       const configArgs = input === undefined ? [] : ["-c", "fetch.negotiationAlgorithm=noop"];
-      const args = [...configArgs, "fetch", ...fixed, ...flags, "--", "origin", ...specs];
-      const result = await runGit(args, git, undefined, input);
-      if (await directorySize(join(git.cwd, "objects", "pack")) > this.options.limits.packBytes) throw this.#tooLarge();
+      const run = (flags: string[]) =>
+        runGit([...configArgs, "fetch", ...fixed, ...flags, "--", "origin", ...specs], git, undefined, input);
+      let result = await run(flags);
+      // A static file server can send only the complete history.
+      if (result.stderr.includes("dumb http transport does not support shallow")) {
+        result = await run(flags.filter((flag) => !/^--(depth|deepen)=/.test(flag)));
+      }
+      if (await isTooLarge()) throw this.#tooLarge();
       return result;
     } catch (error) {
       if (tooLarge.signal.aborted && !this.options.signal.aborted) throw this.#tooLarge();
@@ -314,7 +322,9 @@ function isHtml(headers: GitResult["headers"]): boolean {
 async function directorySize(folder: string): Promise<number> {
   let bytes = 0;
   for (const name of await readdir(folder).catch(() => [])) {
-    bytes += (await stat(join(folder, name)).catch(() => undefined))?.size ?? 0;
+    const path = join(folder, name);
+    const info = await stat(path).catch(() => undefined);
+    bytes += info?.isDirectory() ? await directorySize(path) : info?.size ?? 0;
   }
   return bytes;
 }
