@@ -5,6 +5,9 @@ import type { Duplex } from "node:stream";
 import { socketAddress } from "./address.ts";
 import { type ConnectOptions, isForwarded, openSocket } from "./connect.ts";
 
+/** The default of 16 KiB is too small for the cookies and security policies that some gateways add. */
+const MAX_HEADER_BYTES = 2 ** 20;
+
 export class ConnectionAgent extends http.Agent {
   readonly #origin: URL;
   readonly #settings: ConnectOptions;
@@ -28,7 +31,14 @@ export class ConnectionAgent extends http.Agent {
         headers["proxy-authorization"] = `Basic ${Buffer.from(login).toString("base64")}`;
       }
     }
-    return http.request({ ...socketAddress(origin), method, path, headers, agent: this });
+    return http.request({
+      ...socketAddress(origin),
+      method,
+      path,
+      headers,
+      agent: this,
+      maxHeaderSize: MAX_HEADER_BYTES,
+    });
   }
 
   override createConnection(_options: unknown, callback?: (error: Error | null, socket: Duplex) => void): Duplex {

@@ -135,3 +135,11 @@ Deno.test("HttpSession reuses a connection, and repeats a GET if the server has 
   session.close();
   assert.deepEqual([sockets.length, new Set(sockets).size], [4, 2]);
 });
+
+Deno.test("sendRequest() accepts large response headers, as Helm and kubectl do", async () => {
+  await using server = await listenOnLoopback(http.createServer((request, response) => {
+    response.setHeader("content-security-policy", "a".repeat(40_000));
+    echo(request, response);
+  }));
+  assert.equal((await sendRequest(`http://127.0.0.1:${server.port}/a`)).text, "GET 127.0.0.1 /a");
+});
