@@ -181,6 +181,13 @@ function confirmPass(set: ReleaseSet, id: string, step: number | undefined): Pro
       ? { failed: `${formatSet(set)} is not rolled out: ${text}` }
       : { pending: text };
   }
+  const passed = step === undefined ? undefined : listSteps(set)[step - 1];
+  if (passed?.revision === id && passed.state === "Done" && passed.reason === "Failed") {
+    const cause = `${
+      describeStep(set, passed.step)
+    } has a Release that the set cannot create or update: ${passed.message}`;
+    return { failed: `Revision ${describeRevision(set, id)} of ${formatSet(set)} is not rolled out: ${cause}` };
+  }
   if (step === undefined && id !== set.status?.revision && getRevision(set, id)?.incomplete) {
     const title = `Revision ${describeRevision(set, id)} of ${formatSet(set)}`;
     return {

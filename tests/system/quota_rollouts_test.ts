@@ -22,13 +22,43 @@ testFleet("a set does not promote past a Release that the quota rejects, and con
   await fleet.until(() => readProblems(fleet), /"Refused".*has 2 Releases, and its limit is 2.*maxReleases/);
   // This includes a retry of the rejected write.
   await fleet.expect({ web: "- 1" }, 330);
-  assert.doesNotMatch(await readRollout(fleet), /^Succeeded/);
+  assert.match(await readRollout(fleet), /^Failed.*exceeded quota/);
 
   await fleet.convoy.client.delete(RELEASES, { namespace: "default", name: "other" });
   await fleet.run(40);
   await fleet.expect({ web: "2 2" });
   await fleet.until(() => readRollout(fleet), /^Succeeded/);
 }, { maxReleases: 2, maxSources: 1 });
+
+for (
+  const [subject, spec, step] of [
+    ["an item", { ...byFolder, clusters: { names: ["c1"] } }, "final"],
+    ["a cluster", { strategy: { steps: [{ name: "both", clusters: { names: ["c1", "c2"] } }] } }, "both"],
+  ] as const
+) {
+  testFleet(`a wait for a step fails and names the quota that rejects ${subject} of the step`, {
+    ...app("a", "1", "apps/a"),
+    ...app("b", "1", "apps/b"),
+    ...app("other"),
+  }, async (fleet) => {
+    const wait = async (): Promise<void> => {
+      let isDone = false;
+      const command = fleet.cli("wait", "releaseset/web", "--step", step, "-n", "default");
+      command.catch(() => {}).finally(() => isDone = true);
+      while (!isDone) await fleet.run(1);
+      await command;
+    };
+    await fleet.applyRelease("other", "c1", inGit("other"));
+    await fleet.applySet("web", inGit("items" in spec ? "${{ item.path }}" : "apps/a"), spec);
+    await fleet.until(() => readRollout(fleet), /^Failed/);
+    await assert.rejects(wait(), /is not rolled out.*exceeded quota/);
+    assert.match(await readRollout(fleet), /exceeded quota/);
+
+    await fleet.convoy.client.delete(RELEASES, { namespace: "default", name: "other" });
+    await fleet.until(() => readRollout(fleet), /^Succeeded/);
+    await wait();
+  }, { maxReleases: 2 });
+}
 
 for (
   const [change, files] of Object.entries({

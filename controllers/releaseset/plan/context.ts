@@ -67,6 +67,12 @@ export function describeRestoreBlock(blocked: readonly ClusterState[]): Verdict 
   return { reason: "RestoreBlocked", message, isStuck: true };
 }
 
+/** Returns why the set cannot write the first blocked Release. That Release may not exist, so it cannot report it itself. */
+export function findBlockCause(states: readonly ClusterState[]): string | undefined {
+  const problem = states.flatMap(({ members }) => members).find(({ excluded }) => excluded === "Blocked")?.problem;
+  return problem && `${problem.reason}: ${problem.message}`;
+}
+
 export function formatClusters(states: readonly ClusterState[]): string {
   return formatNames(states.map(({ cluster }) => cluster));
 }

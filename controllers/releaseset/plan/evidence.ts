@@ -1,6 +1,6 @@
 /** Decides whether a step's clusters prove its revision. A step never passes because nothing is left to wait for. @module */
 import { formatNames } from "../../../shared/base/format/mod.ts";
-import { formatClusters, type StepContext } from "./context.ts";
+import { findBlockCause, formatClusters, type StepContext } from "./context.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
 const SKIP_HINT = "or run convoy approve --skip to continue without this step";
@@ -72,8 +72,8 @@ function isEvidence({ current, excluded, doubt }: ClusterState["members"][number
 }
 
 function describeBlocked(blocked: readonly ClusterState[]): Verdict {
-  const message = `No cluster of the current step can be updated (see status.problems): ${formatClusters(blocked)}`;
-  return { reason: "Failed", message, isStuck: true };
+  const summary = `No cluster of the current step can be updated (see status.problems): ${formatClusters(blocked)}`;
+  return { reason: "Failed", message: [summary, findBlockCause(blocked)].filter(Boolean).join("; "), isStuck: true };
 }
 
 function wait(message: string): Verdict {

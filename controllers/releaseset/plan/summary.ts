@@ -1,9 +1,16 @@
 /** Describes the state of each step, and derives the set's `RolloutSucceeded` condition from them. @module */
 import type { StepStatus } from "../../../shared/api/mod.ts";
-import { describeStep as formatStep, findApproval } from "../../../shared/api/state/mod.ts";
+import { describeStep as formatStep, findApproval, findSkip } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import type { Updates } from "./budget.ts";
-import { describeRestoreBlock, formatClusters, hasRestore, hasRolledOut, participates } from "./context.ts";
+import {
+  describeRestoreBlock,
+  findBlockCause,
+  formatClusters,
+  hasRestore,
+  hasRolledOut,
+  participates,
+} from "./context.ts";
 import { hasFailed } from "./failures.ts";
 import { describeLagging } from "./lagging.ts";
 import { mayUpdate } from "./rollout.ts";
@@ -77,7 +84,9 @@ export function describeStep(result: StepResult, updates: Updates): void {
     : "Pending";
   // A verdict about a newer revision would hide that the step still has to deploy its own.
   const lagging = verdict === result.running ? undefined : describeLagging(result, updates);
-  const message = [verdict?.message, lagging, result.queueHint].filter(Boolean).join(". ");
+  // A step passes without the Releases that the set cannot write, but it has not succeeded.
+  const blocked = state === "Done" && !findSkip(input.spec, status.step, revision) ? findBlockCause(own) : undefined;
+  const message = [verdict?.message, blocked, lagging, result.queueHint].filter(Boolean).join(". ");
   Object.assign(
     status,
     {
@@ -86,7 +95,7 @@ export function describeStep(result: StepResult, updates: Updates): void {
       ownClusters: own.length,
       clusterNames: own.length > 0 ? own.slice(0, MAX_CLUSTER_NAMES).map(({ cluster }) => cluster) : undefined,
       state,
-      reason: verdict?.reason,
+      reason: blocked ? "Failed" : verdict?.reason,
       message: message.slice(0, MAX_MESSAGE_LENGTH) || undefined,
       nextRevision: waiting || state === "WaitingForApproval" ? revision : undefined,
       checks: status.checks?.filter(({ name }) => step.checks?.some((check) => check.name === name)),
@@ -170,7 +179,7 @@ function conclude(results: readonly StepResult[]): Pick<Verdict, "reason" | "mes
   ];
   if (failed.length > 0) {
     const message = `Failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}${suffix}`;
-    return { reason: "Failed", message };
+    return { reason: "Failed", message: joinMessages(message, findBlockCause(failed)) };
   }
   if (observing > 0) suffix += `; ${formatCount(observing, "cluster")} only observed (observeOnly)`;
   if (active.length === 0) {
