@@ -50,7 +50,9 @@ export class ReleaseReconciler {
   async #runSteps(key: string, signal: AbortSignal): Promise<number | undefined> {
     const cached = this.deps.releases.get(key);
     if (!cached) return this.#forget(key);
-    const ctx = await load(this.deps, this.#caches, cached, signal);
+    // The role's signal aborts as soon as a shutdown starts, while a reconcile gets time to finish and store its result.
+    const writer = { ...this.deps.writer, signal };
+    const ctx = await load({ ...this.deps, writer }, this.#caches, cached, signal);
     if (!ctx) return RELIST_POLL_MS;
     using trace = this.#tracer.begin(ctx);
 
