@@ -3,6 +3,7 @@ import {
   checkPinnedImage,
   checkSourceGrant,
   checkSourceUrl,
+  type Cluster,
   clusterKey,
   getClusterAccess,
   getSourceRef,
@@ -14,6 +15,7 @@ import {
 } from "../../shared/api/mod.ts";
 import { getPinnedImage, isCurrent } from "../../shared/api/state/mod.ts";
 import { getReleaseTarget, type Target } from "../../shared/cluster/target/mod.ts";
+import type { Condition } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { Blocked } from "./common/blocked.ts";
 import type { TargetDeps, Uses } from "./context.ts";
@@ -56,10 +58,8 @@ export async function checkPreconditions(
     );
   }
   if (cluster?.spec.suspend) return new Blocked("Suspended", `Cluster ${name} is suspended (spec.suspend)`);
-  const reachable = findCondition(cluster?.status?.conditions, "Reachable");
-  if (reachable?.status === "False" && isCurrent(reachable, cluster!)) {
-    return new Blocked("ClusterUnreachable", `Cluster ${name}: ${reachable.reason}: ${reachable.message}`);
-  }
+  const outage = findOutage(cluster);
+  if (outage) return new Blocked("ClusterUnreachable", `Cluster ${name}: ${outage.reason}: ${outage.message}`);
   const target = await getTarget(ctx);
   if (lostClusters.has(key)) {
     await target.client.raw({ method: "GET", path: "/version", signal });
@@ -69,6 +69,12 @@ export async function checkPreconditions(
   const { epoch = target.epoch } = ctx.applyCache;
   const isReplaced = identity && status.clusterIdentity && identity !== status.clusterIdentity;
   return { target, identity, change: isReplaced ? "Replaced" : epoch === target.epoch ? undefined : "Restored" };
+}
+
+/** Returns the condition `Reachable` if it is False for the Cluster's current spec. */
+export function findOutage(cluster: Cluster | undefined): Condition | undefined {
+  const reachable = findCondition(cluster?.status?.conditions, "Reachable");
+  return reachable?.status === "False" && isCurrent(reachable, cluster!) ? reachable : undefined;
 }
 
 /** Returns the Release's target cluster, confined to its Grant. @throws TargetError */

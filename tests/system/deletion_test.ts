@@ -5,6 +5,7 @@ import { releaseRole } from "../../controllers/release/mod.ts";
 import { healthRole } from "../../observer/health/mod.ts";
 import {
   API_VERSION,
+  type Cluster,
   CLUSTERS,
   GIT_REPOSITORIES,
   NAMESPACES,
@@ -154,6 +155,28 @@ Deno.test("deletion on an unreachable cluster fails after deletionTimeout and co
   assert.ok(await isDeleted(t.client, RELEASE_INVENTORIES, WEB));
   t.fixture.sim().faults.set({});
   assert.deepEqual(await t.listRemaining(), ["a"]);
+});
+
+Deno.test("deletion names a known outage without waiting for a request to time out, and continues afterward", async () => {
+  await using t = await start({ "web/a.yaml": configMap("a") });
+  await t.kill();
+  // A tunnel that drops packets accepts requests and never responds.
+  t.fixture.sim().faults.set({ slow: 3_600_000 });
+  const c1 = { namespace: NS, name: "c1" };
+  const cluster = await t.client.get<Cluster>(CLUSTERS, c1);
+  const reachable = cluster.status!.conditions!.find(({ type }) => type === "Reachable")!;
+  const report = (change: object) => {
+    const body = { status: { conditions: [{ ...reachable, ...change }] } };
+    return t.client.patch(CLUSTERS, c1, { type: "merge", body }, { subresource: "status" });
+  };
+  await report({ status: "False", reason: "Unreachable", message: "the proxy does not respond" });
+  await t.deleteRelease();
+  t.fixture.run([releaseRole]);
+  await t.fixture.untilApplied("web", "ClusterUnreachable", /^Cannot delete 1 object: the proxy does not respond/);
+  t.fixture.sim().faults.set({});
+  await report({});
+  await t.untilDeleted();
+  assert.deepEqual(await t.listRemaining(), []);
 });
 
 Deno.test("deletion reports a missing Cluster or Secret and resumes when they are restored, without the source", async () => {

@@ -33,7 +33,7 @@ import { loadDeleteHooks } from "../hooks/uninstall.ts";
 import { omitTerminatingNamespace } from "../lifecycle/host_namespace.ts";
 import { removeNamespace } from "../lifecycle/namespace.ts";
 import { uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
-import { checkGrants, getTarget } from "../preconditions.ts";
+import { checkGrants, findOutage, getTarget } from "../preconditions.ts";
 import { describeRecovery, findByOwnerLabel } from "../prune/recover.ts";
 import { orphanEntries } from "../prune/remove.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
@@ -201,6 +201,9 @@ async function useTarget<T>(
     if (!clusters.get(key) && !isHubOnly(release)) {
       return new Blocked("ClusterNotFound", `Cluster ${key} does not exist; create it again`);
     }
+    // A request to a cluster that drops packets would report the outage only after its timeout.
+    const outage = isHubOnly(release) ? undefined : findOutage(clusters.get(key));
+    if (outage?.reason === "Unreachable") return new Blocked("ClusterUnreachable", outage.message);
     return { value: await use(await getTarget(ctx)) };
   });
   return result instanceof Blocked

@@ -132,7 +132,7 @@ export async function testOutages(system: System, target: KubeClient, tunnels: T
   await forEach(apps, async (app) => {
     const isReported = (release: Release): boolean =>
       deleted.includes(app)
-        ? hasCondition(release, "Healthy", "Unknown")
+        ? hasCondition(release, "Applied", "Unknown", "ClusterUnreachable")
         : ["Applied", "InSync", "Healthy"].every((type) =>
           hasCondition(release, type, "Unknown", "ClusterUnreachable")
         );
