@@ -5,8 +5,12 @@ import type { FinishedSpan } from "../base/tracing/mod.ts";
 
 type Change = Pick<HistoryEntry, "revision" | "valuesRevision" | "rollbackOf">;
 
-/** Returns the key of a revision's trace. Users compute trace IDs from it, so its format must not change. */
+/**
+ * Returns the key of a revision's trace. Users compute trace IDs from it, so its format must not change. A commit has one
+ * trace in a namespace, because a ReleaseSet deploys it from another GitRepository, without a branch.
+ */
 export function getTraceKey(kind: string, namespace: string, name: string, revision: string): string {
+  if (kind === "GitRepository") return `${kind}/${namespace}/${revision.slice(revision.lastIndexOf("@") + 1)}`;
   return `${kind}/${namespace}/${name}/${revision}`;
 }
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { convoyCommand } from "../../cli/common/self.ts";
-import { API_VERSION, HELM_REGISTRIES, RELEASES, SECRETS } from "../../shared/api/mod.ts";
+import { API_VERSION, HELM_REGISTRIES, RELEASE_SETS, RELEASES, SECRETS } from "../../shared/api/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import { annotated, job } from "../support/release/hooks.ts";
 import { ChartRepository } from "../support/sources/chart_repository.ts";
@@ -51,7 +51,7 @@ function createFiles({ image = "img:1", hookImage = "img:1", suspend = false, ti
 
 /** Computes a trace ID as the manual describes it. */
 const toTraceId = (key: string): string => createHash("sha256").update(key).digest("hex").slice(0, 32);
-const toCommitTraceId = (commit: string): string => toTraceId(`GitRepository/${NS}/apps/main@sha1:${commit}`);
+const toCommitTraceId = (commit: string): string => toTraceId(`GitRepository/${NS}/sha1:${commit}`);
 
 function formatSpan({ name, status, attributes }: ReceivedSpan): string {
   const subject = attributes["convoy.hook"] ?? attributes["convoy.wave"];
@@ -68,7 +68,7 @@ async function expectTrace(receiver: OtlpReceiver, traceId: string, expected: st
   const names = new Map(spans.map((span) => [span.spanId, span.name]));
   assert.equal(names.size, spans.length, "span IDs are unique");
   for (const { name, parentId } of spans) {
-    const parent = name === "fetch" ? /^$/ : /^(render|roll)/.test(name) ? /^fetch$/ : /^roll/;
+    const parent = name === "fetch" ? /^$/ : /^(pin|render|roll)/.test(name) ? /^fetch$/ : /^roll/;
     assert.match(names.get(parentId) ?? parentId, parent, `the parent of ${name}`);
   }
   return spans;
@@ -97,7 +97,7 @@ Deno.test("one trace follows a commit across three processes", async (t) => {
     OTEL_BSP_SCHEDULE_DELAY: "20",
   });
   await using processes = new AsyncDisposableStack();
-  processes.use(startRoles(system, "cluster,gitrepository,helmregistry", env("sources")));
+  processes.use(startRoles(system, "cluster,gitrepository,helmregistry,releaseset", env("sources")));
   processes.use(startRoles(system, "health,drift", { ...env("observer"), OTEL_EXPORTER_OTLP_PROTOCOL: "http/json" }));
   let controller = processes.use(startRoles(system, "release", env("release")));
   const commit = async (files: Record<string, string | null>) => toCommitTraceId(await system.repository.commit(files));
@@ -192,6 +192,19 @@ Deno.test("one trace follows a commit across three processes", async (t) => {
     await expectTrace(receiver, await commit({ "values.yaml": "fail: true" }), [FETCHED, "render: RenderFailed Error"]);
   });
 
+  await t.step("the Releases of a set are in the trace of the commit that it pins", async () => {
+    await system.client.delete(RELEASES, { namespace: NS, name: "chart" });
+    await eventually(async () => (await system.client.list(RELEASES)).items.length === 0, { timeout: 60_000 });
+    const traceId = await commit({ "set/a.yaml": configMap("set", { a: "1" }, NS) });
+    await expectTrace(receiver, traceId, [FETCHED]);
+    const template = { spec: { source: { git: { repository: "apps", path: "set" } } } };
+    const spec = { clusters: { names: ["c1"] }, template };
+    const metadata = { namespace: NS, name: "set" };
+    await system.apply(RELEASE_SETS, { apiVersion: API_VERSION, kind: "ReleaseSet", metadata, spec });
+    const steps = ["pin: Succeeded OK", "wave 0: Succeeded OK", "health: Healthy OK", "rollout: Succeeded OK"];
+    await expectTrace(receiver, traceId, [...RENDERED, ...steps]);
+  });
+
   await t.step("a failed fetch reports only its reason", async () => {
     await system.addRepository({ url: `${system.repository.url}/${SECRET}` }, "missing");
     const isFailure = ({ attributes }: ReceivedSpan) => attributes["convoy.source"] === `GitRepository/${NS}/missing`;
@@ -202,7 +215,7 @@ Deno.test("one trace follows a commit across three processes", async (t) => {
   await processes.disposeAsync();
   for (const { text } of receiver.requests) assert.ok(!text.includes(SECRET) && !text.includes(btoa(SECRET)));
   const succeeded = receiver.spans.filter((span) => formatSpan(span) === "rollout: Succeeded OK");
-  assert.equal(succeeded.length, 4, "no rollout is reported again later");
+  assert.equal(succeeded.length, 5, "no rollout is reported again later");
 });
 
 Deno.test("spans are exported on shutdown, and a collector that hangs blocks neither rollouts nor the exit", async () => {

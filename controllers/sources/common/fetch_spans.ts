@@ -1,4 +1,5 @@
 /** Records the fetch of each new revision as the root span of its trace. @module */
+import { ORIGINAL_REPOSITORY_ANNOTATION } from "../../../shared/api/mod.ts";
 import { recordSpan } from "../../../shared/base/tracing/mod.ts";
 import type { Condition, KubeObject } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
@@ -19,14 +20,17 @@ interface FetchedStatus {
 /** Records the revisions and the failure that `status` adds to a source. A poll that finds nothing new has no span. */
 export function recordFetchSpans(
   kind: string,
-  { metadata: { namespace = "", name }, status: before = {} }: KubeObject & { status?: FetchedStatus | undefined },
+  { metadata: { namespace = "", name, annotations }, status: before = {} }: KubeObject & {
+    status?: FetchedStatus | undefined;
+  },
   status: FetchedStatus,
   times: { start: number; end: number },
 ): void {
   const attributes = { "convoy.source": `${kind}/${namespace}/${name}` };
   for (const revision of listRevisions(status).difference(listRevisions(before))) {
     const trace = getTraceKey(kind, namespace, name, revision);
-    const span = { name: "fetch", trace, key: trace, ...times, result: "Succeeded" };
+    const identity = annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] ? { name: "pin" } : { name: "fetch", key: trace };
+    const span = { ...identity, trace, ...times, result: "Succeeded" };
     recordSpan({ ...span, attributes: { ...attributes, "convoy.revision": revision } });
   }
   const ready = findCondition(status.conditions, "Ready");
