@@ -1,8 +1,9 @@
 /** Entry point of the `convoy` program. Run `deno run -A mod.ts --help` to list its commands. @module */
 import process from "node:process";
 import { createConfirm } from "./cli/common/confirm.ts";
-import { runCommandLine } from "./cli/program.ts";
 import { VERSION } from "./cli/common/version.ts";
+import { loadCommands } from "./cli/load_commands.ts";
+import { runCommands } from "./cli/run_commands.ts";
 import { tuneAllocator } from "./shared/base/runtime/mod.ts";
 
 if (import.meta.main) {
@@ -11,7 +12,7 @@ if (import.meta.main) {
     const bytes = new TextEncoder().encode(text + "\n");
     for (let offset = 0; offset < bytes.length;) offset += stream.writeSync(bytes.subarray(offset));
   };
-  const code = await runCommandLine(Deno.args, {
+  const code = await runCommands(await loadCommands(Deno.args), Deno.args, {
     print: createPrinter(Deno.stdout),
     printError: createPrinter(Deno.stderr),
     confirm: createConfirm(),

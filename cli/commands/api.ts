@@ -30,14 +30,6 @@ const SCHEMAS_HELP: CommandHelp = {
   },
 };
 
-const VERSION_HELP: CommandHelp = {
-  group: "other",
-  summary: "Print the version",
-  examples: {
-    "Print only the version number": "convoy version -o name",
-  },
-};
-
 export function addApi(program: Command, print: Print): void {
   const api = addCommand(program, "api", API_HELP).description("Inspect Convoy's API definitions.");
   addCommand(api, "crds", CRDS_HELP)
@@ -77,24 +69,4 @@ async function printSchemas(name: string | undefined, folder: string | undefined
     await Deno.writeTextFile(join(folder, file), `${serialize(schema, "json")}\n`);
     print(join(folder, file));
   }
-}
-
-export interface Version {
-  convoy: string;
-  deno: string;
-  platform: string;
-}
-
-export function addVersion(program: Command, print: Print, version: Version): void {
-  const summary = `convoy ${version.convoy} (deno ${version.deno}, ${version.platform})`;
-  program.version(summary, "--version", "print the version");
-  addCommand(program, "version", VERSION_HELP)
-    .description("Print the Convoy version, the Deno version and the platform.")
-    .option("-o, --output <format>", "output format: table|json|yaml|name", "table")
-    .action((options: { output: string }) => {
-      const format = parseFormat(options.output, ["table", "json", "yaml", "name"]);
-      if (format === "name") print(version.convoy);
-      else if (format === "table") print(summary);
-      else print(serialize(version, format));
-    });
 }

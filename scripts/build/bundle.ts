@@ -32,7 +32,8 @@ export async function buildBundle(dir: string = DIST): Promise<string> {
 
   const bundle = join(dir, "convoy.js");
   await Deno.mkdir(dir, { recursive: true });
-  await Deno.writeTextFile(bundle, escapeUnicode(`const CONVOY_ASSETS = {\n${assets.join("")}};\n${code}${comment}\n`));
+  const text = `${listImports(code)}const CONVOY_ASSETS = {\n${assets.join("")}};\n${code}${comment}\n`;
+  await Deno.writeTextFile(bundle, escapeUnicode(text));
   for (const [name, text] of Object.entries(licenses)) await Deno.writeTextFile(join(dir, name), text);
   await Deno.writeTextFile(join(dir, "convoy.cdx.json"), formatSbom(packages));
   await smokeTest(bundleCommand(bundle));
@@ -46,6 +47,15 @@ function link(entry: string): Promise<string> {
     await run([Deno.execPath(), "bundle", "--platform=deno", "--quiet", "-o", output, entry], ROOT);
     return await Deno.readTextFile(output);
   });
+}
+
+/**
+ * Repeats the imports of built-in modules, for the start of the bundle. On every start, V8 counts the lines up to the
+ * first import of each module, which takes a quarter of a second if they follow the assets.
+ */
+function listImports(code: string): string {
+  const specifiers = new Set(code.match(/(?<=\bfrom\s*)"node:[\w/]+"/g));
+  return [...specifiers].map((specifier) => `import ${specifier};\n`).join("");
 }
 
 function formatAsset(path: string, content: Uint8Array): string {

@@ -1,0 +1,65 @@
+/** Builds the `convoy` command tree from loaded commands, and maps errors to exit codes. @module */
+import { Command, CommanderError } from "commander";
+import { escapeControls } from "../shared/base/runtime/mod.ts";
+import type { CommandIo } from "./commands/shared.ts";
+import { addVersion, type Version } from "./commands/version.ts";
+import { ExitCodeError, formatError, UsageError } from "./common/output.ts";
+import { GROUPS, sortByGroup } from "./common/help.ts";
+import { moveLeadingFlags } from "./common/leading_flags.ts";
+import { addTracing } from "./common/tracing.ts";
+import type { AddCommands } from "./load_commands.ts";
+
+/**
+ * 0 is success, 1 a failure and 2 a usage error. `diff` and `plan` use 1 for differences and 2 for every failure. `check` uses 3
+ * for a check that it could not make.
+ */
+export type ExitCode = 0 | 1 | 2 | 3;
+
+export interface ProgramIo extends CommandIo {
+  version: Version;
+}
+
+/** Builds the command tree without running it. */
+export function buildProgram(commands: readonly AddCommands[], io: ProgramIo): Command {
+  const program = new Command("convoy")
+    .description("Deploy applications to many Kubernetes clusters and report the state of every object.")
+    .configureHelp({ minWidthToWrap: 20, subcommandTerm: (command) => command.name() })
+    .exitOverride()
+    .configureOutput({
+      writeOut: (text) => io.print(text.trimEnd()),
+      writeErr: (text) => io.printError(text.trimEnd()),
+    });
+  for (const add of commands) add(program, io);
+  addVersion(program, io.print, io.version);
+  program.commandsGroup(`${GROUPS.other}:`).helpCommand("help [command]", "Show the help of a command");
+  addTracing(program, io.version.convoy);
+  sortByGroup(program);
+  return program;
+}
+
+/** Runs one command line and returns its exit code. Errors are printed, and control characters are escaped. */
+export async function runCommands(
+  commands: readonly AddCommands[],
+  args: readonly string[],
+  output: ProgramIo,
+): Promise<ExitCode> {
+  const io: ProgramIo = {
+    print: (text) => output.print(escapeControls(text)),
+    printError: (text) => output.printError(escapeControls(text)),
+    confirm: output.confirm,
+    version: output.version,
+  };
+  try {
+    const program = buildProgram(commands, io);
+    await program.parseAsync(moveLeadingFlags(program, args), { from: "user" });
+    return 0;
+  } catch (error) {
+    if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
+    if (error instanceof ExitCodeError) {
+      if (error.cause !== undefined) io.printError(`error: ${formatError(error.cause)}`);
+      return error.code;
+    }
+    io.printError(`error: ${formatError(error)}`);
+    return error instanceof UsageError ? 2 : 1;
+  }
+}
