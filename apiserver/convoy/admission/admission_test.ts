@@ -181,6 +181,22 @@ Deno.test("admission: two Releases of one chart cause a warning only if they hav
   }
 });
 
+Deno.test("admission: a directory counts as a chart while its latest Render is one", async () => {
+  await using server = await openServer();
+  await server.send("POST", `${CONVOY}/releases`, release("one"));
+  const warns = async (): Promise<boolean> => {
+    const { warnings } = await server.send("POST", `${CONVOY}/releases?dryRun=All`, release("two"));
+    return warnings.some((warning) => warning.includes("has the same cluster"));
+  };
+  const row = { revision: "v1", size: 1, objects: 1, time: "2026-01-01T00:00:00Z" };
+  const chart = { ...row, renderRef: "a", chart: { name: "shop", version: "1.0.0" } };
+  for (const renders of [[], [chart], [chart, { ...row, renderRef: "b" }]]) {
+    const { code, body } = await server.send("PATCH", `${CONVOY}/releases/one/status`, { status: { renders } }, MERGE);
+    assert.equal(code, 200, String(body.message));
+    await eventually(async () => await warns() === (renders.length !== 1));
+  }
+});
+
 Deno.test("U18: createNamespace: true is rejected with the form that works", async () => {
   await using server = await openServer();
   const spec = { render: { targetNamespace: "shop" }, createNamespace: true };

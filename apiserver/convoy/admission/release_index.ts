@@ -15,6 +15,9 @@ interface IndexedRelease {
   releaseName: string;
   /** Whether the source is known to be a chart. For a directory, that can show only after its first render. */
   isChart: boolean;
+  /** Whether the spec alone shows that. */
+  isDeclaredChart: boolean;
+  generation: string;
 }
 
 /** Builds the index entry for a Release, or returns undefined if it has no cluster or source. */
@@ -37,15 +40,24 @@ export function toIndexedRelease(release: JsonObject, requestNamespace = ""): In
   const namespace = stringField(meta, "namespace") || requestNamespace;
   const namespaceOf = (field: string): string => stringField(objectField(spec, field), "namespace") || namespace;
   const references = [`${namespaceOf("cluster")} Cluster/${cluster}`, `${namespaceOf("source")} ${location[0]}`];
+  const isDeclaredChart = isObject(chart) || render["type"] === "Helm" || isObject(render["helm"]);
   return {
     namespace,
     name: stringField(meta, "name"),
     references,
     overlapKey: JSON.stringify([references, path, targetNamespace]),
     releaseName: stringField(objectField(render, "helm"), "releaseName") || stringField(meta, "name"),
-    isChart: isObject(chart) || render["type"] === "Helm" || isObject(render["helm"]) ||
-      isObject(objectItems(objectField(release, "status")["renders"]).at(-1)?.["chart"]),
+    isChart: isDeclaredChart || isObject(objectItems(objectField(release, "status")["renders"]).at(-1)?.["chart"]),
+    isDeclaredChart,
+    generation: String(meta["generation"]),
   };
+}
+
+/** Whether the stored JSON of a Release certainly has the same entry. Parsing it at every status write would be costly. */
+function isUnchanged({ generation, isChart, isDeclaredChart }: IndexedRelease, json: string): boolean {
+  // The metadata comes first, and has no other number of this name.
+  if (/"generation":(\d+)/.exec(json)?.[1] !== generation) return false;
+  return isDeclaredChart || !(isChart || json.includes('"chart":{'));
 }
 
 /** Release names by index key, in insertion order. */
@@ -66,6 +78,8 @@ export class ReleaseIndex implements Follower {
   }
 
   set(key: string, value: string): void {
+    const before = this.#entries.get(key);
+    if (before && isUnchanged(before, value)) return;
     let entry: IndexedRelease | undefined;
     try {
       const object = parseJson(value);
@@ -73,7 +87,6 @@ export class ReleaseIndex implements Follower {
     } catch {
       // A Release that cannot be parsed is omitted from the index.
     }
-    const before = this.#entries.get(key);
     if (before && entry && before.overlapKey === entry.overlapKey) return void this.#entries.set(key, entry);
     this.remove(key);
     if (!entry) return;
