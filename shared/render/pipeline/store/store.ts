@@ -213,12 +213,15 @@ export async function deleteRender(
   }
 }
 
-const caches = new WeakMap<KubeClient, LRUCache<string, StoredRender>>();
+type CachedRender = { render: StoredRender; size: number };
+
+const caches = new WeakMap<KubeClient, LRUCache<string, CachedRender>>();
 const reading = new WeakMap<KubeClient, Map<string, Promise<StoredRender>>>();
 
-/** Replaces a client's cache of parsed Renders with one that holds at most `max` of them. */
-export function limitRenderCache(client: KubeClient, max: number): void {
-  caches.set(client, new LRUCache({ max, maxSize: CACHE_BYTES }));
+/** Replaces a client's cache of parsed Renders with one that holds `count` of them, or more if they are small. */
+export function limitRenderCache(client: KubeClient, count: number): void {
+  const sizeCalculation = ({ size }: CachedRender): number => Math.max(size, Math.min(16 * size, CACHE_BYTES / count));
+  caches.set(client, new LRUCache({ maxSize: CACHE_BYTES, sizeCalculation }));
 }
 
 /** Removes a Render from a client's cache. */
@@ -231,17 +234,18 @@ export function evictRender(client: KubeClient, namespace: string, renderRef: st
  * @throws RenderStoreError, or the API server's StatusError
  */
 export async function getRender(client: KubeClient, namespace: string, renderRef: string): Promise<StoredRender> {
-  const cache = caches.get(client) ?? new LRUCache({ max: 4096, maxSize: CACHE_BYTES });
+  const cache = caches.get(client) ??
+    new LRUCache<string, CachedRender>({ max: 4096, maxSize: CACHE_BYTES, sizeCalculation: ({ size }) => size });
   caches.set(client, cache);
   const key = `${namespace}/${renderRef}`;
   const cached = cache.get(key);
-  if (cached) return cached;
+  if (cached) return cached.render;
   const running = reading.get(client) ?? new Map<string, Promise<StoredRender>>();
   reading.set(client, running);
   let read = running.get(key);
   if (!read) {
     read = readRender(client, namespace, renderRef).then(({ size, ...render }) => {
-      cache.set(key, render, { size: Math.max(1, size) });
+      cache.set(key, { render, size: Math.max(1, size) });
       return render;
     }).finally(() => running.delete(key));
     running.set(key, read);

@@ -3,7 +3,14 @@ import { randomBytes } from "node:crypto";
 import type { Render } from "../../../api/mod.ts";
 import { cloneJson } from "../../../base/json/mod.ts";
 import { failure, type KubeClient, type Unstructured } from "../../../kube/client/mod.ts";
-import { CHUNK_CHARACTERS, computeRenderRef, getRender, putRender, RenderStoreError } from "../mod.ts";
+import {
+  CHUNK_CHARACTERS,
+  computeRenderRef,
+  getRender,
+  limitRenderCache,
+  putRender,
+  RenderStoreError,
+} from "../mod.ts";
 
 /** Creates a client that stores Renders in memory and logs its requests. */
 function fakeClient() {
@@ -144,4 +151,18 @@ Deno.test("putRender() adopts the Renders of a Release that was deleted and recr
   assert.ok(stored.size >= 2);
   for (const render of stored.values()) assert.deepEqual(render.metadata.ownerReferences?.map((o) => o.uid), ["u2"]);
   assert.ok(stored.has(renderRef));
+});
+
+Deno.test("a limited cache holds its number of large Renders, and more of the small ones", async () => {
+  for (const [length, reads] of [[10, 3], [2 ** 21, 6]] as const) {
+    const { client, log } = fakeClient();
+    limitRenderCache(client, 2);
+    const names: string[] = [];
+    for (const name of ["a", "b", "c"]) {
+      names.push((await putRender(client, release, "r", [object(name, { v: "x".repeat(length) })])).renderRef);
+    }
+    log.length = 0;
+    for (const name of [...names, ...names]) await getRender(client, "team", name);
+    assert.equal(log.length, reads);
+  }
 });
