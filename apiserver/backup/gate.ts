@@ -55,6 +55,7 @@ export async function openRestoreGate(storage: Storage, deps: { clock: Clock; lo
   return {
     expires: storage.expires ?? false,
     get: (key) => read(key, () => storage.get(key)),
+    getCached: (key) => isRestoring ? undefined : storage.getCached?.(key),
     list: (prefix, options) => read(prefix, () => storage.list(prefix, options), options?.revision),
     create: (key, ...rest) => write(key, () => storage.create(key, ...rest)),
     update: (key, ...rest) => write(key, () => storage.update(key, ...rest)),

@@ -32,6 +32,34 @@ export function storedToJson(kind: ServedKind, version: ServedVersion, text: str
   return `${head}"resourceVersion":"${revision}"${comma}${text.slice(at)}`;
 }
 
+const MANAGED_FIELDS = '"managedFields":[';
+
+/** Removes `metadata.managedFields` from the JSON of a stored object. */
+export function cutManagedFields(text: string): string {
+  const start = text.indexOf(MANAGED_FIELDS);
+  if (start < 0) return text;
+  // Inside the metadata, only this field is an array of that name. It can also occur later, as in Helm values.
+  if (findClosingBracket(text, text.indexOf(META) + META.length, start) < start) return text;
+  const end = findClosingBracket(text, start + MANAGED_FIELDS.length, text.length) + 1;
+  if (text[end] === ",") return text.slice(0, start) + text.slice(end + 1);
+  return text.slice(0, text[start - 1] === "," ? start - 1 : start) + text.slice(end);
+}
+
+/** Returns the position of the bracket that ends the object or array around `from`, or `limit` if it comes later. */
+function findClosingBracket(json: string, from: number, limit: number): number {
+  let depth = 0;
+  let isInString = false;
+  for (let i = from; i < limit; i++) {
+    const char = json[i];
+    if (char === '"') isInString = !isInString;
+    else if (char === "\\") i++;
+    else if (isInString) continue;
+    else if (char === "{" || char === "[") depth++;
+    else if ((char === "}" || char === "]") && depth-- === 0) return i;
+  }
+  return limit;
+}
+
 /** Parses a stored object in an API version and sets its resourceVersion. The caller may mutate the result. */
 export function parseStored(kind: ServedKind, version: ServedVersion, text: string, revision: number): JsonObject {
   const stored = parseJson(text) as JsonObject;

@@ -131,6 +131,11 @@ export interface Storage {
   /** True if the store itself deletes keys whose `ttlSeconds` have elapsed, as etcd does with leases. @default false */
   readonly expires?: boolean;
   get(key: string): Promise<StoredValue | undefined>;
+  /**
+   * Returns a value without a round trip, if one is cached. It may be outdated, so use it only as the base of a
+   * compare-and-swap. Only remote stores implement it.
+   */
+  getCached?(key: string): StoredValue | undefined;
   /** Lists the values whose keys start with `prefix`, in key order. @throws StorageCompacted, StorageFuture */
   list(prefix: string, options?: ListOptions): Promise<StoragePage>;
   /** Stores a new key. @throws StorageConflict if the key already exists. */

@@ -84,6 +84,7 @@ export async function startLoops(
         ? { client: emptyWhenUndiscovered(shared.client, clock) }
         : {}),
       // No role reads managedFields from the cache, and they make up half of an object's size.
+      dropManagedFields: true,
       transform: dropManagedFields,
       backoff: { maxMs: 1_500 },
       ...(connectLocal ? {} : { idleMs: API_TIMEOUT_MS }),

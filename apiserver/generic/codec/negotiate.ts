@@ -9,7 +9,7 @@ export interface ResponseFormat {
   /** The meta.k8s.io version (`v1` or `v1beta1`) to use for a Table or PartialObjectMetadata. */
   version: string;
   yaml: boolean;
-  /** Omits managedFields from the rows of a listed Table. They are most of its size. */
+  /** Omits managedFields, which are half of an object, from lists, watch events and the responses to writes. */
   dropManagedFields?: true;
 }
 
@@ -63,13 +63,11 @@ export function negotiate(
     const { type, params } = clause;
     const yaml = type === "application/yaml";
     if (!yaml && type !== "application/json" && type !== "*/*" && type !== "application/*") continue;
-    if (!requestsConversion(clause)) return { as: "object", version: "v1", yaml };
+    const drop = params["drop"] === "metadata.managedFields" && { dropManagedFields: true } as const;
+    if (!requestsConversion(clause)) return { as: "object", version: "v1", yaml, ...drop };
     if (!convertible || params["g"] !== "meta.k8s.io" || !/^v1(beta1)?$/.test(params["v"] ?? "")) continue;
     const as = params["as"];
-    if (as === "Table") {
-      const drop = params["drop"] === "metadata.managedFields";
-      return { as, version: params["v"]!, yaml, ...drop ? { dropManagedFields: true } : {} };
-    }
+    if (as === "Table") return { as, version: params["v"]!, yaml, ...drop };
     if (as !== "PartialObjectMetadata" && as !== "PartialObjectMetadataList") continue;
     if (deferListCheck || (as === "PartialObjectMetadataList") === list) return { as, version: params["v"]!, yaml };
   }

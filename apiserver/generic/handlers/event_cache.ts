@@ -2,7 +2,7 @@
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { ServedKind, ServedVersion } from "../registry.ts";
 import type { StorageEvent } from "../../storage/mod.ts";
-import { parseStored, storedToJson } from "../stored.ts";
+import { cutManagedFields, parseStored, storedToJson } from "../stored.ts";
 
 /** A storage event with lazily computed representations. */
 export class SharedEvent {
@@ -27,10 +27,10 @@ export class SharedEvent {
   }
 
   /** Returns the object's JSON in an API version, with the event's revision as its resourceVersion. */
-  json(kind: ServedKind, version: ServedVersion, previous: boolean): string {
-    return this.text(`${version.apiVersion} ${previous}`, () => {
+  json(kind: ServedKind, version: ServedVersion, previous: boolean, dropManagedFields = false): string {
+    return this.text(`${version.apiVersion} ${previous} ${dropManagedFields}`, () => {
       const text = previous ? this.event.previous! : this.event.value;
-      return storedToJson(kind, version, text, this.event.revision);
+      return storedToJson(kind, version, dropManagedFields ? cutManagedFields(text) : text, this.event.revision);
     });
   }
 }

@@ -12,7 +12,7 @@ import {
   type StoragePage,
   type StoredValue,
 } from "../../storage/mod.ts";
-import { parseStored, storedToJson } from "../stored.ts";
+import { cutManagedFields, parseStored, storedToJson } from "../stored.ts";
 import { parseIncludeObject, partialMetadata, serializeTable, serializeTableRow } from "./table.ts";
 import { forbiddenField, notSupported } from "../field_error.ts";
 import { findJsonSyntaxError } from "../codec/go_json.ts";
@@ -173,10 +173,10 @@ export async function listObjects(
   let listRevision = revision;
   const addItem = (item: StoredValue): void => {
     let object: JsonObject | undefined;
-    const parse = () => object ??= parseStored(kind, version, item.value, item.revision);
+    const text = () => format.dropManagedFields ? cutManagedFields(item.value) : item.value;
+    const parse = () => object ??= parseStored(kind, version, text(), item.revision);
     if (!matchesListSelector(selector, item.value, parse, item)) return;
-    const toJson = () => storedToJson(kind, version, item.value, item.revision);
-    if (format.dropManagedFields) delete (parse().metadata as JsonObject).managedFields;
+    const toJson = () => storedToJson(kind, version, text(), item.revision);
     if (format.as === "object") parts.push(toListItem(kind, toJson()));
     else if (format.as !== "Table") parts.push(stringifyJson(partialMetadata(parse(), format.version)));
     else parts.push(serializeTableRow(version, parse(), toJson, include, ctx.now, format.version));

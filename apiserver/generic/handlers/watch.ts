@@ -11,7 +11,7 @@ import type { ServedResource } from "../registry.ts";
 import { isTrue } from "../request_info.ts";
 import { matchesListSelector, parseSelector, type Selector } from "./selectors.ts";
 import { type Storage, StorageCompacted, type StorageEvent, type StoredValue } from "../../storage/mod.ts";
-import { listPages, parseStored, storedToJson } from "../stored.ts";
+import { cutManagedFields, listPages, parseStored, storedToJson } from "../stored.ts";
 import { type IncludeObject, parseIncludeObject, partialMetadata, serializeTable, serializeTableRow } from "./table.ts";
 import { forbiddenField, notSupported } from "../field_error.ts";
 
@@ -228,18 +228,18 @@ class EventEncoder {
     let object: JsonObject | undefined;
     const parse = () => object ??= parseStored(kind, version, text, revision);
     if (!matchesListSelector(this.selector, text, parse, stored)) return "";
-    return `{"type":"ADDED","object":${
-      this.#encodeObject(() => storedToJson(kind, version, text, revision), parse)
-    }}\n`;
+    const json = storedToJson(kind, version, this.format.dropManagedFields ? cutManagedFields(text) : text, revision);
+    return `{"type":"ADDED","object":${this.#encodeObject(() => json, parse)}}\n`;
   }
 
   #encodeLine(type: string, shared: SharedEvent, previous: boolean): string {
     const { kind, version } = this.served;
-    const json = () => shared.json(kind, version, previous);
+    const { dropManagedFields = false } = this.format;
+    const json = () => shared.json(kind, version, previous, dropManagedFields);
     // All watchers share the same string, so the transport only has to encode it once.
     if (this.format.as === "object") {
       return shared.text(
-        `line ${type} ${version.apiVersion} ${previous}`,
+        `line ${type} ${version.apiVersion} ${previous} ${dropManagedFields}`,
         () => `{"type":"${type}","object":${json()}}\n`,
       );
     }

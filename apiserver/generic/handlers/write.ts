@@ -74,6 +74,8 @@ export interface WriteResult {
   text?: string;
   /** Undefined for a dry-run create. */
   revision: number | undefined;
+  /** Whether the write removed the last finalizer, and with it the object. */
+  isRemoved?: true;
 }
 
 /** Metadata fields whose client-supplied values are ignored on create. */
@@ -274,6 +276,9 @@ export async function updateObject(
 ): Promise<WriteResult> {
   const { served } = req;
   const key = buildStorageKey(served.kind, req.namespace, req.name);
+  const cached = options.readOnly && !req.query.dryRun ? host.storage.getCached?.(key) : undefined;
+  const result = cached && await updateCached(host, req, options, cached);
+  if (result) return result;
   for (let attempt = 1;; attempt++) {
     const stored = await host.storage.get(key);
     if (!stored) {
@@ -287,27 +292,60 @@ export async function updateObject(
         throw error;
       }
     }
-    const liveCache = options.readOnly && served.kind.custom ? host.liveCache : undefined;
-    const live = liveCache
-      ? liveCache.read(served, stored)
-      : parseStored(served.kind, served.version, stored.value, stored.revision);
-    if (options.uid && options.uid !== getMetaString(live, "uid")) {
-      throw uidMismatchError(req, options.uid, getMetaString(live, "uid"));
-    }
-    const now = rfc3339(host.clock.now());
-    const change = await options.change(live, now);
     try {
-      const written = await commit(host, req, stored, live, change);
-      if (liveCache && written.revision !== stored.revision) {
-        if (written.text === undefined) liveCache.delete(key);
-        else liveCache.set(served, { key, value: written.text, revision: written.revision! }, written.object);
-      }
-      return written;
+      return await updateStored(host, req, options, stored);
     } catch (error) {
       if (!(error instanceof StorageConflict)) throw error;
       if (attempt >= MAX_ATTEMPTS) throw conflict(served.kind.gr, req.name, OBJECT_MODIFIED);
     }
   }
+}
+
+/**
+ * Updates an object without reading it first, as kube-apiserver does. A write proves that `cached` was current. Any
+ * other result, such as a rejection or a no-op, counts only if a read confirms that. Otherwise, returns undefined.
+ */
+async function updateCached(
+  host: WriteHost,
+  req: WriteRequest,
+  options: UpdateObjectOptions,
+  cached: StoredValue,
+): Promise<WriteResult | undefined> {
+  const isCurrent = async (): Promise<boolean> => (await host.storage.get(cached.key))?.revision === cached.revision;
+  const counts = [req.warnings.length, req.successWarnings.length] as const;
+  try {
+    const written = await updateStored(host, req, options, cached);
+    if (written.isRemoved || written.revision !== cached.revision || await isCurrent()) return written;
+  } catch (error) {
+    if (!(error instanceof StorageConflict) && (!(error instanceof StatusError) || await isCurrent())) throw error;
+  }
+  req.warnings.splice(counts[0]);
+  req.successWarnings.splice(counts[1]);
+}
+
+/** Makes one attempt to update an object. @throws StorageConflict if `stored` is outdated */
+async function updateStored(
+  host: WriteHost,
+  req: WriteRequest,
+  options: UpdateObjectOptions,
+  stored: StoredValue,
+): Promise<WriteResult> {
+  const { served } = req;
+  const { key } = stored;
+  const liveCache = options.readOnly && served.kind.custom ? host.liveCache : undefined;
+  const live = liveCache
+    ? liveCache.read(served, stored)
+    : parseStored(served.kind, served.version, stored.value, stored.revision);
+  if (options.uid && options.uid !== getMetaString(live, "uid")) {
+    throw uidMismatchError(req, options.uid, getMetaString(live, "uid"));
+  }
+  const change = await options.change(live, rfc3339(host.clock.now()));
+  const written = await commit(host, req, stored, live, change);
+  if (liveCache && written.revision !== stored.revision) {
+    if (written.text === undefined) liveCache.delete(key);
+    else liveCache.set(served, { key, value: written.text, revision: written.revision! }, written.object);
+  }
+  return written;
 }
 
 function uidMismatchError({ served, name }: WriteRequest, expected: string, uid: string) {
@@ -373,7 +411,7 @@ async function commit(
     if (req.query.dryRun) return { object: next, created: false, revision: stored.revision };
     // Like kube-apiserver, respond with the last resourceVersion of the object.
     await host.storage.delete(stored.key, stored.revision);
-    return { object: withRevision(next, stored.revision), created: false, revision: stored.revision };
+    return { object: withRevision(next, stored.revision), created: false, revision: stored.revision, isRemoved: true };
   }
   const text = serializeWithinLimit(host.maxObjectBytes, next, !mayDropManagedFields, kind.storage.apiVersion);
   if (req.query.dryRun || text === stored.value) {

@@ -153,7 +153,8 @@ export function serializeWithinLimit(
   apiVersion?: string,
 ): string {
   let text = toStored(apiVersion ? { ...object, apiVersion } : object);
-  if (byteLength(text) <= maxBytes) return text;
+  // A UTF-16 code unit takes at most three bytes.
+  if (text.length * 3 <= maxBytes || byteLength(text) <= maxBytes) return text;
   if (!keepManagedFields) {
     const stripped = cloneJson(object);
     delete ensureMetadata(stripped).managedFields;

@@ -17,9 +17,12 @@ function containsDefaults(node: SchemaNode): boolean {
   return found;
 }
 
-/** Sets missing fields to their defaults in place. A null in a non-nullable field is treated as missing. */
+/**
+ * Sets missing fields to their defaults in place. A null in a non-nullable field is treated as missing. Frozen values
+ * come from a stored object, and are skipped.
+ */
 export function applyDefaults(node: SchemaNode | undefined, value: JsonValue): void {
-  if (!node || typeof value !== "object" || value === null || !containsDefaults(node)) return;
+  if (!node || typeof value !== "object" || value === null || Object.isFrozen(value) || !containsDefaults(node)) return;
   if (Array.isArray(value)) {
     const item = node.element;
     if (!item) return;

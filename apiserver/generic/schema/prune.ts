@@ -9,9 +9,10 @@ const EMBEDDED = new Set(["apiVersion", "kind", "metadata"]);
 /**
  * Deletes undeclared fields in place and appends their paths to `dropped` in traversal order. With
  * `x-kubernetes-preserve-unknown-fields`, undeclared fields are preserved, but declared fields are still pruned.
+ * Frozen values come from a stored object, and are skipped here and in {@link pruneNulls}.
  */
 export function prune(node: SchemaNode | undefined, value: JsonValue, dropped: string[], path = ""): void {
-  if (!node || node.kind === "any" || typeof value !== "object" || value === null) return;
+  if (!node || node.kind === "any" || Object.isFrozen(value) || typeof value !== "object" || value === null) return;
   if (Array.isArray(value)) {
     value.forEach((v, i) => {
       if (node.kind !== "list") pruneAll(v, dropped, indexPath(path, i));
@@ -59,7 +60,7 @@ function pruneAll(value: JsonValue, dropped: string[], path: string): void {
 
 /** Deletes nulls from fields that are not nullable and have no default. */
 export function pruneNulls(node: SchemaNode | undefined, value: JsonValue): void {
-  if (!node || typeof value !== "object" || value === null) return;
+  if (!node || typeof value !== "object" || value === null || Object.isFrozen(value)) return;
   if (Array.isArray(value)) {
     if (node.element) { for (const v of value) pruneNulls(node.element, v); }
     return;

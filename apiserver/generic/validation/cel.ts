@@ -82,6 +82,9 @@ function report(run: Evaluation, error: FieldError, ratchets: () => boolean): vo
   else if (run.warnings.length < MAX_ERRORS) run.warnings.push(`${error.field}: ${error.message}`);
 }
 
+/** Frozen values that have passed the rules of a schema as their own previous value, such as a spec in a status write. */
+const passed = new WeakMap<object, SchemaNode>();
+
 /** Evaluates rules recursively. `parentUnchanged` is true inside a list that the update did not change. */
 function walk(
   node: SchemaNode,
@@ -92,6 +95,20 @@ function walk(
   parentUnchanged: boolean,
 ): void {
   if (value === null || !hasCelRules(node)) return;
+  const isShared = value === old && typeof value === "object" && Object.isFrozen(value);
+  if (isShared && passed.get(value) === node) return;
+  evaluate(node, value, old, path, run, parentUnchanged);
+  if (isShared && run.errors.length + run.warnings.length === 0) passed.set(value, node);
+}
+
+function evaluate(
+  node: SchemaNode,
+  value: Exclude<JsonValue, null>,
+  old: JsonValue | undefined,
+  path: string,
+  run: Evaluation,
+  parentUnchanged: boolean,
+): void {
   for (const spec of node.source["x-kubernetes-validations"] ?? []) {
     run.path = path;
     run.budget.charge(10 + spec.rule.length / 8);

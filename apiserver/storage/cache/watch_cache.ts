@@ -144,6 +144,11 @@ export class WatchCache {
     return this.#values.get(key);
   }
 
+  /** Works like {@link get}, but returns undefined for a value that cannot be decoded. */
+  peek(key: string): StoredValue | undefined {
+    return this.#unreadable.has(key) ? undefined : this.#values.get(key);
+  }
+
   /** Lists the values under a prefix. Returns undefined if the requested revision is older than the history. */
   list(prefix: string, options: ListOptions = {}): StoragePage | undefined {
     const revision = Math.min(options.revision ?? this.#revision, this.#revision);

@@ -104,6 +104,10 @@ export class EtcdStorage implements Storage {
     return this.#cache.get(key);
   }
 
+  getCached(key: string): StoredValue | undefined {
+    return this.#feed.loaded ? this.#cache.peek(key) : undefined;
+  }
+
   async list(prefix: string, options: ListOptions = {}): Promise<StoragePage> {
     this.#assertOpen();
     const { revision } = options;

@@ -67,5 +67,5 @@ export function cacheClock(clock: Clock): { now(): number } {
 
 /** Formats a timestamp like metav1.Time, as RFC 3339 in UTC with second precision. */
 export function rfc3339(ms: number): string {
-  return new Date(ms).toISOString().replace(/\.\d{3}Z$/, "Z");
+  return `${new Date(ms).toISOString().slice(0, -".000Z".length)}Z`;
 }

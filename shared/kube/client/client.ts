@@ -92,7 +92,7 @@ export function createKubeClient(transport: Transport, options: KubeClientOption
 
   async function list<T extends KubeObject>(resource: Resource, options: ListOptions = {}): Promise<KubeList<T>> {
     const path = collectionPath(resource, options.namespace) + listQuery(options);
-    const request = { method: "GET" as const, path, headers: impersonationHeaders(options), ...pickSignal(options) };
+    const request = { method: "GET" as const, path, headers: optionHeaders(options), ...pickSignal(options) };
     const size = limiter?.resumeList(options.continue);
     const isIndivisible = (options.limit ?? 0) <= 1;
     let page: KubeList<T>;
@@ -138,7 +138,7 @@ export function createKubeClient(transport: Transport, options: KubeClientOption
         fieldValidation: options.fieldValidation,
         force: options.force || undefined,
       }),
-      headers: { "content-type": contentType, ...impersonationHeaders(options) },
+      headers: { "content-type": contentType, ...optionHeaders(options) },
       body: stringifyJson(body),
       ...pickSignal(options),
     };
@@ -159,7 +159,7 @@ export function createKubeClient(transport: Transport, options: KubeClientOption
     async watch<T extends KubeObject>(resource: Resource, options: Parameters<KubeClient["watch"]>[1] = {}) {
       const operation = `watch ${resource.plural}`;
       const path = collectionPath(resource, options.namespace) + watchQuery(options);
-      const request = { method: "GET" as const, path, headers: impersonationHeaders(options), ...pickSignal(options) };
+      const request = { method: "GET" as const, path, headers: optionHeaders(options), ...pickSignal(options) };
       return await send(request, async (response, release) => {
         const exchange = { request, response: limited(response), operation };
         if (response.status !== 200) throw await readError(exchange);
@@ -251,6 +251,12 @@ function pickSignal(options: { signal?: AbortSignal }): { signal?: AbortSignal }
 
 function formatObjectRef(resource: Resource, key: { namespace?: string; name: string }): string {
   return `${resource.kind} ${key.namespace ? `${key.namespace}/` : ""}${key.name}`;
+}
+
+function optionHeaders(options: ListOptions | WriteOptions): Record<string, string | string[]> {
+  const headers = impersonationHeaders(options);
+  if (options.dropManagedFields) headers["accept"] = "application/json;drop=metadata.managedFields, application/json";
+  return headers;
 }
 
 function impersonationHeaders(options: Pick<WriteOptions, "impersonate">): Record<string, string | string[]> {

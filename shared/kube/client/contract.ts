@@ -81,9 +81,11 @@ export interface WriteOptions {
   impersonate?: { user: string; groups?: string[] };
   /** Called for each warning in the response, even if the request failed. */
   onWarning?(text: string): void;
+  /** Allows the server to omit `metadata.managedFields` from its response. Convoy's API server does so. */
+  dropManagedFields?: boolean;
 }
 
-export interface ListOptions extends Pick<WriteOptions, "impersonate"> {
+export interface ListOptions extends Pick<WriteOptions, "impersonate" | "dropManagedFields"> {
   namespace?: string;
   labelSelector?: string;
   fieldSelector?: string;

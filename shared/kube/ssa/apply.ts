@@ -114,16 +114,19 @@ function applyTyped(request: ApplyRequest, live: Obj, base: ManagedEntries): App
     else managed.set(key, { ...entry, set, ...(unchanged ? {} : { time: now }) });
   }
   const object = withManagedFields(
-    request.shareFrozen ? copySharingFrozen(merged) : copyValue(merged),
+    request.shareFrozen ? copySharingFrozen(merged, request.subresource === "status") : copyValue(merged),
     encodeManaged(managed, kind.flavor),
   );
   return { object: request.manager === LAST_APPLIED_MANAGER ? withLastApplied(object, config) : object, unchanged };
 }
 
-/** Copies an object but shares its frozen list items. Metadata is always copied in full. */
-function copySharingFrozen(merged: Obj): Obj {
+/**
+ * Copies an object but shares its frozen list items. A status write shares all frozen values, because admission does
+ * not modify it. Metadata is always copied in full.
+ */
+function copySharingFrozen(merged: Obj, isStatus: boolean): Obj {
   const { metadata } = merged;
-  const copy = copyUnfrozen(merged);
+  const copy = copyUnfrozen(merged, isStatus);
   if (metadata !== undefined) copy.metadata = copyValue(metadata);
   return copy;
 }

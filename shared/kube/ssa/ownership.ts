@@ -48,13 +48,17 @@ export function ignoredFields(kind: KindInfo, subresource: string | undefined): 
   return paths;
 }
 
+/** The schema that each set is known to fit, so that the sets of other managers are not walked at every write. */
+const reconciled = new WeakMap<FieldSet, SchemaNode>();
+
 /** Adapts managedFields entries to the current schema, and drops those whose version was removed from the kind. */
 export function currentEntries(kind: KindInfo, managed: ManagedEntries): ManagedEntries {
   const out: ManagedEntries = new Map();
   for (const [id, entry] of managed) {
     const node = kind.schemas.get(entry.apiVersion);
     if (!node) continue;
-    const set = reconcileSet(node, entry.set);
+    const set = reconciled.get(entry.set) === node ? entry.set : reconcileSet(node, entry.set);
+    reconciled.set(set, node);
     out.set(id, set === entry.set ? entry : { ...entry, set });
   }
   return out;

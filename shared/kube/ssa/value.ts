@@ -27,12 +27,15 @@ export function copyValue<T extends Value>(value: T): T {
   return out as T;
 }
 
-/** Returns a deep copy that shares frozen list items with the original. */
-export function copyUnfrozen<T extends Value>(value: T): T {
+/** Returns a deep copy that shares frozen list items with the original, and with `sharesFields` also frozen fields. */
+export function copyUnfrozen<T extends Value>(value: T, sharesFields = false): T {
   if (typeof value !== "object" || value === null) return value;
-  if (Array.isArray(value)) return value.map((v) => Object.isFrozen(v) ? v : copyUnfrozen(v)) as T;
+  if (Array.isArray(value)) return value.map((v) => Object.isFrozen(v) ? v : copyUnfrozen(v, sharesFields)) as T;
   const out: Obj = {};
-  for (const key of Object.keys(value)) putKey(out, key, copyUnfrozen((value as Obj)[key]!));
+  for (const key of Object.keys(value)) {
+    const field = (value as Obj)[key]!;
+    putKey(out, key, sharesFields && Object.isFrozen(field) ? field : copyUnfrozen(field, sharesFields));
+  }
   return out as T;
 }
 

@@ -45,7 +45,7 @@ Deno.test("membershipWriter sends all entries and an owner reference but no hook
   const { sent, deps } = createRecorder();
   assert.equal(await membershipWriter.run({ writer: deps, release, entries: [entry("a"), entry("b")] }), "written");
   const { body, options } = sent[0]!;
-  assert.deepEqual(options, { fieldManager: "convoy-release-inventory", force: true });
+  assert.deepEqual(options, { fieldManager: "convoy-release-inventory", force: true, dropManagedFields: true });
   assert.deepEqual(body.inventory, [entry("a"), entry("b")]);
   assert.equal("hooks" in body, false);
   assert.equal(body.metadata.ownerReferences?.[0]?.uid, "u1");

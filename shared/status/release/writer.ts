@@ -70,6 +70,7 @@ export async function sendOwned(deps: WriterDeps, patch: OwnedPatch): Promise<Wr
     const stored = await deps.client.apply<KubeObject>(resource, body, {
       fieldManager: manager,
       force: true,
+      dropManagedFields: true,
       ...(subresource ? { subresource } : {}),
       ...(deps.signal ? { signal: deps.signal } : {}),
     });

@@ -116,7 +116,8 @@ Deno.test("writeReleaseStatus() sets reconciledAt only when it writes", async ()
   assert.equal(sent.length, 0);
   assert.equal(await writeReleaseStatus(deps, release(full), { ...full, renderRef: "r2" }, NOW), "written");
   assert.equal(sent[0]!.body.status?.reconciledAt, "2026-01-01T12:00:00Z");
-  assert.deepEqual(sent[0]!.options, { fieldManager: "convoy-release-controller", force: true, subresource: "status" });
+  const expected = { fieldManager: "convoy-release-controller", force: true, subresource: "status" };
+  assert.deepEqual(sent[0]!.options, { ...expected, dropManagedFields: true });
   assert.equal(sent[0]!.body.metadata.uid, "u1");
 });
 

@@ -48,6 +48,8 @@ export interface ReflectorOptions {
   namespace?: string;
   labelSelector?: string;
   fieldSelector?: string;
+  /** Allows the server to omit `metadata.managedFields`. */
+  dropManagedFields?: boolean;
   /** Number of objects per list page. @default 500 */
   pageSize?: number;
   /**
@@ -366,9 +368,10 @@ class Reflector<T extends KubeObject> {
     if (version && !isOlder(version, this.#position.version)) this.#position.version = version;
   }
 
-  #selection(): { namespace?: string; labelSelector?: string; fieldSelector?: string } {
-    const { namespace, labelSelector, fieldSelector } = this.#options;
+  #selection(): Pick<ReflectorOptions, "namespace" | "labelSelector" | "fieldSelector" | "dropManagedFields"> {
+    const { namespace, labelSelector, fieldSelector, dropManagedFields } = this.#options;
     return {
+      ...(dropManagedFields ? { dropManagedFields } : {}),
       ...(namespace ? { namespace } : {}),
       ...(labelSelector ? { labelSelector } : {}),
       ...(fieldSelector ? { fieldSelector } : {}),

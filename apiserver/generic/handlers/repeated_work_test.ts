@@ -1,0 +1,80 @@
+/** The shortcuts of the write path must not change any result. */
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
+import { TestServer, widget, WIDGETS } from "../../../tests/support/generic/server.ts";
+import { cutManagedFields, toStored } from "../stored.ts";
+
+const DROP = "application/json;drop=metadata.managedFields";
+const KEY = "/demo.example/widgets/n/a";
+
+Deno.test("cutManagedFields() removes exactly metadata.managedFields", () => {
+  const text = fc.string({ unit: fc.constantFrom('"', "\\", "[", "]", "{", "}", ",", '"managedFields":[', "a") });
+  const key = fc.oneof(text, fc.constant("managedFields"));
+  const entries = fc.array(fc.record({ manager: text, fieldsV1: fc.dictionary(text, fc.constant({})) }));
+  const fields = { managedFields: entries, labels: fc.dictionary(key, text), finalizers: fc.array(text), name: text };
+  const metadata = fc.record(fields, { requiredKeys: [] })
+    .chain((record) => fc.shuffledSubarray(Object.entries(record)).map(Object.fromEntries));
+  const property = fc.property(metadata, metadata, (own, nested) => {
+    const stored = toStored({ apiVersion: "v1", kind: "A", metadata: own, spec: { metadata: nested } });
+    const expected = parseJson(stored) as { metadata: JsonObject };
+    delete expected.metadata.managedFields;
+    assert.deepEqual(parseJson(cutManagedFields(stored)), expected);
+  });
+  fc.assert(property, { seed: 1, numRuns: 500 });
+});
+
+Deno.test("drop=metadata.managedFields affects only the lists, watches and writes that ask for it", async () => {
+  const server = new TestServer();
+  const has = (object: unknown) => "managedFields" in (object as { metadata: JsonObject }).metadata;
+  await server.apply(`${WIDGETS}/a`, widget("a", { size: 1 }));
+  const watches = [await server.watch(`${WIDGETS}?watch=true`, DROP), await server.watch(`${WIDGETS}?watch=true`)];
+  const readEvents = () => Promise.all(watches.map(async (watch) => has((await watch.next())!.object)));
+  assert.deepEqual(await readEvents(), [false, true]);
+  const request = { body: widget("a", { size: 2 }), type: "application/apply-patch+yaml", accept: DROP };
+  const { body } = await server.send("PATCH", `${WIDGETS}/a?fieldManager=a`, request);
+  assert.deepEqual([has(body), (body.spec as JsonObject).size], [false, 2]);
+  assert.deepEqual(await readEvents(), [false, true]);
+  const lists = [await server.get(WIDGETS, DROP), await server.get(WIDGETS)];
+  assert.deepEqual(lists.map(({ body }) => (body.items as unknown[]).map(has)), [[false], [true]]);
+  await server.close();
+});
+
+Deno.test("an apply saves a read with a current cached value, and is not misled by an outdated one", async () => {
+  const server = new TestServer();
+  const get = server.storage.get.bind(server.storage);
+  let reads = 0;
+  const apply = (spec: JsonObject, manager = "a") =>
+    server.apply(`${WIDGETS}/a`, widget("a", spec), `fieldManager=${manager}`);
+  const readSpec = async () => (parseJson((await get(KEY))!.value) as JsonObject).spec;
+  await apply({ size: 1 });
+  const cached = await get(KEY);
+  Object.assign(server.storage, { getCached: () => cached, get: (key: string) => (reads += +(key === KEY), get(key)) });
+  assert.deepEqual([(await apply({ size: 2 })).status, reads], [200, 0]);
+
+  // The cached value would make this a no-op.
+  await apply({ size: 1 });
+  assert.deepEqual(await readSpec(), { size: 1, color: "red" });
+  // It would make this a conflict with a manager that has given up the field.
+  await apply({ low: 1 });
+  assert.equal((await apply({ size: 3 }, "b")).status, 200);
+  assert.deepEqual(await readSpec(), { low: 1, size: 3, color: "red" });
+  // It would hide the conflict with the new manager.
+  assert.equal((await apply({ size: 4 })).status, 409);
+
+  await server.send("DELETE", `${WIDGETS}/a`);
+  assert.equal((await server.apply(`${WIDGETS}/a/status`, widget("a"))).status, 404);
+  assert.equal((await apply({ size: 1 })).status, 201);
+  await server.close();
+});
+
+Deno.test("every status write warns about a stored spec that violates a rule", async () => {
+  const server = new TestServer();
+  await server.storage.create(KEY, toStored(widget("a", { low: 2, high: 1 }, { namespace: "n", uid: "u" })));
+  for (const phase of ["a", "b", "c"]) {
+    const { status, headers } = await server.apply(`${WIDGETS}/a/status`, { ...widget("a"), status: { phase } });
+    assert.equal(status, 200);
+    assert.match(headers["warning"]!, /low must not be above high/);
+  }
+  await server.close();
+});
