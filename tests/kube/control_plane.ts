@@ -54,6 +54,8 @@ export interface ControlPlaneOptions {
   auditRules?: object[];
   /** Additional flags for kube-apiserver. */
   apiServerFlags?: string[];
+  /** Additional flags for kube-controller-manager. */
+  controllerManagerFlags?: string[];
 }
 
 const STATE_FILE = "cluster.json";
@@ -149,6 +151,7 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
       `--service-account-private-key-file=${key}`,
       "--leader-elect=false",
       "--secure-port=0",
+      ...options.controllerManagerFlags ?? [],
     ]);
     await start("kube-scheduler", join(dir, "kube-scheduler"), [
       `--kubeconfig=${kubeconfig}`,

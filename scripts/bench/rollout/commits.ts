@@ -1,6 +1,7 @@
 /** Compares a first install and commits that change one or all applications with a bare client. @module */
 import { median } from "../apiserver/run.ts";
 import { createRow, type Row } from "../rows.ts";
+import { type AppKind, KUSTOMIZATIONS, ONE_CHART } from "./app_kinds.ts";
 import { OBJECTS } from "./apps.ts";
 import { applyDirectly } from "./bare_client.ts";
 import { sum } from "./hub.ts";
@@ -17,42 +18,69 @@ export interface CommitOptions {
   progress(line: string): void;
 }
 
-/** The peak memory is that of Flux's source and kustomize controllers with 500 kustomizations. */
-const GOALS = { ratio: 1.5, oneChangeSeconds: 0.7, peakMiB: 318 };
+/** Flux's source and kustomize controllers need slightly more than this peak memory for 500 kustomizations. */
+const GOALS = { ratio: 2, oneChangeSeconds: 0.4, peakMiB: 300 };
 
-export async function benchCommits(options: CommitOptions): Promise<Row[]> {
+interface Comparison {
+  part: string;
+  kind: AppKind;
+  /** The names of the rows of each workload. Without `one`, no commit changes a single application. */
+  names: { install: string; one?: string; all: string; peak: string };
+  maxPeakMiB?: number;
+}
+
+export function benchCommits(options: CommitOptions): Promise<Row[]> {
+  const names = {
+    install: "first install",
+    one: "commit that changes one",
+    all: "commit that changes all",
+    peak: "peak memory of Convoy",
+  };
+  return compare({ part: "commits", kind: KUSTOMIZATIONS, names, maxPeakMiB: GOALS.peakMiB }, options);
+}
+
+export function benchHelm(options: CommitOptions): Promise<Row[]> {
+  const names = { install: "chart install", all: "chart upgrade", peak: "chart: peak memory of Convoy" };
+  return compare({ part: "helm", kind: ONE_CHART, names }, options);
+}
+
+async function compare({ part, kind, names, maxPeakMiB }: Comparison, options: CommitOptions): Promise<Row[]> {
   const { releases, rounds, progress } = options;
   const apps = Array.from({ length: releases }, (_, i) => i);
   const install: Change = { apps, version: "first" };
   const all: Change = { apps, version: "last" };
-  progress("commits: running the bare client");
+  progress(`${part}: running the bare client`);
   // Each side has its own cluster, so that neither inherits objects or queued work from the other.
   const bare = await withTarget(options.target, async (target) => {
     const installed = await applyDirectly(target, install);
     await target.waitForControllers(releases);
     return { install: installed, all: await applyDirectly(target, all) };
   });
-  progress("commits: starting Convoy");
+  progress(`${part}: starting Convoy`);
   return await withTarget(options.target, (target) =>
-    withConvoy(target, options, async (run) => {
+    withConvoy(target, kind, options, async (run) => {
       const measure = async (name: string, change: Change) => {
-        const result = await run(change, options.profile?.replace(/(\.[^./]*)?$/, `.${name}$1`));
-        progress(`commits: ${name} reached the target after ${result.seconds.toFixed(2)} s`);
+        const workload = part === "commits" ? name : `${part}-${name}`;
+        const result = await run(change, options.profile?.replace(/(\.[^./]*)?$/, `.${workload}$1`));
+        progress(`${part}: ${name} reached the target after ${result.seconds.toFixed(2)} s`);
         return result;
       };
+      const measureOne = async (): Promise<WorkloadResult> => {
+        const singles: WorkloadResult[] = [];
+        for (const [round, app] of spreadApps(releases, rounds).entries()) {
+          singles.push(await measure("one", { apps: [app], version: `round-${round}` }));
+        }
+        const middle = median(singles.map(({ seconds }) => seconds));
+        return singles.toSorted((a, b) => a.seconds - b.seconds).find(({ seconds }) => seconds >= middle)!;
+      };
       const installed = await measure("install", install);
-      const singles: WorkloadResult[] = [];
-      for (const [round, app] of spreadApps(releases, rounds).entries()) {
-        singles.push(await measure("one", { apps: [app], version: `round-${round}` }));
-      }
-      const middle = median(singles.map(({ seconds }) => seconds));
-      const one = singles.toSorted((a, b) => a.seconds - b.seconds).find(({ seconds }) => seconds >= middle)!;
+      const oneRows = names.one ? buildRows(names.one, await measureOne(), 1, releases) : [];
       const changed = await measure("all", all);
       return [
-        ...buildRows("first install", installed, releases, releases, bare.install),
-        ...buildRows("commit that changes one", one, 1, releases),
-        ...buildRows("commit that changes all", changed, releases, releases, bare.all),
-        createRow("peak memory of Convoy", changed.peak, "MiB", GOALS.peakMiB),
+        ...buildRows(names.install, installed, releases, releases, bare.install),
+        ...oneRows,
+        ...buildRows(names.all, changed, releases, releases, bare.all),
+        createRow(names.peak, changed.peak, "MiB", maxPeakMiB),
       ];
     }));
 }

@@ -1,45 +1,62 @@
 /** Runs the rollout benchmarks and compares the results with their goals. @module */
 import { median } from "../apiserver/run.ts";
 import { createRow, type Row } from "../rows.ts";
-import { benchCommits } from "./commits.ts";
+import { benchCommits, benchHelm } from "./commits.ts";
 import { benchFleetPlan, benchSmallPlan } from "./plans.ts";
+import { benchRealFleet } from "./real_fleet.ts";
 import { type Measurements, rollOut } from "./scenario.ts";
 import { benchSharing } from "./sharing.ts";
 import { realTarget, simulatedTargets } from "./targets.ts";
 
 /**
- * The benchmark parts: commits to many kustomizations, plans for one of them and for a chart on many clusters,
- * first rollouts to a real control plane, to many simulated clusters and to a fleet with unreachable clusters, and
- * commits next to another team's slow work.
+ * The benchmark parts: commits to many kustomizations and to one chart with many releases, plans for one kustomization
+ * and for a chart on many clusters, first rollouts to a real control plane, to many simulated clusters and to a fleet
+ * with unreachable clusters, commits next to another team's slow work, and a first rollout to several control planes.
  */
-export const PARTS = ["commits", "plan", "fleet-plan", "real", "simulated", "dead", "sharing"] as const;
+export const PARTS = [
+  "commits",
+  "helm",
+  "plan",
+  "fleet-plan",
+  "real",
+  "simulated",
+  "dead",
+  "sharing",
+  "real-fleet",
+] as const;
 export type Part = typeof PARTS[number];
+/** `real-fleet` runs only on request, because it is the heaviest part. */
+export const DEFAULT_PARTS: readonly Part[] = PARTS.filter((part) => part !== "real-fleet");
 
 export interface RolloutOptions {
   parts: readonly Part[];
-  /** Releases in each part. @default commits and plan 500, fleet-plan and real 1000, simulated 10000, dead 2000, sharing 12 */
+  /** Releases in each part. @default the size in `SIZES` */
   releases?: number;
   /** Number of simulated clusters. */
   clusters: number;
-  /** Whether the parts "commits" and "plan" deploy to a real control plane or to a simulated cluster. */
+  /** Number of control planes in the part "real-fleet". */
+  controlPlanes: number;
+  /** Whether the parts "commits", "helm" and "plan" deploy to a real control plane or to a simulated cluster. */
   target: "real" | "simulated";
   /** Number of commits or plans that change one application, and of comparisons with and without unreachable clusters. */
   rounds: number;
   /** Duration of the steady state measurement in seconds. */
   steady: number;
-  /** File for a CPU profile of Convoy in the last rollout of `real` or `simulated`, or in each of `commits`. */
+  /** File for a CPU profile of Convoy in the last rollout of `real` or `simulated`, or in each of `commits` and `helm`. */
   profile?: string;
   progress(line: string): void;
 }
 
 const SIZES: Record<Part, number> = {
   commits: 500,
+  helm: 500,
   plan: 500,
   "fleet-plan": 1_000,
   real: 1_000,
   simulated: 10_000,
   dead: 2_000,
   sharing: 12,
+  "real-fleet": 3_000,
 };
 /** The number of Releases that the time and memory goals refer to. */
 const GOAL_RELEASES = 1_000;
@@ -50,6 +67,8 @@ export async function benchRollout(options: RolloutOptions): Promise<Row[]> {
     if (!options.parts.includes(part)) continue;
     const releases = options.releases ?? SIZES[part];
     if (part === "commits") rows.push(...await benchCommits({ ...options, releases }));
+    else if (part === "helm") rows.push(...await benchHelm({ ...options, releases }));
+    else if (part === "real-fleet") rows.push(...await benchRealFleet({ ...options, releases }));
     else if (part === "plan") rows.push(...await benchSmallPlan({ ...options, releases }));
     else if (part === "fleet-plan") rows.push(...await benchFleetPlan({ ...options, releases }));
     else if (part === "dead") rows.push(...await benchUnreachable(options, releases));

@@ -119,12 +119,21 @@ export async function createObject(
   });
 }
 
+/** Returns the fields of a Release's spec that select and render an application. */
+export type ReleaseSpecOf = (app: number, cluster: string) => { source: object; render?: object };
+
+/** Deploys the folder that has the application's name. */
+export const folderSpec: ReleaseSpecOf = (app) => ({ source: { git: { repository: "apps", path: appName(app) } } });
+
+export const releaseName = (app: number, cluster: string): string => `${appName(app)}-${cluster}`;
+
 /** Creates the repository, Clusters and Releases through the API with concurrent requests. */
 export async function createObjects(
   client: KubeClient,
   repository: string,
   clusters: readonly [name: string, kubeconfig: string][],
   perCluster: number,
+  specOf: ReleaseSpecOf = folderSpec,
 ): Promise<void> {
   await createObject(client, GIT_REPOSITORIES, "apps", { spec: { url: repository } });
   await inParallel(clusters, async ([name, kubeconfig]) => {
@@ -133,8 +142,8 @@ export async function createObjects(
   });
   const releases = Array.from({ length: perCluster }, (_, i) => clusters.map(([cluster]) => ({ i, cluster }))).flat();
   await inParallel(releases, async ({ i, cluster }) => {
-    const source = { git: { repository: "apps", path: appName(i) } };
-    await createObject(client, RELEASES, `${appName(i)}-${cluster}`, { spec: { cluster: { name: cluster }, source } });
+    const spec = { cluster: { name: cluster }, ...specOf(i, cluster) };
+    await createObject(client, RELEASES, releaseName(i, cluster), { spec });
   });
 }
 

@@ -6,7 +6,12 @@ import {
   type KubeClient,
   kubeconfigFileTransport,
 } from "../../../shared/kube/client/mod.ts";
-import { readState, startControlPlane } from "../../../tests/kube/control_plane.ts";
+import {
+  type ControlPlane,
+  type ControlPlaneOptions,
+  readState,
+  startControlPlane,
+} from "../../../tests/kube/control_plane.ts";
 import { readUsage, startMeasured } from "../convoy_process.ts";
 import { NAMESPACE } from "./apps.ts";
 
@@ -22,26 +27,45 @@ export interface BenchTargets {
   stop(): Promise<void>;
 }
 
-export async function realTarget(): Promise<BenchTargets> {
-  const plane = await startControlPlane();
-  try {
-    const { programs } = (await readState(plane.dir))!;
-    const kubeconfig = await Deno.readTextFile(plane.kubeconfig);
-    const connect = async () => createKubeClient(await kubeconfigFileTransport(plane.kubeconfig));
-    const client = await connect();
-    await createNamespace(client);
-    client.close();
-    return {
-      kubeconfigs: new Map([["real", kubeconfig]]),
-      connect,
-      cpu: async () => (await Promise.all(programs.map((p) => readUsage(p.pid)))).reduce((sum, u) => sum + u.cpu, 0),
-      kill: () => Promise.reject(new Error("Only simulated clusters can be made unreachable")),
-      stop: () => plane.stop(),
-    };
-  } catch (error) {
-    await plane.stop();
-    throw error;
+export interface RealTargets extends BenchTargets {
+  /** Returns the size of the largest etcd database. */
+  etcdMiB(): Promise<number>;
+}
+
+export function realTarget(): Promise<BenchTargets> {
+  return realTargets(["real"]);
+}
+
+/** Starts one control plane for each name. */
+export async function realTargets(names: readonly string[], options?: ControlPlaneOptions): Promise<RealTargets> {
+  await using cleanup = new AsyncDisposableStack();
+  const planes = new Map<string, ControlPlane>();
+  const kubeconfigs = new Map<string, string>();
+  const pids: number[] = [];
+  const connect = async (name: string): Promise<KubeClient> =>
+    createKubeClient(await kubeconfigFileTransport(planes.get(name)!.kubeconfig));
+  for (const name of names) {
+    const plane = cleanup.adopt(await startControlPlane(options), (started) => started.stop());
+    planes.set(name, plane);
+    kubeconfigs.set(name, await Deno.readTextFile(plane.kubeconfig));
+    pids.push(...(await readState(plane.dir))!.programs.map(({ pid }) => pid));
+    const client = await connect(name);
+    await createNamespace(client).finally(() => client.close());
   }
+  const owned = cleanup.move();
+  return {
+    kubeconfigs,
+    connect,
+    cpu: async () => (await Promise.all(pids.map(readUsage))).reduce((sum, usage) => sum + usage.cpu, 0),
+    async etcdMiB() {
+      const files = await Promise.all(
+        planes.values().map(({ dir }) => Deno.stat(join(dir, "etcd-data/member/snap/db"))),
+      );
+      return Math.max(...files.map(({ size }) => size)) / 2 ** 20;
+    },
+    kill: () => Promise.reject(new Error("Only simulated clusters can be made unreachable")),
+    stop: () => owned.disposeAsync(),
+  };
 }
 
 /** Starts simulated clusters in a child process. */

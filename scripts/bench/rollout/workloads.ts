@@ -1,12 +1,12 @@
-/** Measures how Convoy installs many kustomizations and rolls out commits to them. @module */
+/** Measures how Convoy installs many applications and rolls out commits to them. @module */
 import { TestRepository } from "../../../tests/support/sources/repository.ts";
 import { freePort } from "../../../tests/support/base/ports.ts";
 import { readUsage, type Samples } from "../convoy_process.ts";
 import { startProfile } from "../cpu_profile.ts";
-import { appName } from "./apps.ts";
+import type { AppKind } from "./app_kinds.ts";
 import { countApiRequests, hasCondition, startHub } from "./hub.ts";
-import { type Change, changedFiles, type WatchedTarget } from "./kustomizations.ts";
-import { createObjects } from "./scenario.ts";
+import type { Change, WatchedTarget } from "./kustomizations.ts";
+import { createObjects, releaseName } from "./scenario.ts";
 
 /** Times are in seconds since the first object was created or the webhook was sent. */
 export interface WorkloadResult {
@@ -30,6 +30,7 @@ export type RunWorkload = (change: Change, profile?: string) => Promise<Workload
 /** Runs `task` with a new Convoy process that has default settings, and `releases` applications. */
 export async function withConvoy<T>(
   target: WatchedTarget,
+  kind: AppKind,
   options: { releases: number; profile?: string },
   task: (run: RunWorkload) => Promise<T>,
 ): Promise<T> {
@@ -37,12 +38,13 @@ export async function withConvoy<T>(
   await using hub = await startHub(inspector);
   const { convoy, releases } = hub;
   const repository = await TestRepository.create(hub.dir);
-  let trigger = () => createObjects(convoy.client, repository.url, [...target.kubeconfigs], options.releases);
+  const clusters = [...target.kubeconfigs];
+  let trigger = () => createObjects(convoy.client, repository.url, clusters, options.releases, kind.releaseSpec);
   const readCpu = async () => ({ convoy: (await readUsage(convoy.pid)).cpu, target: await target.cpu() });
 
   return await task(async (change, profileFile) => {
-    const commit = await repository.commit(changedFiles(change));
-    const paths = new Set(change.apps.map(appName));
+    const commit = await repository.commit(kind.changedFiles(change));
+    const names = new Set(change.apps.map((app) => releaseName(app, clusters[0]![0])));
     const before = await convoy.metrics();
     const cpuBefore = await readCpu();
     const profile = profileFile && await startProfile(inspector!);
@@ -51,8 +53,8 @@ export async function withConvoy<T>(
       target.waitFor(change).then(async (time) => [time, await readCpu()] as const),
       releases.waitFor(
         "Releases are Applied",
-        paths.size,
-        (release) => paths.has(release.spec.source.git!.path) && hasCondition(release, "Applied", commit),
+        names.size,
+        (release) => names.has(release.metadata.name!) && hasCondition(release, "Applied", commit),
       ),
       trigger(),
     ]);

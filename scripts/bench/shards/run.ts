@@ -1,7 +1,6 @@
 /** Rolls out a fleet with one process and with several shards, of which one is killed. @module */
 import { join } from "node:path";
-import { API_VERSION, BUCKETS, RELEASE_INVENTORIES, type ReleaseInventory } from "../../../shared/api/mod.ts";
-import type { KubeClient } from "../../../shared/kube/client/mod.ts";
+import { BUCKETS, RELEASE_INVENTORIES, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import { TestRepository } from "../../../tests/support/sources/repository.ts";
 import { startEtcd } from "../../../tests/support/storage/etcd.ts";
 import {
@@ -15,6 +14,7 @@ import {
 } from "../convoy_process.ts";
 import { OBJECTS } from "../rollout/apps.ts";
 import { createObjects } from "../rollout/scenario.ts";
+import { waitForRollouts } from "../rollout/wait_for_rollouts.ts";
 import { createRow, type Row } from "../rows.ts";
 import { startFleet } from "./fleet.ts";
 
@@ -32,10 +32,10 @@ interface Replica extends MeasuredProcess {
 }
 
 const GROUPS = ["controller-manager", "observer"];
-const POLL_MS = 15_000;
 const STUCK_MS = 300_000;
 /** The share of the Releases that has rolled out when a shard is killed. */
 const KILL_AT = 0.15;
+const GOAL_API_MS_PER_ROLLOUT = 15;
 
 export async function benchShards(options: ShardsOptions): Promise<Row[]> {
   const sharded = await rollOut(options, options.shards);
@@ -100,6 +100,7 @@ async function rollOut(options: ShardsOptions, count: number): Promise<{ rows: R
     const { peak, cpu } = await readUsage(pid);
     add(`peak memory of ${server}`, peak, "MiB");
     add(`CPU time of ${server}`, cpu, "s");
+    if (pid === api.pid) add(`CPU time of ${server} per rollout`, cpu * 1000 / total, "ms", GOAL_API_MS_PER_ROLLOUT);
   }
   add("size of etcd's database", (await Deno.stat(join(etcd.dir, "data/member/snap/db"))).size / 2 ** 20, "MiB");
   const { missing, deleted, repeatedHooks } = fleet.audit();
@@ -136,23 +137,4 @@ async function readMetrics({ ready }: MeasuredProcess): Promise<Samples> {
 
 async function isLeader(replica: MeasuredProcess): Promise<boolean> {
   return (await readMetrics(replica)).sum("convoy_role_running", ({ role }) => role === "gitrepository") > 0;
-}
-
-/** Waits until `goal` Releases have four True conditions. @throws Error if no condition becomes True for 5 minutes */
-async function waitForRollouts(client: KubeClient, goal: number, progress: (line: string) => void): Promise<void> {
-  for (let most = -1, since = 0;; await wait(POLL_MS)) {
-    const { rows } = await client.raw<{ rows: { cells: unknown[] }[] }>({
-      method: "GET",
-      path: `/apis/${API_VERSION}/releases?includeObject=None`,
-      accept: "application/json;as=Table;v=v1;g=meta.k8s.io",
-    });
-    const countTrue = (cells: unknown[]) => cells.filter((cell) => cell === "True").length;
-    const pending = rows.filter(({ cells }) => countTrue(cells) < 4);
-    const done = rows.length - pending.length;
-    const conditions = countTrue(rows.flatMap(({ cells }) => cells));
-    progress(`${done} of ${rows.length} Releases have rolled out, and ${conditions} conditions are True`);
-    if (done >= goal) return;
-    if (conditions > most) [most, since] = [conditions, performance.now()];
-    if (performance.now() - since > STUCK_MS) throw new Error(`The rollout is stuck: ${pending[0]!.cells.join(", ")}`);
-  }
 }

@@ -1,0 +1,17 @@
+{{- define "shop.selector" -}}
+app.kubernetes.io/name: {{ .Chart.Name }}
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+
+{{- define "shop.labels" -}}
+{{ include "shop.selector" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+{{- end }}
+
+{{- define "shop.metadata" -}}
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "shop.labels" . | nindent 4 }}
+{{- end }}
