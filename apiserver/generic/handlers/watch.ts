@@ -228,8 +228,9 @@ class EventEncoder {
     let object: JsonObject | undefined;
     const parse = () => object ??= parseStored(kind, version, text, revision);
     if (!matchesListSelector(this.selector, text, parse, stored)) return "";
-    const json = storedToJson(kind, version, this.format.dropManagedFields ? cutManagedFields(text) : text, revision);
-    return `{"type":"ADDED","object":${this.#encodeObject(() => json, parse)}}\n`;
+    const { dropManagedFields } = this.format;
+    const json = () => storedToJson(kind, version, dropManagedFields ? cutManagedFields(text) : text, revision);
+    return `{"type":"ADDED","object":${this.#encodeObject(json, parse)}}\n`;
   }
 
   #encodeLine(type: string, shared: SharedEvent, previous: boolean): string {
