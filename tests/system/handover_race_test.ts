@@ -28,6 +28,8 @@ async function readData(simulation: Simulation): Promise<unknown> {
 Deno.test("an owner that hands an object over and is deleted just after the read causes no conflict", async () => {
   await using simulation = await startWithFormerOwner();
   const { cluster } = simulation;
+  // A write of `targetClient` can restart the controller first, which would then read the object before the handover.
+  const formerOwner = await cluster.client();
   const handle = cluster.handle;
   cluster.handle = async (request) => {
     const response = await handle.call(cluster, request);
@@ -35,7 +37,7 @@ Deno.test("an owner that hands an object over and is deleted just after the read
     cluster.handle = handle;
     const { uid = "" } = (await getRelease(simulation)).metadata;
     const metadata = { labels: { [OWNER_LABEL]: uid }, annotations: { [OWNER_ANNOTATION]: "default/shop" } };
-    await simulation.targetClient.patch(CONFIG_MAPS, KEY, { type: "merge", body: { metadata } });
+    await formerOwner.patch(CONFIG_MAPS, KEY, { type: "merge", body: { metadata } });
     return response;
   };
   await simulation.applyRelease(SPEC);
