@@ -1,6 +1,6 @@
 /** ReleaseSets and parent Releases in a namespace whose quota is used up. */
 import assert from "node:assert/strict";
-import { API_VERSION, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
+import { API_VERSION, CLUSTERS, RELEASE_SETS, RELEASES, SECRETS } from "../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../support/system/simulated_fleet.ts";
 
 const app = (name: string, version = "1", folder = name) => ({ [`${folder}/${name}.yaml`]: versioned(name, version) });
@@ -29,6 +29,34 @@ testFleet("a set does not promote past a Release that the quota rejects, and con
   await fleet.expect({ web: "2 2" });
   await fleet.until(() => readRollout(fleet), /^Succeeded/);
 }, { maxReleases: 2, maxSources: 1 });
+
+for (const onFailure of ["Stop", "Rollback", "Continue"]) {
+  testFleet(`with onFailure: ${onFailure}, a Release that the quota rejects counts as a failure of its step`, {
+    ...app("web"),
+    ...app("other"),
+  }, async (fleet) => {
+    const { kubeconfig } = fleet.platform.clusters["c1"]!;
+    await fleet.apply(SECRETS, "c3", { stringData: { kubeconfig } });
+    await fleet.apply(CLUSTERS, "c3", { spec: { kubeconfigSecretRef: { name: "c3" } } });
+    await fleet.applySet("web", inGit("web"), { strategy: { steps, onFailure } });
+    await fleet.expect({ web: "1 1" });
+    await fleet.until(() => readRollout(fleet), /^Succeeded/);
+    await fleet.applySet("web", inGit("web"), {
+      clusters: { names: ["c1", "c2", "c3"] },
+      strategy: { steps: [{ name: "first", clusters: { names: ["c1", "c3"] } }, steps[1]], onFailure },
+    });
+    await fleet.commit(app("web", "2"));
+    await fleet.until(() => readProblems(fleet), /"Refused".*exceeded quota/);
+    // This includes retries of the rejected write.
+    await fleet.run(100);
+    assert.equal(await fleet.read("web"), onFailure === "Continue" ? "2 2" : "2 1");
+    assert.match(await readRollout(fleet), /^Failed.*c3.*exceeded quota/);
+    if (onFailure === "Continue") return;
+
+    await fleet.cli("approve", "web", "--step", "first", "--skip", "--reason", "c3 has no room", "-n", "default");
+    await fleet.expect({ web: "2 2" });
+  }, { maxReleases: 2 });
+}
 
 for (
   const [subject, spec, step] of [

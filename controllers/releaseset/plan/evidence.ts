@@ -35,6 +35,19 @@ export function describeNoClusters({ isFinal }: StepContext, group: readonly Clu
 }
 
 /**
+ * Keeps the revision from later clusters while the set cannot write a Release of the step, as a failed Release does.
+ * The others do not show that the revision would work there.
+ */
+export function checkBlocked({ input, isFinal }: StepContext, { own, later }: StepClusters): Verdict | undefined {
+  if (isFinal || input.spec.strategy.onFailure === "Continue") return undefined;
+  const blocked = own.filter(({ members }) => members.some(({ excluded }) => excluded === "Blocked"));
+  if (blocked.length === 0 || deployNothing(later)) return undefined;
+  const summary = `Cannot create or update a Release on ${formatClusters(blocked)} (see status.problems)`;
+  const message = `${summary}; later steps wait: correct that, ${SKIP_HINT}; ${findBlockCause(blocked)}`;
+  return { reason: "Failed", message, isStuck: true };
+}
+
+/**
  * Returns what is missing unless each item has succeeded on one of the step's clusters. An item needs no evidence if
  * the later clusters already have it.
  */

@@ -296,9 +296,18 @@ const TABLE: Record<string, Case> = {
     reason: "Failed",
     message: /^No cluster of the current step can be updated \(see status\.problems\): a0; step 1 of 2/,
   },
-  "finishes a step if only some of its clusters are blocked": {
+  "stops if some clusters of a step are blocked": {
     members: "",
     strategy: { steps: [step(), step()] },
+    extra: { members: [{ ...member("a", 0), excluded: "Blocked" }, member("A", 1), onlyInStep(2, member("b", 2))] },
+    updates: "",
+    status: "False",
+    reason: "Failed",
+    message: /^Cannot create or update a Release on a0 .*later steps wait/,
+  },
+  "continues past blocked clusters with onFailure: Continue": {
+    members: "",
+    strategy: { steps: [step(), step()], onFailure: "Continue" },
     extra: { members: [{ ...member("a", 0), excluded: "Blocked" }, member("A", 1), onlyInStep(2, member("b", 2))] },
     updates: "b2",
     reason: "Progressing",

@@ -10,7 +10,7 @@ import {
   participates,
   type StepContext,
 } from "./context.ts";
-import { checkItems, deployNothing, describeNoClusters, guardsNothing } from "./evidence.ts";
+import { checkBlocked, checkItems, deployNothing, describeNoClusters, guardsNothing } from "./evidence.ts";
 import { findFailure, hasFailed } from "./failures.ts";
 import { checkPromotion, checkUpdate, isOutdated } from "./gates.ts";
 import { checkSoak, findLateCheckFailure } from "./soak.ts";
@@ -90,7 +90,7 @@ function evaluateStep(context: StepContext, clusters: StepClusters): Verdict {
   const unproven = checkItems(context, group, healthy, clusters.later);
   // Mutated Releases are no evidence, but none is needed if no later cluster deploys anything.
   if (unproven?.reason === "WaitingForClusters" && deployNothing(clusters.later)) return DONE;
-  const missing = unproven ?? checkSoak(context, healthy);
+  const missing = unproven ?? checkBlocked(context, clusters) ?? checkSoak(context, healthy);
   if (missing) return missing;
   pass(context, clusters);
   return DONE;

@@ -84,7 +84,7 @@ export function describeStep(result: StepResult, updates: Updates): void {
     : "Pending";
   // A verdict about a newer revision would hide that the step still has to deploy its own.
   const lagging = verdict === result.running ? undefined : describeLagging(result, updates);
-  // A step passes without the Releases that the set cannot write, but it has not succeeded.
+  // A step that holds no later cluster back passes without the Releases that the set cannot write, but it has not succeeded.
   const blocked = state === "Done" && !findSkip(input.spec, status.step, revision) ? findBlockCause(own) : undefined;
   const message = [verdict?.message, blocked, lagging, result.queueHint].filter(Boolean).join(". ");
   Object.assign(
