@@ -28,6 +28,9 @@ const CHANCES: Partial<Record<Trait, number>> = {
   annex: 0.1,
   previews: 0.06,
   prefiltered: 0.03,
+  limited: 0.2,
+  crowded: 0.05,
+  traced: 0.3,
 };
 
 const SET_CHANCES: Record<typeof SET_TRAITS[number], number> = {

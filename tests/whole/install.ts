@@ -141,6 +141,8 @@ export async function install(world: World): Promise<void> {
     await create(RELEASES, `${name}-inputs`, { ...target, source });
   }
   for (const app of apps.filter((app) => app.has("annex"))) await installAnnex(world, app);
+  if (world.has("limited")) world.convoy.limitHosts();
+  if (world.has("crowded")) world.convoy.workers = 1;
   world.updateSteps();
   for (const name of PROCESSES) world.convoy.startProcess(name);
 }

@@ -1,6 +1,7 @@
 /** Collects what happens in a run, and applies the checks to it. @module */
 import type { StorageEvent } from "../../apiserver/storage/mod.ts";
 import type { Release } from "../../shared/api/mod.ts";
+import { type FinishedSpan, setSpanSink } from "../../shared/base/tracing/mod.ts";
 import { checkClaims, type Claim } from "./checks/claims.ts";
 import { EnvironmentChecker } from "./checks/environments.ts";
 import { checkExpectations } from "./checks/expectations.ts";
@@ -16,7 +17,14 @@ import { watchCluster } from "./model/cluster_reader.ts";
 import { updateExpiry, updateFleetExpiry } from "./model/expiry.ts";
 import { TARGET_NAMESPACE } from "./model/fixtures.ts";
 import type { ReleaseModel } from "./model/release.ts";
-import { listTrueConditions, probeFleet, probeRelease, readConditions, readNotification } from "./reporters.ts";
+import {
+  listTrueConditions,
+  probeFleet,
+  probeRelease,
+  readConditions,
+  readNotification,
+  readSpan,
+} from "./reporters.ts";
 import type { World } from "./world.ts";
 
 const ROLLOUT = "convoy.kumodo.io/release-set-rollout";
@@ -26,6 +34,7 @@ export class Oracle {
   readonly #writes: StorageEvent[] = [];
   /** Claims that wait until the watches of the clusters have caught up. */
   #claims: { claims: Claim[]; madeAt: number }[] = [];
+  readonly #spans: FinishedSpan[] = [];
   #conditionsReadAt = -Infinity;
   readonly #environments: EnvironmentChecker | undefined;
 
@@ -37,6 +46,10 @@ export class Oracle {
     const { world } = this;
     const { clock, clusters, noteActivity } = world.platform;
     world.platform.receiver.serveCheck = (url, cluster) => respondToCheck(world, url, cluster);
+    if (world.has("traced")) {
+      setSpanSink({ record: (span) => void this.#spans.push(span), close: async () => {} });
+      signal.addEventListener("abort", () => setSpanSink(undefined));
+    }
     await this.#environments?.start(signal);
     await world.convoy.watchStorage((event) => {
       noteActivity();
@@ -100,6 +113,14 @@ export class Oracle {
       world.hooks.trace?.(`notification: ${request.path} ${request.text}`);
       checkText(world, "notification", request.text);
       this.#claims.push({ claims: readNotification(world, request), madeAt: world.now });
+    }
+    for (const span of this.#spans.splice(0)) {
+      world.hooks.trace?.(`span: ${JSON.stringify(span)}`);
+      checkText(world, "span", JSON.stringify(span));
+      this.#claims.push({ claims: readSpan(world, span), madeAt: world.now });
+    }
+    if (world.has("limited") && world.platform.sources.unlimitedFetches) {
+      world.report({ rule: "hold/sourceHosts", message: "A fetch ran without its namespace's host limit" });
     }
     if (lagMs === 0 && (hasNews || world.now - this.#conditionsReadAt >= 5_000)) {
       this.#conditionsReadAt = world.now;

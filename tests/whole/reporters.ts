@@ -1,4 +1,5 @@
 /** Translates everything in Convoy that can report a success into claims. Only this file knows their formats. @module */
+import type { FinishedSpan } from "../../shared/base/tracing/mod.ts";
 import { createTableFormat } from "../../apiserver/ui/app/fleet/model.ts";
 import { API_VERSION, type Release } from "../../shared/api/mod.ts";
 import type { Condition } from "../../shared/kube/client/mod.ts";
@@ -134,4 +135,13 @@ export function readNotification(world: World, { path, text }: { path: string; t
     const release = world.releases.find((release) => release.name === name);
     return release && revision ? [{ reporter: "webhook", release, revision, says: ["hasRun"] }] : [];
   });
+}
+
+/** Returns the success that a span with the status OK reports. */
+export function readSpan(world: World, { name, result, attributes }: FinishedSpan): Claim[] {
+  const release = world.releases.find(({ app, name }) => attributes["convoy.release"] === `${app.namespace}/${name}`);
+  if (!release) return [];
+  const claim = { reporter: `${name} span`, release, revision: attributes["convoy.revision"] as string };
+  if (name === "rollout" && result === "Succeeded") return [{ ...claim, says: ["hasRun"] }];
+  return name === "health" && result === "Healthy" ? [{ ...claim, says: ["healthy"], isStored: true }] : [];
 }

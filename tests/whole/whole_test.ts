@@ -10,7 +10,7 @@ test("random sequences of actions and faults pass all checks", async () => {
 
 test("the oracle reads the successes of every reporter", async () => {
   const result = await runScript(
-    parseScript("app a child; app b; app c set; sleep 30; waitroot; sync b --wait; delete b; sleep 1"),
+    parseScript("app a child; app b traced; app c set; sleep 30; waitroot; sync b --wait; delete b; sleep 1"),
   );
   assertPassed(result);
   assert.deepEqual(result.reporters.toSorted(), [
@@ -19,7 +19,9 @@ test("the oracle reads the successes of every reporter", async () => {
       "commit status",
       "convoy history",
       "deletion",
+      "health span",
       ...["images", "live Pods", "live diff", "live log", "live object"],
+      "rollout span",
       "status",
       "status releaseset",
       "sync --wait",
@@ -60,6 +62,11 @@ test("followed images pass holds and the steps of a set like other inputs", asyn
     tag a polled; sync a --wait; tag b; sleep 18; rollback a; tag a; plan b:own; approve b; sleep 18
   `)),
   );
+});
+
+test("a denied host and another team's hanging fetches cause no false report", async () => {
+  const script = "app a limited traced; sleep 8; neighbor; commit a:own; sync a --wait; deny 20; commit a:own; sync a";
+  assertPassed(await runScript(parseScript(script)));
 });
 
 test("environments outlast a failing Git host, and end with a close, a removed label or their age", async () => {

@@ -3,7 +3,7 @@ import { API_VERSION, type Release, type ReleaseSet } from "../../shared/api/mod
 import type { KubeObject, Resource } from "../../shared/kube/client/mod.ts";
 import type { CommandResult } from "../support/system/run_convoy.ts";
 import type { Prediction } from "./checks/predictions.ts";
-import type { App, Content, Draft } from "./model/app.ts";
+import type { App, Content, Draft, Trait } from "./model/app.ts";
 import { ClusterModel } from "./model/cluster.ts";
 import type { Change } from "./model/cluster_reader.ts";
 import { listVersions, type Version } from "./model/expected.ts";
@@ -116,6 +116,11 @@ export class World {
 
   get hasRoot(): boolean {
     return this.apps.some((app) => app.has("child") || app.has("sibling"));
+  }
+
+  /** Whether any application has the trait. */
+  has(trait: Trait): boolean {
+    return this.apps.some((app) => app.has(trait));
   }
 
   /** Returns a value that has not been used in this run. */
@@ -255,7 +260,7 @@ export class World {
     };
     const cancel = this.platform.clock.after(seconds * 1000, end);
     this.faults.set(name, end);
-    if (delaysController) this.#delays.add(name);
+    if (delaysController || this.has("crowded")) this.#delays.add(name);
     this.updateSteps();
     start();
   }

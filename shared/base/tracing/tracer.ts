@@ -23,6 +23,11 @@ export async function startTracing(env: Environment, version: string, logger: Lo
   }
 }
 
+/** Sends the spans to `next` instead of a collector. */
+export function setSpanSink(next: SpanSink | undefined): void {
+  sink = next;
+}
+
 /** Exports the queued spans and turns tracing off. */
 export async function stopTracing(): Promise<void> {
   if (!sink) return;

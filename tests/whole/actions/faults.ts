@@ -8,7 +8,7 @@ import { PROCESSES, type ProcessName } from "../platform/installation.ts";
 import { LINK_FAULTS, type LinkFault } from "../platform/link.ts";
 import { type Action, onRelease } from "./action.ts";
 
-function chooseSeconds(random: Random): string {
+export function chooseSeconds(random: Random): string {
   return String(random.pick([1, 5, 20, 45, 150]));
 }
 
@@ -75,23 +75,6 @@ export const FAULTS: Record<string, Action> = {
     async run(world, [seconds]) {
       const { sources } = world.platform;
       world.startFault("sources", Number(seconds), () => sources.setDown?.(true), () => sources.setDown?.(false));
-    },
-  },
-
-  /** `quota SECONDS` keeps sets and parents from creating Releases. The administrator's own requests end it. */
-  quota: {
-    weight: 4,
-    group: "relabel",
-    followers: ["narrow", "relabel", "commit", "open", "approve"],
-    choose: (world, random) =>
-      world.gitHost || world.apps.some((app) => app.has("set") || app.has("child"))
-        ? [chooseSeconds(random)]
-        : undefined,
-    async run(world, [seconds]) {
-      const setQuota = (max: number | undefined) => (): void => {
-        world.convoy.namespaceLimits.getQuota = (_, name) => name === "maxReleases" ? max : undefined;
-      };
-      world.startFault("quota", Number(seconds), setQuota(0), setQuota(undefined));
     },
   },
 

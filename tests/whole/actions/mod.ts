@@ -12,6 +12,7 @@ import { FLEET } from "./fleet.ts";
 import { MUTATIONS } from "./mutations.ts";
 import { REVIEWS } from "./reviews.ts";
 import { REQUESTS } from "./requests.ts";
+import { SHARING } from "./sharing.ts";
 import { SWITCH } from "./switch.ts";
 
 export const ACTIONS: Readonly<Record<string, Action>> = {
@@ -27,5 +28,6 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   ...PLANS,
   ...PULL_REQUESTS,
   ...SWITCH,
+  ...SHARING,
   ...FAULTS,
 };

@@ -61,6 +61,9 @@ export const TRAITS = {
   annex: "has two more Releases, between which a commit can move an object",
   previews: "is in a repository whose labeled pull requests get environments on another cluster",
   prefiltered: "is in such a repository, which lists only the labeled pull requests",
+  limited: "is in an installation that limits the hosts of sources",
+  crowded: "is in an installation with one worker for each loop, so that Releases wait for each other",
+  traced: "is in an installation that records traces",
 } as const;
 
 export type Trait = keyof typeof TRAITS;

@@ -11,7 +11,7 @@ import { driftRole } from "../../../observer/drift/mod.ts";
 import { healthRole } from "../../../observer/health/mod.ts";
 import { createInspectHandler, createInspectRole } from "../../../observer/inspect/mod.ts";
 import { SYSTEM_NAMESPACE } from "../../../shared/api/mod.ts";
-import { HostAllowlist } from "../../../shared/base/net/mod.ts";
+import { HostAllowlist, HostPolicy, parseHostRule } from "../../../shared/base/net/mod.ts";
 import { createKubeClient, type KubeClient, type Transport } from "../../../shared/kube/client/mod.ts";
 import { DiskArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import { type LocalInspector, NamespaceLimits } from "../../../shared/role/mod.ts";
@@ -40,6 +40,8 @@ export class Installation implements AsyncDisposable {
   readonly outsider: Transport;
   /** The networks from the processes to `hub` and to each cluster. */
   readonly links: Record<string, Link>;
+  /** The value of `--workers` for processes that start from now on. */
+  workers: number | undefined;
   readonly #processes = new Map<ProcessName, ConvoyProcess>();
 
   private constructor(
@@ -87,6 +89,13 @@ export class Installation implements AsyncDisposable {
     return new Installation(platform, server, await storage.promise, logs, tamper, localInspector, namespaceLimits);
   }
 
+  /** Sets `sourceHosts` for every namespace. By default it allows the simulated servers. */
+  limitHosts(hosts: readonly string[] = ["*.invalid"]): void {
+    const rules = hosts.map((host) => parseHostRule(host)!);
+    const resolve = (host: string): Promise<never> => Promise.reject(new Error(`A simulation cannot resolve ${host}`));
+    this.namespaceLimits.getHostPolicy = (namespace) => new HostPolicy(namespace, rules, resolve);
+  }
+
   async watchStorage(onEvent: (event: StorageEvent) => void): Promise<void> {
     await this.storage.watch("/", await this.storage.currentRevision(), onEvent);
   }
@@ -116,6 +125,7 @@ export class Installation implements AsyncDisposable {
       heartbeatNamespace: SYSTEM_NAMESPACE,
       roleOptions: {
         dataDir,
+        workers: this.workers,
         notificationHosts: new HostAllowlist([receiver.url]),
         allowFileProtocol: true,
         localInspector: this.localInspector,

@@ -1,7 +1,14 @@
 /** Runs the real source controllers on repositories in memory. Only git and the registry clients are replaced. @module */
 import { createHash } from "node:crypto";
+import { once } from "node:events";
 import { wirePlanRole } from "../../../cli/run/plan_role.ts";
-import { registryRole, type RegistrySession, SourceFailure } from "../../../controllers/sources/common/mod.ts";
+import {
+  connectionFailure,
+  getHostLimit,
+  registryRole,
+  type RegistrySession,
+  SourceFailure,
+} from "../../../controllers/sources/common/mod.ts";
 import { withDependencies } from "../../../controllers/sources/dependencies/mod.ts";
 import type { fetchChange, fetchSource } from "../../../controllers/sources/git/mod.ts";
 import { createGitRepositoryRole } from "../../../controllers/sources/gitrepository/mod.ts";
@@ -22,7 +29,10 @@ interface Published {
   stored?: string;
 }
 
+/** A fetch below this URL ends only when it is canceled. */
+export const HANGING_URL = "https://git.invalid/hanging";
 const MAIN = "refs/heads/main";
+const HOST = "sources.invalid";
 const interval = "15s";
 
 export class MemorySources implements Sources {
@@ -36,6 +46,7 @@ export class MemorySources implements Sources {
   readonly #published = new Map<string, Published[]>();
   /** The commits of the other branches, each with the files of its parent. */
   readonly #branches: (Published & { parent: Files })[] = [];
+  unlimitedFetches = 0;
   #isDown = false;
 
   constructor(usesRegistries: boolean) {
@@ -86,13 +97,29 @@ export class MemorySources implements Sources {
 
   /** Returns the revision that the reference names exactly, or else the newest. */
   #find(name: string, reference = ""): Published {
+    this.#checkHost();
     if (this.#isDown) throw new SourceFailure("FetchFailed", "Cannot fetch: the connection was refused");
     const all = this.#published.get(name)!;
     return [...all, ...this.#branches].find(({ hash, version }) => reference.endsWith(hash) || reference === version) ??
       all.at(-1)!;
   }
 
-  readonly #fetchSource: typeof fetchSource = async ({ ref }, _secrets, _previous, { artifacts }) => {
+  /** Reads the host limit as git's wrapper and the HTTP client do. */
+  #checkHost(): void {
+    const limit = getHostLimit();
+    if (!limit) this.unlimitedFetches++;
+    try {
+      limit?.checkHost(HOST);
+    } catch (error) {
+      throw connectionFailure(error, HOST);
+    }
+  }
+
+  readonly #fetchSource: typeof fetchSource = async ({ url, ref }, _secrets, _previous, { artifacts }, signal) => {
+    if (url.startsWith(HANGING_URL)) {
+      if (!signal.aborted) await once(signal, "abort");
+      throw signal.reason;
+    }
     const found = this.#find("", ref?.commit);
     const revision = `${ref?.commit ? "" : "main@"}sha1:${found.hash}`;
     const digest = await store(artifacts, found);
