@@ -78,6 +78,8 @@ const SCRIPTS = {
   "a plan traces the Secret values of a chart that follows an image": "app b helm secret tagged; plan b:override",
   "a plan does not list the removal of a child that does not exist yet": "app a set child; app b child; plan b:remove",
   "a set whose quota is used up reports no success": "app a set; quota 45; sleep 18; commit a:own; waitset a; sleep 40",
+  "a queued fix replaces a revision whose failures have used up maxUnavailable":
+    "app a parallel queue continue serial; plan a:image",
   "an environment is created soon after its quota has room": "app a previews; sleep 18; quota 45; open 1; sleep 40",
   "a parent whose quota is used up reports no success": "app a set child; app b child; quota 45; sleep 18; waitroot",
 };

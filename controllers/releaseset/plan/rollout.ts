@@ -8,6 +8,7 @@ import {
   getTimeoutAt,
   hasRolledOut,
   participates,
+  resolveCount,
   type StepContext,
 } from "./context.ts";
 import { checkBlocked, checkItems, deployNothing, describeNoClusters, guardsNothing } from "./evidence.ts";
@@ -150,7 +151,7 @@ function catchUp(context: StepContext, clusters: StepClusters, active: readonly 
 /** Returns what the step does or waits for until its clusters have rolled the revision out. */
 function update(
   context: StepContext,
-  { earlier }: StepClusters,
+  { earlier, own, later }: StepClusters,
   active: readonly ClusterState[],
   outdated: readonly ClusterState[],
 ): Verdict | undefined {
@@ -186,13 +187,18 @@ function update(
   const isStuck = unfinished.some((state) =>
     state.stall === "Retrying" || (hasRolledOut(state) && state.unreachableSince === undefined)
   );
+  // With `onFailure: Continue`, failed updates can use up the budget. Only another revision is likely to free it.
+  const fleet = [...earlier, ...own, ...later].filter((state) => participates(context, state));
+  const budget = Math.max(1, resolveCount(input.spec.strategy.maxUnavailable, fleet.length));
+  const isOutOfBudget = outdated.length > 0 && unfinished.length === 0 &&
+    active.filter((state) => hasFailed(state, finishedAt)).length >= budget;
   const heldBack = unfinished.filter(({ stall }) => stall === "HeldBack");
   return {
     reason: "Progressing",
     message: heldBack.length > 0 ? `The Releases on ${formatClusters(heldBack)} wait: ${heldBack[0]!.stallCause}` : "",
     wanted: outdated.filter(({ isFrozen }) => !isFrozen),
     requeueAt,
-    isStuck,
+    isStuck: isStuck || isOutOfBudget,
   };
 }
 
