@@ -25,7 +25,8 @@ function findProblem(world: World, release: ReleaseModel): string | undefined {
   }
   // The dependency's set has left the second cluster, so the Release there waits until a user edits spec.dependsOn.
   const lacksDependency = app.has("set") && app.dependency?.currentSettings.isNarrowed === true;
-  if (lacksDependency && release.cluster === "c2") return undefined;
+  // With `onChange: Queue`, the other clusters of that step wait with it.
+  if (lacksDependency && (release.cluster === "c2" || app.has("queue") && app.has("parallel"))) return undefined;
   const newest = world.findNewest(app);
   if (!newest) return "its newest revision does not render";
   if (!isContained(newest, live.objects)) return `the cluster does not have ${formatObjects(newest.objects)}`;
