@@ -1,6 +1,6 @@
 /** ReleaseSets and parent Releases in a namespace whose quota is used up. */
 import assert from "node:assert/strict";
-import { API_VERSION, CLUSTERS, RELEASE_SETS, RELEASES, SECRETS } from "../../shared/api/mod.ts";
+import { API_VERSION, CLUSTERS, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
 import { inGit, type SimulatedFleet, testFleet, versioned } from "../support/system/simulated_fleet.ts";
 
 const app = (name: string, version = "1", folder = name) => ({ [`${folder}/${name}.yaml`]: versioned(name, version) });
@@ -9,6 +9,10 @@ const readProblems = async (fleet: SimulatedFleet): Promise<string> =>
   JSON.stringify((await fleet.getSet("web")).status?.problems ?? []);
 const readRollout = (fleet: SimulatedFleet): Promise<string> => fleet.describe(RELEASE_SETS, "web", "RolloutSucceeded");
 const byFolder = { items: { git: { repository: "apps", directories: ["apps/*"] } }, onUnmatch: "Delete" };
+
+/** No Release is created on this Cluster, so it can share the credentials of another. */
+const addThirdCluster = (fleet: SimulatedFleet): Promise<void> =>
+  fleet.apply(CLUSTERS, "c3", { spec: { kubeconfigSecretRef: { name: "c1" } } });
 
 testFleet("a set does not promote past a Release that the quota rejects, and continues when there is room", {
   ...app("web"),
@@ -35,9 +39,7 @@ for (const onFailure of ["Stop", "Rollback", "Continue"]) {
     ...app("web"),
     ...app("other"),
   }, async (fleet) => {
-    const { kubeconfig } = fleet.platform.clusters["c1"]!;
-    await fleet.apply(SECRETS, "c3", { stringData: { kubeconfig } });
-    await fleet.apply(CLUSTERS, "c3", { spec: { kubeconfigSecretRef: { name: "c3" } } });
+    await addThirdCluster(fleet);
     await fleet.applySet("web", inGit("web"), { strategy: { steps, onFailure } });
     await fleet.expect({ web: "1 1" });
     await fleet.until(() => readRollout(fleet), /^Succeeded/);
@@ -57,6 +59,28 @@ for (const onFailure of ["Stop", "Rollback", "Continue"]) {
     await fleet.expect({ web: "2 2" });
   }, { maxReleases: 2 });
 }
+
+testFleet("a Release that the quota rejects withdraws the pass of its step", {
+  ...app("web"),
+  ...app("other"),
+}, async (fleet) => {
+  const strategy = {
+    steps: [{ name: "first", clusters: { names: ["c1", "c3"] } }, { ...steps[1], approval: "Required" }],
+  };
+  await fleet.applySet("web", inGit("web"), { strategy });
+  await fleet.until(() => readRollout(fleet), /^WaitingForApproval/);
+  await fleet.cli("approve", "web", "-n", "default");
+  await fleet.expect({ web: "1 1" });
+  await fleet.commit(app("web", "2"));
+  await fleet.expect({ web: "2 1" });
+  await fleet.until(() => readRollout(fleet), /^WaitingForApproval/);
+
+  await addThirdCluster(fleet);
+  await fleet.applySet("web", inGit("web"), { clusters: { names: ["c1", "c2", "c3"] }, strategy });
+  await fleet.until(() => readRollout(fleet), /^Failed.*c3.*exceeded quota/);
+  await assert.rejects(fleet.cli("approve", "web", "--step", "second", "-n", "default"));
+  await fleet.expect({ web: "2 1" }, 40);
+}, { maxReleases: 2 });
 
 for (
   const [subject, spec, step] of [

@@ -43,7 +43,7 @@ export function checkBlocked({ input, isFinal }: StepContext, { own, later }: St
   const blocked = own.filter(({ members }) => members.some(({ excluded }) => excluded === "Blocked"));
   if (blocked.length === 0 || deployNothing(later)) return undefined;
   const summary = `Cannot create or update a Release on ${formatClusters(blocked)} (see status.problems)`;
-  const message = `${summary}; later steps wait: correct that, ${SKIP_HINT}; ${findBlockCause(blocked)}`;
+  const message = `${summary}: ${findBlockCause(blocked)}; later steps wait: correct that, ${SKIP_HINT}`;
   return { reason: "Failed", message, isStuck: true };
 }
 

@@ -71,7 +71,8 @@ function evaluateStep(context: StepContext, clusters: StepClusters): Verdict {
     failure ??= findLateCheckFailure(context, healthy);
     // If most clusters were unreachable when the step passed, the cause may have been Convoy's own network. The step
     // therefore has to pass again when they return without the revision.
-    if (failure || active.filter(({ current }) => !current).length * 2 > active.length) record.withdraw();
+    const isMostlyOutdated = active.filter(({ current }) => !current).length * 2 > active.length;
+    if (failure || isMostlyOutdated || checkBlocked(context, clusters)) record.withdraw();
   }
   if (failure) return failure;
   if (status.passed) return catchUp(context, clusters, active);

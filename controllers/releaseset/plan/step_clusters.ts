@@ -39,12 +39,11 @@ function chooseClusters(
   candidates: readonly ClusterState[],
   room: number,
 ): ClusterState[] {
-  const { step, index, input } = context;
+  const { step, index, input, record } = context;
   const isAvailable = (state: ClusterState) => participates(context, state);
   const updatingStep = ({ current, lastUpdate }: ClusterState) =>
     current && lastUpdate?.revision === revision && lastUpdate.step > 0 ? lastUpdate.step - 1 : undefined;
   const updated = candidates.filter((state) => updatingStep(state) === index);
-  const kept = updated.filter((state) => isAvailable(state) || state.excluded === "Held").length;
   const sharing = shared.filter(isAvailable).length;
   const goal = resolveCount(step.upTo, sharing + candidates.filter(isAvailable).length);
 
@@ -52,8 +51,12 @@ function chooseClusters(
   const guarded = (input.spec.strategy.steps ?? []).flatMap(({ clusters, approval, checks }, i) =>
     i > index && clusters && (approval === "Required" || checks?.some((check) => check.when === "Before")) ? i : []
   );
+  // A step that has passed needs no more evidence, so it sends the revision to no replacement.
+  const hasPassed = record.status.passed === true && record.status.revision === revision;
+  const mayReplace = (state: ClusterState): boolean =>
+    (!hasPassed || state.current) && !guarded.some((i) => state.steps[i]);
   const open = candidates.filter((state, position) =>
-    updatingStep(state) !== index && (position < room || !guarded.some((i) => state.steps[i]))
+    updatingStep(state) !== index && (position < room || mayReplace(state))
   );
   // Releases that an earlier version of Convoy updated do not name their step, so they may be this step's and come first.
   // Clusters that got the revision from another step come last.
@@ -63,7 +66,7 @@ function chooseClusters(
   };
   const chosen = open.filter(isAvailable).sort((a, b) => rank(a) - rank(b)).slice(
     0,
-    Math.max(0, goal - sharing - kept),
+    Math.max(0, goal - sharing - updated.length),
   );
   const lost = open.filter((state) => !state.lastUpdate && !isAvailable(state) && isLost(context, state));
   const clusters = [...updated, ...chosen, ...lost];
