@@ -1,6 +1,6 @@
 /** The backup file: JSON Lines with a header, one record per object, and a trailer with a checksum. @module */
 import { createHash } from "node:crypto";
-import { z } from "zod";
+import * as z from "zod";
 import { type BackupRecord, backupRecord } from "./record.ts";
 
 const FORMAT = "convoy-backup";

@@ -1,6 +1,6 @@
 /** Converts between stored objects and the records of a backup. @module */
 import { Buffer } from "node:buffer";
-import { z } from "zod";
+import * as z from "zod";
 import { GROUP } from "../../shared/api/mod.ts";
 import type { KubeObject, ObjectKey, Resource } from "../../shared/kube/client/mod.ts";
 import { ENCRYPTED, plainCodec, type Storage, type ValueCodec } from "../storage/mod.ts";

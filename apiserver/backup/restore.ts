@@ -3,7 +3,7 @@
  * is in the store and each step can be repeated, so any API server can handle any step.
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import { type JsonValue, parseJson, stringifyJson } from "../../shared/base/json/mod.ts";
 import { failure, type Unstructured } from "../../shared/kube/client/mod.ts";
 import {

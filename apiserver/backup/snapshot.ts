@@ -1,5 +1,5 @@
 /** Reads a consistent snapshot in pages, so that no request approaches the aggregator's time limit. @module */
-import { z } from "zod";
+import * as z from "zod";
 import { CONFIG_MAPS, SECRETS } from "../../shared/api/mod.ts";
 import { isObject, type JsonObject, type JsonValue, parseJson } from "../../shared/base/json/mod.ts";
 import { failure, type Resource } from "../../shared/kube/client/mod.ts";

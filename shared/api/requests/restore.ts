@@ -1,5 +1,5 @@
 /** How `convoy restore` reports to the Release controller that a Release may be outdated. @module */
-import { z } from "zod";
+import * as z from "zod";
 import { parseJson } from "../../base/json/mod.ts";
 import type { KubeObject } from "../../kube/client/mod.ts";
 import { releaseSpec } from "../kinds/release.ts";

@@ -11,9 +11,15 @@ export const IS_BUNDLED: boolean = typeof CONVOY_ASSETS !== "undefined";
 
 const locate = (path: string): URL => new URL(`../../../${path}`, import.meta.url);
 
+/** Slices the function's source text. Calling the function would leave a copy of its string on the heap. */
+function readBase64(path: string): string {
+  const source = CONVOY_ASSETS[path]!.toString();
+  return source.slice(source.indexOf('return "') + 'return "'.length, source.lastIndexOf('"'));
+}
+
 /** Returns the content of an asset. Asset paths are relative to the root of the repository. */
 export function readAsset(path: string): Uint8Array {
-  return IS_BUNDLED ? Uint8Array.fromBase64(CONVOY_ASSETS[path]!()) : readFileSync(locate(path));
+  return IS_BUNDLED ? Uint8Array.fromBase64(readBase64(path)) : readFileSync(locate(path));
 }
 
 /** Returns the sorted paths of the assets in a folder and its subfolders. */
@@ -26,5 +32,5 @@ export function listAssets(folder: string): string[] {
 
 /** Returns the URL from which a Worker loads a script. Compiled binaries can load `data:` URLs too. */
 export function getScriptUrl(path: string): URL {
-  return IS_BUNDLED ? new URL(`data:text/javascript;base64,${CONVOY_ASSETS[path]!()}`) : locate(path);
+  return IS_BUNDLED ? new URL(`data:text/javascript;base64,${readBase64(path)}`) : locate(path);
 }
