@@ -8,7 +8,7 @@ import { dirname, join, relative } from "node:path";
 import { promisify } from "node:util";
 import { brotliCompress, brotliDecompress, constants } from "node:zlib";
 import { createCommand } from "./command.ts";
-import { limitMemory } from "./wasm_memory.ts";
+import { limitMemory, splitData } from "./wasm_memory.ts";
 import { ROOT } from "./repository.ts";
 
 /** The Go version is pinned to make the build reproducible. `go` downloads it if necessary. */
@@ -22,7 +22,8 @@ const { check } = createCommand("engines", "Compile the render engines to WebAss
   .parse(Deno.args, { from: "user" })
   .opts<{ check?: boolean }>();
 
-const PACKED = join(ENGINES, "gen/engines.wasm.br");
+const MODULE = join(ENGINES, "gen/engines.wasm.br");
+const MEMORY = join(ENGINES, "gen/memory.bin.br");
 const NOTICES = join(ENGINES, "gen/THIRD_PARTY_NOTICES.txt");
 const LEGAL_FILE = /^(?!.*\.go$)(licen[cs]e|copying|notice|patents)\b/i;
 
@@ -35,9 +36,11 @@ try {
   if (notices !== await Deno.readTextFile(NOTICES).catch(() => undefined)) {
     await updateFile(NOTICES, () => new TextEncoder().encode(notices));
   }
-  // Compression takes minutes, so the uncompressed modules are compared.
-  const committed = await Deno.readFile(PACKED).then((data) => promisify(brotliDecompress)(data), () => undefined);
-  if (!committed?.equals(built)) await updateFile(PACKED, () => compress(built));
+  // V8 retains a module's binary, so data in it would stay in memory in addition to each worker's copy.
+  const { module, memory } = splitData(built);
+  await updateCompressed(MODULE, module, 24);
+  // Each worker decompresses this file, and needs a buffer of the window's size for that.
+  await updateCompressed(MEMORY, memory, 22);
 } finally {
   await Deno.remove(tempDir, { recursive: true });
 }
@@ -47,6 +50,12 @@ async function updateFile(path: string, generate: () => Uint8Array | Promise<Uin
   if (!check) return await Deno.writeFile(path, await generate());
   console.error(`${path} is out of date: run \`deno task engines\` and commit the result`);
   Deno.exitCode = 1;
+}
+
+/** Compression takes minutes, so the uncompressed contents are compared. */
+async function updateCompressed(path: string, content: Uint8Array, windowBits: number): Promise<void> {
+  const committed = await Deno.readFile(path).then((data) => promisify(brotliDecompress)(data), () => undefined);
+  if (!committed?.equals(content)) await updateFile(path, () => compress(content, windowBits));
 }
 
 /** Copies the sources to `folder`, patches their vendored dependencies and compiles them. */
@@ -149,11 +158,11 @@ function digest(data: Uint8Array): string {
   return createHash("sha256").update(data).digest("hex");
 }
 
-function compress(data: Uint8Array): Promise<Uint8Array> {
+function compress(data: Uint8Array, windowBits: number): Promise<Uint8Array> {
   return promisify(brotliCompress)(data, {
     params: {
       [constants.BROTLI_PARAM_QUALITY]: 11,
-      [constants.BROTLI_PARAM_LGWIN]: 24,
+      [constants.BROTLI_PARAM_LGWIN]: windowBits,
       [constants.BROTLI_PARAM_SIZE_HINT]: data.length,
     },
   });

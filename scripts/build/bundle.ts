@@ -4,7 +4,7 @@ import { stop, transform } from "esbuild";
 import { bundleUi, UI_ASSET } from "../../apiserver/ui/mod.ts";
 import { bundleCommand } from "../../cli/common/self.ts";
 import { listAssets, readAsset } from "../../shared/base/runtime/assets.ts";
-import { ENGINES_ASSET, WORKER_ASSET } from "../../shared/render/pipeline/engine/load.ts";
+import { ENGINES_ASSET, MEMORY_ASSET, WORKER_ASSET } from "../../shared/render/pipeline/engine/load.ts";
 import { ROOT } from "../repository.ts";
 import { findBundledPackages, formatNotices, formatSbom } from "./dependencies.ts";
 import { run, smokeTest, withTempDir } from "./run.ts";
@@ -25,7 +25,9 @@ export async function buildBundle(dir: string = DIST): Promise<string> {
     "NOTICE": await Deno.readTextFile(join(ROOT, "NOTICE")),
     "THIRD_PARTY_NOTICES.txt": formatNotices(packages),
   };
-  const assets = [ENGINES_ASSET, ...listAssets("examples")].map((path) => formatAsset(path, readAsset(path)));
+  const assets = [ENGINES_ASSET, MEMORY_ASSET, ...listAssets("examples")].map((path) =>
+    formatAsset(path, readAsset(path))
+  );
   assets.push(formatAsset(WORKER_ASSET, new TextEncoder().encode(worker)));
   assets.push(formatAsset(UI_ASSET, new TextEncoder().encode(JSON.stringify(await bundleUi()))));
   const comment = Object.values(licenses).join("\n").replace(/^/gm, "// ");

@@ -17,7 +17,7 @@ import type {
 import { EngineError, TemplateError } from "./failure.ts";
 import { formatSchemaError } from "./schema_error.ts";
 import { decodeResult, encodeJob } from "./frame.ts";
-import { compileEngines, getWorkerUrl } from "./load.ts";
+import { compileEngines, getWorkerUrl, loadMemory } from "./load.ts";
 import { EnginePool } from "./pool.ts";
 import { SharedResults } from "./shared_results.ts";
 
@@ -44,6 +44,7 @@ export function createEngines({ workers = 2, outputBytes = 64 * MIB, onRun }: En
   const options = {
     program: getWorkerUrl(),
     module: compileEngines,
+    memory: loadMemory,
     workers,
     maxReuseBytes: MAX_REUSE_BYTES,
     outputBytes,

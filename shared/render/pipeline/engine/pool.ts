@@ -12,6 +12,8 @@ interface PoolOptions {
    * Compiles the engines. The pool retains a successful result, because a worker starts several times faster with it.
    */
   module: () => Promise<WebAssembly.Module>;
+  /** Returns the initial memory of a new worker, which takes over its buffer. */
+  memory: () => Promise<Uint8Array<ArrayBuffer>>;
   /** The maximum number of concurrent jobs. A tenant that has no running job may start one more. */
   workers: number;
   /**
@@ -177,11 +179,12 @@ export class EnginePool {
       throw error;
     });
     const module = await this.#module;
+    const memory = await this.options.memory();
     if (this.#closed) throw closedError();
     const worker = new EngineWorker(this.options.program, this.#environment);
     this.#all.add(worker);
     try {
-      await worker.start(module);
+      await worker.start(module, memory);
       return worker;
     } catch (error) {
       this.#terminate(worker);
@@ -215,8 +218,8 @@ class EngineWorker {
     };
   }
 
-  async start(module: WebAssembly.Module): Promise<void> {
-    await this.#send({ module, environment: this.environment });
+  async start(module: WebAssembly.Module, memory: Uint8Array<ArrayBuffer>): Promise<void> {
+    await this.#send({ module, memory, environment: this.environment }, [memory.buffer]);
   }
 
   async run(
@@ -246,11 +249,11 @@ class EngineWorker {
     this.#fail(closedError());
   }
 
-  async #send(message: ToWorker): Promise<FromWorker> {
+  async #send(message: ToWorker, transfer: Transferable[] = []): Promise<FromWorker> {
     const response = await new Promise<FromWorker>((resolve, reject) => {
       this.#resolve = resolve;
       this.#fail = reject;
-      this.#worker.postMessage(message);
+      this.#worker.postMessage(message, transfer);
     });
     if ("crashed" in response) throw EngineFailure.fromCrash(response.crashed);
     return response;

@@ -17,6 +17,7 @@ function createPool(hasSpareCores = false) {
       counts.compiled++;
       return WebAssembly.compile(new Uint8Array([0, 0x61, 0x73, 0x6d, 1, 0, 0, 0]));
     },
+    memory: async () => new Uint8Array(),
     workers: 2,
     maxReuseBytes: 1,
     outputBytes: 1,

@@ -5,9 +5,15 @@
  */
 import { Wasi } from "./wasi.ts";
 
-/** A message to a worker. The first carries the module, and the rest carry jobs. */
+interface Setup {
+  module: WebAssembly.Module;
+  memory: Uint8Array<ArrayBuffer>;
+  environment: Record<string, string>;
+}
+
+/** A message to a worker. The first carries the module and its initial memory, and the rest carry jobs. */
 export type ToWorker =
-  | { module: WebAssembly.Module; environment: Record<string, string> }
+  | Setup
   | { job: Uint8Array; maxOutputBytes: number; maxMemoryBytes: number };
 
 /** A worker's response to one message. After `crashed` or `needsMemory`, the worker must be discarded. */
@@ -43,10 +49,13 @@ function checkMemory(): void {
   if (program.memory.buffer.byteLength > maxMemoryBytes) throw new NeedsMemory();
 }
 
-async function start(module: WebAssembly.Module, environment: Record<string, string>): Promise<void> {
+async function start({ module, memory, environment }: Setup): Promise<void> {
   wasi = new Wasi(environment, checkMemory);
   const instance = await WebAssembly.instantiate(module, wasi.imports(module));
   program = instance.exports as unknown as Program;
+  new Uint8Array(program.memory.buffer).set(memory);
+  // Detaching frees the buffer without waiting for a garbage collection.
+  memory.buffer.transfer(0);
   wasi.attach(program.memory);
   program._initialize();
   scope.postMessage({ ready: true });
@@ -65,7 +74,7 @@ function run(job: Uint8Array, maxOutputBytes: number): void {
 
 scope.onmessage = async ({ data }) => {
   try {
-    if ("module" in data) await start(data.module, data.environment);
+    if ("module" in data) await start(data);
     else {
       maxMemoryBytes = data.maxMemoryBytes;
       run(data.job, data.maxOutputBytes);
