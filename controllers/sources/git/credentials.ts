@@ -23,6 +23,7 @@ async function writePrivate(folder: string, name: string, content: string): Prom
 const BASE_CONFIG = `[core]
 	hooksPath = /dev/null
 	fsmonitor = false
+	fsync = none
 	bigFileThreshold = 16m
 [credential]
 	helper =

@@ -185,9 +185,7 @@ export class RemoteRepository {
   }
 
   async #readFetched(resolved: ResolvedRef, localRef: string): Promise<FetchedCommit> {
-    const [commit, target] = await Promise.all(
-      [`${localRef}^{commit}`, localRef].map((name) => this.#resolveObjectId(name)),
-    );
+    const [commit, target] = await this.#resolveObjectIds([`${localRef}^{commit}`, localRef]);
     if (!commit || !target || (resolved.ref === "" && commit !== resolved.commit)) {
       const subject = resolved.ref
         ? `"${resolved.name}" does not point to a commit`
@@ -222,9 +220,11 @@ export class RemoteRepository {
     await runGit(["config", "--local", "--remove-section", "remote.origin"], this.git);
   }
 
-  async #resolveObjectId(name: string): Promise<string | undefined> {
-    const { code, stdout } = await runGit(["rev-parse", "--verify", "--quiet", "--end-of-options", name], this.git);
-    return code === 0 ? stdout.toString("latin1").trim() : undefined;
+  /** Uses one command, because starting a process blocks this one for longer than git runs. */
+  async #resolveObjectIds(names: readonly string[]): Promise<(string | undefined)[]> {
+    const input = names.map((name) => `${name}\n`).join("");
+    const { stdout } = await runGit(["cat-file", "--batch-check=%(objectname)"], this.git, undefined, input);
+    return stdout.toString("latin1").split("\n").map((line) => /^[0-9a-f]+$/.test(line) ? line : undefined);
   }
 
   /**
