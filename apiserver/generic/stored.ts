@@ -21,7 +21,14 @@ export function toStored(object: JsonObject): string {
 }
 
 /** Returns the JSON of a stored object in an API version, with its resourceVersion inserted. */
-export function storedToJson(kind: ServedKind, version: ServedVersion, text: string, revision: number): string {
+export function storedToJson(
+  kind: ServedKind,
+  version: ServedVersion,
+  stored: string,
+  revision: number,
+  dropManagedFields = false,
+): string {
+  const text = dropManagedFields ? cutManagedFields(stored) : stored;
   if (kind.schemaChanged || kind.isView) return stringifyJson(parseStored(kind, version, text, revision));
   const at = text.indexOf(META) + META.length;
   const comma = text[at] === "}" ? "" : ",";

@@ -2,7 +2,7 @@
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { ServedKind, ServedVersion } from "../registry.ts";
 import type { StorageEvent } from "../../storage/mod.ts";
-import { cutManagedFields, parseStored, storedToJson } from "../stored.ts";
+import { parseStored, storedToJson } from "../stored.ts";
 
 /** A storage event with lazily computed representations. */
 export class SharedEvent {
@@ -30,7 +30,7 @@ export class SharedEvent {
   json(kind: ServedKind, version: ServedVersion, previous: boolean, dropManagedFields = false): string {
     return this.text(`${version.apiVersion} ${previous} ${dropManagedFields}`, () => {
       const text = previous ? this.event.previous! : this.event.value;
-      return storedToJson(kind, version, dropManagedFields ? cutManagedFields(text) : text, this.event.revision);
+      return storedToJson(kind, version, text, this.event.revision, dropManagedFields);
     });
   }
 }

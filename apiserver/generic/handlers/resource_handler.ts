@@ -20,7 +20,7 @@ import { getAuthorizationAttributes, type RequestInfo } from "../request_info.ts
 import { encodeResponse, jsonResponse, statusResponse, warningHeader } from "../codec/responses.ts";
 import { readComputedSubresource } from "./computed_subresource.ts";
 import { getScale, writeScale } from "./scale.ts";
-import { cutManagedFields, getMetaString, parseStored, storedToJson } from "../stored.ts";
+import { getMetaString, parseStored, storedToJson } from "../stored.ts";
 import { parseIncludeObject, partialMetadata, serializeTable, serializeTableRow } from "./table.ts";
 import { pathSegmentErrors } from "../validation/names.ts";
 import { watch, type WatchHost } from "./watch.ts";
@@ -352,8 +352,7 @@ class ResourceRequest {
     const { kind, version } = this.served;
     const status = written.created ? 201 : 200;
     if (format.as === "object" && written.text !== undefined && written.revision !== undefined && !kind.schemaChanged) {
-      const text = format.dropManagedFields ? cutManagedFields(written.text) : written.text;
-      const body = storedToJson(kind, version, text, written.revision);
+      const body = storedToJson(kind, version, written.text, written.revision, format.dropManagedFields);
       return encodeResponse({ status, headers: {}, body }, format);
     }
     const { object } = written;

@@ -11,7 +11,7 @@ import type { ServedResource } from "../registry.ts";
 import { isTrue } from "../request_info.ts";
 import { matchesListSelector, parseSelector, type Selector } from "./selectors.ts";
 import { type Storage, StorageCompacted, type StorageEvent, type StoredValue } from "../../storage/mod.ts";
-import { cutManagedFields, listPages, parseStored, storedToJson } from "../stored.ts";
+import { listPages, parseStored, storedToJson } from "../stored.ts";
 import { type IncludeObject, parseIncludeObject, partialMetadata, serializeTable, serializeTableRow } from "./table.ts";
 import { forbiddenField, notSupported } from "../field_error.ts";
 
@@ -229,7 +229,7 @@ class EventEncoder {
     const parse = () => object ??= parseStored(kind, version, text, revision);
     if (!matchesListSelector(this.selector, text, parse, stored)) return "";
     const { dropManagedFields } = this.format;
-    const json = () => storedToJson(kind, version, dropManagedFields ? cutManagedFields(text) : text, revision);
+    const json = () => storedToJson(kind, version, text, revision, dropManagedFields);
     return `{"type":"ADDED","object":${this.#encodeObject(json, parse)}}\n`;
   }
 
