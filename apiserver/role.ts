@@ -1,20 +1,15 @@
 /** Runs the API server as a role and writes kubeconfigs for its clients. @module */
 import type { StartApiServerOptions } from "./startup/contract.ts";
 import { whenAborted } from "../shared/kube/controller/mod.ts";
-import type { LocalInspector, NamespaceLimits, ServerRole } from "../shared/role/mod.ts";
+import {
+  IDENTITIES,
+  type LocalInspector,
+  type NamespaceLimits,
+  resolveIdentity,
+  type ServerRole,
+} from "../shared/role/mod.ts";
 import { inProcessTransport } from "./generic/mod.ts";
 import { startApiServer } from "./start.ts";
-
-/** The identities that `--issue` accepts, with their RBAC groups. */
-export const IDENTITIES: Record<string, string[]> = {
-  admin: ["system:masters"],
-  view: ["convoy:view"],
-  "controller-manager": ["convoy:controller-manager"],
-  observer: ["convoy:observer"],
-};
-
-/** The identities that `--issue-token` accepts. Each has a ServiceAccount `convoy-NAME` in the system namespace. */
-export const TOKEN_IDENTITIES: readonly string[] = ["controller-manager", "observer"];
 
 export interface ApiServerRoleOptions {
   dataDir: string;
@@ -73,7 +68,3 @@ export const apiServerRole: ServerRole<ApiServerRoleOptions> = {
     }
   },
 };
-
-export function resolveIdentity(identity: string): { user: string; groups: string[] } {
-  return { user: `system:convoy:${identity}`, groups: IDENTITIES[identity] ?? [] };
-}

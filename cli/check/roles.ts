@@ -2,7 +2,7 @@
 import { ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import { BUCKETS, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
 import { findRoleHolder, type Lease, LEASES } from "../../shared/kube/controller/mod.ts";
-import { INSPECT_LABEL, parseAnnouncement, type Role } from "../../shared/role/mod.ts";
+import { INSPECT_LABEL, parseAnnouncement } from "../../shared/role/mod.ts";
 import {
   heartbeatLeaseName,
   listCoveredBuckets,
@@ -11,7 +11,7 @@ import {
   SHARD_LABEL,
 } from "../../shared/status/heartbeat/mod.ts";
 import type { ApiConnection } from "../common/connect.ts";
-import { isLoopRole, selectRoles } from "../run/roles.ts";
+import { isLoopRole, type LoopEntry, selectRoles } from "../run/roles.ts";
 import { isRecent, listShardHolders, observeHolders, RENEWAL_MS, type ShardHolder } from "../cluster/shard_holders.ts";
 import { poll } from "../wait/poll.ts";
 import { type Finding, notChecked, passed } from "./finding.ts";
@@ -47,7 +47,7 @@ function excuseMissingPlanRole(finding: Finding): Finding {
   return { ...finding, result: "warning", message: `Plans may not be computed: ${finding.message}` };
 }
 
-async function checkRole(api: ApiConnection, role: Role, metrics: string, options: RoleOptions): Promise<Finding> {
+async function checkRole(api: ApiConnection, role: LoopEntry, metrics: string, options: RoleOptions): Promise<Finding> {
   const check = role.name;
   const namespace = options.systemNamespace;
   const loop = LOOPS.find((name) => name === check);

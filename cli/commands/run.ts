@@ -1,7 +1,6 @@
 import { type Command, Option } from "commander";
 import { createLogger, stopOnSignals } from "../../shared/base/runtime/mod.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
-import { DEFAULT_NOTIFICATION_HOSTS } from "../../controllers/notifier/mod.ts";
 import { startProcess } from "../run/process.ts";
 import { addAccessFlags } from "../run/access_options.ts";
 import { addEtcdFlags } from "../run/etcd_options.ts";
@@ -10,7 +9,7 @@ import { completeRunOptions, type RunFlags } from "../run/run_options.ts";
 import type { Print } from "./shared.ts";
 import { collect } from "../common/flags.ts";
 import { describeRoles } from "../run/roles.ts";
-import { IDENTITIES, TOKEN_IDENTITIES } from "../../apiserver/mod.ts";
+import { DEFAULT_NOTIFICATION_HOSTS, IDENTITIES, TOKEN_IDENTITIES } from "../../shared/role/mod.ts";
 
 const HELP: CommandHelp = {
   group: "operate",

@@ -1,7 +1,8 @@
 /** The flags of `convoy run` for shared keys, certificate names and issued kubeconfigs. @module */
 import { isIP } from "node:net";
 import type { Command } from "commander";
-import { IDENTITIES, type KeyOptions, resolveIdentity, type StartApiServerOptions } from "../../apiserver/mod.ts";
+import type { KeyOptions, StartApiServerOptions } from "../../apiserver/mod.ts";
+import { IDENTITIES, resolveIdentity } from "../../shared/role/mod.ts";
 import { collect, formatFlag } from "../common/flags.ts";
 import { UsageError } from "../common/output.ts";
 

@@ -11,7 +11,7 @@ import {
 } from "../../shared/base/runtime/mod.ts";
 import { type BaseContext, Readiness, type ServerEndpoints, type ServerRole } from "../../shared/role/mod.ts";
 import { type RunningLoops, startLoops } from "./loops.ts";
-import { isLoopRole, selectRoles } from "./roles.ts";
+import { selectRoles } from "./roles.ts";
 import type { RunOptions } from "./run_options.ts";
 
 /** Limit on how long startup waits for the loops to become ready. */
@@ -57,8 +57,8 @@ export async function startProcess(
     throw new Error(`Cannot create the directory ${options.dataDir} (--data-dir): ${cause.message}`, { cause });
   });
   const ctx: BaseContext<RunOptions> = { options, clock, logger, metrics: createMetrics(), signal };
-  const roles = selectRoles(options.roles);
-  const loopRoles = roles.filter(isLoopRole);
+  const roles = await Promise.all(selectRoles(options.roles).map(({ load }) => load()));
+  const loopRoles = roles.filter((role) => "group" in role);
   const cleanups: (() => Promise<void> | void)[] = [];
   const stopLoops = new AbortController();
   const stop = async () => {
@@ -95,7 +95,7 @@ export async function startProcess(
       ctx.options = { ...options, artifactUrl: `http://${advertised}` };
     }
     for (const role of roles) {
-      if (isLoopRole(role)) continue;
+      if ("group" in role) continue;
       const server = await startServer(role, ctx, stopLoops.signal);
       cleanups.push(server.stop);
       // A server that was canceled during startup is already closing, so nothing may be started on top of it.

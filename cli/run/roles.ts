@@ -1,49 +1,103 @@
 /** The role table. The values and help of `--role` and the start order are derived from it. @module */
-import { apiServerRole } from "../../apiserver/mod.ts";
-import { simClusterRole } from "../../apiserver/simcluster/mod.ts";
-import { clusterRole } from "../../controllers/cluster/mod.ts";
-import { notifierRole } from "../../controllers/notifier/mod.ts";
-import { createInstallRenderer, previewRollout, releaseRole } from "../../controllers/release/mod.ts";
-import { createReleaseSetRole } from "../../controllers/releaseset/mod.ts";
-import { gitRepositoryRole } from "../../controllers/sources/gitrepository/mod.ts";
-import { helmRegistryRole } from "../../controllers/sources/helmregistry/mod.ts";
-import { ociRegistryRole } from "../../controllers/sources/ociregistry/mod.ts";
-import { driftRole } from "../../observer/drift/mod.ts";
-import { healthRole } from "../../observer/health/mod.ts";
-import { createInspectHandler, createInspectRole } from "../../observer/inspect/mod.ts";
-import type { Role } from "../../shared/role/mod.ts";
+import type { ApiServerRoleOptions } from "../../apiserver/mod.ts";
+import type { SimClusterRoleOptions } from "../../apiserver/simcluster/mod.ts";
+import type { previewRollout as preview } from "../../controllers/release/mod.ts";
+import type { Role, ServerRole } from "../../shared/role/mod.ts";
 import { UsageError } from "../common/output.ts";
-import { wirePlanRole } from "./plan_role.ts";
 
-/** Every role, in start order. To add a role, import it and list it here. */
-const ROLES = [
-  apiServerRole,
-  simClusterRole,
-  clusterRole,
-  gitRepositoryRole,
-  helmRegistryRole,
-  ociRegistryRole,
-  releaseRole,
-  createReleaseSetRole(createInstallRenderer),
-  wirePlanRole(),
-  notifierRole,
-  driftRole,
-  healthRole,
-  createInspectRole((ctx) => createInspectHandler(ctx, previewRollout)),
-] as const;
+type Server = ServerRole<ApiServerRoleOptions & SimClusterRoleOptions>;
 
-type AnyRole = typeof ROLES[number];
-
-export function isLoopRole(role: AnyRole): role is Role {
-  return "group" in role;
+/** Repeats the properties of a role, so that a process loads only the code of the roles that it runs. */
+export interface RoleEntry extends Partial<Pick<Role, "group" | "shardable">>, Pick<Server, "name" | "optIn"> {
+  load(): Promise<Role | Server>;
 }
 
-const GROUPS = new Map<string, AnyRole[]>([
-  ["all", ROLES.filter((role) => isLoopRole(role) || !role.optIn)],
+export type LoopEntry = RoleEntry & Pick<Role, "group">;
+
+const group = "controller-manager";
+
+/** Loads the Release controller's code only when a user asks for a preview. */
+const previewRollout: typeof preview = async (...args) =>
+  await (await import("../../controllers/release/mod.ts")).previewRollout(...args);
+
+/** Every role, in start order. */
+const ROLES: readonly RoleEntry[] = [
+  { name: "apiserver", load: async () => (await import("../../apiserver/mod.ts")).apiServerRole },
+  {
+    name: "simcluster",
+    optIn: true,
+    load: async () => (await import("../../apiserver/simcluster/mod.ts")).simClusterRole,
+  },
+  {
+    name: "cluster",
+    group,
+    shardable: true,
+    load: async () => (await import("../../controllers/cluster/mod.ts")).clusterRole,
+  },
+  {
+    name: "gitrepository",
+    group,
+    load: async () => (await import("../../controllers/sources/gitrepository/mod.ts")).gitRepositoryRole,
+  },
+  {
+    name: "helmregistry",
+    group,
+    load: async () => (await import("../../controllers/sources/helmregistry/mod.ts")).helmRegistryRole,
+  },
+  {
+    name: "ociregistry",
+    group,
+    load: async () => (await import("../../controllers/sources/ociregistry/mod.ts")).ociRegistryRole,
+  },
+  {
+    name: "release",
+    group,
+    shardable: true,
+    load: async () => (await import("../../controllers/release/mod.ts")).releaseRole,
+  },
+  {
+    name: "releaseset",
+    group,
+    async load() {
+      const { createInstallRenderer } = await import("../../controllers/release/mod.ts");
+      return (await import("../../controllers/releaseset/mod.ts")).createReleaseSetRole(createInstallRenderer);
+    },
+  },
+  { name: "plan", group, load: async () => (await import("./plan_role.ts")).wirePlanRole() },
+  { name: "notifier", group, load: async () => (await import("../../controllers/notifier/mod.ts")).notifierRole },
+  {
+    name: "drift",
+    group: "observer",
+    shardable: true,
+    load: async () => (await import("../../observer/drift/mod.ts")).driftRole,
+  },
+  {
+    name: "health",
+    group: "observer",
+    shardable: true,
+    load: async () => (await import("../../observer/health/mod.ts")).healthRole,
+  },
+  {
+    name: "inspect",
+    group: "observer",
+    shardable: "optional",
+    async load() {
+      const { createInspectHandler, createInspectRole } = await import("../../observer/inspect/mod.ts");
+      return createInspectRole((ctx) => createInspectHandler(ctx, previewRollout));
+    },
+  },
+];
+
+export function isLoopRole(role: RoleEntry): role is LoopEntry {
+  return role.group !== undefined;
+}
+
+const GROUPS = new Map<string, RoleEntry[]>([
+  ["all", ROLES.filter((role) => !role.optIn)],
   ...Map.groupBy(ROLES.filter(isLoopRole), (role) => role.group),
 ]);
 
-const formatNames = (roles: readonly AnyRole[]): string => roles.map((role) => role.name).join(", ");
+const formatNames = (roles: readonly RoleEntry[]): string => roles.map((role) => role.name).join(", ");
 
 /** Lists the roles and groups for the help of `--role`. */
 export function describeRoles(): string {
@@ -52,7 +106,7 @@ export function describeRoles(): string {
 }
 
 /** Resolves comma-separated role and group names to roles, in start order. @throws UsageError */
-export function selectRoles(values: readonly string[]): AnyRole[] {
+export function selectRoles(values: readonly string[]): RoleEntry[] {
   const names = values.flatMap((value) => value.split(",")).map((name) => name.trim()).filter(Boolean);
   const usage = `--role takes ${[...GROUPS.keys()].join(", ")}, ${formatNames(ROLES)}`;
   if (names.length === 0) throw new UsageError(`Cannot start without a role: ${usage}`);
@@ -65,12 +119,12 @@ export function selectRoles(values: readonly string[]): AnyRole[] {
 }
 
 /** The shardable roles of a group share one shard, so a process must run all required ones or none. @throws UsageError */
-export function checkShardable(selected: readonly AnyRole[]): void {
+export function checkShardable(selected: readonly RoleEntry[]): void {
   const sets = [
     ...Map.groupBy(ROLES.filter(isLoopRole).filter((role) => role.shardable), (role) => role.group).values(),
   ];
   const used = sets.filter((set) => set.some((role) => selected.includes(role)));
-  const isRequired = (role: Role) => role.shardable !== "optional";
+  const isRequired = (role: RoleEntry): boolean => role.shardable !== "optional";
   if (used.length > 0 && used.flat().filter(isRequired).every((role) => selected.includes(role))) return;
   const choices = sets.map((set) => set.filter(isRequired).map(({ name }) => name).join(" and ")).join(", or ");
   throw new UsageError(`Cannot use --sharded with these roles: --role must include both ${choices}`);

@@ -3,18 +3,18 @@ import { isIPv6 } from "node:net";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { describeReadError, readTextFileSync } from "../../shared/base/text/mod.ts";
-import { apiServerRole, type ApiServerRoleOptions, IDENTITIES, TOKEN_IDENTITIES } from "../../apiserver/mod.ts";
+import type { ApiServerRoleOptions } from "../../apiserver/mod.ts";
 import type { SimClusterRoleOptions } from "../../apiserver/simcluster/mod.ts";
 import { SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
 import { HostAllowlist } from "../../shared/base/net/mod.ts";
 import { PluginAllowlist } from "../../shared/base/programs/mod.ts";
-import { NamespaceLimits, type RoleOptions } from "../../shared/role/mod.ts";
+import { IDENTITIES, NamespaceLimits, type RoleOptions, TOKEN_IDENTITIES } from "../../shared/role/mod.ts";
 import { type AccessFlags, completeAccessOptions } from "./access_options.ts";
 import { completeEtcdOptions, type EtcdFlags } from "./etcd_options.ts";
 import { formatFlag, parseInteger } from "../common/flags.ts";
 import { completeKeyOptions, HOST_KEY_FLAGS, KEY_FLAGS, type KeyFlags } from "./key_options.ts";
 import { UsageError } from "../common/output.ts";
-import { checkShardable, isLoopRole, selectRoles } from "./roles.ts";
+import { checkShardable, selectRoles } from "./roles.ts";
 
 /** The unvalidated flags of `convoy run`, as parsed by commander. */
 export interface RunFlags extends AccessFlags, EtcdFlags, KeyFlags {
@@ -87,11 +87,13 @@ const STANDALONE_FLAGS = ["tokenFile", "issueToken"] as const;
 /** Validates the flags and fills in defaults that depend on other flags. @throws UsageError naming the invalid flag */
 export function completeRunOptions(flags: RunFlags): RunOptions {
   const roles = selectRoles(flags.role);
-  const withServer = roles.includes(apiServerRole);
+  const withServer = roles.some(({ name }) => name === "apiserver");
   if (withServer && flags.kubeconfig && !flags.aggregated && !HOST_KEY_FLAGS.some((name) => flags[name])) {
     throw new UsageError("Cannot use --kubeconfig with the apiserver role: the process uses its own API server");
   }
-  if (!withServer && !flags.kubeconfig && roles.some(isLoopRole) && !Deno.env.get("KUBERNETES_SERVICE_HOST")) {
+  if (
+    !withServer && !flags.kubeconfig && roles.some(({ group }) => group) && !Deno.env.get("KUBERNETES_SERVICE_HOST")
+  ) {
     throw new UsageError(
       "Cannot start without an API server: pass --kubeconfig, add the apiserver role or run in a pod",
     );

@@ -5,7 +5,7 @@ export { getRelease } from "./get_release.ts";
 export { sha256, sortByKey } from "./keys.ts";
 export { type LabeledObject, listLabeled } from "./list_labeled.ts";
 export { releaseName, setLabel, truncateName } from "./names.ts";
-export { DEFAULT_NOTIFICATION_HOSTS, describeRequestError, getAllowedHosts } from "./outgoing.ts";
+export { describeRequestError, getAllowedHosts } from "./outgoing.ts";
 export { haveRelisted, RELIST_POLL_MS } from "./relisted.ts";
 export { updateStatus } from "./requests.ts";
 export { type RoleControllerOptions, runRoleController } from "./role_controller.ts";

@@ -1,15 +1,6 @@
 /** What Notifications and checks share when they call a URL from a Secret. @module */
 import { HostAllowlist, ProxyError } from "../../shared/base/net/mod.ts";
-import type { RoleOptions } from "../../shared/role/mod.ts";
-
-/** The public endpoints of Slack, Teams Workflows, GitHub and GitLab. */
-export const DEFAULT_NOTIFICATION_HOSTS: readonly string[] = [
-  "hooks.slack.com",
-  "*.environment.api.powerplatform.com",
-  "*.logic.azure.com",
-  "api.github.com",
-  "gitlab.com",
-];
+import { DEFAULT_NOTIFICATION_HOSTS, type RoleOptions } from "../../shared/role/mod.ts";
 
 export function getAllowedHosts({ notificationHosts }: Pick<RoleOptions, "notificationHosts">): HostAllowlist {
   return notificationHosts ?? new HostAllowlist(DEFAULT_NOTIFICATION_HOSTS);

@@ -1,3 +1,3 @@
 /** The notifier role, which sends the transitions of Releases to chats, webhooks and Git hosts. @module */
 export { notifierRole } from "./role.ts";
-export { DEFAULT_NOTIFICATION_HOSTS } from "../common/mod.ts";
+export { DEFAULT_NOTIFICATION_HOSTS } from "../../shared/role/mod.ts";

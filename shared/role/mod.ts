@@ -2,6 +2,7 @@
 export * from "./role.ts";
 export { runRoles } from "./run_roles.ts";
 export { API_CONNECTION, API_MAX_IN_FLIGHT, API_TIMEOUT_MS, createApiClient, separateLeases } from "./api_client.ts";
+export { IDENTITIES, resolveIdentity, TOKEN_IDENTITIES } from "./identities.ts";
 export { Readiness } from "./readiness.ts";
 export { listShards } from "./shard/assignment.ts";
 export { ShardCaches } from "./shard/caches.ts";

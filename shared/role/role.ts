@@ -11,6 +11,15 @@ import type { HeartbeatMonitor } from "../status/heartbeat/mod.ts";
 import type { LocalInspector } from "./inspect/contract.ts";
 import type { NamespaceLimits } from "./namespace_limits.ts";
 
+/** The public endpoints of Slack, Teams Workflows, GitHub and GitLab. */
+export const DEFAULT_NOTIFICATION_HOSTS: readonly string[] = [
+  "hooks.slack.com",
+  "*.environment.api.powerplatform.com",
+  "*.logic.azure.com",
+  "api.github.com",
+  "gitlab.com",
+];
+
 /** Process options that apply to every loop role. */
 export interface RoleOptions {
   /** Directory for artifacts and other files of this process. */
