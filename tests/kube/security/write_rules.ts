@@ -16,7 +16,7 @@ import {
 } from "../../../shared/api/mod.ts";
 import type { KubeClient, KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import { buildPlan } from "../../support/apiserver/plans.ts";
-import { configMap } from "../../support/system/manifests.ts";
+import { targetResource } from "../../support/system/system.ts";
 import { until } from "../aggregated/host.ts";
 import { apply, bind, object, type Rule, type Team } from "./world.ts";
 
@@ -196,7 +196,12 @@ export const WRITE_RULES: Record<string, Rule> = {
 
   async Plans(world) {
     const team = await world.addTeam();
-    const manifest = (version: string) => ({ "web/a.yaml": configMap("web", { version }, team.app) });
+    // A failing chart of another check looks up all ConfigMaps, so a plan that edits one would be incomplete.
+    const accounts = targetResource("", "v1", "serviceaccounts", "ServiceAccount");
+    const key = { namespace: team.app, name: "web" };
+    const manifest = (version: string) => ({
+      "web/a.yaml": JSON.stringify(object(accounts, team.app, "web", { metadata: { ...key, labels: { version } } })),
+    });
     await team.git.commit(manifest("old"));
     await team.grant({ serviceAccounts: undefined });
     await team.addRelease("web");
@@ -214,6 +219,6 @@ export const WRITE_RULES: Record<string, Rule> = {
     const forged = await team.runConvoy("plan", "plan/forged");
     assert.match(forged.out, /^Incomplete/);
     assert.doesNotMatch(forged.out, /version/);
-    await team.expectData("web", { version: "old" });
+    assert.equal((await world.target.get(accounts, key)).metadata.labels?.["version"], "old");
   },
 };
