@@ -73,6 +73,7 @@ async function previewDeletions(
     spec: { ...set.spec, suspend: false },
     unmatched,
     matched: members.map(({ key }) => key),
+    selected: selected.map(({ metadata }) => metadata.name),
     before: set.status?.unmatched,
     parentLimit: await describeParentLimit(deps, set, { clusters: selected, unmatched, total }),
     uninstalls,

@@ -287,7 +287,8 @@ export class ReleaseSetReconciler {
     }, signal);
     if (uninstalls) uninstalls.doubt = describeUnconfirmed(inputs, unmatched) ?? uninstalls.doubt;
     const guards = { before, restored, isOutdated, parentLimit, uninstalls };
-    return planRemoval({ ...guards, spec: set.spec, unmatched, matched, measure, now });
+    const names = selected.map(({ metadata }) => metadata.name);
+    return planRemoval({ ...guards, spec: set.spec, unmatched, matched, selected: names, measure, now });
   }
 
   #plan(pass: Pass, fleet: Fleet, inputs: CurrentInputs | undefined): Plan {

@@ -80,6 +80,8 @@ const SCRIPTS = {
   "a set whose quota is used up reports no success": "app a set; quota 45; sleep 18; commit a:own; waitset a; sleep 40",
   "a queued fix replaces a revision whose failures have used up maxUnavailable":
     "app a parallel queue continue serial; plan a:image",
+  "the deletion delay restarts when a cluster leaves while a rename waits for it":
+    "app a secret parallel item queue serial; commit a:label; commit a:rename; sleep 18; narrow a",
   "an environment is created soon after its quota has room": "app a previews; sleep 18; quota 45; open 1; sleep 40",
   "a parent whose quota is used up reports no success": "app a set child; app b child; quota 45; sleep 18; waitroot",
 };

@@ -24,6 +24,8 @@ export interface RemovalInput {
   unmatched: readonly Release[];
   /** The `memberKey` of each desired Release. */
   matched: readonly string[];
+  /** The names of the selected clusters. */
+  selected: readonly string[];
   /** The stored value of `status.unmatched`. */
   before: ReleaseSetStatus["unmatched"];
   /** The set plans for the first time after a restore. */
@@ -65,7 +67,13 @@ export function planRemoval(input: RemovalInput): Removal {
   const { doubt, undecided } = input.uninstalls ?? {};
   if (unmatched.length === 0) return { delete: [] };
   const names = unmatched.map((r) => r.metadata.name).sort();
-  const isSame = !restored && before !== undefined && names.length <= before.count &&
+  // The Release of a removed item is unmatched before its cluster leaves, so the names do not show that change. It
+  // ends the wait for the cluster's step and for a handover.
+  const selected = new Set(input.selected);
+  const isOnSelected = (release: Release): boolean => selected.has(release.spec.cluster.name);
+  const selection = sha256(JSON.stringify([...selected].sort())).slice(0, 12);
+  const mayHaveLeft = (before?.selection ?? selection) !== selection && !unmatched.every(isOnSelected);
+  const isSame = !restored && !mayHaveLeft && before !== undefined && names.length <= before.count &&
     (before.count <= MAX_LISTED_RELEASES
       ? names.every((name) => before.releases.includes(name))
       // The stored list of Releases is truncated, so compare the selected clusters instead.
@@ -82,6 +90,7 @@ export function planRemoval(input: RemovalInput): Removal {
     since,
     ...(waitedSeconds && { waitedSeconds }),
     id,
+    ...(unmatched.some(isOnSelected) && { selection }),
     ...(afterRestore && { afterRestore }),
   };
   const elapsed = input.measure(waitedSeconds && waitedSeconds * 1000);

@@ -5,7 +5,10 @@ import { planRemoval, type RemovalInput } from "./removal.ts";
 const NOW = Date.UTC(2026, 0, 1);
 const MIN = 60_000;
 const release = (name: string, metadata: object = {}) =>
-  ({ metadata: { name, annotations: { [SET_REVISION]: "1" }, ...metadata } }) as unknown as Release;
+  ({
+    metadata: { name, annotations: { [SET_REVISION]: "1" }, ...metadata },
+    spec: { cluster: { name } },
+  }) as unknown as Release;
 const spec = { onUnmatch: "Delete", maxDelete: "10%", deletionDelay: "5m", suspend: false } as const;
 const clusters = (n: number) => Array.from({ length: n }, (_, i) => `c${i}`);
 const since = (minutes: number, count = 1) => ({
@@ -21,6 +24,7 @@ const run = (overrides: Partial<RemovalInput>) => {
     spec,
     unmatched: [release("a")],
     matched: clusters(9),
+    selected: clusters(9),
     before: since(6),
     measure: (checkpointMs = 0) => checkpointMs,
     now: NOW,
@@ -96,12 +100,19 @@ Deno.test("planRemoval() restarts the delay when one cluster returns and another
   assert.deepEqual(runWith([...many.slice(0, 24), "r99"], [...clusters(399), "c24"], first.status, NOW).deletes, []);
 });
 
+Deno.test("planRemoval() restarts the delay when the cluster of a removed item leaves, but not when another joins", () => {
+  const before = run({ selected: ["a", "b"] }).status;
+  assert.deepEqual(summarize({ before, selected: ["b"] }), { ...nothing, in: 5 });
+  assert.deepEqual(run({ before, selected: ["a", "b", "c"] }).deletes, ["a"]);
+});
+
 Deno.test("planRemoval() counts terminating Releases toward maxDelete, but not those that the set never wrote", () => {
   const terminating = release("a", { deletionTimestamp: "2026-01-01T00:00:00Z" });
   const blocked = planRemoval({
     spec: { ...spec, maxDelete: 1 },
     unmatched: [terminating, release("b")],
     matched: clusters(9),
+    selected: clusters(9),
     before: since(6, 2),
     measure: (checkpointMs = 0) => checkpointMs,
     now: NOW,

@@ -195,6 +195,10 @@ export const releaseSetStatus = z.object({
     since: time().describe("Time when the list of unmatched Releases last changed."),
     waitedSeconds: int(0).optional().describe("The part of spec.deletionDelay that is known to have passed."),
     id: z.string().describe("Identifies this list of Releases in a deletion approval."),
+    selection: z.string().optional().describe(
+      "Identifies the selected clusters while one of them has an unmatched Release. If that cluster leaves, " +
+        "spec.deletionDelay restarts.",
+    ),
   }).optional().describe("Releases whose clusters or items are no longer selected."),
 }).describe("Observed state of the ReleaseSet. Written by Convoy.");
 
