@@ -4,7 +4,7 @@ import { createConfirm } from "./cli/common/confirm.ts";
 import { VERSION } from "./cli/common/version.ts";
 import { loadCommands } from "./cli/load_commands.ts";
 import { runCommands } from "./cli/run_commands.ts";
-import { tuneAllocator } from "./shared/base/runtime/mod.ts";
+import { tuneAllocator } from "./shared/base/allocator/mod.ts";
 
 if (import.meta.main) {
   tuneAllocator();

@@ -1,9 +1,9 @@
 /** Builds the `convoy` command tree from loaded commands, and maps errors to exit codes. @module */
 import { Command, CommanderError } from "commander";
-import { escapeControls } from "../shared/base/runtime/mod.ts";
+import { escapeControls } from "../shared/base/format/mod.ts";
 import type { CommandIo } from "./commands/shared.ts";
 import { addVersion, type Version } from "./commands/version.ts";
-import { ExitCodeError, formatError, UsageError } from "./common/output.ts";
+import { ExitCodeError, UsageError } from "./common/output.ts";
 import { GROUPS, sortByGroup } from "./common/help.ts";
 import { moveLeadingFlags } from "./common/leading_flags.ts";
 import { addTracing } from "./common/tracing.ts";
@@ -55,6 +55,8 @@ export async function runCommands(
     return 0;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
+    // It imports the Kubernetes client, which not every command needs.
+    const { formatError } = await import("./common/format_error.ts");
     if (error instanceof ExitCodeError) {
       if (error.cause !== undefined) io.printError(`error: ${formatError(error.cause)}`);
       return error.code;

@@ -1,6 +1,6 @@
 /** The result of one check of `convoy check`. @module */
 import { hasReason } from "../../shared/kube/client/mod.ts";
-import { formatError } from "../common/output.ts";
+import { formatError } from "../common/format_error.ts";
 
 export interface Finding {
   /** The subject, such as `connection` or `role drift`. */

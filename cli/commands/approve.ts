@@ -19,7 +19,8 @@ import {
 } from "../../shared/api/state/mod.ts";
 import { describeUnshownRevision, listApprovedSteps } from "../../shared/api/preview/mod.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
-import { formatError, formatRows, UsageError } from "../common/output.ts";
+import { formatError } from "../common/format_error.ts";
+import { formatRows, UsageError } from "../common/output.ts";
 import { listMembers, setPath } from "../set/client.ts";
 import {
   runSetRequest,

@@ -17,7 +17,7 @@ import { type Credentials, findSharers, readCredentials } from "../cluster/remov
 import { listAccess, readClusterId } from "../cluster/target.ts";
 import { type ApiConnection, withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
-import { formatError } from "../common/output.ts";
+import { formatError } from "../common/format_error.ts";
 import { findParent } from "../common/parent.ts";
 import { completeNames, parseName } from "../common/targets.ts";
 import { findUsers, formatUsers } from "../common/users.ts";

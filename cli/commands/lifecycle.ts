@@ -9,7 +9,8 @@ import { describeRollbackGap, readReleaseState } from "../../shared/api/state/mo
 import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
-import { formatError, parseFormat, UsageError } from "../common/output.ts";
+import { formatError } from "../common/format_error.ts";
+import { parseFormat, UsageError } from "../common/output.ts";
 import { rollBackSets } from "./set/pin.ts";
 import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../set/selection.ts";
 import { runTargetAction } from "../common/target_action.ts";

@@ -12,7 +12,8 @@ import { describeFreeze, findPendingRevision, readFreeze, readReleaseState } fro
 import { formatCount, formatList } from "../../shared/base/format/mod.ts";
 import { keyOf, type KubeClient, type KubeObject } from "../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "../common/connect.ts";
-import { formatError, UsageError } from "../common/output.ts";
+import { formatError } from "../common/format_error.ts";
+import { UsageError } from "../common/output.ts";
 import { findKind, type Target } from "../common/targets.ts";
 import { findUsers, formatUsers } from "../common/users.ts";
 import { waitForSetInstalls, waitForSetUpdate } from "../set/member_update.ts";

@@ -1,8 +1,7 @@
 /** Output formats and error types shared by all commands. @module */
 import { stringifyJson } from "../../shared/base/json/mod.ts";
-import { escapeControls } from "../../shared/base/runtime/mod.ts";
+import { escapeControls } from "../../shared/base/format/mod.ts";
 import { toYaml } from "../../shared/base/yaml/mod.ts";
-import { StatusError, TransportError } from "../../shared/kube/client/mod.ts";
 
 export const FORMATS = ["table", "wide", "json", "yaml", "name"] as const;
 export type Format = typeof FORMATS[number];
@@ -18,20 +17,6 @@ export class ExitCodeError extends Error {
   constructor(readonly code: 1 | 2 | 3, cause?: unknown) {
     super(`exit code ${code}`, { cause });
   }
-}
-
-/** Describes an error for the user, without a stack trace. */
-export function formatError(error: unknown): string {
-  if (error instanceof StatusError) {
-    const causes = (error.status.details?.causes ?? []).map((c) => `\n  ${c.field ?? ""}: ${c.message ?? ""}`);
-    return `the server responded with ${error.reason || error.code}: ${error.message}${
-      causes.length > 1 ? causes.join("") : ""
-    }`;
-  }
-  if (error instanceof TransportError) {
-    return `${error.message}. Check that Convoy is running and that the kubeconfig points to it`;
-  }
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** Validates the value of `--output`. @throws UsageError */

@@ -22,7 +22,7 @@ export function bundleCommand(bundle: string): string[] {
 /** Returns the executable and leading arguments that start `convoy`. */
 export function convoyCommand(): string[] {
   if (Deno.build.standalone) return [Deno.execPath()];
-  if (IS_BUNDLED) return bundleCommand(fileURLToPath(import.meta.url));
+  if (IS_BUNDLED) return bundleCommand(fileURLToPath(Deno.mainModule));
   const root = fileURLToPath(new URL("../..", import.meta.url));
   return [Deno.execPath(), "run", "-A", "--quiet", `--config=${root}deno.json`, V8_FLAGS, `${root}mod.ts`];
 }
@@ -33,7 +33,7 @@ export function formatConvoyCommand(): string {
   const program = Deno.build.standalone ? Deno.execPath() : Deno.env.get("CONVOY_LAUNCHER");
   if (program) return formatProgram(program);
   const deno = Deno.execPath().includes("/_npx/") ? `npx -y deno@${Deno.version.deno}` : formatProgram(Deno.execPath());
-  return IS_BUNDLED ? `${deno} run -A ${quoteForShell(fileURLToPath(import.meta.url))}` : `${deno} task convoy`;
+  return IS_BUNDLED ? `${deno} run -A ${quoteForShell(fileURLToPath(Deno.mainModule))}` : `${deno} task convoy`;
 }
 
 /** Returns a program's name if it is on the PATH, or else its path. npm adds node_modules/.bin only temporarily. */

@@ -1,7 +1,8 @@
 /** Runs a command's action on each selected object and reports the results. @module */
 import type { KubeObject } from "../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "./connect.ts";
-import { ExitCodeError, formatError, serialize } from "./output.ts";
+import { formatError } from "./format_error.ts";
+import { ExitCodeError, serialize } from "./output.ts";
 import { isSingleName, type Selection, selectTargets, type Target } from "./targets.ts";
 
 export interface TargetAction<T extends KubeObject> {

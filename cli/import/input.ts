@@ -18,7 +18,8 @@ import type { Engines } from "../../shared/render/pipeline/mod.ts";
 import { kubectlKubeconfigFiles, loadKubeconfig } from "../common/kubeconfig.ts";
 import { listAll } from "../common/list_all.ts";
 import { readObjectFiles } from "../local/object_files.ts";
-import { formatError, UsageError } from "../common/output.ts";
+import { formatError } from "../common/format_error.ts";
+import { UsageError } from "../common/output.ts";
 import { Checkout, describePath, type InputObject } from "./checkout.ts";
 import type { UnreadableFile } from "./unreadable.ts";
 

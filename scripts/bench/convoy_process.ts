@@ -8,7 +8,8 @@ import {
   type Transport,
 } from "../../shared/kube/client/mod.ts";
 import { goProgram } from "../../tests/kube/binaries.ts";
-import { buildBundle } from "../build/bundle.ts";
+import { buildBundle, DIST } from "../build/bundle.ts";
+import { SPLIT_BUNDLE } from "../build/split_bundle.ts";
 
 export interface MeasuredProcess {
   pid: number;
@@ -62,9 +63,10 @@ export interface ConvoyProcess extends MeasuredProcess {
 
 let bundle: Promise<string> | undefined;
 
-/** Builds the bundle once and returns its command. It is what users run, and needs less memory than the sources. */
+/** Builds the split bundle once and returns its command. The npm package and the image run it. */
 export async function packagedCommand(): Promise<string[]> {
-  return bundleCommand(await (bundle ??= buildBundle()));
+  await (bundle ??= buildBundle());
+  return bundleCommand(join(DIST, SPLIT_BUNDLE));
 }
 
 /**

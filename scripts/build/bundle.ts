@@ -1,6 +1,6 @@
 /** Builds the bundle: one JavaScript file with Convoy, its dependencies, its assets and their licenses. @module */
 import { join } from "node:path";
-import { stop, transform } from "esbuild";
+import { stop, transform, type TransformOptions } from "esbuild";
 import { bundleUi, UI_ASSET } from "../../apiserver/ui/mod.ts";
 import { bundleCommand } from "../../cli/common/self.ts";
 import { listAssets, readAsset } from "../../shared/base/runtime/assets.ts";
@@ -8,37 +8,46 @@ import { ENGINES_ASSET, MEMORY_ASSET, WORKER_ASSET } from "../../shared/render/p
 import { ROOT } from "../repository.ts";
 import { findBundledPackages, formatNotices, formatSbom } from "./dependencies.ts";
 import { run, smokeTest, withTempDir } from "./run.ts";
+import { SPLIT_BUNDLE, writeSplitBundle } from "./split_bundle.ts";
 
 export const DIST: string = join(ROOT, "dist");
 
-/** Writes convoy.js, its license files and its SBOM to `dir`, smoke-tests the bundle and returns its path. */
+/**
+ * Writes convoy.js, the split bundle, their license files and their SBOM to `dir`. Smoke-tests both bundles and returns
+ * the path of convoy.js.
+ */
 export async function buildBundle(dir: string = DIST): Promise<string> {
-  let [code, worker] = await Promise.all([link("mod.ts"), link(WORKER_ASSET)]);
-  const packages = findBundledPackages(code + (await bundleUi({ minify: false })).script);
-  // esbuild names modules by their path in Deno's cache, which differs between machines.
-  for (const { folder, name } of packages) code = code.replaceAll(`"${folder}/`, `"${name}/`);
-  // Identifiers are preserved for readable stack traces.
-  ({ code } = await transform(code, { minifyWhitespace: true, lineLimit: 200, legalComments: "eof" }).finally(stop));
+  const [linked, worker] = await Promise.all([link("mod.ts"), link(WORKER_ASSET)]);
+  const packages = findBundledPackages(linked + (await bundleUi({ minify: false })).script);
+  const compact = async (code: string, options: TransformOptions): Promise<string> => {
+    // esbuild names modules by their path in Deno's cache, which differs between machines.
+    for (const { folder, name } of packages) code = code.replaceAll(`"${folder}/`, `"${name}/`);
+    // Identifiers are preserved for readable stack traces.
+    const result = await transform(code, { ...options, minifyWhitespace: true, legalComments: "eof" });
+    return escapeUnicode(result.code);
+  };
+  const assets = new Map(
+    [ENGINES_ASSET, MEMORY_ASSET, ...listAssets("examples")].map((path) => [path, readAsset(path)]),
+  )
+    .set(WORKER_ASSET, new TextEncoder().encode(worker))
+    .set(UI_ASSET, new TextEncoder().encode(JSON.stringify(await bundleUi())));
+  const [code] = await Promise.all([compact(linked, { lineLimit: 200 }), writeSplitBundle(dir, assets, compact)])
+    .finally(stop);
 
   const licenses = {
     "LICENSE": await Deno.readTextFile(join(ROOT, "LICENSE")),
     "NOTICE": await Deno.readTextFile(join(ROOT, "NOTICE")),
     "THIRD_PARTY_NOTICES.txt": formatNotices(packages),
   };
-  const assets = [ENGINES_ASSET, MEMORY_ASSET, ...listAssets("examples")].map((path) =>
-    formatAsset(path, readAsset(path))
-  );
-  assets.push(formatAsset(WORKER_ASSET, new TextEncoder().encode(worker)));
-  assets.push(formatAsset(UI_ASSET, new TextEncoder().encode(JSON.stringify(await bundleUi()))));
+  const embedded = [...assets].map(([path, content]) => formatAsset(path, content));
   const comment = Object.values(licenses).join("\n").replace(/^/gm, "// ");
 
   const bundle = join(dir, "convoy.js");
-  await Deno.mkdir(dir, { recursive: true });
-  const text = `${listImports(code)}const CONVOY_ASSETS = {\n${assets.join("")}};\n${code}${comment}\n`;
+  const text = `${listImports(code)}const CONVOY_ASSETS = {\n${embedded.join("")}};\n${code}${comment}\n`;
   await Deno.writeTextFile(bundle, escapeUnicode(text));
   for (const [name, text] of Object.entries(licenses)) await Deno.writeTextFile(join(dir, name), text);
   await Deno.writeTextFile(join(dir, "convoy.cdx.json"), formatSbom(packages));
-  await smokeTest(bundleCommand(bundle));
+  await Promise.all([bundle, join(dir, SPLIT_BUNDLE)].map((path) => smokeTest(bundleCommand(path))));
   return bundle;
 }
 

@@ -1,7 +1,8 @@
 /** Assembles the image's root file system, for both `deno task image` and the Dockerfile. @module */
-import { copyFileSync, existsSync, readdirSync } from "node:fs";
-import { join } from "node:path";
+import { copyFileSync, cpSync, existsSync, readdirSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { V8_FLAGS } from "../../cli/common/self.ts";
+import { SPLIT_BUNDLE } from "../build/split_bundle.ts";
 import { DATA_DIR, ENVIRONMENT, NO_SHELL, PASSWD, USER_ID } from "./config.ts";
 import { DebianTree } from "./debian_tree.ts";
 import { ImageError, runTool } from "./tools.ts";
@@ -42,9 +43,9 @@ export function assembleRootfs(root: string, dist: string, cache: string): void 
   for (const path of ["/tmp", DATA_DIR]) runTool("mkdir", ["--mode=1777", tree.prepare(path)]);
 }
 
-/** Installs the binary as `convoy`, or Deno and the bundle if there is no binary. */
+/** Installs the binary as `convoy`, or Deno and the split bundle if there is no binary. */
 function addConvoy(tree: DebianTree, dist: string): void {
-  const bundle = join(dist, "convoy.js");
+  const bundle = join(dist, SPLIT_BUNDLE);
   const binary = join(dist, "convoy");
   if (!existsSync(bundle)) throw new ImageError(`${bundle} does not exist. Run: deno task build`);
   for (const name of readdirSync(dist).filter((name) => /^(LICENSE|NOTICE|THIRD_PARTY)/.test(name))) {
@@ -59,7 +60,9 @@ function addConvoy(tree: DebianTree, dist: string): void {
   copyFileSync(Deno.execPath(), tree.prepare("/usr/local/bin/deno"));
   tree.copyLibraries([Deno.execPath(), tree.copy("/usr/bin/env")]);
   const shebang = `#!/usr/bin/env -S deno run -A --quiet --no-config --ext=js ${V8_FLAGS}\n`;
-  const script = shebang + Deno.readTextFileSync(bundle).replace(/^#!.*\n/, "");
+  cpSync(dirname(bundle), tree.prepare("/usr/lib/convoy"), { recursive: true, filter: (path) => path !== bundle });
+  // Deno resolves relative imports from the location of the symlink.
+  const script = shebang + Deno.readTextFileSync(bundle).replaceAll('"./', '"/usr/lib/convoy/');
   Deno.writeTextFileSync(tree.prepare("/usr/lib/convoy/convoy.js"), script, { mode: 0o755 });
   Deno.symlinkSync("../../lib/convoy/convoy.js", command);
 }

@@ -23,6 +23,6 @@ Deno.test(
       for (const manifest of [rendered, await Deno.readTextFile(join(dir, "install.yaml"))]) {
         assert.deepEqual([...new Set(manifest.match(/(?<= image: "?)[^"\s]+/g))], [`${image}:${VERSION}`]);
       }
-      assert.match(await run(["tar", "-tzf", `convoy-${VERSION}.tgz`], dir), /^package\/dist\/convoy\.js$/m);
+      assert.match(await run(["tar", "-tzf", `convoy-${VERSION}.tgz`], dir), /^package\/dist\/lib\/mod\.js$/m);
     }),
 );

@@ -14,4 +14,3 @@ export { limitEntries } from "./limit_entries.ts";
 export { trimSurrounding, trimTrailing } from "./trim.ts";
 export { guardHttp2Sessions } from "./http2_guard.ts";
 export { getScriptUrl, IS_BUNDLED, listAssets, readAsset } from "./assets.ts";
-export { tuneAllocator } from "./allocator.ts";

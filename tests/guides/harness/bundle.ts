@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { SPLIT_BUNDLE } from "../../../scripts/build/split_bundle.ts";
 import { findFiles, isProductSource, ROOT } from "../../../scripts/repository.ts";
 import { cacheDir } from "../../kube/binaries.ts";
 
@@ -20,7 +21,7 @@ function digestSource(): string {
 export async function cachedBundle(): Promise<string> {
   const root = join(cacheDir(), "bundles");
   const dir = join(root, digestSource());
-  const bundle = join(dir, "convoy.js");
+  const bundle = join(dir, SPLIT_BUNDLE);
   if (existsSync(bundle)) return bundle;
   await mkdir(root, { recursive: true });
   using lock = await Deno.open(`${root}.lock`, { create: true, write: true });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 
-const IMPORT = `import { tuneAllocator } from "${new URL("./allocator.ts", import.meta.url)}";`;
+const IMPORT = `import { tuneAllocator } from "${new URL("./mod.ts", import.meta.url)}";`;
 
 /** Runs a script in its own process, because the allocator's settings are global. */
 async function run(permissions: readonly string[], script: string): Promise<void> {
