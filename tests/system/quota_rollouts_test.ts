@@ -14,6 +14,17 @@ const byFolder = { items: { git: { repository: "apps", directories: ["apps/*"] }
 const addThirdCluster = (fleet: SimulatedFleet): Promise<void> =>
   fleet.apply(CLUSTERS, "c3", { spec: { kubeconfigSecretRef: { name: "c1" } } });
 
+/** Advances the time until the command ends. Returns its output, or throws if it fails. */
+async function runCli(fleet: SimulatedFleet, ...args: string[]): Promise<string> {
+  let isDone = false;
+  const run = await fleet.platform.connectCli(fleet.convoy.server);
+  const command = run([...args, "-n", "default"]).finally(() => isDone = true);
+  while (!isDone) await fleet.run(1);
+  const { code, out, err } = await command;
+  assert.equal(code, 0, err);
+  return out;
+}
+
 testFleet("a set does not promote past a Release that the quota rejects, and continues when there is room", {
   ...app("web"),
   ...app("other"),
@@ -60,6 +71,37 @@ for (const onFailure of ["Stop", "Rollback", "Continue"]) {
   }, { maxReleases: 2 });
 }
 
+for (const upTo of [2, "50%"]) {
+  testFleet(`a step with upTo: ${upTo} waits for a rejected Release that no cluster replaces`, {
+    ...app("web"),
+    ...app("other"),
+    ...app("extra"),
+  }, async (fleet) => {
+    await fleet.applySet("web", inGit("web"));
+    await fleet.applyRelease("other", "c1", inGit("other"));
+    await fleet.expect({ web: "1 1", other: "1 -" });
+    // The Cluster c1b is the same cluster as c1, so it gets another object.
+    await fleet.apply(CLUSTERS, "c1b", { spec: { kubeconfigSecretRef: { name: "c1" } } });
+    await fleet.applySet("web", inGit("web"), {
+      clusters: { names: ["c1", "c1b", "c2"] },
+      overrides: [{ clusters: { names: ["c1b"] }, spec: inGit("extra") }],
+      strategy: { steps: [{ name: "first", upTo }, { ...steps[1], approval: "Required" }] },
+    });
+    await fleet.commit(app("web", "2"));
+    await fleet.expect({ web: "2 1", extra: "- -" }, 70);
+    await fleet.until(() => readRollout(fleet), /^Failed.*c1b.*exceeded quota/);
+    await assert.rejects(runCli(fleet, "wait", "releaseset/web", "--step", "first"), /exceeded quota/);
+    await assert.rejects(runCli(fleet, "approve", "web", "--step", "second"), /has failed in step 1/);
+    await fleet.expect({ web: "2 1" }, 40);
+
+    await fleet.convoy.client.delete(RELEASES, { namespace: "default", name: "other" });
+    await fleet.expect({ web: "2 1", extra: "1 -" });
+    await fleet.approve("web");
+    await fleet.expect({ web: "2 2" });
+    await fleet.until(() => readRollout(fleet), /^Succeeded/);
+  }, { maxReleases: 3 });
+}
+
 testFleet("a Release that the quota rejects withdraws the pass of its step", {
   ...app("web"),
   ...app("other"),
@@ -93,13 +135,7 @@ for (
     ...app("b", "1", "apps/b"),
     ...app("other"),
   }, async (fleet) => {
-    const wait = async (): Promise<void> => {
-      let isDone = false;
-      const command = fleet.cli("wait", "releaseset/web", "--step", step, "-n", "default");
-      command.catch(() => {}).finally(() => isDone = true);
-      while (!isDone) await fleet.run(1);
-      await command;
-    };
+    const wait = () => runCli(fleet, "wait", "releaseset/web", "--step", step);
     await fleet.applyRelease("other", "c1", inGit("other"));
     await fleet.applySet("web", inGit("items" in spec ? "${{ item.path }}" : "apps/a"), spec);
     await fleet.until(() => readRollout(fleet), /^Failed/);

@@ -42,6 +42,8 @@ function member(text: string, i: number): ClusterState {
       return { ...base, rolledOutAt: hourAgo - 24 * 60 * MIN, unreachableSince: hourAgo };
     case "h":
       return { ...base, health: "Progressing", excluded: "Held" };
+    case "b":
+      return { ...base, health: "None", excluded: "Blocked" };
     case "x": // Only in the first step.
       return { ...base, rolledOutAt: hourAgo, steps: [true, false, false] };
     case "xL":
@@ -304,6 +306,26 @@ const TABLE: Record<string, Case> = {
     status: "False",
     reason: "Failed",
     message: /^Cannot create or update a Release on a0 .*later steps wait/,
+  },
+  "stops if no cluster replaces a blocked one in a step with upTo": {
+    members: "A bb cb",
+    strategy: { steps: [step({ upTo: 2 })] },
+    updates: "",
+    status: "False",
+    reason: "Failed",
+    message: /^Cannot create or update a Release on b1 .*later steps wait/,
+  },
+  "replaces a blocked cluster without lowering a percentage in upTo": {
+    members: "A bb c",
+    strategy: { steps: [step({ upTo: "50%" }), step({ approval: "Required" })] },
+    updates: "c2",
+    reason: "Progressing",
+  },
+  "passes a step with upTo once another cluster has replaced a blocked one": {
+    members: "A bb C d",
+    strategy: { steps: [step({ upTo: 2 })] },
+    updates: "d3",
+    reason: "Progressing",
   },
   "continues past blocked clusters with onFailure: Continue": {
     members: "",

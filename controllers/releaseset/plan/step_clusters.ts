@@ -30,6 +30,7 @@ export function assignClusters(context: StepContext, revision: string): StepClus
 
 /**
  * Chooses the first clusters by name. One that is held or unreachable is replaced, unless it already has the revision.
+ * One whose Release cannot be written still counts toward `upTo`, and stays in the step unless another takes its place.
  * @param room how many clusters the step would have if all were available
  */
 function chooseClusters(
@@ -45,7 +46,9 @@ function chooseClusters(
     current && lastUpdate?.revision === revision && lastUpdate.step > 0 ? lastUpdate.step - 1 : undefined;
   const updated = candidates.filter((state) => updatingStep(state) === index);
   const sharing = shared.filter(isAvailable).length;
-  const goal = resolveCount(step.upTo, sharing + candidates.filter(isAvailable).length);
+  const isBlocked = ({ excluded }: ClusterState) => excluded === "Blocked";
+  const counted = candidates.filter((state) => isAvailable(state) || isBlocked(state));
+  const goal = resolveCount(step.upTo, sharing + counted.length);
 
   // A cluster that a later step with an approval or a Before check selects is no replacement, because it would skip that gate.
   const guarded = (input.spec.strategy.steps ?? []).flatMap(({ clusters, approval, checks }, i) =>
@@ -64,12 +67,12 @@ function chooseClusters(
     if (updatingStep(state) !== undefined) return 2;
     return state.current && !state.lastUpdate ? 0 : 1;
   };
-  const chosen = open.filter(isAvailable).sort((a, b) => rank(a) - rank(b)).slice(
-    0,
-    Math.max(0, goal - sharing - updated.length),
-  );
+  const needed = Math.max(0, goal - sharing - updated.length);
+  const chosen = open.filter(isAvailable).sort((a, b) => rank(a) - rank(b)).slice(0, needed);
+  const unreplaced = open.filter(isBlocked).slice(0, needed - chosen.length);
   const lost = open.filter((state) => !state.lastUpdate && !isAvailable(state) && isLost(context, state));
   const clusters = [...updated, ...chosen, ...lost];
   // A step whose clusters are all unavailable waits for them.
-  return clusters.length > 0 || (sharing > 0 && goal <= sharing) ? clusters : candidates.slice(0, room);
+  if (clusters.length === 0 && (sharing === 0 || goal > sharing)) return candidates.slice(0, room);
+  return [...clusters, ...unreplaced];
 }
