@@ -11,6 +11,7 @@ import {
   canReachStep,
   describeRevision,
   describeStep,
+  findClusterStep,
   findRevisions,
   getFinalStep,
   getRevision,
@@ -204,9 +205,17 @@ function confirmPass(set: ReleaseSet, id: string, step: number | undefined): Pro
 }
 
 function describeWait(set: ReleaseSet, step: number): string {
-  const { state, reason, message, updated, clusters } = listSteps(set)[step - 1] ?? {};
+  const { state, reason, message, updated, clusters, ownClusters = 0, clusterNames = [] } = listSteps(set)[step - 1] ??
+    {};
   if (!reason || hasUnrecordedInputs(set)) return describeRollout(set);
-  return `${describeStep(set, step)} is ${state}: ${
-    message ?? `${updated} of ${formatCount(clusters ?? 0, "cluster")} updated`
-  }`;
+  const progress = message ?? `${updated} of ${formatCount(clusters ?? 0, "cluster")} updated`;
+  // The status names only the first clusters of a large step.
+  const problem = set.status?.problems?.find(({ cluster }) => {
+    const found = findClusterStep(set, cluster);
+    return found === undefined ? ownClusters > clusterNames.length : found === step;
+  });
+  const cause = problem && !progress.includes(problem.message)
+    ? `; cluster ${problem.cluster}: ${problem.reason}: ${problem.message}`
+    : "";
+  return `${describeStep(set, step)} is ${state}: ${progress}${cause}`;
 }

@@ -18,6 +18,7 @@ import {
   type Revisions,
 } from "../../shared/api/state/mod.ts";
 import { type Condition, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { readImageRegistries } from "../common/read_source.ts";
 import { listChildren } from "./children.ts";
 import { checkGenerators } from "./generators.ts";
@@ -143,6 +144,18 @@ export function evaluateRollout(
   source: SourceState | undefined,
   expected: Expectation,
   wasAttempted = false,
+): Progress<Release> {
+  const progress = evaluateStatus(release, source, expected, wasAttempted);
+  const delayed = findCondition(release.status?.conditions, "Delayed");
+  if (!delayed || !("pending" in progress)) return progress;
+  return { ...progress, pending: `${progress.pending}; ${describe(delayed)}` };
+}
+
+function evaluateStatus(
+  release: Release,
+  source: SourceState | undefined,
+  expected: Expectation,
+  wasAttempted: boolean,
 ): Progress<Release> {
   const { metadata, status = {} } = release;
   const state = readReleaseState(release);

@@ -54,6 +54,16 @@ Deno.test("evaluateRollout(): results that predate the spec, the sync request or
   }
 });
 
+Deno.test("evaluateRollout(): names the cause of a delay", () => {
+  const delayed = { type: "Delayed", status: "True", reason: "WaitingForWorker", message: "busy" };
+  const applied = { type: "Applied", status: "True", reason: "Applied", message: "", observedGeneration: 1 };
+  for (const conditions of [[delayed], [applied, delayed]]) {
+    const metadata = { name: "web", generation: 1, annotations: { [SYNC_REQUESTED_AT]: "now" } };
+    const release = { metadata, spec: { source: {} }, status: { conditions } } as unknown as Release;
+    assert.match(JSON.stringify(evaluateRollout(release, undefined, {})), /"pending":.*WaitingForWorker: busy/);
+  }
+});
+
 Deno.test("evaluateRollout(): fails when waiting cannot help", () => {
   assert.match(evaluate({ applied: "Unknown Suspended" }), /not applied: Suspended/);
   assert.match(evaluate({ spec: { desiredState: "Suspended" } }), /scaled to zero/);

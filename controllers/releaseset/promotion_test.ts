@@ -712,3 +712,17 @@ Deno.test("ReleaseSet: another namespace of Clusters, which a CRD does not rejec
   await set.settle();
   await set.assertState("False Failed", "a:v1 p:v1 q:v1");
 });
+
+Deno.test("a wait for a step names a problem of that step's clusters", async () => {
+  await using set = await Pipeline.start();
+  await set.commit("v2");
+  const stored = await set.read();
+  stored.status!.problems = ["p", "a"].map((cluster) => ({
+    cluster,
+    reason: "ClusterUnreachable",
+    message: "timeout",
+  }));
+  assert.deepEqual(new RevisionTracker(stored.status!.revisions![0]!).evaluate(stored, 1, 0), {
+    pending: "step 1 (staging) is Progressing: 0 of 1 cluster updated; cluster a: ClusterUnreachable: timeout",
+  });
+});

@@ -38,11 +38,15 @@ export function describeStep(set: SetSteps, step: number): string {
   return `step ${step}${name === undefined ? "" : ` (${name})`}`;
 }
 
+/** Returns the step whose status names the cluster. */
+export function findClusterStep(set: Pick<ReleaseSet, "status">, cluster: string): number | undefined {
+  return listSteps(set).find(({ clusterNames }) => clusterNames?.includes(cluster))?.step;
+}
+
 /** Returns the step that a Release of the set belongs to, as far as the status and the Release's annotations show it. */
 export function findReleaseStep(set: Pick<ReleaseSet, "status">, { metadata, spec }: Release): number | undefined {
   const read = (name: string): number | undefined => parseStepRevision(metadata.annotations?.[name])?.step;
-  return listSteps(set).find(({ clusterNames }) => clusterNames?.includes(spec.cluster.name))?.step ??
-    (read(SET_NEXT) || read(SET_ROLLOUT) || undefined);
+  return findClusterStep(set, spec.cluster.name) ?? (read(SET_NEXT) || read(SET_ROLLOUT) || undefined);
 }
 
 /** Returns the steps, without the implicit final one if it has neither clusters nor work. */
