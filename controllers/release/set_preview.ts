@@ -44,6 +44,11 @@ type RenderDeps =
 const MAX_SETTINGS = 50;
 const MAX_VALUE_LENGTH = 200;
 const MAX_ERROR_LENGTH = 1024;
+/** Matches the whole message with which `maxReleases` rejects a Release, so it cannot match a quoted value. */
+const QUOTA_REJECTION = new RegExp(
+  '^releases\\S+ "[\\w.-]+" is forbidden: (exceeded quota: namespace [\\w-]+ has \\d+ Releases?, and its limit is \\d+; ' +
+    "delete unused ones, or ask an administrator to raise maxReleases in --namespace-limits)$",
+);
 
 /**
  * Returns the new `status.setPreview`. The preview is rendered in the background, so this returns the stored value
@@ -152,7 +157,9 @@ export async function renderContent(
  */
 function describeError(error: unknown): { error: string } {
   // The message of a rejected request may quote Secret data.
-  if (error instanceof StatusError) return { error: `a request failed with status ${error.code}` };
+  if (error instanceof StatusError) {
+    return { error: QUOTA_REJECTION.exec(error.message)?.[1] ?? `a request failed with status ${error.code}` };
+  }
   if (error instanceof ArtifactPendingError) return { error: error.message };
   throw error;
 }
