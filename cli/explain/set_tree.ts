@@ -1,6 +1,7 @@
 /** The result of `convoy tree` for a ReleaseSet: its steps, with the Releases of each. @module */
-import { type Release, RELEASE_SETS, type ReleaseSet, SET_NEXT } from "../../shared/api/mod.ts";
+import { type Release, RELEASE_SETS, type ReleaseSet, SET_ITEM, SET_NEXT } from "../../shared/api/mod.ts";
 import {
+  findClusterStep,
   findReleaseStep,
   formatStepState,
   listShownSteps,
@@ -19,6 +20,7 @@ import { formatMemberSelector, listMembers } from "../set/client.ts";
 import { formatStepName } from "./set_pipeline.ts";
 
 interface ReleaseNode {
+  /** Empty if the Release does not exist. */
   name: string;
   cluster: string;
   state: string;
@@ -50,12 +52,16 @@ export async function readSetTree(api: WarnedConnection, name: string): Promise<
     ? await findStaleReleases(api, { namespace, labelSelector: formatMemberSelector(name) })
     : undefined;
   const shown = listShownSteps(set);
-  const byStep = Map.groupBy(members, (release) => {
-    const number = shown.length === 1 ? shown[0]!.step : findReleaseStep(set, release);
-    return shown.find(({ step }) => step === number);
-  });
-  const toNodes = (releases: Release[] = []): ReleaseNode[] =>
-    releases.map((release) => toNode(release, stale?.get(keyOf(release))));
+  const existing = members.map((release) => ({
+    number: findReleaseStep(set, release),
+    node: toNode(release, stale?.get(keyOf(release))),
+  }));
+  const missing = listMissing(set, members).map((node) => ({ number: findClusterStep(set, node.cluster), node }));
+  const byStep = Map.groupBy(
+    [...existing, ...missing],
+    ({ number }) => shown.find(({ step }) => shown.length === 1 || step === number),
+  );
+  const toNodes = (rows: typeof existing = []): ReleaseNode[] => rows.map(({ node }) => node);
   const steps = shown.map((status): StepNode => ({
     title: `Step ${formatStepName(set, status)}`,
     state: formatStepState(status),
@@ -68,6 +74,17 @@ export async function readSetTree(api: WarnedConnection, name: string): Promise<
   const message = "No step has updated these Releases yet";
   const others = { title: "Other Releases", state: "", revision: "", version: "", message, releases };
   return { namespace, name, steps: releases.length > 0 ? [...steps, others] : steps };
+}
+
+/** Lists the problems of the Releases that the set has not created. */
+function listMissing({ status }: ReleaseSet, members: readonly Release[]): ReleaseNode[] {
+  return (status?.problems ?? []).flatMap(({ cluster, item, reason, message }) => {
+    const exists = members.some(({ metadata, spec }) =>
+      spec.cluster.name === cluster && (item === undefined || metadata.labels?.[SET_ITEM] === item)
+    );
+    if (exists) return [];
+    return { name: "", cluster, state: reason, revision: "", message: item ? `Item ${item}: ${message}` : message };
+  });
 }
 
 function toNode(release: Release, staleness: Staleness | undefined): ReleaseNode {
@@ -88,7 +105,7 @@ export function formatSetTree({ name, steps }: SetTree): string {
   const rows = steps.flatMap(({ title, state, version, message, releases }) => [
     [title, "", state, version, message],
     ...releases.map((release, i) => [
-      `${i === releases.length - 1 ? "└─" : "├─"} ${release.name}`,
+      `${i === releases.length - 1 ? "└─" : "├─"} ${release.name || "<none>"}`,
       release.cluster,
       release.state,
       release.revision.replace(/^sha\d+:([0-9a-f]{7}).*|(@sha\d+:[0-9a-f]{7}).*/, "$1$2"),

@@ -102,6 +102,22 @@ for (const upTo of [2, "50%"]) {
   }, { maxReleases: 3 });
 }
 
+testFleet("convoy diff names the quota that would reject a new Release", app("web"), async (fleet) => {
+  await fleet.applySet("web", inGit("web"), { strategy: { steps: [steps[0], { ...steps[1], approval: "Required" }] } });
+  await fleet.until(() => readRollout(fleet), /^WaitingForApproval/);
+  const diff = () => runCli(fleet, "diff", "releaseset/web", "--step", "second").catch(String);
+  await fleet.until(diff, /cannot be rendered/);
+  assert.match(await diff(), /web-c2: .*exceeded quota: namespace default has 1 Release, and its limit is 1/);
+  await fleet.expect({ web: "1 -" });
+}, { maxReleases: 1 });
+
+testFleet("convoy tree lists a Release that the quota rejects", app("web"), async (fleet) => {
+  await fleet.applySet("web", inGit("web"), { strategy: { steps } });
+  await fleet.until(() => readRollout(fleet), /^Failed/);
+  assert.match(await runCli(fleet, "tree", "releaseset/web"), /Step 2 .*\n└─ <none> +c2 +Refused .*exceeded quota/);
+  await fleet.expect({ web: "1 -" });
+}, { maxReleases: 1 });
+
 testFleet("a Release that the quota rejects withdraws the pass of its step", {
   ...app("web"),
   ...app("other"),

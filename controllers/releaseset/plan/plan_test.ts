@@ -327,6 +327,14 @@ const TABLE: Record<string, Case> = {
     updates: "d3",
     reason: "Progressing",
   },
+  "counts a blocked cluster as not updated": {
+    members: "A B cb",
+    strategy: { steps: [step({ upTo: 2 }), step()] },
+    updates: "",
+    status: "False",
+    reason: "Failed",
+    message: /step 2 of 2: 0 of 1 cluster updated/,
+  },
   "continues past blocked clusters with onFailure: Continue": {
     members: "",
     strategy: { steps: [step(), step()], onFailure: "Continue" },

@@ -138,8 +138,11 @@ function joinMessages(...messages: (string | undefined)[]): string {
 function formatProgress(result: StepResult, results: readonly StepResult[], unavailable: ReadonlySet<string>): string {
   const { context, clusters, waiting } = result;
   const { input, isFinal, step, record: { status, revision } } = context;
-  const sharing = (waiting?.clusters ?? clusters).shared.filter((state) => participates(context, state)).length;
-  const earlier = isFinal || sharing === status.clusters ? 0 : sharing;
+  const { own, shared } = waiting?.clusters ?? clusters;
+  const sharing = shared.filter((state) => participates(context, state)).length;
+  const blocked = (isFinal ? [...shared, ...own] : own).filter(({ excluded }) => excluded === "Blocked");
+  const total = status.clusters + blocked.length;
+  const earlier = isFinal || sharing === total ? 0 : sharing;
   const elsewhere = results.filter((other) => !isFinal && other !== result).map(({ clusters, context }) => ({
     title: formatStep(input, context.record.status.step),
     count: clusters.own.filter(({ cluster }) => unavailable.has(cluster)).length,
@@ -151,7 +154,7 @@ function formatProgress(result: StepResult, results: readonly StepResult[], unav
     clusters.own.filter((state) =>
       !state.excluded && hasFailed(state, revision?.finishedAt) && !hasRestore(state, "RestoreBlocked")
     ).length;
-  const updated = `${Math.max(0, status.updated - earlier)} of ${formatCount(status.clusters - earlier, "cluster")}`;
+  const updated = `${Math.max(0, status.updated - earlier)} of ${formatCount(total - earlier, "cluster")}`;
   return joinMessages(
     `${prefix}${updated} updated, ${ownUnavailable} unavailable${failed > 0 ? `, ${failed} failed` : ""}`,
     ...elsewhere.map(({ title, count }) => `${count} unavailable in ${title}`),
