@@ -36,6 +36,7 @@ export const LONG_FILES: readonly string[] = [
   "observer/drift/waiting_test.ts",
   "observer/health/causes/causes_test.ts",
   "shared/render/pipeline/engine/engine_test.ts",
+  "shared/render/pipeline/engine/worker_test.ts",
   "shared/render/pipeline/job/input_digest_test.ts",
   "shared/render/pipeline/limits_test.ts",
   "tests/history/check_test.ts",

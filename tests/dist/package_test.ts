@@ -25,7 +25,9 @@ Deno.test("npm installs Convoy without warnings", (t) =>
     const project = join(dir, "my project");
     const tools = join(dir, "tools");
     for (const folder of [project, tools]) await Deno.mkdir(folder);
-    for (const name of ["node", "git", "realpath"]) await Deno.symlink((await run(["which", name], dir)).trim(), join(tools, name));
+    for (const name of ["node", "git", "realpath"]) {
+      await Deno.symlink((await run(["which", name], dir)).trim(), join(tools, name));
+    }
     await Deno.writeTextFile(join(project, "package.json"), '{"type": "commonjs"}');
     await Deno.writeTextFile(join(project, "deno.json"), "{invalid");
 

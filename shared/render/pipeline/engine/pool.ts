@@ -206,6 +206,7 @@ function closedError(): EngineFailure {
 
 class EngineWorker {
   readonly #worker: Worker;
+  readonly #ended = new Uint8Array(new SharedArrayBuffer(1));
   #fail: (error: Error) => void = () => {};
   #resolve: (response: FromWorker) => void = () => {};
 
@@ -219,7 +220,7 @@ class EngineWorker {
   }
 
   async start(module: WebAssembly.Module, memory: Uint8Array<ArrayBuffer>): Promise<void> {
-    await this.#send({ module, memory, environment: this.environment }, [memory.buffer]);
+    await this.#send({ module, memory, environment: this.environment, ended: this.#ended }, [memory.buffer]);
   }
 
   async run(
@@ -234,7 +235,7 @@ class EngineWorker {
     const stop = () => this.#fail(signal!.reason);
     signal?.addEventListener("abort", stop);
     try {
-      const response = await this.#send({ job, maxOutputBytes, maxMemoryBytes });
+      const response = await this.#send({ job, maxOutputBytes, maxMemoryBytes, timeoutMs });
       if ("needsMemory" in response) return undefined;
       if ("output" in response) return response;
       throw new EngineFailure("TooLarge", `the render output exceeds ${maxOutputBytes / 2 ** 20} MiB`);
@@ -245,6 +246,7 @@ class EngineWorker {
   }
 
   end(): void {
+    Atomics.store(this.#ended, 0, 1);
     this.#worker.terminate();
     this.#fail(closedError());
   }

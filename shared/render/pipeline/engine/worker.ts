@@ -1,20 +1,26 @@
 /**
- * The worker script, which receives the compiled module and then runs one job at a time. It imports only the WASI
- * implementation, because `deno task build` embeds it as a separate script.
+ * The worker script, which receives the compiled module and then runs one job at a time. It has few imports,
+ * because `deno task build` embeds it as a separate script.
+ *
+ * Deno's `Worker.terminate()` does not interrupt running code. A job therefore stops itself at its next garbage collection
+ * once the pool has ended its worker. V8 interrupts a job that allocates nothing at its time limit.
  * @module
  */
+import { runInThisContext } from "node:vm";
 import { Wasi } from "./wasi.ts";
 
 interface Setup {
   module: WebAssembly.Module;
   memory: Uint8Array<ArrayBuffer>;
   environment: Record<string, string>;
+  /** Shared memory whose first byte the pool sets when it ends the worker. */
+  ended: Uint8Array;
 }
 
 /** A message to a worker. The first carries the module and its initial memory, and the rest carry jobs. */
 export type ToWorker =
   | Setup
-  | { job: Uint8Array; maxOutputBytes: number; maxMemoryBytes: number };
+  | { job: Uint8Array; maxOutputBytes: number; maxMemoryBytes: number; timeoutMs: number };
 
 /** A worker's response to one message. After `crashed` or `needsMemory`, the worker must be discarded. */
 export type FromWorker =
@@ -35,6 +41,7 @@ interface Program {
 }
 
 const scope = self as unknown as {
+  runJob(): void;
   onmessage: (event: MessageEvent<ToWorker>) => void;
   postMessage(message: FromWorker, transfer?: Transferable[]): void;
 };
@@ -45,12 +52,13 @@ let maxMemoryBytes = Infinity;
 /** Stops a job that has outgrown `maxMemoryBytes`. */
 class NeedsMemory extends Error {}
 
-function checkMemory(): void {
+function checkLimits(ended: Uint8Array): void {
+  if (Atomics.load(ended, 0)) throw new Error("The worker has ended");
   if (program.memory.buffer.byteLength > maxMemoryBytes) throw new NeedsMemory();
 }
 
-async function start({ module, memory, environment }: Setup): Promise<void> {
-  wasi = new Wasi(environment, checkMemory);
+async function start({ module, memory, environment, ended }: Setup): Promise<void> {
+  wasi = new Wasi(environment, () => checkLimits(ended));
   const instance = await WebAssembly.instantiate(module, wasi.imports(module));
   program = instance.exports as unknown as Program;
   new Uint8Array(program.memory.buffer).set(memory);
@@ -77,9 +85,12 @@ scope.onmessage = async ({ data }) => {
     if ("module" in data) await start(data);
     else {
       maxMemoryBytes = data.maxMemoryBytes;
-      run(data.job, data.maxOutputBytes);
+      scope.runJob = () => run(data.job, data.maxOutputBytes);
+      runInThisContext("runJob()", { timeout: Math.max(1, Math.ceil(data.timeoutMs)) });
     }
   } catch (error) {
+    // The pool's own timer reports the timeout.
+    if ((error as { code?: string }).code === "ERR_SCRIPT_EXECUTION_TIMEOUT") return;
     if (error instanceof NeedsMemory) return scope.postMessage({ needsMemory: true });
     const reason = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
     scope.postMessage({ crashed: `${reason}\n${wasi?.takeStderr() ?? ""}` });
