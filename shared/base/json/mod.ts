@@ -17,7 +17,8 @@ declare global {
   }
 }
 
-const LONG_NUMBER = /\d{16}/;
+/** Without a quantifier, V8 can skip ahead instead of trying every position. */
+const LONG_NUMBER = new RegExp("\\d".repeat(16));
 /** Rules out the digits inside a hexadecimal digest, which would otherwise often select the slow parser. */
 const LONG_NUMBER_TOKEN = /(?:^|[\s:,[-])\d{16}/;
 const INTEGER = /^-?\d+$/;

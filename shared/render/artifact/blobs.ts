@@ -1,9 +1,13 @@
 import { randomUUID } from "node:crypto";
 import { statSync, utimesSync } from "node:fs";
-import { mkdir, open, readdir, rename, rm, stat, utimes } from "node:fs/promises";
+import { mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { systemClock } from "../../base/runtime/mod.ts";
 import { ArtifactError } from "./error.ts";
 import { sha256 } from "./tree.ts";
+
+/** Reading a file of up to this size takes less time than a round trip to the thread pool. */
+const SMALL_BYTES = 64 * 1024;
 
 /** A folder of blobs named by the SHA-256 of their content. */
 export class Blobs {
@@ -23,14 +27,15 @@ export class Blobs {
       if (!isMissing(error)) throw error;
     }
     await writeAtomically(path, data, this.tempDir);
-    await utimes(path, now, now);
+    utimesSync(path, now, now);
   }
 
   /** Reads a blob and verifies its hash. @throws ArtifactError (Corrupt) if it is missing or corrupt */
-  async get(hash: string): Promise<Uint8Array> {
+  async get(hash: string, size = Infinity): Promise<Uint8Array> {
     let data: Uint8Array;
     try {
-      data = await Deno.readFile(this.#path(hash));
+      await systemClock.awaitTimeSlice!();
+      data = size <= SMALL_BYTES ? Deno.readFileSync(this.#path(hash)) : await Deno.readFile(this.#path(hash));
     } catch (error) {
       if (isMissing(error)) throw corruptError("a stored file is missing");
       throw error;

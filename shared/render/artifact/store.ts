@@ -146,7 +146,7 @@ export class DiskArtifactStore implements ArtifactStore {
         if (!target || !("file" in target)) {
           throw new ArtifactError("NotFound", `Cannot read "${entry.path}": the symlink's target does not exist`);
         }
-        return await this.#blobs.get(target.file.sha256);
+        return await this.#blobs.get(target.file.sha256, target.file.size);
       },
     };
   }
@@ -174,7 +174,7 @@ export class DiskArtifactStore implements ArtifactStore {
   async archive(digest: string): Promise<ReadableStream<Uint8Array> | undefined> {
     await this.start();
     const tree = await this.#loadTree(digest);
-    return tree && packTarGz(tree.entries, (entry) => this.#blobs.get(entry.sha256));
+    return tree && packTarGz(tree.entries, (entry) => this.#blobs.get(entry.sha256, entry.size));
   }
 
   #putBlob(hash: string, data: Uint8Array): Promise<void> {
