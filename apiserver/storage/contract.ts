@@ -132,8 +132,8 @@ export interface Storage {
   readonly expires?: boolean;
   get(key: string): Promise<StoredValue | undefined>;
   /**
-   * Returns a value without a round trip, if one is cached. It may be outdated, so use it only as the base of a
-   * compare-and-swap. Only remote stores implement it.
+   * Returns a value without a round trip, if one is cached. It may be outdated, so use it only where a
+   * compare-and-swap or a watch event corrects that. Only remote stores implement it.
    */
   getCached?(key: string): StoredValue | undefined;
   /** Lists the values whose keys start with `prefix`, in key order. @throws StorageCompacted, StorageFuture */

@@ -48,7 +48,8 @@ export class GarbageCollector {
     const owners = getOwners(object);
     this.#index(key, owners);
     const meta = ensureMetadata(object);
-    if (owners.length > 0 && check) this.#enqueueDependent(key);
+    const namespace = getMetaString(object, "namespace");
+    if (check && !owners.every((owner) => this.#isCachedAsLive(owner, namespace))) this.#enqueueDependent(key);
     const finalizers = asArray(meta.finalizers);
     if (meta.deletionTimestamp === undefined) return;
     if (finalizers.includes(FOREGROUND)) {
@@ -75,6 +76,14 @@ export class GarbageCollector {
     const uid = getMetaString(parseJson(text) as JsonObject, "uid");
     this.#waiting.delete(uid);
     this.#dependents.get(uid)?.forEach((dependent) => this.#enqueueDependent(dependent));
+  }
+
+  /** Saves two reads from a remote store. If the cache is outdated, the owner's event will enqueue its dependents. */
+  #isCachedAsLive({ apiVersion, kind, name, uid }: Owner, namespace: string): boolean {
+    const served = this.host.registry.findByKind(apiVersion, kind);
+    const cached = served && this.host.storage.getCached?.(buildStorageKey(served, namespace, name));
+    const meta = cached && ensureMetadata(parseJson(cached.value) as JsonObject);
+    return meta?.uid === uid && meta.deletionTimestamp === undefined;
   }
 
   #enqueueDependent(key: string): void {
