@@ -116,7 +116,7 @@ async function start(
   const encryption = options.encryptionProviderConfig === undefined
     ? credentials.secret
     : loadEncryptionFile(options.encryptionProviderConfig, logger);
-  const opened = openInstrumentedStorage(options.storage ?? "memory", clock, metrics, {
+  const opened = await openInstrumentedStorage(options.storage ?? "memory", clock, metrics, {
     ...(options.history === undefined ? {} : { history: { count: options.history } }),
     ...(encryption ? { codec: encryption.codec } : {}),
     ...(options.etcd ? { etcd: options.etcd } : {}),

@@ -8,7 +8,7 @@ export function openInstrumentedStorage(
   clock: Clock,
   metrics: Metrics,
   extra: OpenStorageOptions,
-): Storage {
+): Promise<Storage> {
   const writes = metrics.counter("convoy_storage_writes_total", "Number of writes committed to storage");
   const seconds = metrics.histogram(
     "convoy_storage_commit_seconds",

@@ -9,7 +9,7 @@ import {
   type ServerResponse,
   type UserInfo,
 } from "../generic/mod.ts";
-import { MemoryStorage, openStorage, type Storage } from "../storage/mod.ts";
+import { MemoryStorage, SqliteStorage, type Storage } from "../storage/mod.ts";
 import { builtinKinds } from "../builtin/mod.ts";
 import { createKubeClient, failure, type KubeClient, StatusError } from "../../shared/kube/client/mod.ts";
 import { stringifyJson } from "../../shared/base/json/mod.ts";
@@ -161,7 +161,7 @@ export class SimCluster implements ApiHandler {
   async #startComponents(): Promise<Components> {
     const { file, clock, logger, delays, children, nodes, token = "simulated" } = this.#options;
     const storage = this.#options.storage ??
-      (file ? openStorage(`sqlite:${file}`, { clock }) : new MemoryStorage({ history: { count: 500 }, clock }));
+      (file ? new SqliteStorage(file, { clock }) : new MemoryStorage({ history: { count: 500 }, clock }));
     const handler = createApiHandler({
       storage,
       kinds: builtinKinds(),

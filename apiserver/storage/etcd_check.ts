@@ -1,5 +1,4 @@
 /** Checks the objects of a store in etcd. It does not check etcd's own data files. @module */
-import { EtcdBulk } from "./etcd/bulk.ts";
 import type { EtcdStorageOptions } from "./etcd/mod.ts";
 import { createProblemRecorder, type StorageReport, validateStoredObject } from "./sqlite/check.ts";
 
@@ -8,6 +7,7 @@ import { createProblemRecorder, type StorageReport, validateStoredObject } from 
  * @throws StorageUnavailable
  */
 export async function checkEtcd(endpoints: readonly string[], options: EtcdStorageOptions): Promise<StorageReport> {
+  const { EtcdBulk } = await import("./etcd/bulk.ts");
   const bulk = new EtcdBulk(endpoints, options);
   try {
     const { revision, migration } = await bulk.readState();

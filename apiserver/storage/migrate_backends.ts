@@ -1,7 +1,6 @@
 /** Implements migration sources and targets for SQLite and etcd. @module */
 import type { DatabaseSync } from "node:sqlite";
 import { dirname } from "node:path";
-import { EtcdBulk } from "./etcd/bulk.ts";
 import type { EtcdStorageOptions } from "./etcd/mod.ts";
 import { listStoragePages, type MigrationSource, type MigrationTarget } from "./migrate.ts";
 import { SqliteStorage } from "./sqlite/store.ts";
@@ -110,6 +109,7 @@ export async function openEtcdSource(
   endpoints: readonly string[],
   options: EtcdStorageOptions,
 ): Promise<Closable<MigrationSource>> {
+  const { EtcdBulk } = await import("./etcd/bulk.ts");
   const bulk = new EtcdBulk(endpoints, options);
   try {
     const { objects, migration } = await bulk.readState();
@@ -139,6 +139,7 @@ export async function openEtcdTarget(
   options: EtcdStorageOptions,
   { replace, from }: { replace: boolean; from: string },
 ): Promise<Closable<MigrationTarget>> {
+  const { EtcdBulk } = await import("./etcd/bulk.ts");
   const bulk = new EtcdBulk(endpoints, options);
   try {
     const { objects, migration } = await bulk.readState();

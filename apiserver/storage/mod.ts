@@ -31,7 +31,6 @@ export {
 } from "./migrate_backends.ts";
 export { MemoryStorage } from "./memory.ts";
 export { checkEtcd } from "./etcd_check.ts";
-export { EtcdStorage } from "./etcd/mod.ts";
 export { scan } from "./scan.ts";
 export { openStorage, type OpenStorageOptions } from "./open.ts";
 export { checkSqliteFile, type StorageReport } from "./sqlite/check.ts";

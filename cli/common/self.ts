@@ -8,11 +8,11 @@ import { fileURLToPath } from "node:url";
 import { IS_BUNDLED } from "../../shared/base/runtime/mod.ts";
 
 /**
- * Limits heap growth. By default V8 lets the heap grow to several times its live size before collecting. In
- * `bench:rollout` these flags cut resident memory by a third at no cost in speed. The tasks in deno.json and `deno task
- * build` use the same flags.
+ * Limits heap growth. By default V8 lets the heap grow to several times its live size before collecting. The memory
+ * saver mode also compacts it, which costs about 5% more CPU time. The tasks in deno.json and `deno task build` use the
+ * same flags.
  */
-export const V8_FLAGS = "--v8-flags=--heap-growing-percent=30,--max-semi-space-size=4";
+export const V8_FLAGS = "--v8-flags=--heap-growing-percent=30,--max-semi-space-size=4,--memory-saver-mode";
 
 /** Returns the command that runs a bundle, regardless of any deno.json or package.json around it. */
 export function bundleCommand(bundle: string): string[] {

@@ -1,5 +1,6 @@
 /** The administrator's quotas and host limits for namespaces. @module */
 import * as z from "zod";
+import { toDotPath } from "zod/v4/core";
 import { HostPolicy, parseHostRule, type Resolver } from "../base/net/mod.ts";
 import { parseDocuments } from "../base/yaml/mod.ts";
 import type { Quota } from "./quota.ts";
@@ -41,7 +42,7 @@ export class NamespaceLimits {
     if (data) return new NamespaceLimits(data, resolver);
     const issue = error.issues.find(({ code }) => code === "unrecognized_keys") ?? error.issues[0]!;
     const unknown = issue.code === "unrecognized_keys" ? `has the unknown field "${issue.keys[0]}", but ` : "";
-    throw new Error(`${z.core.toDotPath(issue.path) || "the file"}: ${unknown}${issue.message}`);
+    throw new Error(`${toDotPath(issue.path) || "the file"}: ${unknown}${issue.message}`);
   }
 
   /** Returns undefined if there is no limit. */

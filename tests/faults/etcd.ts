@@ -3,7 +3,7 @@ import { create } from "@bufbuild/protobuf";
 import { EtcdConnection } from "../../apiserver/storage/etcd/connection.ts";
 import { StatusRequestSchema } from "../../apiserver/storage/etcd/gen/etcd.ts";
 import { STATUS } from "../../apiserver/storage/etcd/methods.ts";
-import { EtcdStorage } from "../../apiserver/storage/mod.ts";
+import { EtcdStorage } from "../../apiserver/storage/etcd/mod.ts";
 import { type Etcd, startEtcdCluster } from "../support/storage/etcd.ts";
 import { type ProxyMode, TcpProxy } from "../support/base/tcp_proxy.ts";
 import type { EtcdControl } from "./nemesis.ts";

@@ -3,7 +3,8 @@
  * @module
  */
 import assert from "node:assert/strict";
-import { EtcdStorage, SqliteStorage, StorageUnavailable } from "../../apiserver/storage/mod.ts";
+import { EtcdStorage } from "../../apiserver/storage/etcd/mod.ts";
+import { SqliteStorage, StorageUnavailable } from "../../apiserver/storage/mod.ts";
 import { createTestCa, eventually } from "../support/base/mod.ts";
 import { callAuthApi, ETCD_VERSIONS, restrictToPrefix, startEtcd } from "../support/storage/etcd.ts";
 import { eventuallyUnavailable, migrate } from "../support/storage/migration.ts";

@@ -1,6 +1,7 @@
 /** Tests `convoy storage check` against etcd. @module */
 import assert from "node:assert/strict";
-import { EncryptionCodec, EtcdStorage, parseEncryptionConfig } from "../../apiserver/storage/mod.ts";
+import { EtcdStorage } from "../../apiserver/storage/etcd/mod.ts";
+import { EncryptionCodec, parseEncryptionConfig } from "../../apiserver/storage/mod.ts";
 import { startEtcd } from "../support/storage/etcd.ts";
 import { encryptionConfig, runStorageCommand } from "../support/storage/migration.ts";
 

@@ -1,6 +1,7 @@
 /** Tests Convoy as an etcd user without the root role, which current versions require for compaction. @module */
 import assert from "node:assert/strict";
-import { EtcdStorage, SqliteStorage, StorageCompacted } from "../../apiserver/storage/mod.ts";
+import { EtcdStorage } from "../../apiserver/storage/etcd/mod.ts";
+import { SqliteStorage, StorageCompacted } from "../../apiserver/storage/mod.ts";
 import type { Finding } from "../../cli/check/finding.ts";
 import { createMetrics, silentLogger } from "../../shared/base/runtime/mod.ts";
 import { withTempDir } from "../support/apiserver/server.ts";

@@ -1,6 +1,7 @@
 /** Tests writes that etcd applies but whose responses are lost. @module */
 import assert from "node:assert/strict";
-import { EtcdStorage, StorageConflict, StorageUnavailable } from "../../apiserver/storage/mod.ts";
+import { EtcdStorage } from "../../apiserver/storage/etcd/mod.ts";
+import { StorageConflict, StorageUnavailable } from "../../apiserver/storage/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import { type Etcd, startEtcd } from "../support/storage/etcd.ts";
 import { TcpProxy } from "../support/base/tcp_proxy.ts";

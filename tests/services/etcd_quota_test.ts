@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { API_VERSION } from "../../shared/api/mod.ts";
 import { type KubeList, type KubeObject, StatusError } from "../../shared/kube/client/mod.ts";
 import { EtcdConnection } from "../../apiserver/storage/etcd/connection.ts";
-import { EtcdStorage } from "../../apiserver/storage/mod.ts";
+import { EtcdStorage } from "../../apiserver/storage/etcd/mod.ts";
 import { ETCD_VERSIONS, startEtcd } from "../support/storage/etcd.ts";
 import { withApi } from "../support/storage/migration.ts";
 

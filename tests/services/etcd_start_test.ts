@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type KubeObject, StatusError } from "../../shared/kube/client/mod.ts";
-import { EtcdStorage } from "../../apiserver/storage/mod.ts";
+import { EtcdStorage } from "../../apiserver/storage/etcd/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import { ServerProcess } from "../faults/server_process.ts";
 import { HttpClient } from "../faults/http.ts";

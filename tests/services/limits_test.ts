@@ -111,7 +111,7 @@ async function addInputs(system: System, largeServer: string): Promise<void> {
 
 /** Stores a rule as an earlier version could have, and removes the conditions that the next process must report again. */
 async function editStore(dataDir: string): Promise<void> {
-  const storage = openStorage(`sqlite:${join(dataDir, "convoy.db")}`);
+  const storage = await openStorage(`sqlite:${join(dataDir, "convoy.db")}`);
   for (const { key, value, revision } of (await storage.list("/")).items) {
     if (!/\/(releases|clusters)\//.test(key)) continue;
     const object = JSON.parse(value);

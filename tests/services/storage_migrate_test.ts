@@ -5,7 +5,8 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { StatusError } from "../../shared/kube/client/mod.ts";
-import { EtcdStorage, SqliteStorage, StorageUnavailable } from "../../apiserver/storage/mod.ts";
+import { EtcdStorage } from "../../apiserver/storage/etcd/mod.ts";
+import { SqliteStorage, StorageUnavailable } from "../../apiserver/storage/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import { type Etcd, ETCD_VERSIONS, type EtcdVersion, startEtcd } from "../support/storage/etcd.ts";
 import { CONFIG_MAPS } from "../support/system/system.ts";

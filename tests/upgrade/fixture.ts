@@ -39,7 +39,7 @@ async function unpackFixture(name: string, dir: string): Promise<void> {
 
 /** Points the store at this run's servers. Going through the API would change the objects' generations. */
 async function rewriteAddresses(dir: string, gitUrl: string, sim: SimClusters): Promise<void> {
-  const storage = openStorage(`sqlite:${join(dir, "data/convoy.db")}`);
+  const storage = await openStorage(`sqlite:${join(dir, "data/convoy.db")}`);
   for (const { key, value, revision } of (await storage.list("/")).items) {
     const rewritten = value.replaceAll(/http:\/\/127\.0\.0\.1:\d+(?=\/repository)/g, gitUrl)
       .replace(/"kubeconfig":"[^"]+"/, () => `"kubeconfig":"${btoa(sim.cluster(basename(key)).kubeconfig())}"`);

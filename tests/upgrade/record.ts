@@ -171,7 +171,7 @@ try {
   const { openStorage } = await import(pathToFileURL(storageModule).href);
   for (const store of stores) {
     // Drop the change history, as a running server does after ten minutes.
-    const storage: Storage = openStorage(`sqlite:${join(dir, store)}`);
+    const storage: Storage = await openStorage(`sqlite:${join(dir, store)}`);
     await storage.compact(await storage.currentRevision());
     await storage.scrub?.();
     await storage.close();

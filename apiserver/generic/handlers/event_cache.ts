@@ -40,10 +40,10 @@ export class EventCache {
   #units = 0;
 
   /**
-   * @param capacity Maximum number of events.
+   * @param capacity Maximum number of events. A few suffice, because an event goes to all watchers before the next one.
    * @param units Maximum total length of their JSON in UTF-16 code units. Actual memory use is several times higher.
    */
-  constructor(private readonly capacity = 256, private readonly units = 16 * 1024 * 1024) {}
+  constructor(private readonly capacity = 16, private readonly units = 16 * 1024 * 1024) {}
 
   get size(): number {
     return this.#events.size;

@@ -15,7 +15,7 @@ interface Entry {
 export const liveCacheVerification = { on: false };
 
 interface LiveCacheOptions {
-  /** Maximum number of cached objects. @default 500 */
+  /** Maximum number of cached objects. @default 200 */
   entries?: number;
   /** Maximum total length of their JSON in UTF-16 code units. Memory use is several times higher. @default 16 Mi */
   units?: number;
@@ -33,7 +33,7 @@ export class LiveCache {
   readonly #maxEntries: number;
   readonly #maxUnits: number;
   readonly #verify: boolean;
-  constructor({ entries = 500, units = 16 * 1024 * 1024, verify = liveCacheVerification.on }: LiveCacheOptions = {}) {
+  constructor({ entries = 200, units = 16 * 1024 * 1024, verify = liveCacheVerification.on }: LiveCacheOptions = {}) {
     this.#maxEntries = entries;
     this.#maxUnits = units;
     this.#verify = verify;

@@ -92,7 +92,7 @@ export function openDatabase(file: string): DatabaseSync {
       );
     }
     enterWalMode(file, db);
-    db.exec("PRAGMA cache_size = -8192; PRAGMA journal_size_limit = 67108864;");
+    db.exec("PRAGMA cache_size = -2048; PRAGMA journal_size_limit = 67108864;");
     return db;
   } catch (error) {
     if (db) closeRejectedDatabase(file, db);

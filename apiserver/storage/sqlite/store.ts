@@ -46,7 +46,7 @@ const MIN_COMPACT_REVISIONS = 100;
 /** Covers the revisions that clients saw between a backup and the loss of the store. */
 const RAISE_MARGIN = 1_000_000;
 
-/** Stores objects in a SQLite file that one process has locked. Only SQLite's 8 MB page cache is held in memory. */
+/** Stores objects in a SQLite file that one process has locked. Only SQLite's 2 MiB page cache is held in memory. */
 export class SqliteStorage implements Storage {
   readonly #sql: SqliteStatements;
   readonly #hub = new WatchHub();

@@ -126,5 +126,5 @@ Deno.test("SqliteStorage rejects damaged, empty, foreign and newer files instead
     assertRejected(folder, /not a file/);
     await Deno.writeTextFile(`${folder}/lost.db-wal`, "frames");
     assertRejected(`${folder}/lost.db`, /its write-ahead log .* exists/);
-    assert.throws(() => openStorage("postgres://x"), /Cannot open the store "postgres:\/\/x": it must be memory/);
+    await assert.rejects(openStorage("postgres://x"), /Cannot open the store "postgres:\/\/x": it must be memory/);
   }));

@@ -68,7 +68,7 @@ export async function withEndpoint<T>(
   if (file && verb === "back up") requireStoreFile(verb, file);
   else if (file && !flags.dryRun) await Deno.mkdir(dirname(file), { recursive: true, mode: 0o700 });
   const isSimulated = file && flags.dryRun && !existsSync(file);
-  const storage = openStorage(isSimulated ? "sqlite::memory:" : url, {
+  const storage = await openStorage(isSimulated ? "sqlite::memory:" : url, {
     ...(codec && { codec }),
     etcd: { ...etcd, compactEveryMs: 0 },
   });

@@ -1,7 +1,7 @@
 /** Finds the ConfigMaps and Secrets in the hub that a Release reads and that another Release manages. @module */
 import { LRUCache } from "lru-cache";
 import { CONFIG_MAPS, type Release, SECRETS } from "../../../shared/api/mod.ts";
-import { cacheClock, type Clock } from "../../../shared/base/runtime/mod.ts";
+import { cacheClock, type Clock, limitEntries } from "../../../shared/base/runtime/mod.ts";
 import { getOwner, OWNER_ANNOTATION, OWNER_LABEL } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { listHubReferences } from "../../../shared/render/inputs/mod.ts";
@@ -17,7 +17,7 @@ export class ReferenceOwners {
   readonly #cache: LRUCache<string, { managed?: ManagedReference }>;
 
   constructor(private readonly client: KubeClient, clock: Clock) {
-    this.#cache = new LRUCache({ max: 10_000, ttl: CACHE_MS, perf: cacheClock(clock) });
+    this.#cache = new LRUCache({ ...limitEntries(10_000), ttl: CACHE_MS, perf: cacheClock(clock) });
   }
 
   /**

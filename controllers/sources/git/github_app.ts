@@ -5,7 +5,7 @@ import { SignJWT } from "jose";
 import { LRUCache } from "lru-cache";
 import type { Secret } from "../../../shared/api/mod.ts";
 import { HostDeniedError, type HttpResponse, sendRequest } from "../../../shared/base/net/mod.ts";
-import type { Clock } from "../../../shared/base/runtime/mod.ts";
+import { type Clock, limitEntries } from "../../../shared/base/runtime/mod.ts";
 import { orAbort } from "../../../shared/kube/client/mod.ts";
 import { sha256 } from "../../common/mod.ts";
 import { connectionFailure, getHostLimit, printable, SecretValues, SourceFailure } from "../common/mod.ts";
@@ -27,7 +27,7 @@ interface App {
 
 /** Caches installation tokens. GitRepositories with the same key and installation share one. */
 export class GitHubApps {
-  readonly #tokens = new LRUCache<string, { token: Promise<string>; renewAt: number }>({ max: 10_000 });
+  readonly #tokens = new LRUCache<string, { token: Promise<string>; renewAt: number }>(limitEntries(10_000));
 
   /** @param permissions what the tokens may do */
   constructor(private readonly clock: Clock, private readonly permissions: Permissions = { contents: "read" }) {}

@@ -1,6 +1,7 @@
 /** The operator's list of credential plugins that kubeconfigs and Docker configurations in Secrets may run. @module */
 import { basename } from "node:path";
 import * as z from "zod";
+import { toDotPath } from "zod/v4/core";
 import { parseYaml } from "../yaml/mod.ts";
 import { findKnownPlugin, isTokenCommand } from "./known_plugins.ts";
 import { type Program, ProgramError } from "./run_program.ts";
@@ -44,7 +45,7 @@ export class PluginAllowlist {
     const { data, error } = z.array(entrySchema, "must be a list").safeParse(parseYaml(text).value ?? []);
     if (data) return new PluginAllowlist(data);
     const { path, message } = error.issues[0]!;
-    throw new Error(`${z.core.toDotPath(path) || "the file"}: ${message}`);
+    throw new Error(`${toDotPath(path) || "the file"}: ${message}`);
   }
 
   /**

@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { LRUCache } from "lru-cache";
 import { canonicalJson, isObject, parseJson, stringifyJson } from "../../base/json/mod.ts";
 import { type PluginAllowlist, type Program, ProgramError, runProgram } from "../../base/programs/mod.ts";
-import { type Clock, type Logger, Semaphore } from "../../base/runtime/mod.ts";
+import { type Clock, limitEntries, type Logger, Semaphore } from "../../base/runtime/mod.ts";
 import { CREDENTIALS, readCredentials } from "./credentials.ts";
 import { KeyServiceError } from "./error.ts";
 import { AgeIdentities } from "./identities.ts";
@@ -29,7 +29,7 @@ const MAX_PROCESSES = 4;
 const TIMESTAMP = "2000-01-01T00:00:00Z";
 
 export class SopsProgram {
-  readonly #dataKeys = new LRUCache<string, { at: number; dataKey: Uint8Array }>({ max: 10_000 });
+  readonly #dataKeys = new LRUCache<string, { at: number; dataKey: Uint8Array }>(limitEntries(10_000));
   readonly #processes = new Semaphore(MAX_PROCESSES, { hasSpare: true });
   readonly #abort = new AbortController();
 

@@ -1,6 +1,7 @@
 /** Runs identical engine jobs only once. @module */
 import { createHash } from "node:crypto";
 import { LRUCache } from "lru-cache";
+import { limitEntries } from "../../../base/runtime/mod.ts";
 import type { EngineLimits } from "./contract.ts";
 import { EngineFailure } from "./failure.ts";
 
@@ -32,10 +33,10 @@ interface SharedRun {
  * therefore only receives what it could compute itself.
  */
 export class SharedResults {
-  readonly #results = new LRUCache<string, Uint8Array>({ max: MAX_ENTRIES, maxSize: MAX_BYTES, ttl: TTL_MS });
+  readonly #results = new LRUCache<string, Uint8Array>({ maxSize: MAX_BYTES, ttl: TTL_MS });
   /** By job, tenant and time limit. A job that joined another tenant's would wait in that tenant's queue. */
   readonly #running = new Map<string, SharedRun>();
-  readonly #timeouts = new LRUCache<string, EngineFailure>({ max: MAX_ENTRIES, ttl: TIMEOUT_TTL_MS });
+  readonly #timeouts = new LRUCache<string, EngineFailure>({ ...limitEntries(MAX_ENTRIES), ttl: TIMEOUT_TTL_MS });
 
   /**
    * Returns the output of an identical job that has run or is running, or else calls `run`. Do not modify the output.
@@ -65,7 +66,9 @@ export class SharedResults {
     this.#running.set(key, shared);
     shared.result.then(({ output, isRepeatable }) => {
       this.#forget(key, shared);
-      if (isRepeatable) this.#results.set(digest, output, { size: output.length });
+      if (isRepeatable) {
+        this.#results.set(digest, output, { size: Math.max(output.length, Math.ceil(MAX_BYTES / MAX_ENTRIES)) });
+      }
     }, (error) => {
       this.#forget(key, shared);
       if (error instanceof EngineFailure && error.kind === "TimedOut") this.#timeouts.set(key, error);
