@@ -59,6 +59,8 @@ export interface Removal {
   undecided?: ReadonlySet<Release> | undefined;
   /** When `deletionDelay` ends, in ms since the epoch. */
   requeueAt?: number;
+  /** The Releases that wait for that time. */
+  delayed?: readonly Release[];
 }
 
 /** Applies `onUnmatch`, `maxDelete`, `deletionDelay` and any approval to the unmatched Releases. */
@@ -127,7 +129,7 @@ export function planRemoval(input: RemovalInput): Removal {
   const remaining = delay - elapsed;
   if (remaining <= 0) return { delete: deletable.filter((release) => !undecided?.has(release)), status, undecided };
   // Rounded, so that the time in the status does not change with each reconcile.
-  return { delete: [], status, undecided, requeueAt: Math.round((now + remaining) / 1000) * 1000 };
+  return { delete: [], status, undecided, delayed: deletable, requeueAt: Math.round((now + remaining) / 1000) * 1000 };
 }
 
 /**

@@ -130,6 +130,13 @@ export class RemovedItems {
         result.delete.push({ releases, remaining, claimants });
       }
     }
+    const delayed = (removal.delayed ?? []).filter((release) => !removal.undecided?.has(release));
+    for (const [cluster, releases] of Map.groupBy(delayed, ({ spec }) => spec.cluster.name)) {
+      if (this.#byCluster.has(cluster)) continue;
+      const { reason, message } = describeGuard(removal);
+      const names = formatNames(releases.map(({ metadata }) => metadata.name));
+      waits.push({ reason, message: `The deletion of ${names}, whose cluster has left the set, ${message}` });
+    }
     for (const { metadata, spec } of removal.undecided ?? []) {
       if (this.#byCluster.has(spec.cluster.name)) continue;
       const message =

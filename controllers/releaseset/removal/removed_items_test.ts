@@ -269,3 +269,16 @@ Deno.test("ReleaseSet: a set that is recreated for another namespace of Clusters
   assert.equal(await findDoubt(undefined), undefined);
   assert.match(await findDoubt("fleet") ?? "", /web-x-a is on Cluster default\/a.*namespace fleet/);
 });
+
+Deno.test("ReleaseSet: a cluster that leaves while a rename waits for its step gets a new delay, which is reported", async () => {
+  await using set = new ItemSet();
+  await set.start("x");
+  await set.setItems("z", { strategy: APPROVAL });
+  await set.settle();
+  await set.expect("x-b z-a", /^WaitingForStep/);
+  await set.setItems("z", { strategy: APPROVAL, clusters: { names: ["a"] } });
+  await set.runReconciles(1);
+  await set.expect("x-b z-a", /^DeletionDelay: The deletion of web-x-b, whose cluster has left the set, waits until/);
+  await set.settle();
+  await set.expect("z-a");
+});

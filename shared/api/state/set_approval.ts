@@ -31,7 +31,7 @@ export function selectApproval(set: SetState, request: ApprovalRequest, now: num
   const failed = request.skip || request.waive !== undefined ? undefined : findFailedStep(set, revision, step);
   if (failed) {
     return `cannot promote revision "${revision}", which has failed in ${describeStep(set, failed)}; ` +
-      "approve a fix, or this revision after a retry";
+      "convoy status shows the cause. Approve a fix, or this revision once that step has recovered";
   }
   if (request.skip && (getRevision(set, revision)?.passedSteps ?? 0) >= step && !findSkip(set.spec, step, revision)) {
     return `has no need to skip ${describeStep(set, step)}, which revision "${revision}" has passed`;
