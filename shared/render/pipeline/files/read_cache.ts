@@ -1,7 +1,7 @@
 /** Reuses a result for every artifact in which the files that it read, listed or looked for are the same. @module */
 import { createHash } from "node:crypto";
 import { LRUCache } from "lru-cache";
-import { limitEntries } from "../../../base/runtime/mod.ts";
+import { cacheClock, type Clock, limitEntries, systemClock } from "../../../base/runtime/mod.ts";
 import { type ArtifactRef, type ArtifactStore, sha256 } from "../../artifact/mod.ts";
 import type { ManifestFile } from "../common/documents.ts";
 import { ListedFiles, type SourceFiles } from "./source_files.ts";
@@ -19,6 +19,9 @@ export interface ReadResult<T> {
 
 /** Limits the memory of the recorded reads, in paths. */
 const MAX_PATHS = 1_000_000;
+/** Every commit adds a result for each path. This is longer than the default resync, so only unused results expire. */
+const UNUSED_MS = 900_000;
+const PURGE_INTERVAL_MS = 60_000;
 
 const listings = new WeakMap<FileStore, LRUCache<string, Promise<SourceFiles>>>();
 
@@ -37,11 +40,19 @@ export function listArtifact(artifacts: FileStore, artifact: ArtifactRef): Promi
 
 export class ReadCache<T> {
   /** By artifact and key. */
-  readonly #results = new LRUCache<string, Promise<ReadResult<T>>>(limitEntries(100_000));
+  readonly #results: LRUCache<string, Promise<ReadResult<T>>>;
   /** The latest computation of each key. */
   readonly #latest = new LRUCache<string, { reads: Reads; result: ReadResult<T> }>({ maxSize: MAX_PATHS });
+  #purgedAt = 0;
 
-  constructor(private readonly artifacts: FileStore) {}
+  constructor(private readonly artifacts: FileStore, private readonly clock: Clock = systemClock) {
+    const expiry = { ttl: UNUSED_MS, updateAgeOnGet: true, ttlResolution: 0, perf: cacheClock(clock) };
+    this.#results = new LRUCache({ ...limitEntries(100_000), ...expiry });
+  }
+
+  get size(): number {
+    return this.#results.size;
+  }
 
   /**
    * Returns the result of `compute` for the artifact. An error is not cached.
@@ -52,11 +63,18 @@ export class ReadCache<T> {
     const id = `${artifact.digest} ${key}`;
     let result = this.#results.get(id);
     if (!result) {
+      this.#purge();
       result = this.#load(artifact, key, compute);
       this.#results.set(id, result);
       result.catch(() => this.#results.delete(id));
     }
     return result;
+  }
+
+  #purge(): void {
+    if (this.clock.monotonic() - this.#purgedAt < PURGE_INTERVAL_MS) return;
+    this.#purgedAt = this.clock.monotonic();
+    this.#results.purgeStale();
   }
 
   async #load(artifact: ArtifactRef, key: string, compute: (files: SourceFiles) => Promise<T>): Promise<ReadResult<T>> {
