@@ -164,8 +164,10 @@ export class Renderer {
     this.#running.get(uid)?.abort.abort(createCanceledError());
   }
 
-  /** Evicts the Renders of `old`, except those that `current` retains. */
+  /** Evicts the Renders that `current` no longer retains, and one that it has replaced, which is rarely read again. */
   #evictRenders(old: Release, current?: Release): void {
+    const applied = old.status?.renderRef;
+    if (applied && applied !== current?.status?.renderRef) this.#contents.delete(applied);
     for (const { renderRef } of old.status?.renders ?? []) {
       if (current?.status?.renders?.some((row) => row.renderRef === renderRef)) continue;
       this.#contents.delete(renderRef);

@@ -123,6 +123,21 @@ Deno.test("Renderer", async (t) => {
     assert.notEqual((await scenario.render("a: 1")).renderRef, renders[1]!.renderRef);
   });
 
+  await t.step("a replaced Render leaves the cache, and is read from the store when it is needed", async () => {
+    let handler!: InformerHandler<Release>;
+    scenario.renderer.follow({ addHandler: (added) => (handler = added, () => {}) }, { addHandler: () => () => {} });
+    await scenario.start(configMap('password: "{{ randAlphaNum 12 }}"'));
+    const first = await scenario.deploy();
+    const second = await scenario.deploy("a: 1");
+    const { release, renderer } = scenario;
+    const withApplied = ({ renderRef }: Rendered) => ({ ...release, status: { ...release.status, renderRef } });
+    const load = async ({ renderRef }: Rendered) => (await renderer.loadContent(release, renderRef))!.objects;
+    handler.onUpdate!(withApplied(first), withApplied(second));
+    assert.equal(await load(second), second.objects);
+    assert.notEqual(await load(first), first.objects);
+    assert.deepEqual(await load(first), first.objects);
+  });
+
   await t.step("generated values survive a restart, also in a Render that a pin replaced", async () => {
     await scenario.start(configMap('password: "{{ randAlphaNum 12 }}"'));
     const first = await scenario.deploy();
