@@ -61,6 +61,29 @@ test("a new commit is fetched, and an unchanged ref causes no download or status
   assert.deepEqual(env.api.events.map((e) => e.split(" ")[1]), ["NewArtifact", "NewArtifact"]);
 });
 
+test("a commit that follows the previous one is fetched without its history", async (env, http) => {
+  const countRequests = async () => {
+    http.requests.splice(0);
+    await env.reconcile();
+    return http.requests.length;
+  };
+  await env.git.commit({ a: "0" });
+  env.api.put({ url: `${http.url}/repo.git`, ref: { branch: "main" } });
+  const first = await countRequests();
+  await env.git.commit({ a: "1" });
+  assert.equal(await countRequests(), first);
+  await env.git.commit({ a: "2" });
+  const old = await env.git.commit({ a: "3" });
+  assert.ok(await countRequests() > first);
+  assert.ok(env.api.events.every((e) => e.startsWith("Normal")), env.api.events.join("\n"));
+
+  // A commit message is not a header.
+  await env.git.git("commit", "--amend", "-m", `amended\n\nparent ${old}`);
+  await env.git.git("push", "--force", env.git.url, "HEAD:main");
+  await env.reconcile();
+  assert.ok(env.api.events.some((e) => e.startsWith("Warning ForcePushed")), env.api.events.join("\n"));
+});
+
 test("force pushes, moved tags, version ranges and commit hashes are handled", async (env, http) => {
   const url = `${http.url}/repo.git`;
   const first = await env.git.commit({ a: "0" });

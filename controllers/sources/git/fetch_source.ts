@@ -4,7 +4,7 @@ import { type ArtifactLimits, type ArtifactStore, defaultLimits } from "../../..
 import { type Address, parseAddress } from "./address.ts";
 import { printable, SourceFailure } from "../common/mod.ts";
 import { pathFilter } from "./globs.ts";
-import { readCommit } from "./read_commit.ts";
+import { hasParent, readCommit } from "./read_commit.ts";
 import { isPartial, readFiles, type ReadOptions, type SubmoduleCheck } from "./read_files.ts";
 import { formatRevision, parseRevision, type ResolvedRef } from "./remote_refs.ts";
 import { defaultFetchLimits, type FetchedCommit, type FetchLimits, RemoteRepository } from "./repository.ts";
@@ -169,6 +169,8 @@ async function detectRewrite(
     const message = `The tag ${fetched.name} was moved from ${from} to ${to}, which is treated as a new revision`;
     return { reason: "TagMoved", message };
   }
+  // Most pushes add one commit or a merge, which needs no second fetch for the history.
+  if (await hasParent(remote.git, fetched.commit, old.commit)) return undefined;
   if (await remote.hasInHistory(fetched, old.commit) !== false) return undefined;
   const subject = fetched.ref.startsWith("refs/heads/") ? "branch" : "ref";
   const message =

@@ -1,4 +1,4 @@
-/** Reads the author and subject of a fetched commit. @module */
+/** Reads the author, subject and parents of a fetched commit. @module */
 import type { Commit } from "../../../shared/api/mod.ts";
 import { printable } from "../common/mod.ts";
 import { type GitOptions, runGit } from "./process.ts";
@@ -22,4 +22,11 @@ export async function readCommit(git: GitOptions, id: string): Promise<Commit | 
     git.signal.throwIfAborted();
     return undefined;
   }
+}
+
+/** Returns false if git cannot read the commit. It reads the raw object, because a shallow clone hides parents. */
+export async function hasParent(git: GitOptions, id: string, parent: string): Promise<boolean> {
+  const result = await runGit(["cat-file", "commit", id], git).catch(() => git.signal.throwIfAborted());
+  const [header = ""] = result?.stdout.toString("latin1").split("\n\n", 1) ?? [];
+  return header.split("\n").includes(`parent ${parent}`);
 }
