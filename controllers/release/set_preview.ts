@@ -23,6 +23,7 @@ import { requireGrant } from "../../shared/cluster/target/mod.ts";
 import { keyOf, StatusError, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
 import { deleteRender, putRender } from "../../shared/render/pipeline/mod.ts";
+import { QUOTA_CAUSE } from "../../shared/role/mod.ts";
 import { previewUpdate } from "../common/plan/mod.ts";
 import { getSourceObject, type SourceDeps } from "../common/source_use/mod.ts";
 import { Blocked, catchTargetErrors } from "./common/blocked.ts";
@@ -44,11 +45,6 @@ type RenderDeps =
 const MAX_SETTINGS = 50;
 const MAX_VALUE_LENGTH = 200;
 const MAX_ERROR_LENGTH = 1024;
-/** Matches the whole message with which `maxReleases` rejects a Release, so it cannot match a quoted value. */
-const QUOTA_REJECTION = new RegExp(
-  '^releases\\S+ "[\\w.-]+" is forbidden: (exceeded quota: namespace [\\w-]+ has \\d+ Releases?, and its limit is \\d+; ' +
-    "delete unused ones, or ask an administrator to raise maxReleases in --namespace-limits)$",
-);
 
 /**
  * Returns the new `status.setPreview`. The preview is rendered in the background, so this returns the stored value
@@ -158,7 +154,8 @@ export async function renderContent(
 function describeError(error: unknown): { error: string } {
   // The message of a rejected request may quote Secret data.
   if (error instanceof StatusError) {
-    return { error: QUOTA_REJECTION.exec(error.message)?.[1] ?? `a request failed with status ${error.code}` };
+    const quota = error.status.details?.causes?.find(({ reason }) => reason === QUOTA_CAUSE);
+    return { error: quota?.message ?? `a request failed with status ${error.code}` };
   }
   if (error instanceof ArtifactPendingError) return { error: error.message };
   throw error;

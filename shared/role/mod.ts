@@ -10,4 +10,4 @@ export * from "./inspect/contract.ts";
 export * from "./inspect/keys.ts";
 export * from "./inspect/lease.ts";
 export { NamespaceLimits } from "./namespace_limits.ts";
-export { describeQuota, findQuota, type Quota, QUOTAS } from "./quota.ts";
+export { describeQuota, findQuota, type Quota, QUOTA_CAUSE, QUOTAS } from "./quota.ts";

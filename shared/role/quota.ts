@@ -17,6 +17,9 @@ export const QUOTAS: readonly Quota[] = [
   { name: "maxSources", noun: "source", resources: [GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES] },
 ];
 
+/** The reason of the status cause with which a quota rejects a create. Its message quotes nothing of the request. */
+export const QUOTA_CAUSE = "NamespaceQuotaExceeded";
+
 export function findQuota(kind: string): Quota | undefined {
   return QUOTAS.find(({ resources }) => resources.some((resource) => resource.kind === kind));
 }

@@ -11,7 +11,6 @@ const EXEMPT: Readonly<Record<string, string>> = {
   "error: isHidden ?": "a preview is printed by the CLI for a user who can read the Render, and is not stored",
   "unreadable.push({ group: key.group": "a read sends no object, and the list is masked before it is returned",
   "? error.message : Promise.reject(error)": "the message is only searched for a conflict",
-  "QUOTA_REJECTION.exec(error.message)": "the match is a fixed text with only a namespace and two numbers",
 };
 const LINES_OF_CONTEXT = 12;
 

@@ -1,7 +1,7 @@
 /** Limits the number of Releases, ReleaseSets and sources of a namespace. @module */
 import { GROUP, ORIGINAL_REPOSITORY_ANNOTATION } from "../../../shared/api/mod.ts";
 import { type JsonObject, parseJson } from "../../../shared/base/json/mod.ts";
-import { describeQuota, findQuota, type NamespaceLimits, type Quota } from "../../../shared/role/mod.ts";
+import { describeQuota, findQuota, type NamespaceLimits, type Quota, QUOTA_CAUSE } from "../../../shared/role/mod.ts";
 import { type AdmissionRequest, forbidden, objectField, stringField } from "../../generic/mod.ts";
 import { listStoragePages, type Storage } from "../../storage/mod.ts";
 import type { Permission } from "./permissions.ts";
@@ -31,7 +31,8 @@ export class Quotas {
           if (count < max || await this.storage.get(`/${GROUP}/${resource}/${namespace}/${name}`)) {
             return await create();
           }
-          throw forbidden({ group: GROUP, resource }, name, describeQuota(quota, namespace, count, max));
+          const message = describeQuota(quota, namespace, count, max);
+          throw forbidden({ group: GROUP, resource }, name, message, [{ reason: QUOTA_CAUSE, message }]);
         })
       );
     }
