@@ -127,3 +127,26 @@ Deno.test("gc: reindexes an object with 200,000 owners in linear time", () => {
   // This takes about a second. A quadratic algorithm would take minutes.
   assert.ok(performance.now() - started < 60_000);
 });
+
+Deno.test("gc: an owner in the store's cache needs no read, and its deletion still reaches the dependent", async () => {
+  await withServer(async (server) => {
+    const key = "/demo.example/widgets/n/a";
+    const a = await server.create(WIDGETS, widget("a"));
+    const get = server.storage.get.bind(server.storage);
+    const cached = await get(key);
+    let reads = 0;
+    Object.assign(server.storage, {
+      getCached: (requested: string) => requested === key ? cached : undefined,
+      get: (requested: string) => (reads += +(requested === key), get(requested)),
+    });
+    await server.create(WIDGETS, owned("child", owner(a)));
+    await server.api.settled();
+    assert.equal(reads, 0);
+    await server.create(WIDGETS, owned("stale", owner(a, { uid: "11111111-1111-1111-1111-111111111111" })));
+    await server.api.settled();
+    assert.deepEqual(names(await server.get(WIDGETS)), ["a", "child"]);
+    await server.send("DELETE", `${WIDGETS}/a`);
+    await server.api.settled();
+    assert.deepEqual(names(await server.get(WIDGETS)), []);
+  });
+});
