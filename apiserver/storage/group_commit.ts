@@ -25,11 +25,6 @@ export class WriteRejected extends Error {
   }
 }
 
-/** A turn of the event loop that takes this long has done other work, which is likely to lead to more writes. */
-const BUSY_TURN_MS = 0.25;
-/** The longest time for which a transaction waits for more writes. An idle process does not wait. */
-const MAX_WAIT_MS = 20;
-
 export class GroupCommit {
   #pending: PendingWrite[] = [];
   #scheduled = false;
@@ -42,7 +37,7 @@ export class GroupCommit {
   add<T>(run: () => T): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       this.#pending.push({ run, resolve: resolve as (value: unknown) => void, reject });
-      if (!this.#scheduled) this.#schedule();
+      this.#schedule();
     });
   }
 
@@ -51,14 +46,11 @@ export class GroupCommit {
     return new Promise((resolve) => this.#idle.push(resolve));
   }
 
-  #schedule(deadline = performance.now() + MAX_WAIT_MS): void {
+  #schedule(): void {
+    if (this.#scheduled) return;
     this.#scheduled = true;
-    const scheduledAt = performance.now();
     // setImmediate runs after pending I/O, so requests that have already arrived join the same transaction.
     setImmediate(() => {
-      const now = performance.now();
-      const isBusy = now - scheduledAt > BUSY_TURN_MS;
-      if (isBusy && now < deadline && this.#pending.length < this.maxBatchSize) return this.#schedule(deadline);
       this.#flush(this.#pending.splice(0, this.maxBatchSize));
       this.#scheduled = false;
       if (this.#pending.length > 0) this.#schedule();

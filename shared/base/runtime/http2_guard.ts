@@ -7,7 +7,6 @@
  *
  * @module
  */
-import { Buffer } from "node:buffer";
 import http2 from "node:http2";
 import { Duplex } from "node:stream";
 
@@ -17,9 +16,6 @@ interface NativeSession {
   getOutgoingChunk(): Uint8Array | undefined;
   destroy(...args: unknown[]): void;
 }
-
-/** The size of a TLS record. */
-const JOINED_BYTES = 16 * 1024;
 
 let installed = false;
 
@@ -44,24 +40,12 @@ export function guardHttp2Sessions(): void {
   };
   // Frames that a callback queues stay in nghttp2 until node:http2 next flushes the session.
   prototype.getOutgoingChunk = function () {
-    return busy.has(this) ? undefined : enter(this, () => joinFrames(() => getOutgoingChunk.call(this)));
+    return busy.has(this) ? undefined : enter(this, () => getOutgoingChunk.call(this));
   };
   prototype.destroy = function (...args) {
     if (busy.has(this)) queueMicrotask(() => this.destroy(...args));
     else destroy.apply(this, args);
   };
-}
-
-/** Joins the pending small frames, because node:http2 makes a system call for each chunk. */
-function joinFrames(next: () => Uint8Array | undefined): Uint8Array | undefined {
-  const frames: Uint8Array[] = [];
-  for (let bytes = 0; bytes < JOINED_BYTES;) {
-    const frame = next();
-    if (!frame?.byteLength) break;
-    frames.push(frame);
-    bytes += frame.byteLength;
-  }
-  return frames.length > 1 ? Buffer.concat(frames) : frames[0];
 }
 
 /** Finds the prototype through a session on a dummy socket. Returns undefined if the runtime has other internals. */
