@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { healthRole } from "./mod.ts";
 import { setApplied } from "../../tests/support/observer/fixtures.ts";
 import { RELEASES } from "../../shared/api/mod.ts";
+import { getRender } from "../../shared/render/pipeline/mod.ts";
 import {
   availableStatus,
   configMap,
@@ -53,6 +54,21 @@ Deno.test("health: the first rollout needs only watches, and later rollouts list
     async () => (await env.entry("shop", "ConfigMap/other"))?.assessedRenderRef === ref,
   );
   assert.equal(lists(), 1);
+});
+
+Deno.test("health: a Render leaves the cache once its successor is assessed", async () => {
+  await using env = await createEnvironment();
+  await env.createRelease("shop");
+  env.start(healthRole);
+  const cached = new Map<string, unknown>();
+  for (const a of ["1", "2"]) {
+    const ref = await env.rollOut("shop", configMap("cfg", { a }));
+    cached.set(ref, await getRender(env.client, NS, ref));
+    await env.until("it is assessed", async () => (await env.get("shop")).status?.assessedRenderRef === ref);
+  }
+  await env.stop();
+  const isCached = [...cached].map(async ([ref, render]) => await getRender(env.client, NS, ref) === render);
+  assert.deepEqual(await Promise.all(isCached), [false, true]);
 });
 
 Deno.test("health: objects are reassessed when their CRD is created, deleted and recreated", async () => {

@@ -1,7 +1,7 @@
 /** The health loop's part of a reconcile. @module */
 import { endWithRule } from "../../shared/cluster/health/mod.ts";
 import type { HealthRuleObject, Release, ReleaseInventory } from "../../shared/api/mod.ts";
-import type { Informer } from "../../shared/kube/client/mod.ts";
+import type { Informer, KubeClient } from "../../shared/kube/client/mod.ts";
 import {
   type AssessedEntry,
   entryId,
@@ -9,7 +9,7 @@ import {
   healthWriter,
   type ManagedEntry,
 } from "../../shared/status/inventory/mod.ts";
-import { runsToCompletion } from "../../shared/render/pipeline/mod.ts";
+import { evictRender, runsToCompletion } from "../../shared/render/pipeline/mod.ts";
 import { type ConditionResult, WRITE_DELAYS_MS, writeHealth } from "../../shared/status/release/mod.ts";
 import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
 import {
@@ -109,6 +109,9 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
         const summary = summarizeHealth(results.entries);
         const result = await writeHealth(writer, release, condition, summary, clock.now());
         if (result === "written") cache.spans.record(previous, condition, summary, clock.now());
+        if (condition.renderRef !== previous.status?.assessedRenderRef) {
+          evictReplacedRender(writer.client, release, condition.renderRef);
+        }
         return result;
       },
     };
@@ -166,6 +169,12 @@ function settleDelay(entries: InventoryHealth["entries"], cache: HealthCache, no
   if (!isFirst || !entries.some(({ state }) => state === "Progressing")) return 0;
   cache.progressingSince ??= now;
   return Math.max(0, cache.progressingSince + WRITE_DELAYS_MS.newObjects - now);
+}
+
+/** The loops compare a new Render with its predecessor, and rarely read that one after the first result. */
+function evictReplacedRender(client: KubeClient, { metadata, status }: Release, assessed: string | undefined): void {
+  const [replaced, active] = status?.renders?.slice(-2) ?? [];
+  if (active && active.renderRef === assessed) evictRender(client, metadata.namespace ?? "", replaced!.renderRef);
 }
 
 /** Converts results to inventory entries, omitting objects that have never been assessed. */
