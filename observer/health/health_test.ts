@@ -56,6 +56,17 @@ Deno.test("health: the first rollout needs only watches, and later rollouts list
   assert.equal(lists(), 1);
 });
 
+Deno.test("health: a Release in the controller's queue costs no write, however long it waits", async () => {
+  await using env = await createEnvironment();
+  await env.createRelease("shop");
+  env.start(healthRole);
+  await env.advance(200_000, 5_000);
+  assert.equal(await env.condition("shop", "Healthy"), undefined);
+  await env.status("shop", (status) => setApplied(status, "False", "RenderFailed"));
+  await env.advance(60_000, 5_000);
+  await env.untilCondition("shop", "Healthy", "Unknown/NotAssessed");
+});
+
 Deno.test("health: a Render leaves the cache once its successor is assessed", async () => {
   await using env = await createEnvironment();
   await env.createRelease("shop");

@@ -159,6 +159,8 @@ export class ObserverReconciler<Cache extends ReleaseCache, Results> {
       const phase = entries.length > 0 ? "Monitored" : isRollingOut(release) ? "Starting" : "Idle";
       const latest = writer.writeCache.newest(release);
       const maxMs = selectObserverDelay(latest, this.observer.conditionType, report.condition, phase);
+      // Reporting that nothing is applied yet would cost two writes for every Release in the controller's backlog.
+      if (phase === "Starting" && !findCondition(latest.status?.conditions, "Applied")) this.#throttle.forget(key);
       const delay = this.#throttle.delay(key, maxMs, clock.monotonic());
       if (delay === 0) this.#recordWrite(cache, await report.writeCondition());
       after = Math.min(after, unmonitored.after, delay || Infinity);
