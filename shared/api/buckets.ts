@@ -17,9 +17,19 @@ export const BUCKETED: readonly Resource[] = [CLUSTERS, RELEASE_INVENTORIES, REL
 /** The annotation of a ReleaseInventory that holds the `namespace/name` of its Release's Cluster. */
 export const INVENTORY_CLUSTER = `${GROUP}/cluster`;
 
+/** Every table row and every event of a shard's watch needs its bucket several times. */
+const knownBuckets = new Map<string, number>();
+const MAX_KNOWN_BUCKETS = 20_000;
+
 /** Returns the bucket of the Cluster with this `namespace/name`. */
 export function clusterBucket(key: string): number {
-  return createHash("sha256").update(key).digest()[0]!;
+  let bucket = knownBuckets.get(key);
+  if (bucket === undefined) {
+    if (knownBuckets.size >= MAX_KNOWN_BUCKETS) knownBuckets.clear();
+    bucket = createHash("sha256").update(key).digest()[0]!;
+    knownBuckets.set(key, bucket);
+  }
+  return bucket;
 }
 
 /** Returns the bucket of a Cluster, Release or ReleaseInventory. It is undefined if an inventory names no Cluster. */

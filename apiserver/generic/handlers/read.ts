@@ -1,5 +1,6 @@
 /** Implements the get and list verbs. @module */
 import { isObject, type JsonObject, parseJson, stringifyJson } from "../../../shared/base/json/mod.ts";
+import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import type { FieldError, ServerResponse } from "../contract.ts";
 import { badRequest, invalid, notFound, resourceExpired, tooLargeResourceVersion } from "../errors.ts";
 import { formatMismatchError, type ResponseFormat } from "../codec/negotiate.ts";
@@ -21,8 +22,12 @@ import { parseInt64 } from "./label_selector.ts";
 
 interface ListContext {
   storage: Storage;
+  clock: Clock;
   now: number;
 }
+
+/** A list of a large fleet takes seconds. Without pauses, the loops could not renew their Leases meanwhile. */
+const ITEMS_PER_PAUSE = 100;
 
 /** Serializes a stored object as JSON in the negotiated representation. */
 export function serializeObject(
@@ -197,6 +202,7 @@ export async function listObjects(
       more = page.more;
       remaining = page.remaining;
       for (const [i, item] of page.items.entries()) {
+        if ((i + 1) % ITEMS_PER_PAUSE === 0) await ctx.clock.awaitTimeSlice?.();
         addItem(item);
         lastKey = item.key;
         if (limit > 0 && parts.length >= limit) {

@@ -78,3 +78,24 @@ Deno.test("every status write warns about a stored spec that violates a rule", a
   }
   await server.close();
 });
+
+for (const query of ["", "?watch=true"]) {
+  Deno.test(`a long list${query} lets other requests run, and still returns one snapshot`, async () => {
+    const server = new TestServer();
+    const names = Array.from({ length: 600 }, (_, i) => `a${1000 + i}`);
+    for (const name of names) {
+      await server.storage.create(KEY + name.slice(1), toStored(widget(name, {}, { namespace: "n", uid: name })));
+    }
+    const deletions: number[] = [];
+    const awaitTimeSlice = async () => void deletions.push((await server.send("DELETE", `${WIDGETS}/a1599`)).status);
+    Object.assign(server.clock, { awaitTimeSlice });
+    const watch = query ? await server.watch(WIDGETS + query) : undefined;
+    const items = watch
+      ? await Array.fromAsync(names, async () => (await watch.next())!.object)
+      : (await server.get(WIDGETS)).body.items as JsonObject[];
+    assert.deepEqual(items.map(({ metadata }) => (metadata as JsonObject).name), names);
+    assert.equal(deletions[0], 200);
+    if (watch) assert.equal((await watch.next())!.type, "DELETED");
+    await server.close();
+  });
+}

@@ -110,7 +110,7 @@ class ResourceRequest {
   async #handleCollection(): Promise<ServerResponse> {
     const { host, info, served, request } = this;
     if (served.kind.def.review && info.verb !== "create") throw methodNotAllowed();
-    const ctx = { storage: host.storage, now: host.clock.now() };
+    const ctx = { storage: host.storage, clock: host.clock, now: host.clock.now() };
     switch (info.verb) {
       case "list": {
         const format = this.#negotiate(true, true, true);

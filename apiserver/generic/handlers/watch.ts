@@ -142,6 +142,7 @@ async function* streamInitialEvents(stream: WatchStream): AsyncGenerator<string>
         if (exactKey === undefined || item.key === exactKey) text += encoder.added(item);
       }
       if (text) yield text;
+      if (page.more) await host.clock.awaitTimeSlice?.();
       if (closed) return;
     }
     if (closed) return;
