@@ -1,5 +1,5 @@
 /** The client with which loops call Convoy's own API. Its timeouts bound the delay from losing an API server. @module */
-import { Semaphore } from "../base/runtime/mod.ts";
+import { Semaphore, systemClock } from "../base/runtime/mod.ts";
 import {
   createKubeClient,
   isAuthenticationError,
@@ -19,21 +19,33 @@ export const API_TIMEOUT_MS = 10_000;
 
 /** Concurrent requests to a remote API server. More would only wait there, and delay the renewals of all Leases. */
 export const API_MAX_IN_FLIGHT = 16;
+const MIN_IN_FLIGHT = 2;
+/** A slower request for a Lease indicates an overloaded server. Losing the Lease would add the load of a restart. */
+const SLOW_LEASE_MS = 500;
 
 const UNAVAILABLE: readonly number[] = [429, 502, 503, 504];
 
 /**
  * Creates a client that throws TransientError while the API is unavailable or rejects its credentials. Reconcilers attribute a TransportError or
  * StatusError to the target cluster, and would report it in a condition. Watches keep their errors for the reflector.
- * Watches and requests for Leases do not count toward `maxInFlight`.
+ * Watches and requests for Leases do not count toward `maxInFlight`. The limit is lower while the latter are slow.
  */
 export function createApiClient(
   transport: Transport,
   { maxInFlight = Infinity, ...options }: KubeClientOptions & { maxInFlight?: number },
 ): KubeClient {
   const slots = new Semaphore(maxInFlight);
+  const { clock = systemClock } = options;
+  const sendForLease = <R>(send: () => Promise<R>): Promise<R> => {
+    const startedAt = clock.monotonic();
+    return send().finally(() => {
+      const isSlow = clock.monotonic() - startedAt > SLOW_LEASE_MS;
+      const next = isSlow ? Math.max(MIN_IN_FLIGHT, Math.floor(slots.limit / 2)) : slots.limit + 1;
+      slots.limit = Math.min(maxInFlight, next);
+    });
+  };
   const limit = async <R>(args: unknown[], send: () => Promise<R>): Promise<R> => {
-    if (args[0] === LEASES) return await send();
+    if (args[0] === LEASES) return await sendForLease(send);
     const release = await slots.acquire((args.at(-1) as { signal?: AbortSignal } | undefined)?.signal);
     return await send().finally(release);
   };

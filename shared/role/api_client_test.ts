@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
 import { RELEASES, requireConvoyApi, SECRETS } from "../api/mod.ts";
+import { systemClock } from "../base/runtime/mod.ts";
 import { failure, StatusError, type Transport, TransportError } from "../kube/client/mod.ts";
 import { LEASES, TransientError } from "../kube/controller/mod.ts";
 import { eventually } from "../../tests/support/base/mod.ts";
@@ -40,4 +42,35 @@ Deno.test("requests beyond maxInFlight wait in the client, except those for Leas
   response.reject(failure(403, "Forbidden", "denied"));
   await requests;
   assert.deepEqual([paths.length, client.isSaturated!()], [3, false]);
+});
+
+Deno.test("slow requests for Leases lower the limit on other requests, and fast ones restore it", async () => {
+  let now = 0;
+  let latency = 0;
+  let running = 0;
+  let most = 0;
+  const transport: Transport = {
+    async request() {
+      now += latency;
+      most = Math.max(most, ++running);
+      await setImmediate();
+      running--;
+      throw failure(404, "NotFound", "not found");
+    },
+    close() {},
+  };
+  const client = createApiClient(transport, { maxInFlight: 16, clock: { ...systemClock, monotonic: () => now } });
+  const key = { namespace: "a", name: "b" };
+  const limitAfter = async (leaseRequests: number, ms: number) => {
+    latency = ms;
+    for (let i = 0; i < leaseRequests; i++) await assert.rejects(client.get(LEASES, key));
+    most = 0;
+    await Promise.allSettled(Array.from({ length: 40 }, () => client.get(RELEASES, key)));
+    return most;
+  };
+  assert.equal(await limitAfter(5, 200), 16);
+  assert.equal(await limitAfter(1, 900), 8);
+  assert.equal(await limitAfter(9, 900), 2);
+  assert.equal(await limitAfter(3, 10), 5);
+  assert.equal(await limitAfter(30, 10), 16);
 });

@@ -126,7 +126,8 @@ export async function runLeaderElection(options: LeaderElectionOptions): Promise
     } catch (error) {
       if (!signal.aborted) options.onAttempt?.(error);
     }
-    const delay = Math.min(retryPeriodMs * (1 + 0.2 * random()), lock.msUntilExpiry());
+    // The period includes the attempt, because a slow one has already used up part of the deadline.
+    const delay = Math.min(Math.max(0, retryPeriodMs * (1 + 0.2 * random()) - getAge()), lock.msUntilExpiry());
     await sleep(clock, delay, finished.signal).catch(() => {});
   }
   cancelDeadline();

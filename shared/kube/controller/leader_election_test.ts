@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
+import { sleep } from "../../base/runtime/mod.ts";
 import { TransportError } from "../client/mod.ts";
 import { captureLogger, createTinyServer, type TinyServer } from "../../../tests/support/base/mod.ts";
 import { type Lease, runLeaderElection } from "./mod.ts";
@@ -233,4 +234,16 @@ Deno.test("runLeaderElection() neither takes a role early nor late when the wall
     standby.stop();
     await Promise.all([leader.done, standby.done]);
   }
+});
+
+Deno.test("runLeaderElection() stays the leader if each renewal takes less than half of the deadline", async () => {
+  const clock = new FakeClock();
+  const server = createTinyServer();
+  const get: typeof server.client.get = async (...args) => (await sleep(clock, 4_500), server.client.get(...args));
+  const a = startCandidate({ ...server, client: { ...server.client, get } }, clock, "a");
+  await clock.advance(60_000);
+  assert.deepEqual([a.leading, a.terms], [true, 1]);
+  a.stop();
+  await clock.advance(20_000);
+  await a.done;
 });
