@@ -83,18 +83,21 @@ export function withStaleWarnings(api: ApiHandler, heartbeats: HeartbeatMonitor)
   const client = createKubeClient(inProcessTransport(api, LOOPBACK_USER));
   return {
     async handle(request) {
-      const response = await api.handle(request);
       const { method, path } = request;
-      if (method !== "GET" || response.status !== 200 || !path.startsWith(`/apis/${GROUP}/`)) return response;
-      const { resource, namespace, name } = parseRequest(method, path)!;
-      if (!WARNED_RESOURCES.includes(resource)) return response;
-      if (!LOOPS.some((loop) => describeStale(heartbeats, loop))) return response;
+      const info = method === "GET" && path.startsWith(`/apis/${GROUP}/`) ? parseRequest(method, path) : undefined;
+      if (!info || !WARNED_RESOURCES.includes(info.resource)) return await api.handle(request);
+      const { resource, namespace, name } = info;
+      // A long list returns the results from its start, which stay stale even if a loop recovers meanwhile.
+      const atStart = name ? [] : LOOPS.map((loop) => describeStale(heartbeats, loop));
+      const response = await api.handle(request);
+      if (response.status !== 200) return response;
+      if (!atStart.some(Boolean) && !LOOPS.some((loop) => describeStale(heartbeats, loop))) return response;
       // The response can be a table or an inventory, which lacks the Cluster that determines the Release's shard.
       const release = name && resource !== RELEASE_SETS.plural
         ? await client.get<Release>(RELEASES, { namespace, name }).catch(() => undefined)
         : undefined;
-      const warnings = LOOPS.flatMap((loop) => {
-        const cause = describeStale(heartbeats, loop, release);
+      const warnings = LOOPS.flatMap((loop, i) => {
+        const cause = describeStale(heartbeats, loop, release) ?? atStart[i];
         return cause ? `${LOOP_CONDITIONS[loop]} is stale: ${cause}` : [];
       });
       if (warnings.length > 0) response.headers["warning"] = warningHeader(warnings);

@@ -1,5 +1,5 @@
 /** An injectable clock, so that tests do not have to sleep. @module */
-import { setImmediate } from "node:timers/promises";
+import { setImmediate, setTimeout as delay } from "node:timers/promises";
 
 /** Provides timers and two measures of time, both in milliseconds. */
 export interface Clock {
@@ -17,8 +17,10 @@ export interface Clock {
 }
 
 const TIME_SLICE_MS = 50;
+/** Deno runs dozens of immediates and due timers in a row without reading its sockets, so a pause needs a real delay. */
+const PAUSE_MS = 2;
 /** The current turn of the event loop, from the first call of `awaitTimeSlice` in it. */
-let turn: { startedAt: number; ended: Promise<void> } | undefined;
+let turn: { startedAt: number; ended: Promise<void>; pause?: Promise<void> } | undefined;
 
 /** The real clock. Timer delays are capped at 2^31−1 milliseconds, the limit of `setTimeout`. */
 export const systemClock: Clock = {
@@ -29,7 +31,9 @@ export const systemClock: Clock = {
     return () => clearTimeout(id);
   },
   async awaitTimeSlice() {
-    while (turn && performance.now() - turn.startedAt > TIME_SLICE_MS) await turn.ended;
+    while (turn && performance.now() - turn.startedAt > TIME_SLICE_MS) {
+      await (turn.pause ??= turn.ended.then(() => delay(PAUSE_MS)));
+    }
     turn ??= { startedAt: performance.now(), ended: setImmediate().then(() => turn = undefined) };
   },
 };
