@@ -10,7 +10,7 @@ interface ProblemGroup {
   /** The message of the first object. */
   message: string;
   objects: Pick<Problem, "namespace" | "name" | "cluster">[];
-  /** The command to run for the first object. */
+  /** The command that the report suggests as the next step, for the first entry of `objects`. */
   next: string;
 }
 

@@ -43,7 +43,7 @@ export function recordAppliedVersion(
     : { ...running && { running }, rollout: version };
 }
 
-/** Moves the version of the latest rollout to `running` when that rollout succeeds, and back when the Release is stopped. */
+/** Moves `status.versions.rollout` to `status.versions.running` when the rollout succeeds. Stopping the Release reverses that. */
 export function recordRunningVersion({ release, status }: StatusBuilder, { rollout, retirement }: Outcome): void {
   if (retirement) return void delete status.versions;
   const latest = status.versions?.rollout ?? status.versions?.running;
