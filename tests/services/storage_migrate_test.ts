@@ -5,6 +5,9 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { StatusError } from "../../shared/kube/client/mod.ts";
+import { EtcdBulk } from "../../apiserver/storage/etcd/bulk.ts";
+import { EtcdConnection } from "../../apiserver/storage/etcd/connection.ts";
+import { RANGE } from "../../apiserver/storage/etcd/methods.ts";
 import { EtcdStorage } from "../../apiserver/storage/etcd/mod.ts";
 import { SqliteStorage, StorageUnavailable } from "../../apiserver/storage/mod.ts";
 import { eventually } from "../support/base/mod.ts";
@@ -206,6 +209,35 @@ Deno.test(
       assert.equal(migrated.code, 1);
       assert.match(migrated.err, /target \(\d+ objects\) differs from the source \(500 objects\)/);
       assert.ok((await readRawEtcd(etcd.url)).has("/.convoy/migrating"));
+    }),
+);
+
+Deno.test(
+  "storage migrate: emptying the target ends although another client writes before every read",
+  noSanitizers,
+  () =>
+    withEtcd("3.6", async (etcd) => {
+      const other = new EtcdBulk([etcd.url], { prefix: "/convoy/core" });
+      const bulk = new EtcdBulk([etcd.url]);
+      const { call } = EtcdConnection.prototype;
+      let reads = 0;
+      try {
+        await Promise.all(Array.from({ length: 2_100 }, (_, i) => other.put(`/old/${i}`, "1")));
+        await bulk.begin("{}");
+        EtcdConnection.prototype.call = async function (this: EtcdConnection, ...args: Parameters<typeof call>) {
+          if (Object.is(args[0], RANGE)) {
+            assert.ok(++reads < 10, "the migration keeps deleting the new keys");
+            await other.put(`/written/${reads}`, "1");
+          }
+          return await call.apply(this, args);
+        } as typeof call;
+        await bulk.clear();
+      } finally {
+        EtcdConnection.prototype.call = call;
+        bulk.close();
+        other.close();
+      }
+      assert.deepEqual([...(await readRawEtcd(etcd.url)).keys()], ["/.convoy/migrating"]);
     }),
 );
 

@@ -84,14 +84,16 @@ export class EtcdBulk {
     this.#markerRevision = response.header!.revision;
   }
 
-  /** Deletes every key of the store except the migration marker. */
+  /** Deletes every key of the store except the migration marker. Keys that another client adds meanwhile may remain. */
   async clear(): Promise<void> {
     const marker = Buffer.from(this.#space.internalKey(MIGRATING));
     const { first, end } = this.#space;
     for (const [from, to] of [[first, marker], [Buffer.concat([marker, Buffer.alloc(1)]), end]] as const) {
       // Delete in pages, because a single large delete stalls etcd and all of its watchers.
-      for (;;) {
+      for (let pages = Infinity; pages > 0; pages--) {
         const page = await this.#range({ key: from, rangeEnd: to, keysOnly: true, limit: BigInt(DELETE_PAGE_SIZE) });
+        // The first count bounds the loop, because a client that keeps writing would never leave the range empty.
+        pages = Math.min(pages, Math.ceil(Number(page.count) / DELETE_PAGE_SIZE));
         const last = page.kvs.at(-1);
         if (!last) break;
         const rangeEnd = Buffer.concat([last.key, Buffer.alloc(1)]);
