@@ -56,13 +56,8 @@ import { isUiPath, withUi } from "./ui/mod.ts";
 import { LEASES } from "../shared/kube/controller/mod.ts";
 import type { NamespaceLimits } from "../shared/role/mod.ts";
 import { HeartbeatMonitor } from "../shared/status/heartbeat/mod.ts";
-import {
-  describeStale,
-  listStoredLeases,
-  readStoredLease,
-  withStaleColumns,
-  withStaleWarnings,
-} from "./middleware/stale_results.ts";
+import { StaleHistory } from "./middleware/stale_history.ts";
+import { listStoredLeases, readStoredLease, withStaleColumns, withStaleWarnings } from "./middleware/stale_results.ts";
 
 type ServerOptions = StartApiServerOptions & { namespaceLimits?: NamespaceLimits | undefined };
 
@@ -170,12 +165,13 @@ async function start(
   const heartbeats = options.monitorObserver
     ? new HeartbeatMonitor({ readLease, listLeases, clock, logger, metrics })
     : undefined;
+  const staleness = heartbeats && new StaleHistory(heartbeats, storage);
   const monitoring = new AbortController();
   heartbeats?.run(monitoring.signal);
   cleanups.push(async () => monitoring.abort());
   const reads = {
     Release: withLiveReads({
-      ...releaseReads(() => api, (release) => heartbeats && describeStale(heartbeats, "drift", release)),
+      ...releaseReads(() => api, (release) => staleness?.describeStale("drift", release)),
       source: releaseSourceRead(() => api),
     }, {
       api: () => loopback,
@@ -191,7 +187,7 @@ async function start(
   const kinds = [
     ...servedKinds(tokens.accounts.action, reads, systemNamespace, options.eventTtlSeconds),
     ...access?.kinds ?? [],
-  ].map((kind) => heartbeats ? withStaleColumns(kind, heartbeats) : kind);
+  ].map((kind) => staleness ? withStaleColumns(kind, staleness) : kind);
   if (encryption && options.encryptionProviderConfig) {
     const served = kinds.map((kind) => (kind.group ? `${kind.plural}.${kind.group}` : kind.plural));
     for (const resource of findUnservedResources(encryption.codec.rules, served)) {
@@ -238,7 +234,7 @@ async function start(
 
   const fenced = withFencing(withStorageWarning(api, storage), { systemNamespace, readLease, clock });
   const outerHandler = createOuterHandler({
-    api: serveBackups(heartbeats ? withStaleWarnings(fenced, heartbeats) : fenced, {
+    api: serveBackups(staleness ? withStaleWarnings(fenced, staleness) : fenced, {
       storage,
       codec: encryption?.codec,
       aggregated: aggregation !== undefined,

@@ -194,8 +194,11 @@ export interface PrinterColumn {
   format?: string;
   /** Columns with a priority above 0 are shown only with `-o wide`. */
   priority?: number;
-  /** Computes a cell such as `2/3` for a built-in kind, instead of `jsonPath`. `now` is in epoch milliseconds. */
-  cell?(object: JsonObject, now: number): string | number | boolean | null;
+  /**
+   * Computes a cell such as `2/3` for a built-in kind, instead of `jsonPath`. `now` is in epoch milliseconds. `revision`
+   * is that of the store when the object was read, if it may have changed since.
+   */
+  cell?(object: JsonObject, now: number, revision?: number): string | number | boolean | null;
 }
 
 export interface KindVersion {

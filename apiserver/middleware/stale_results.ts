@@ -11,7 +11,7 @@ import { formatState, listConditions, readReleaseState, readStaleness } from "..
 import { type JsonObject, parseJson } from "../../shared/base/json/mod.ts";
 import { createKubeClient, type ObjectKey } from "../../shared/kube/client/mod.ts";
 import { findCondition, type Lease, LEASES } from "../../shared/kube/controller/mod.ts";
-import { type HeartbeatMonitor, LOOP_CONDITIONS, type LoopName, LOOPS } from "../../shared/status/heartbeat/mod.ts";
+import { LOOP_CONDITIONS, type LoopName, LOOPS } from "../../shared/status/heartbeat/mod.ts";
 import {
   type ApiHandler,
   inProcessTransport,
@@ -22,6 +22,7 @@ import {
 } from "../generic/mod.ts";
 import { LOOPBACK_USER } from "../serving/mod.ts";
 import type { Storage } from "../storage/mod.ts";
+import type { StaleHistory } from "./stale_history.ts";
 
 const STALE = "Stale";
 const WARNED_RESOURCES = [RELEASES, RELEASE_INVENTORIES, RELEASE_SETS].map(({ plural }) => plural);
@@ -43,28 +44,25 @@ export async function listStoredLeases(
   );
 }
 
-/** Returns why results are shown as stale. The observer of a new installation gets time to start. */
-export function describeStale(heartbeats: HeartbeatMonitor, loop: LoopName, release?: Release): string | undefined {
-  return heartbeats.isStarting && heartbeats.hasNeverRun(loop) ? undefined : heartbeats.describeStale(loop, release);
-}
-
 /** Makes the table columns that depend on the observer show when they are stale. */
-export function withStaleColumns(kind: KindDefinition, heartbeats: HeartbeatMonitor): KindDefinition {
-  const conditionCell = (loop: LoopName) => (object: JsonObject) => {
+export function withStaleColumns(kind: KindDefinition, history: StaleHistory): KindDefinition {
+  const conditionCell = (loop: LoopName) => (object: JsonObject, revision?: number) => {
     const release = object as unknown as Release;
-    if (describeStale(heartbeats, loop, release)) return STALE;
+    if (history.describeStale(loop, release, revision)) return STALE;
     return findCondition(listConditions(release), LOOP_CONDITIONS[loop])?.status ?? null;
   };
-  const stateCell = (object: JsonObject) => {
+  const stateCell = (object: JsonObject, revision?: number) => {
     const release = object as unknown as Release;
-    return formatState(readReleaseState(release, readStaleness((loop) => describeStale(heartbeats, loop, release))));
+    return formatState(
+      readReleaseState(release, readStaleness((loop) => history.describeStale(loop, release, revision))),
+    );
   };
-  const reasonCell = (object: JsonObject) => {
+  const reasonCell = (object: JsonObject, revision?: number) => {
     const reason = findCondition((object as unknown as ReleaseSet).status?.conditions, "RolloutSucceeded")?.reason;
-    const isDown = LOOPS.some((loop) => !heartbeats.isUp(loop) && describeStale(heartbeats, loop));
+    const isDown = LOOPS.some((loop) => history.isDown(loop, revision));
     return [reason, isDown && STALE].filter(Boolean).join() || null;
   };
-  const cells: Record<string, PrinterColumn["cell"]> = {
+  const cells: Record<string, (object: JsonObject, revision?: number) => string | null> = {
     "Release InSync": conditionCell("drift"),
     "Release Healthy": conditionCell("health"),
     "Release State": stateCell,
@@ -73,13 +71,13 @@ export function withStaleColumns(kind: KindDefinition, heartbeats: HeartbeatMoni
   const replace = (column: PrinterColumn): PrinterColumn => {
     const cell = cells[`${kind.kind} ${column.name}`];
     // The bookmark of a watch has only metadata.
-    return cell ? { ...column, cell: (object, ...rest) => object["spec"] ? cell(object, ...rest) : null } : column;
+    return cell ? { ...column, cell: (object, _, revision) => object["spec"] ? cell(object, revision) : null } : column;
   };
   return { ...kind, versions: kind.versions.map((v) => v.columns ? { ...v, columns: v.columns.map(replace) } : v) };
 }
 
 /** Adds a warning to successful reads of stale results, in every output format. */
-export function withStaleWarnings(api: ApiHandler, heartbeats: HeartbeatMonitor): ApiHandler {
+export function withStaleWarnings(api: ApiHandler, history: StaleHistory): ApiHandler {
   const client = createKubeClient(inProcessTransport(api, LOOPBACK_USER));
   return {
     async handle(request) {
@@ -87,17 +85,16 @@ export function withStaleWarnings(api: ApiHandler, heartbeats: HeartbeatMonitor)
       const info = method === "GET" && path.startsWith(`/apis/${GROUP}/`) ? parseRequest(method, path) : undefined;
       if (!info || !WARNED_RESOURCES.includes(info.resource)) return await api.handle(request);
       const { resource, namespace, name } = info;
-      // A long list returns the results from its start, which stay stale even if a loop recovers meanwhile.
-      const atStart = name ? [] : LOOPS.map((loop) => describeStale(heartbeats, loop));
+      const revision = await history.startRead();
       const response = await api.handle(request);
       if (response.status !== 200) return response;
-      if (!atStart.some(Boolean) && !LOOPS.some((loop) => describeStale(heartbeats, loop))) return response;
+      if (!LOOPS.some((loop) => history.describeStale(loop, undefined, revision))) return response;
       // The response can be a table or an inventory, which lacks the Cluster that determines the Release's shard.
       const release = name && resource !== RELEASE_SETS.plural
         ? await client.get<Release>(RELEASES, { namespace, name }).catch(() => undefined)
         : undefined;
-      const warnings = LOOPS.flatMap((loop, i) => {
-        const cause = describeStale(heartbeats, loop, release) ?? atStart[i];
+      const warnings = LOOPS.flatMap((loop) => {
+        const cause = history.describeStale(loop, release, revision);
         return cause ? `${LOOP_CONDITIONS[loop]} is stale: ${cause}` : [];
       });
       if (warnings.length > 0) response.headers["warning"] = warningHeader(warnings);

@@ -1,6 +1,7 @@
 /** Passes every state of a Release to every reader, so that the readers differ only where they are meant to. */
 import assert from "node:assert/strict";
 import { kindDefinitions } from "../../apiserver/convoy/kinds.ts";
+import type { StaleHistory } from "../../apiserver/middleware/stale_history.ts";
 import { withStaleColumns } from "../../apiserver/middleware/stale_results.ts";
 import { createTableFormat } from "../../apiserver/ui/app/fleet/model.ts";
 import { buildReleaseReport, formatReleaseReport } from "../../cli/explain/release_report.ts";
@@ -84,7 +85,8 @@ function buildReport(release: Release, heartbeats = createHeartbeats({})): Retur
 /** Returns the state words of `convoy status`, the API server's table, the Fleet page and the metrics. */
 async function readOverviews(release: Release, heartbeats: HeartbeatMonitor): Promise<string[]> {
   const report = buildReport(release, heartbeats);
-  const kind = withStaleColumns(kindDefinitions().find(({ kind }) => kind === "Release")!, heartbeats);
+  const history = heartbeats as unknown as StaleHistory;
+  const kind = withStaleColumns(kindDefinitions().find(({ kind }) => kind === "Release")!, history);
   const columns = kind.versions[0]!.columns!;
   const cells = columns.map(({ cell }) => cell?.(release as unknown as JsonObject, 0) ?? null);
   const [row] = createTableFormat().decode({ columnDefinitions: columns, rows: [{ cells, object: release }] });

@@ -14,7 +14,7 @@ import {
   type StoredValue,
 } from "../../storage/mod.ts";
 import { cutManagedFields, parseStored, storedToJson } from "../stored.ts";
-import { parseIncludeObject, partialMetadata, serializeTable, serializeTableRow } from "./table.ts";
+import { parseIncludeObject, partialMetadata, type RowTime, serializeTable, serializeTableRow } from "./table.ts";
 import { forbiddenField, notSupported } from "../field_error.ts";
 import { findJsonSyntaxError } from "../codec/go_json.ts";
 import { goQuote } from "../go_text.ts";
@@ -23,7 +23,6 @@ import { parseInt64 } from "./label_selector.ts";
 interface ListContext {
   storage: Storage;
   clock: Clock;
-  now: number;
 }
 
 /** A list of a large fleet takes seconds. Without pauses, the loops could not renew their Leases meanwhile. */
@@ -35,7 +34,7 @@ export function serializeObject(
   stored: StoredValue,
   format: ResponseFormat,
   query: URLSearchParams,
-  now: number,
+  time: RowTime,
 ): string {
   const { kind, version } = served;
   const text = storedToJson(kind, version, stored.value, stored.revision);
@@ -45,7 +44,7 @@ export function serializeObject(
   }
   const object = parseStored(kind, version, stored.value, stored.revision);
   if (format.as === "PartialObjectMetadata") return stringifyJson(partialMetadata(object, format.version));
-  const row = serializeTableRow(version, object, () => text, parseIncludeObject(query), now, format.version);
+  const row = serializeTableRow(version, object, () => text, parseIncludeObject(query), time, format.version);
   return serializeTable(version, [row], { resourceVersion: String(stored.revision) }, format.version);
 }
 
@@ -170,6 +169,7 @@ export async function listObjects(
     if (match === "Exact" || (match === "" && limit > 0)) revision = requested;
   }
 
+  const now = ctx.clock.now();
   const parts: string[] = [];
   const include = format.as === "Table" ? parseIncludeObject(query) : "None";
   let more = false;
@@ -184,7 +184,9 @@ export async function listObjects(
     const toJson = () => storedToJson(kind, version, text(), item.revision);
     if (format.as === "object") parts.push(toListItem(kind, toJson()));
     else if (format.as !== "Table") parts.push(stringifyJson(partialMetadata(parse(), format.version)));
-    else parts.push(serializeTableRow(version, parse(), toJson, include, ctx.now, format.version));
+    else {parts.push(
+        serializeTableRow(version, parse(), toJson, include, { now, revision: listRevision }, format.version),
+      );}
   };
   if (selector?.name && namespace && !token && revision === undefined) {
     listRevision = await ctx.storage.currentRevision();

@@ -110,11 +110,10 @@ class ResourceRequest {
   async #handleCollection(): Promise<ServerResponse> {
     const { host, info, served, request } = this;
     if (served.kind.def.review && info.verb !== "create") throw methodNotAllowed();
-    const ctx = { storage: host.storage, clock: host.clock, now: host.clock.now() };
     switch (info.verb) {
       case "list": {
         const format = this.#negotiate(true, true, true);
-        return encodeResponse(await listObjects(ctx, served, this.#namespace, info.query, format), format);
+        return encodeResponse(await listObjects(host, served, this.#namespace, info.query, format), format);
       }
       case "watch":
         return await this.#watch();
@@ -186,12 +185,13 @@ class ResourceRequest {
     const { host, served, info } = this;
     const format = this.#negotiate(false, true, true);
     const version = info.query.get("resourceVersion") ?? "";
+    const revision = format.as === "Table" ? await host.storage.currentRevision() : undefined;
     const stored = await getStored(host.storage, served, this.#namespace, info.name, version);
     if (info.subresource === "scale") {
       const scale = getScale(served, parseStored(served.kind, served.version, stored.value, stored.revision));
       return jsonResponse(200, scale, format);
     }
-    const body = serializeObject(served, stored, format, info.query, host.clock.now());
+    const body = serializeObject(served, stored, format, info.query, { now: host.clock.now(), revision });
     return encodeResponse({ status: 200, headers: {}, body }, format);
   }
 
@@ -363,7 +363,7 @@ class ResourceRequest {
     }
     const include = parseIncludeObject(this.info.query);
     const now = this.host.clock.now();
-    const row = serializeTableRow(version, object, () => stringifyJson(object), include, now, format.version);
+    const row = serializeTableRow(version, object, () => stringifyJson(object), include, { now }, format.version);
     const meta = { resourceVersion: getMetaString(object, "resourceVersion") };
     return encodeResponse({ status, headers: {}, body: serializeTable(version, [row], meta, format.version) }, format);
   }

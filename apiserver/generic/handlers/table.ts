@@ -9,6 +9,12 @@ import type { ServedVersion } from "../registry.ts";
 
 export type IncludeObject = "None" | "Metadata" | "Object";
 
+/** When a row is computed, and the revision of the store that it shows. */
+export interface RowTime {
+  now: number;
+  revision?: number | undefined;
+}
+
 const NAME_DESCRIPTION =
   "Name must be unique within a namespace. Is required when creating resources, although some resources may allow a client to request the generation of an appropriate name automatically. Name is primarily intended for creation idempotence and configuration definition. Cannot be updated. More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names#names";
 
@@ -61,12 +67,12 @@ export function serializeTableRow(
   object: JsonObject,
   text: () => string,
   include: IncludeObject,
-  now: number,
+  time: RowTime,
   metaVersion = "v1",
 ): string {
   const meta = isObject(object.metadata) ? object.metadata : {};
   const cells: JsonValue[] = hasNameColumn(version) ? [] : [meta.name ?? ""];
-  for (const column of getColumns(version)) cells.push(computeCell(column, object, now));
+  for (const column of getColumns(version)) cells.push(computeCell(column, object, time));
   const metadata = include === "Metadata" ? partialMetadata(object, metaVersion) : null;
   return `{"cells":${stringifyJson(cells)},"object":${include === "Object" ? text() : stringifyJson(metadata)}}`;
 }
@@ -92,8 +98,8 @@ export function partialMetadata(object: JsonObject, metaVersion = "v1"): JsonObj
   };
 }
 
-function computeCell(column: PrinterColumn, object: JsonObject, now: number): JsonValue {
-  if (column.cell) return column.cell(object, now);
+function computeCell(column: PrinterColumn, object: JsonObject, { now, revision }: RowTime): JsonValue {
+  if (column.cell) return column.cell(object, now, revision);
   const value = jsonPath(column.jsonPath, object)[0];
   if (value === undefined || value === null) return null;
   switch (column.type) {

@@ -12,7 +12,14 @@ import { isTrue } from "../request_info.ts";
 import { matchesListSelector, parseSelector, type Selector } from "./selectors.ts";
 import { type Storage, StorageCompacted, type StorageEvent, type StoredValue } from "../../storage/mod.ts";
 import { listPages, parseStored, storedToJson } from "../stored.ts";
-import { type IncludeObject, parseIncludeObject, partialMetadata, serializeTable, serializeTableRow } from "./table.ts";
+import {
+  type IncludeObject,
+  parseIncludeObject,
+  partialMetadata,
+  type RowTime,
+  serializeTable,
+  serializeTableRow,
+} from "./table.ts";
 import { forbiddenField, notSupported } from "../field_error.ts";
 
 export interface WatchHost {
@@ -137,6 +144,7 @@ async function* streamInitialEvents(stream: WatchStream): AsyncGenerator<string>
     let revision = 0;
     for await (const page of listPages(host.storage, prefix, { limit: PAGE_SIZE, snapshot: true })) {
       revision = page.revision;
+      encoder.revision = revision;
       let text = "";
       for (const item of page.items) {
         if (exactKey === undefined || item.key === exactKey) text += encoder.added(item);
@@ -210,6 +218,10 @@ class EventEncoder {
     this.#include = format.as === "Table" ? parseIncludeObject(query) : "None";
   }
 
+  get #time(): RowTime {
+    return { now: this.host.clock.now(), revision: this.revision };
+  }
+
   /** Encodes a storage event. Returns undefined if neither the old nor the new object matches the selector. */
   event(event: StorageEvent): string | undefined {
     const { kind } = this.served;
@@ -253,7 +265,7 @@ class EventEncoder {
     if (this.format.as === "PartialObjectMetadata" || this.format.as === "PartialObjectMetadataList") {
       return stringifyJson(partialMetadata(parse(), this.format.version));
     }
-    const row = serializeTableRow(this.served.version, parse(), json, this.#include, this.host.clock.now());
+    const row = serializeTableRow(this.served.version, parse(), json, this.#include, this.#time);
     return this.#encodeTable([row], String((parse().metadata as JsonObject).resourceVersion));
   }
 
@@ -270,9 +282,7 @@ class EventEncoder {
     const object = { kind: kind.def.kind, apiVersion: version.apiVersion, metadata };
     const text = this.format.as === "object" ? stringifyJson(object) : this.format.as === "Table"
       ? this.#encodeTable(
-        initialEnd
-          ? [serializeTableRow(version, object, () => stringifyJson(object), this.#include, this.host.clock.now())]
-          : [],
+        initialEnd ? [serializeTableRow(version, object, () => stringifyJson(object), this.#include, this.#time)] : [],
         String(revision),
       )
       : stringifyJson(partialMetadata(object, this.format.version));

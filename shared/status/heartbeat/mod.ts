@@ -28,5 +28,5 @@
  * @module
  */
 export { heartbeatLeaseName, listCoveredBuckets, LOOP_CONDITIONS, type LoopName, LOOPS, SHARD_LABEL } from "./lease.ts";
-export { HeartbeatMonitor } from "./monitor.ts";
+export { HeartbeatMonitor, type HeartbeatView } from "./monitor.ts";
 export { HeartbeatSender } from "./sender.ts";

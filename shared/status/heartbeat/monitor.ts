@@ -51,7 +51,7 @@ interface Heartbeat {
 interface BucketState {
   last?: Heartbeat;
   /** The last heartbeats of earlier terms. A rolling update can move a bucket several times within seconds. */
-  previous: Heartbeat[];
+  previous: readonly Heartbeat[];
   /** The monotonic time at which the last outage ended. */
   recoveredAt?: number;
 }
@@ -65,6 +65,8 @@ interface LoopState {
   lastUnsharded?: Heartbeat;
   buckets: BucketState[];
 }
+
+export type HeartbeatView = Pick<HeartbeatMonitor, "isUp" | "describeStale">;
 
 export class HeartbeatMonitor {
   /** The loops that are running in this process for all Releases. */
@@ -116,6 +118,16 @@ export class HeartbeatMonitor {
       previous.some((heartbeat) => this.#age(heartbeat) < FAILOVER_MS && !isOverdue(heartbeat.overdue, key));
     if (buckets.every(isCurrent)) return undefined;
     return `the ${loop} loop has not yet reassessed ${key ? "the Release" : "some Releases"}`;
+  }
+
+  /** Returns a view that keeps giving the current answers. */
+  snapshot(): HeartbeatView {
+    const at = this.options.clock.monotonic();
+    const copy = new HeartbeatMonitor({ ...this.options, clock: { ...this.options.clock, monotonic: () => at } });
+    for (const loop of LOOPS) {
+      copy.#loops[loop].buckets = this.#loops[loop].buckets.map((bucket) => ({ ...bucket }));
+    }
+    return copy;
   }
 
   /**
@@ -229,7 +241,7 @@ export class HeartbeatMonitor {
     if (!this.#isCovered(bucket)) {
       bucket.previous = [];
       if (!this.isStarting) bucket.recoveredAt = this.options.clock.monotonic();
-    } else if (heartbeat.term !== bucket.last!.term) bucket.previous.push(bucket.last!);
+    } else if (heartbeat.term !== bucket.last!.term) bucket.previous = [...bucket.previous, bucket.last!];
     bucket.last = heartbeat;
   }
 

@@ -1,0 +1,76 @@
+/**
+ * Determines whether results are stale at a revision of the store. A list returns the objects of the revision at which
+ * it started, and a heartbeat that arrives later says nothing about those.
+ * @module
+ */
+import type { Release } from "../../shared/api/mod.ts";
+import { type HeartbeatMonitor, type HeartbeatView, type LoopName, LOOPS } from "../../shared/status/heartbeat/mod.ts";
+import type { Storage } from "../storage/mod.ts";
+
+const LATEST_REVISION = Number.MAX_SAFE_INTEGER;
+const MAX_PERIODS = 64;
+/** Stands for the periods that were dropped. */
+const FORGOTTEN: HeartbeatView = { isUp: () => false, describeStale: () => "the list is too old; request it again" };
+
+/** A time in which some results were stale. */
+interface Period {
+  view: HeartbeatView;
+  /** A revision that the store had after the period, or Infinity until it has been read. */
+  end: number;
+}
+
+export class StaleHistory {
+  readonly #periods: Period[] = [];
+  /** The state at the last notification. The monitor changes shortly before it notifies. */
+  #notified: HeartbeatView;
+  #isReading = false;
+
+  constructor(private readonly monitor: HeartbeatMonitor, private readonly storage: Pick<Storage, "currentRevision">) {
+    this.#notified = monitor.snapshot();
+    monitor.onChange(() => this.#endPeriod());
+  }
+
+  /** Returns why a loop's results have been stale at any time since `revision`. Without a Release, for any. */
+  describeStale(loop: LoopName, release?: Release, revision = LATEST_REVISION): string | undefined {
+    return this.#listViews(loop, revision).map((view) => view.describeStale(loop, release)).find(Boolean);
+  }
+
+  /** Whether the loop or one of its shards has been down at any time since `revision`. */
+  isDown(loop: LoopName, revision = LATEST_REVISION): boolean {
+    return this.#listViews(loop, revision).some((view) => !view.isUp(loop));
+  }
+
+  /** Returns the revision at which to assess a read that starts now. */
+  async startRead(): Promise<number> {
+    if (!LOOPS.some((loop) => this.describeStale(loop))) return LATEST_REVISION;
+    return await this.storage.currentRevision().catch(() => 0);
+  }
+
+  #listViews(loop: LoopName, revision: number): HeartbeatView[] {
+    // The observer of a new installation gets time to start.
+    if (this.monitor.isStarting && this.monitor.hasNeverRun(loop)) return [];
+    const periods = this.#periods.filter(({ end }) => revision < end);
+    // The last read may have failed, or etcd may have been restored to an earlier revision.
+    if (periods.length > 0 && !this.#isReading) this.#readEnds();
+    return [this.monitor, this.#notified, ...periods.map(({ view }) => view)];
+  }
+
+  #endPeriod(): void {
+    const view = this.#notified;
+    this.#notified = this.monitor.snapshot();
+    if (!LOOPS.some((loop) => view.describeStale(loop))) return;
+    if (this.#periods.push({ view, end: Infinity }) > MAX_PERIODS) {
+      this.#periods.shift();
+      this.#periods[0]!.view = FORGOTTEN;
+    }
+    this.#readEnds();
+  }
+
+  async #readEnds(): Promise<void> {
+    const ended = [...this.#periods];
+    this.#isReading = true;
+    const revision = await this.storage.currentRevision().catch(() => Infinity);
+    this.#isReading = false;
+    for (const period of ended) period.end = Math.min(period.end, revision);
+  }
+}
