@@ -42,7 +42,7 @@ export class DiskArtifactStore implements ArtifactStore {
   readonly #clock: Clock;
   readonly #options: DiskArtifactStoreOptions;
   readonly #trees = new LRUCache<string, Tree>({ max: 64 });
-  readonly #paths = new PathDigests((hash) => this.#blobs.get(hash));
+  readonly #paths = new PathDigests((hash) => this.#readBlob(hash));
   readonly #fetching = new Map<string, Promise<Tree>>();
   #ready: Promise<void> | undefined;
 
@@ -146,7 +146,7 @@ export class DiskArtifactStore implements ArtifactStore {
         if (!target || !("file" in target)) {
           throw new ArtifactError("NotFound", `Cannot read "${entry.path}": the symlink's target does not exist`);
         }
-        return await this.#blobs.get(target.file.sha256, target.file.size);
+        return await this.#readBlob(target.file.sha256, target.file.size);
       },
     };
   }
@@ -174,7 +174,22 @@ export class DiskArtifactStore implements ArtifactStore {
   async archive(digest: string): Promise<ReadableStream<Uint8Array> | undefined> {
     await this.start();
     const tree = await this.#loadTree(digest);
-    return tree && packTarGz(tree.entries, (entry) => this.#blobs.get(entry.sha256, entry.size));
+    return tree && packTarGz(tree.entries, (entry) => this.#readBlob(entry.sha256, entry.size));
+  }
+
+  /** An artifact with a damaged file counts as lost from then on, so that it is fetched again. */
+  async #readBlob(hash: string, size?: number): Promise<Uint8Array> {
+    try {
+      return await this.#blobs.get(hash, size);
+    } catch (error) {
+      if (!(error instanceof ArtifactError)) throw error;
+      for (const [digest, tree] of [...this.#trees]) {
+        if (!tree.entries.some((entry) => entry.sha256 === hash)) continue;
+        await rm(this.#treePath(digest), { force: true });
+        this.#trees.delete(digest);
+      }
+      throw error;
+    }
   }
 
   #putBlob(hash: string, data: Uint8Array): Promise<void> {

@@ -150,6 +150,7 @@ Deno.test("DiskArtifactStore discards a corrupt tree or blob and can store it ag
     await writeFile(join(dir, "artifacts/blobs", folder!, blob!), "CONTENT");
     const [file] = await store.files(ref(digest), "");
     await assert.rejects(file!.read(), problem("Corrupt"));
+    assert.equal(await store.has(digest), false, "a source fetches an artifact again only if it is missing");
     await putDirectory(store, source);
     assert.equal(await text(file!), "content");
   }));
