@@ -1,6 +1,5 @@
 import type { Command } from "commander";
 import { MIN_HASH_LENGTH, type Release, RELEASES } from "../../shared/api/mod.ts";
-import { listConditions } from "../../shared/api/state/mod.ts";
 import { type ConnectOptions, withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { parseFormat, UsageError } from "../common/output.ts";
@@ -8,6 +7,7 @@ import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "
 import { waitForSets } from "./set/wait.ts";
 import { runTargetAction } from "../common/target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions } from "../common/targets.ts";
+import { listCurrentProblems } from "../wait/current_problems.ts";
 import { parseTimeout } from "../wait/poll.ts";
 import { isMovingName } from "../wait/revision.ts";
 import { waitForRollout } from "../wait/rollout.ts";
@@ -79,11 +79,4 @@ export function addWait(program: Command, io: CommandIo): void {
           }),
       );
     });
-}
-
-/** A rollout stays successful when its objects are later changed or become unhealthy. */
-function listCurrentProblems(release: Release): string[] {
-  return listConditions(release)
-    .filter(({ type, status }) => ["InSync", "Healthy"].includes(type) && status === "False")
-    .map(({ type, message }) => `the rollout succeeded, but ${type} is False: ${message}`);
 }
