@@ -10,7 +10,13 @@ import { parseInt64Parameter, parseResourceVersion } from "./read.ts";
 import type { ServedResource } from "../registry.ts";
 import { isTrue } from "../request_info.ts";
 import { matchesListSelector, parseSelector, type Selector } from "./selectors.ts";
-import { type Storage, StorageCompacted, type StorageEvent, type StoredValue } from "../../storage/mod.ts";
+import {
+  type Storage,
+  StorageCompacted,
+  type StorageEvent,
+  StorageUnavailable,
+  type StoredValue,
+} from "../../storage/mod.ts";
 import { listPages, parseStored, storedToJson } from "../stored.ts";
 import {
   type IncludeObject,
@@ -158,15 +164,17 @@ async function* streamInitialEvents(stream: WatchStream): AsyncGenerator<string>
     await subscribe(stream, revision);
     encoder.started = true;
   } catch (error) {
-    yield encoder.error(
-      error instanceof StatusError ? error : error instanceof StorageCompacted
-        ? resourceExpired(
-          "too old resource version: the revision was compacted while the initial events were being sent",
-        )
-        : failure(500, "InternalError", "Internal error occurred: failed to start the watch"),
-    );
+    yield encoder.error(toStartError(error));
     lines.end();
   }
+}
+
+function toStartError(error: unknown): StatusError {
+  if (error instanceof StatusError) return error;
+  if (error instanceof StorageUnavailable) return failure(503, "ServiceUnavailable", error.message);
+  return error instanceof StorageCompacted
+    ? resourceExpired("too old resource version: the revision was compacted while the initial events were being sent")
+    : failure(500, "InternalError", "Internal error occurred: failed to start the watch");
 }
 
 function startTimers({ host, lines, encoder, plan }: WatchStream): void {

@@ -1,5 +1,6 @@
 /** Tests watches through the API handler. */
 import assert from "node:assert/strict";
+import { StorageUnavailable } from "../../storage/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { widget, WIDGETS, withServer } from "../../../tests/support/generic/server.ts";
 
@@ -233,3 +234,11 @@ Deno.test("watch: a bookmark is not older than an event that arrived while it wa
     await watch.close();
   });
 });
+
+Deno.test("a watch says why the store is unavailable for its initial events", () =>
+  withServer(async (server) => {
+    await server.api.settled();
+    server.storage.list = () => Promise.reject(new StorageUnavailable("The store is being restored"));
+    const { type, object } = (await (await server.watch(`${WIDGETS}?watch=true`)).next())!;
+    assert.deepEqual([type, object.code, object.message], ["ERROR", 503, "The store is being restored"]);
+  }));
