@@ -69,7 +69,9 @@ start_control_plane() {
   retry kubectl get --raw /readyz
   kube-controller-manager --kubeconfig="$KUBECONFIG" --root-ca-file=ca.crt --leader-elect=false --secure-port=0 \
     &>controller-manager.log &
-  kube-scheduler --kubeconfig="$KUBECONFIG" --leader-elect=false --secure-port=0 &>scheduler.log &
+  # If the scheduler misses the binding of a pod's volume, it would by default retry only after five minutes.
+  kube-scheduler --kubeconfig="$KUBECONFIG" --leader-elect=false --secure-port=0 \
+    --pod-max-in-unschedulable-pods-duration=10s &>scheduler.log &
 }
 
 start_kubelet() {
