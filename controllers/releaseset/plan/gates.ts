@@ -1,19 +1,31 @@
 /** The gates that a step passes before it starts a revision, and again before it updates any cluster. @module */
 import { findApproval, findSkip } from "../../../shared/api/state/mod.ts";
 import { readOpenChecks, waitForChecks } from "./checks.ts";
-import { formatClusters, participates, type StepContext } from "./context.ts";
+import { finishedEarlier, formatClusters, participates, type StepContext } from "./context.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
 /** Returns the first gate that keeps the step from starting a revision. */
 export function checkStart(
   context: StepContext,
   revision: string,
-  { own, shared, later }: StepClusters,
+  { earlier, own, shared, later }: StepClusters,
 ): Verdict | undefined {
   if (![...own, ...listGuarded(context, later)].some(isOutdated)) return undefined;
   const outdated = own.filter((state) => !state.current && participates(context, state));
   const checked = (own.length > 0 ? own : shared).filter((state) => participates(context, state));
-  return checkPermission(context, revision, outdated.length > 0 ? outdated : checked) ?? checkTime(context, outdated);
+  return checkPermission(context, revision, outdated.length > 0 ? outdated : checked) ?? checkTime(context, outdated) ??
+    (outdated.length > 0 ? checkObserved(earlier, context.record.find(revision)?.finishedAt) : undefined);
+}
+
+/** Returns the wait for the clusters that have the revision and whose health is stale. */
+export function checkObserved(states: readonly ClusterState[], finishedAt: string | undefined): Verdict | undefined {
+  const unobserved = states.filter((state) =>
+    state.current && state.healthOutage !== undefined && state.unreachableSince === undefined && !state.excluded &&
+    !finishedEarlier(state, finishedAt)
+  );
+  if (unobserved.length === 0) return undefined;
+  const message = `Waiting for the current health of ${formatClusters(unobserved)}: ${unobserved[0]!.healthOutage}`;
+  return { reason: "WaitingForObserver", message };
 }
 
 /** Returns the first gate that keeps the step from updating these clusters to its revision. */

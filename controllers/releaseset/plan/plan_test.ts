@@ -495,3 +495,14 @@ for (const [name, expected] of Object.entries(TABLE)) {
     if (expected.requeueIn) assert.equal(plan.requeueAt, NOW + expected.requeueIn);
   });
 }
+
+Deno.test("an approved step starts no revision while the health of an earlier step is stale", () => {
+  const strategy = { steps: [step({ upTo: 1 }), step({ approval: "Required" })] };
+  const plan = (outage: object) => {
+    const extra = { members: [{ ...member("A", 0), ...outage }, member("b", 1)], done: [true], approved: 2 };
+    const { reason, toUpdate, progress } = run({ members: "", reason: "Progressing", strategy, extra });
+    return [reason, toUpdate, progress.steps[1]!.revision];
+  };
+  assert.deepEqual(plan({}), ["Progressing", ["b1"], "a1"]);
+  assert.deepEqual(plan({ healthOutage: "down" }), ["WaitingForObserver", [], undefined]);
+});

@@ -2,7 +2,6 @@
 import { findApproval, findSkip, type StepSkip } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import {
-  finishedEarlier,
   formatClusters,
   getSoakMs,
   getTimeoutAt,
@@ -13,7 +12,7 @@ import {
 } from "./context.ts";
 import { checkBlocked, checkItems, deployNothing, describeNoClusters, guardsNothing } from "./evidence.ts";
 import { findFailure, hasFailed } from "./failures.ts";
-import { checkPromotion, checkUpdate, isOutdated } from "./gates.ts";
+import { checkObserved, checkPromotion, checkUpdate, isOutdated } from "./gates.ts";
 import { checkSoak, findLateCheckFailure } from "./soak.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
@@ -163,12 +162,8 @@ function update(
   const gate = checkUpdate(context, outdated);
   if (gate) return gate;
   if (outdated.length > 0 || !(passed || isFinal)) {
-    const unobserved = [...earlier, ...active].filter((state) =>
-      state.current && state.healthOutage !== undefined && state.unreachableSince === undefined && !state.excluded &&
-      !finishedEarlier(state, finishedAt)
-    );
-    const message = `Waiting for the current health of ${formatClusters(unobserved)}: ${unobserved[0]?.healthOutage}`;
-    if (unobserved.length > 0) return { reason: "WaitingForObserver", message };
+    const unobserved = checkObserved([...earlier, ...active], finishedAt);
+    if (unobserved) return unobserved;
   }
   // A failure that reaches this point does not stop the step.
   const unfinished = active.filter((state) =>
