@@ -102,3 +102,14 @@ Deno.test("a failed download reports its cause: wrong key, digest mismatch, redi
       failed(/URL must use http or https/),
     );
   }));
+
+Deno.test("a file that was listed earlier is downloaded again after it is lost", () =>
+  withStore(({ dir, store, digest }) =>
+    withArtifactServer(store, async (base) => {
+      const other = new DiskArtifactStore(join(dir, "two"), { accessKey: () => Promise.resolve("key1") });
+      const [file] = await other.files(ref(digest, base + artifactPath(digest)), "");
+      await rm(join(dir, "two/artifacts/blobs"), { recursive: true });
+      await assert.rejects(file!.read(), failed(/will be fetched again/));
+      assert.equal(new TextDecoder().decode(await file!.read()), "a: 1\n");
+    })
+  ));

@@ -123,10 +123,12 @@ export class DiskArtifactStore implements ArtifactStore {
       throw new ArtifactError("NotFound", `Cannot read "${path}" of ${ref.revision}: ${problem}`);
     }
     const entries = "file" in found ? [{ ...found.file, path: normalized }] : tree.listEntries(found.folder);
-    const files = entries.filter((e) => resolveDirectoryLink(tree, e) === undefined).map((e) => this.#file(tree, e));
+    const files = entries.filter((e) => resolveDirectoryLink(tree, e) === undefined).map((e) =>
+      this.#file(ref, tree, e)
+    );
     if (!linked) return files;
     const linkedEntries = expandDirectoryLinks(tree, entries, this.#limits.entries);
-    return [...files, ...linkedEntries.map(({ entry, linkedAt }) => ({ ...this.#file(tree, entry), linkedAt }))];
+    return [...files, ...linkedEntries.map(({ entry, linkedAt }) => ({ ...this.#file(ref, tree, entry), linkedAt }))];
   }
 
   async pathDigest(ref: ArtifactRef, path: string, extraPaths: readonly string[] = []): Promise<string> {
@@ -135,7 +137,7 @@ export class DiskArtifactStore implements ArtifactStore {
     return await this.#paths.get(tree, normalizePath(path), extraPaths) ?? ref.digest;
   }
 
-  #file(tree: Tree, entry: TreeEntry): ArtifactFile {
+  #file(ref: ArtifactRef, tree: Tree, entry: TreeEntry): ArtifactFile {
     const known = entry.link === undefined ? { file: entry } : tree.tryResolve(entry.path);
     return {
       path: entry.path,
@@ -146,7 +148,11 @@ export class DiskArtifactStore implements ArtifactStore {
         if (!target || !("file" in target)) {
           throw new ArtifactError("NotFound", `Cannot read "${entry.path}": the symlink's target does not exist`);
         }
-        return await this.#readBlob(target.file.sha256, target.file.size);
+        return await this.#readBlob(target.file.sha256, target.file.size).catch(async (error) => {
+          // Callers keep their listings, and their next attempt may not call `files` again.
+          if (error instanceof ArtifactError && ref.url) await this.#downloadTree(ref).catch(() => {});
+          throw error;
+        });
       },
     };
   }
