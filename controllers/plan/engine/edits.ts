@@ -65,7 +65,8 @@ export class EditFinder {
       if (!isEdited(change) && (!isBehind || await this.#isApplied(object, after!))) return;
       const result = object.group === GROUP ? await this.#admit(release, edit, live) : edit;
       if (typeof result !== "string") found.edits.push(result);
-      else if (isEdited(change)) {
+      else if (isEdited(change) || !live) {
+        // Even if the manifest of a missing child is unchanged, the change may edit the files that it will deploy.
         found.notChecked.push({ object, message: `Its effect on Releases is unknown: ${result}` });
       }
     });

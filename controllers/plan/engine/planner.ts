@@ -126,6 +126,7 @@ export class Planner {
       const message = change ? "The plan ended before this Release was checked" : subject.obstacle;
       report.addRelease(subject, exists, { holds: [...new Set(holds)], notChecked: message ? [{ message }] : [] });
     }
+    this.#reportMissingChildren(affected);
     const referenced = listReferenced(view, subjects);
     const renderable = affected.filter(({ change }) => change);
     const clusters = [...Map.groupBy(renderable, ({ subject }) => view.locate(getRelease(subject))).values()];
@@ -147,6 +148,17 @@ export class Planner {
     const planned = new Set(renderable.map(({ subject }) => subject.key));
     this.#readers = selectReaders(this.ctx.predictor, view, subjects, planned, located);
     return edits;
+  }
+
+  /** Reports the unplanned children of the parents that the change does not affect. The others have a prediction. */
+  #reportMissingChildren(affected: readonly Candidate[]): void {
+    const predicted = new Set(affected.map(({ subject }) => subject.key));
+    for (const [key, { subject, notChecked }] of this.#parents) {
+      for (const { object, message: cause } of predicted.has(key) ? [] : notChecked) {
+        const message = object ? `It has yet to create ${object.kind} ${object.name}. ${cause}` : cause;
+        this.report.addChangedRead(subject, { message, isTransient: false });
+      }
+    }
   }
 
   async #checkReader({ subject, edits }: Reader): Promise<void> {
