@@ -84,6 +84,9 @@ const SCRIPTS = {
     "app a secret parallel item queue serial; commit a:label; commit a:rename; sleep 18; narrow a",
   "an environment is created soon after its quota has room": "app a previews; sleep 18; quota 45; open 1; sleep 40",
   "a parent whose quota is used up reports no success": "app a set child; app b child; quota 45; sleep 18; waitroot",
+  "a plan is incomplete while a quota rejects a child": "app a child; app b child; quota 45; plan b:extra",
+  "a set's Release prunes once its parent has created the other children":
+    "app a approval child; app b child; sleep 55; commit a:extra",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

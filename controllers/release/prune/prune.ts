@@ -5,7 +5,7 @@ import { entryId, formatObjectRef, managedEntries, type ManagedEntry } from "../
 import type { PruneResult } from "../caches/prune_cache.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { objectCounter } from "../common/metrics.ts";
-import { deletionPollDelay, earliestRequeue, requeueDelay } from "../common/requeue.ts";
+import { deletionPollDelay, earliestRequeue, POLL_MS, requeueDelay } from "../common/requeue.ts";
 import type { Uses } from "../context.ts";
 import type { ApplyItem } from "../desired/items.ts";
 import { isPruneFrozen } from "../common/freeze.ts";
@@ -72,12 +72,17 @@ export async function prune(
   const unclaimed = entries.filter((entry) => !decisions.has(entryId(entry)) && !findContent(entry, waiting));
   const waits = describeWaits(waiting, decisions, rendered.revision);
   const result = await pruneWithBackoff(ctx, items, unclaimed);
+  // No event reports that the parent has created a child or dropped it, and the parent may be in another shard.
+  const awaitsChild = decisions.values().some((decision) =>
+    "reason" in decision && decision.reason === "ChildNotCreated"
+  );
+  const reportMs = reportWaits(ctx, [...waits.pending, ...waits.held]);
   return {
     ...result,
     removed: result.removed.union(handover.ids),
     pending: [...result.pending, ...handoverErrors.values(), ...handover.handoverErrors.values(), ...waits.pending],
     held: [...result.held, ...waits.held],
-    requeueAfter: earliestRequeue(result.requeueAfter, reportWaits(ctx, [...waits.pending, ...waits.held])),
+    requeueAfter: earliestRequeue(result.requeueAfter, reportMs, awaitsChild ? POLL_MS : undefined),
   };
 }
 

@@ -45,6 +45,8 @@ export const SHARING: Record<string, Action> = {
     choose: (world) => world.has("crowded") ? undefined : [],
     async run(world) {
       if (world.has("crowded")) return;
+      // Admission would reject the repositories.
+      world.faults.get("hosts")?.();
       for (let i = 0; i < HANGING_SOURCES; i++) {
         await world.create(GIT_REPOSITORIES, `hanging-${i}`, { url: `${HANGING_URL}/${i}.git` }, OUTSIDER);
       }

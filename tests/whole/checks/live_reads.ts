@@ -260,8 +260,9 @@ class ClusterState {
 
   /** Whether the object is a ReplicaSet or a Pod that a deleted Release of this name may have left behind. */
   #isInherited(object: Manifest): boolean {
-    const { app, lastAbsentStep } = this.release;
-    return ["ReplicaSet", "Pod"].includes(object?.kind) && lastAbsentStep > 0 && app.has("orphan");
+    const { app, lastAbsentStep, lastObservedStep } = this.release;
+    const leavesObjects = app.has("orphan") || lastObservedStep >= 0;
+    return ["ReplicaSet", "Pod"].includes(object?.kind) && lastAbsentStep > 0 && leavesObjects;
   }
 
   /** Keys and values may be masked only with a Secret input, or in an object whose Render is unknown. */
