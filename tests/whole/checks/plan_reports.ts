@@ -129,6 +129,11 @@ function checkRelease(world: World, run: PlanRun, release: ReleaseModel): void {
   // A child that is no longer in Git follows its source until the prune is confirmed.
   if (app.currentSettings.isRemoved && release.lastAbsentStep < world.step) return;
   const planned = report.releases.find((planned) => planned.name === name);
+  // A Release that its set or its parent cannot create is not rendered. `checkReport` verifies that rejection.
+  const isOverQuota = report.releases.flatMap(({ consequences }) => consequences).some(({ type, message }) =>
+    type === "Reject" && message?.includes(`"${name}" is forbidden: exceeded quota`)
+  );
+  if (isOverQuota && planned?.diff === undefined) return;
   const fail = (rule: string, message: string): void =>
     world.report({ rule: `plan/${rule}`, message: `${name} ${message}: ${JSON.stringify(planned)}`, release });
   // A Release that its set or its parent has yet to create is planned as a whole.
