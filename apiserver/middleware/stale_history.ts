@@ -14,6 +14,7 @@ const FORGOTTEN: HeartbeatView = { isUp: () => false, describeStale: () => "the 
 
 /** A time in which some results were stale. */
 interface Period {
+  index: number;
   view: HeartbeatView;
   /** A revision that the store had after the period, or Infinity until it has been read. */
   end: number;
@@ -23,6 +24,7 @@ export class StaleHistory {
   readonly #periods: Period[] = [];
   /** The state at the last notification. The monitor changes shortly before it notifies. */
   #notified: HeartbeatView;
+  #periodCount = 0;
   #isReading = false;
 
   constructor(private readonly monitor: HeartbeatMonitor, private readonly storage: Pick<Storage, "currentRevision">) {
@@ -32,26 +34,31 @@ export class StaleHistory {
 
   /** Returns why a loop's results have been stale at any time since `revision`. Without a Release, for any. */
   describeStale(loop: LoopName, release?: Release, revision = LATEST_REVISION): string | undefined {
-    return this.#listViews(loop, revision).map((view) => view.describeStale(loop, release)).find(Boolean);
+    return findCause(this.#listViews(loop, this.#listPeriodsSince(revision)), loop, release);
   }
 
   /** Whether the loop or one of its shards has been down at any time since `revision`. */
   isDown(loop: LoopName, revision = LATEST_REVISION): boolean {
-    return this.#listViews(loop, revision).some((view) => !view.isUp(loop));
+    return this.#listViews(loop, this.#listPeriodsSince(revision)).some((view) => !view.isUp(loop));
   }
 
-  /** Returns the revision at which to assess a read that starts now. */
-  async startRead(): Promise<number> {
-    if (!LOOPS.some((loop) => this.describeStale(loop))) return LATEST_REVISION;
-    return await this.storage.currentRevision().catch(() => 0);
+  /** Returns a function that tells why results have been stale at any time since this call. It does not read the store. */
+  startRead(): HeartbeatView["describeStale"] {
+    const first = this.#periodCount;
+    return (loop, release) =>
+      findCause(this.#listViews(loop, this.#periods.filter(({ index }) => index >= first)), loop, release);
   }
 
-  #listViews(loop: LoopName, revision: number): HeartbeatView[] {
-    // The observer of a new installation gets time to start.
-    if (this.monitor.isStarting && this.monitor.hasNeverRun(loop)) return [];
+  #listPeriodsSince(revision: number): Period[] {
     const periods = this.#periods.filter(({ end }) => revision < end);
     // The last read may have failed, or etcd may have been restored to an earlier revision.
     if (periods.length > 0 && !this.#isReading) this.#readEnds();
+    return periods;
+  }
+
+  #listViews(loop: LoopName, periods: Period[]): HeartbeatView[] {
+    // The observer of a new installation gets time to start.
+    if (this.monitor.isStarting && this.monitor.hasNeverRun(loop)) return [];
     return [this.monitor, this.#notified, ...periods.map(({ view }) => view)];
   }
 
@@ -59,7 +66,7 @@ export class StaleHistory {
     const view = this.#notified;
     this.#notified = this.monitor.snapshot();
     if (!LOOPS.some((loop) => view.describeStale(loop))) return;
-    if (this.#periods.push({ view, end: Infinity }) > MAX_PERIODS) {
+    if (this.#periods.push({ index: this.#periodCount++, view, end: Infinity }) > MAX_PERIODS) {
       this.#periods.shift();
       this.#periods[0]!.view = FORGOTTEN;
     }
@@ -73,4 +80,8 @@ export class StaleHistory {
     this.#isReading = false;
     for (const period of ended) period.end = Math.min(period.end, revision);
   }
+}
+
+function findCause(views: HeartbeatView[], loop: LoopName, release: Release | undefined): string | undefined {
+  return views.values().map((view) => view.describeStale(loop, release)).find(Boolean);
 }

@@ -85,16 +85,16 @@ export function withStaleWarnings(api: ApiHandler, history: StaleHistory): ApiHa
       const info = method === "GET" && path.startsWith(`/apis/${GROUP}/`) ? parseRequest(method, path) : undefined;
       if (!info || !WARNED_RESOURCES.includes(info.resource)) return await api.handle(request);
       const { resource, namespace, name } = info;
-      const revision = await history.startRead();
+      const describeStale = history.startRead();
       const response = await api.handle(request);
       if (response.status !== 200) return response;
-      if (!LOOPS.some((loop) => history.describeStale(loop, undefined, revision))) return response;
+      if (!LOOPS.some((loop) => describeStale(loop))) return response;
       // The response can be a table or an inventory, which lacks the Cluster that determines the Release's shard.
       const release = name && resource !== RELEASE_SETS.plural
         ? await client.get<Release>(RELEASES, { namespace, name }).catch(() => undefined)
         : undefined;
       const warnings = LOOPS.flatMap((loop) => {
-        const cause = history.describeStale(loop, release, revision);
+        const cause = describeStale(loop, release);
         return cause ? `${LOOP_CONDITIONS[loop]} is stale: ${cause}` : [];
       });
       if (warnings.length > 0) response.headers["warning"] = warningHeader(warnings);

@@ -23,14 +23,14 @@ function createHistory(cause: string | undefined) {
   return { history: new StaleHistory(monitor as unknown as HeartbeatMonitor, { currentRevision }), storage, change };
 }
 
-Deno.test("a list warns if its results were stale when it started or when it ended", async () => {
-  for (const [before, after] of [["down", undefined], [undefined, "down"], []]) {
+Deno.test("a list warns if its results were stale at any time while it was read", async () => {
+  for (const [before, during, after] of [["down"], [undefined, "down"], [undefined, undefined, "down"], []]) {
     const { history, change } = createHistory(before);
-    const handle = async () => (await change(after), { status: 200, headers: {}, body: "{}" });
+    const handle = async () => (await change(during), await change(after), { status: 200, headers: {}, body: "{}" });
     const api = withStaleWarnings({ handle, close: async () => {} }, history);
     const user = { name: "admin", groups: [] };
     const { headers } = await api.handle({ method: "GET", path: `/apis/${API_VERSION}/releases`, headers: {}, user });
-    assert.equal(/Healthy is stale: (\w+)/.exec(headers["warning"] ?? "")?.[1], before ?? after);
+    assert.equal(/Healthy is stale: (\w+)/.exec(headers["warning"] ?? "")?.[1], before ?? during ?? after);
   }
 });
 

@@ -88,7 +88,8 @@ export class HeartbeatMonitor {
 
   /** Whether a recent heartbeat covers the Release. Without one, whether heartbeats cover every possible Release. */
   isUp(loop: LoopName, release?: Release): boolean {
-    return this.#select(loop, release).every((bucket) => this.#isCovered(bucket));
+    const now = this.options.clock.monotonic();
+    return this.#select(loop, release).every((bucket) => this.#isCovered(bucket, now));
   }
 
   /** Whether the loop is known to have no Lease, as in a new installation. */
@@ -253,12 +254,12 @@ export class HeartbeatMonitor {
     return release ? [this.#getState(loop, release)] : this.#loops[loop].buckets;
   }
 
-  #isCovered({ last }: BucketState): boolean {
-    return this.#age(last) < STALE_MS;
+  #isCovered({ last }: BucketState, now?: number): boolean {
+    return this.#age(last, now) < STALE_MS;
   }
 
-  #age(heartbeat: Heartbeat | undefined): number {
-    return heartbeat ? this.options.clock.monotonic() - heartbeat.sentAfter : Infinity;
+  #age(heartbeat: Heartbeat | undefined, now: number = this.options.clock.monotonic()): number {
+    return heartbeat ? now - heartbeat.sentAfter : Infinity;
   }
 }
 
