@@ -184,9 +184,10 @@ export async function listObjects(
     const toJson = () => storedToJson(kind, version, text(), item.revision);
     if (format.as === "object") parts.push(toListItem(kind, toJson()));
     else if (format.as !== "Table") parts.push(stringifyJson(partialMetadata(parse(), format.version)));
-    else {parts.push(
-        serializeTableRow(version, parse(), toJson, include, { now, revision: listRevision }, format.version),
-      );}
+    else {
+      const at = { now, revision: listRevision };
+      parts.push(serializeTableRow(version, parse(), toJson, include, at, format.version));
+    }
   };
   if (selector?.name && namespace && !token && revision === undefined) {
     listRevision = await ctx.storage.currentRevision();

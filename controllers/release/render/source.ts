@@ -210,6 +210,5 @@ export function digestSourcePath(
 
 /** Converts the error to `Blocked`. An unavailable artifact is retried, but an invalid one awaits a new revision. */
 export function sourceFailed(error: ArtifactError): Blocked {
-  const isRetryable = ["FetchFailed", "NotFound", "Corrupt"].includes(error.problem);
-  return new Blocked("SourceFailed", error.message, isRetryable ? POLL_MS : undefined);
+  return new Blocked("SourceFailed", error.message, error.isRetryable ? POLL_MS : undefined);
 }

@@ -111,7 +111,7 @@ function describeVersion(release: Release, rendered: Rendered, objects: readonly
   };
 }
 
-/** Finds the chart of a Render that an earlier version of Convoy stored, from its revision or from Helm's usual label. */
+/** Renders stored by earlier versions do not record their chart. Derives it from the revision or the `helm.sh/chart` label. */
 function findUnrecordedChart(
   release: Release,
   { revision, digests, objects }: Rendered,

@@ -9,9 +9,7 @@ const TRANSIENT_REASONS: readonly FailureReason[] = ["HostUnreachable", "Timeout
 export function toNotFetched(subject: string, error: unknown): NotFetched {
   const failure = asFailure(error);
   if (!(failure instanceof SourceFailure)) throw error;
-  const isTransient = error instanceof ArtifactError
-    ? ["FetchFailed", "NotFound", "Corrupt"].includes(error.problem)
-    : TRANSIENT_REASONS.includes(failure.reason);
+  const isTransient = error instanceof ArtifactError ? error.isRetryable : TRANSIENT_REASONS.includes(failure.reason);
   return { notFetched: `${subject}: ${failure.message}`, isTransient };
 }
 

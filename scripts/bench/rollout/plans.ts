@@ -16,7 +16,7 @@ import { simulatedTargets } from "./targets.ts";
 type Files = Record<string, string>;
 
 const GOAL_SECONDS = 3;
-/** The pause after each rollout whose latency is measured. */
+/** How long to wait between the timed rollouts of the single Release. */
 const PROBE_INTERVAL_MS = 1_000;
 const PROBES_WITHOUT_PLAN = 9;
 

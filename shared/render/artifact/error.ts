@@ -7,4 +7,9 @@ export class ArtifactError extends Error {
   constructor(readonly problem: ArtifactProblem, message: string, options?: ErrorOptions) {
     super(message, options);
   }
+
+  /** Whether another download of the same revision may succeed. */
+  get isRetryable(): boolean {
+    return ["FetchFailed", "NotFound", "Corrupt"].includes(this.problem);
+  }
 }
