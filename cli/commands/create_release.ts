@@ -155,6 +155,7 @@ export async function waitForCreated(
     alternative,
     timeoutMs: parseTimeout(timeout),
     timeoutMessage: `Release "${name}" was not rolled out`,
+    report: io.printError,
     onProgress: (message) => io.printError(`waiting: ${message}`),
   });
   return `release "${name}" rolled out\nrevision: ${status!.source!.revision}`;

@@ -20,7 +20,6 @@ import { addStepOption, getSelectedKind, RELEASES_OR_SETS, type StepOptions } fr
 import { MemberFetcher, syncRepositories, syncSets } from "./set/sync.ts";
 import { formatTitle, runTargetAction } from "../common/target_action.ts";
 import { addTargetArguments, isSingleName, parseSelection, type SelectOptions } from "../common/targets.ts";
-import { listCurrentProblems } from "../wait/current_problems.ts";
 import { isMovingName } from "../wait/revision.ts";
 import { waitForRollout } from "../wait/rollout.ts";
 import { readSourceState, type SourceState } from "../wait/source_state.ts";
@@ -89,8 +88,7 @@ export function addSync(program: Command, io: CommandIo): void {
       }
       const sources = new Map<string, SourceState | undefined>();
       const fetchesNewest = options.fetch && revision === undefined && !options.confirmPrune;
-      let warnings: string[] = [];
-      await withConnection({ ...options, onWarnings: (latest) => warnings = latest }, (api) => {
+      await withConnection(options, (api) => {
         const members = new MemberFetcher(api.client);
         return runTargetAction<Release>(api, selection, {
           format,
@@ -142,18 +140,13 @@ export function addSync(program: Command, io: CommandIo): void {
               ...toWaitOptions(options, context, io),
               timeoutMessage: `Release "${requested.metadata.name}" was not synced`,
             };
-            const done = await waitForRollout(api.client, await members.wait(requested, polling), {
+            return await waitForRollout(api.client, await members.wait(requested, polling), {
               ...polling,
               revision,
               isSynced: true,
               newest: options.fetch,
               allowScaledDown: true,
             });
-            // InSync may still describe the drift that this sync has just corrected.
-            for (const text of [...warnings, ...listCurrentProblems(done, ["Healthy"])]) {
-              context.report(`warning: ${text}`);
-            }
-            return done;
           },
           describe: ({ status }, title) =>
             options.wait

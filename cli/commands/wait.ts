@@ -7,10 +7,10 @@ import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "
 import { waitForSets } from "./set/wait.ts";
 import { runTargetAction } from "../common/target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions } from "../common/targets.ts";
-import { listCurrentProblems } from "../wait/current_problems.ts";
 import { parseTimeout } from "../wait/poll.ts";
 import { isMovingName } from "../wait/revision.ts";
 import { waitForRollout } from "../wait/rollout.ts";
+import { describeCurrentProblem } from "../wait/warnings.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
 
 interface WaitOptions extends ConnectOptions, SelectOptions, StepOptions {
@@ -49,9 +49,8 @@ export function addWait(program: Command, io: CommandIo): void {
       if (selectsSets(selection, options)) return await waitForSets(selection, options, io);
       const timeoutMs = parseTimeout(options.timeout);
       const { revision } = options;
-      let warnings: string[] = [];
       await withConnection(
-        { ...options, onWarnings: (latest) => warnings = latest },
+        options,
         (api) =>
           runTargetAction<Release>(api, selection, {
             format,
@@ -72,7 +71,9 @@ export function addWait(program: Command, io: CommandIo): void {
                 timeoutMessage: `Release "${release.metadata.name}" was not rolled out`,
                 onProgress: (message) => context.report(`waiting: ${message}`),
               });
-              for (const text of [...warnings, ...listCurrentProblems(done)]) context.report(`warning: ${text}`);
+              // After the other commands, InSync may still describe the drift that they have just corrected.
+              const drift = describeCurrentProblem(done, "InSync");
+              if (drift) context.report(`warning: ${drift}`);
               return done;
             },
             describe: ({ status }, title) => `${title} rolled out\nrevision: ${status!.source!.revision}`,

@@ -24,7 +24,7 @@ export async function waitForEnvironments(
     return checkStatus(set) ?? (commit === undefined ? checkAll(set) : findReleases(set, members, commit));
   }, polling);
   if (commit === undefined) return { set, summary: `rolled out\n${getRolloutCondition(set)!.message}` };
-  for (const release of releases) await waitForRollout(client, release, polling);
+  for (const release of releases) await waitForRollout(client, release, { ...polling, isSetMember: true });
   const names = formatNames(releases.map(({ metadata }) => metadata.name));
   return { set, summary: `rolled out to ${names}\nrevision: ${getHeadCommit(releases[0]!)}` };
 }

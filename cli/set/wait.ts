@@ -197,7 +197,7 @@ async function waitForMembers(
   const revisions = new Set<string>();
   for (const release of members.filter(isReached)) {
     const timeoutMessage = `Release "${release.metadata.name}" of ${formatSet(set)} was not rolled out`;
-    const { status } = await waitForRollout(client, release, { ...options, timeoutMessage });
+    const { status } = await waitForRollout(client, release, { ...options, timeoutMessage, isSetMember: true });
     revisions.add(status!.source!.revision);
   }
   if (revisions.size > 0) return [...revisions];

@@ -74,9 +74,14 @@ function isTemporary(error: unknown): error is Error {
 export class ReleaseDeletedError extends Error {}
 
 /** Reads a Release again. @throws ReleaseDeletedError if it was deleted, even if another one has taken its name */
-export async function rereadRelease(client: KubeClient, { metadata }: Release, signal: AbortSignal): Promise<Release> {
+export async function rereadRelease(
+  client: KubeClient,
+  { metadata }: Release,
+  signal: AbortSignal,
+  onWarning: (text: string) => void = () => {},
+): Promise<Release> {
   const { name, namespace = "", uid } = metadata;
-  const release = await client.get<Release>(RELEASES, { namespace, name }, { signal }).catch((error) => {
+  const release = await client.get<Release>(RELEASES, { namespace, name }, { signal, onWarning }).catch((error) => {
     if (!hasReason(error, "NotFound")) throw error;
   });
   if (!release || release.metadata.uid !== uid || release.metadata.deletionTimestamp) {

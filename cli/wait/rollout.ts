@@ -12,7 +12,6 @@ import {
   findRolloutResult,
   hasRolledOut,
   haveSameImages,
-  listWarnings,
   readReleaseState,
   reasonHas,
   type Revisions,
@@ -25,7 +24,7 @@ import { checkGenerators } from "./generators.ts";
 import { checkImages } from "./images.ts";
 import { poll, type PollOptions, type Progress, rereadRelease } from "./poll.ts";
 import { readSourceState, type SourceState } from "./source_state.ts";
-import { describeUnpruned } from "./unpruned.ts";
+import { readWarnings } from "./warnings.ts";
 import { createWaveReporter } from "./waves.ts";
 
 const NO_FETCH_HINT = "or use --no-fetch to reapply the current revision";
@@ -49,6 +48,8 @@ export function waitForRollout(
   release: Release,
   options: Expectation & PollOptions & {
     report?(text: string): void;
+    /** Warnings then name the Release, because the user has named only its set. */
+    isSetMember?: boolean;
     /** Returns a result that replaces the evaluation of the rollout. */
     evaluateFirst?(release: Release): Progress<Release> | undefined;
   },
@@ -59,11 +60,26 @@ export function waitForRollout(
     // The source is read first, so the Release's status is never older than what it is compared with.
     const { generation } = release.metadata;
     const source = await readSourceState(client, release, signal);
-    release = await rereadRelease(client, release, signal);
+    const stale: string[] = [];
+    release = await rereadRelease(client, release, signal, (text) => stale.push(text));
     reportWaves?.(release);
     if (release.metadata.generation !== generation) return { pending: "the Release's spec has changed" };
-    const decided = options.evaluateFirst?.(release);
-    if (decided) return decided;
+    const children: Release[] = [];
+    const result = options.evaluateFirst?.(release) ?? await evaluate(source, children, signal);
+    if ("done" in result) {
+      const subject = options.isSetMember ? `Release ${keyOf(release)}: ` : "";
+      for (const text of [source?.pauseWarning, ...stale, ...await readWarnings(client, release, children, signal)]) {
+        if (text) options.report?.(`warning: ${subject}${text}`);
+      }
+    }
+    return result;
+  }, options);
+
+  async function evaluate(
+    source: SourceState | undefined,
+    children: Release[],
+    signal: AbortSignal,
+  ): Promise<Progress<Release>> {
     wasAttempted ||= options.revision !== undefined &&
       matchesRevision(release.status?.attemptedRevision, options.revision);
     const progress = evaluateRollout(release, source, options, wasAttempted);
@@ -72,29 +88,13 @@ export function waitForRollout(
     if ("pending" in progress && applied?.reason === "NotGranted") {
       return { pending: describe(applied), failsIfLasting: notApplied(release, describe(applied)).failed };
     }
-    const children: Release[] = [];
     const hint = options.newest ? options.alternative ?? NO_FETCH_HINT : undefined;
     // An expected revision may be running while a newer one waits.
     const outdated = "done" in progress && options.revision === undefined &&
       await checkGenerators(client, release, hint, signal);
-    const result = outdated ||
+    return outdated ||
       "done" in progress && await checkChildren(client, release, options.revision, children, signal) || progress;
-    if ("done" in result) {
-      const warnings = [
-        source?.pauseWarning,
-        ...listWarnings(release),
-        await describeUnpruned(client, release, signal),
-      ];
-      for (const child of children) {
-        const text = await describeUnpruned(client, child, signal);
-        if (text) warnings.push(`Release ${keyOf(child)}: ${text}`);
-      }
-      for (const text of warnings) {
-        if (text) options.report?.(`warning: ${text}`);
-      }
-    }
-    return result;
-  }, options);
+  }
 }
 
 /**

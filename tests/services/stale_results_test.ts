@@ -129,6 +129,8 @@ Deno.test("O3: the results of a dead observer are shown as stale, and no gate ac
     assert.match(waited.err, /warning: the rollout succeeded, but InSync is False/);
     const synced = await runConvoy(kubeconfig, "sync", "set-c1", "--wait", "--no-fetch");
     assert.ok(synced.err.includes(err), synced.err);
+    const unpinned = await runConvoy(kubeconfig, "unpin", "set-c1", "--wait");
+    assert.ok(unpinned.err.includes(err), unpinned.err);
     const metrics = await (await fetch(`http://${system.ready.metrics}/metrics`)).text();
     assert.match(metrics, /convoy_observer_up\{loop="health"\} 0/);
     assert.match(metrics, /release_name="base".*type="Healthy",status="Unknown",reason="Stale"/);

@@ -148,12 +148,16 @@ export function createKubeClient(transport: Transport, options: KubeClientOption
   // The methods are async so that invalid arguments reject the promise, like every other error.
   return {
     async get(resource, key, options = {}) {
-      return requestJson({
-        method: "GET",
-        path: objectPath(resource, key, options.subresource),
-        headers: impersonationHeaders(options),
-        ...pickSignal(options),
-      }, `get ${formatObjectRef(resource, key)}`);
+      return requestJson(
+        {
+          method: "GET",
+          path: objectPath(resource, key, options.subresource),
+          headers: impersonationHeaders(options),
+          ...pickSignal(options),
+        },
+        `get ${formatObjectRef(resource, key)}`,
+        options,
+      );
     },
     list,
     async watch<T extends KubeObject>(resource: Resource, options: Parameters<KubeClient["watch"]>[1] = {}) {

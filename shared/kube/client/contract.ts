@@ -137,7 +137,7 @@ export interface KubeClient {
   get<T extends KubeObject>(
     resource: Resource,
     key: ObjectKey,
-    options?: Pick<WriteOptions, "subresource" | "signal" | "impersonate">,
+    options?: Pick<WriteOptions, "subresource" | "signal" | "impersonate" | "onWarning">,
   ): Promise<T>;
   list<T extends KubeObject>(resource: Resource, options?: ListOptions): Promise<KubeList<T>>;
   watch<T extends KubeObject>(resource: Resource, options?: WatchOptions): Promise<AsyncIterable<WatchEvent<T>>>;

@@ -1,0 +1,32 @@
+/** Finds the problems that remain after a successful rollout. @module */
+import type { Release } from "../../shared/api/mod.ts";
+import { listConditions, listWarnings } from "../../shared/api/state/mod.ts";
+import { keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { findCondition } from "../../shared/kube/controller/mod.ts";
+import { describeUnpruned } from "./unpruned.ts";
+
+/** Returns the warnings about a Release, and about the Releases that it manages. */
+export async function readWarnings(
+  client: KubeClient,
+  release: Release,
+  children: readonly Release[],
+  signal: AbortSignal,
+): Promise<string[]> {
+  const read = async (from: Release): Promise<string[]> =>
+    [await describeUnpruned(client, from, signal), describeCurrentProblem(from, "Healthy")].flatMap((text) =>
+      text ?? []
+    );
+  const warnings = [...listWarnings(release), ...await read(release)];
+  for (const child of children) {
+    for (const text of await read(child)) warnings.push(`Release ${keyOf(child)}: ${text}`);
+  }
+  return warnings;
+}
+
+/** A rollout's result is final, so it does not show a later failure or drift. */
+export function describeCurrentProblem(release: Release, type: "Healthy" | "InSync"): string | undefined {
+  const condition = findCondition(listConditions(release), type);
+  return condition?.status === "False"
+    ? `the rollout succeeded, but ${type} is False: ${condition.message}`
+    : undefined;
+}
