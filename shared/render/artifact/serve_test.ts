@@ -5,6 +5,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { putDirectory } from "../../../tests/support/render/directory.ts";
+import { listArtifact } from "../pipeline/mod.ts";
 import { ArtifactError, artifactPath, createArtifactHandler, DiskArtifactStore } from "./mod.ts";
 
 async function withStore(run: (fixture: { dir: string; digest: string; store: DiskArtifactStore }) => Promise<void>) {
@@ -113,3 +114,16 @@ Deno.test("a file that was listed earlier is downloaded again after it is lost",
       assert.equal(new TextDecoder().decode(await file!.read()), "a: 1\n");
     })
   ));
+
+Deno.test("after a failover, a lost file of a shared listing is downloaded from the new address", () =>
+  withStore(async ({ dir, store, digest }) => {
+    const other = new DiskArtifactStore(join(dir, "two"), { accessKey: () => Promise.resolve("key1") });
+    const read = async (base: string) =>
+      await (await listArtifact(other, ref(digest, base + artifactPath(digest)))).file("a.yaml")!.read();
+    await withArtifactServer(store, async (successor) => {
+      await withArtifactServer(store, async (base) => void await read(base));
+      await rm(join(dir, "two/artifacts/blobs"), { recursive: true });
+      await assert.rejects(read(successor), failed(/will be fetched again/));
+      assert.equal(new TextDecoder().decode(await read(successor)), "a: 1\n");
+    });
+  }));

@@ -29,11 +29,13 @@ const listings = new WeakMap<FileStore, LRUCache<string, Promise<SourceFiles>>>(
 export function listArtifact(artifacts: FileStore, artifact: ArtifactRef): Promise<SourceFiles> {
   const cache = listings.get(artifacts) ?? new LRUCache({ max: 8 });
   listings.set(artifacts, cache);
-  let files = cache.get(artifact.digest);
+  // A listed file that is lost is downloaded from this URL, which changes with a failover.
+  const key = `${artifact.digest} ${artifact.url}`;
+  let files = cache.get(key);
   if (!files) {
     files = artifacts.files(artifact, ".", { linked: true }).then((all) => new ListedFiles(all));
-    cache.set(artifact.digest, files);
-    files.catch(() => cache.delete(artifact.digest));
+    cache.set(key, files);
+    files.catch(() => cache.delete(key));
   }
   return files;
 }
