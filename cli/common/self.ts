@@ -9,7 +9,7 @@ import { IS_BUNDLED } from "../../shared/base/runtime/mod.ts";
 
 /**
  * Limits heap growth. By default V8 lets the heap grow to several times its live size before collecting. The memory
- * saver mode also compacts it, which costs about 5% more CPU time. The tasks in deno.json and `deno task build` use the
+ * saver mode also compacts it, which costs 5 to 15% more CPU time. The tasks in deno.json and `deno task build` use the
  * same flags.
  */
 export const V8_FLAGS = "--v8-flags=--heap-growing-percent=30,--max-semi-space-size=4,--memory-saver-mode";
