@@ -10,9 +10,16 @@ export function setPath({ namespace = "", name }: { namespace?: string | undefin
 }
 
 /** @throws Error if the set was deleted, even if another one has taken its name */
-export async function rereadSet(client: KubeClient, set: ReleaseSet, signal: AbortSignal): Promise<ReleaseSet> {
+export async function rereadSet(
+  client: KubeClient,
+  set: ReleaseSet,
+  signal: AbortSignal,
+  onWarning: (text: string) => void = () => {},
+): Promise<ReleaseSet> {
   const { namespace = "", name, uid } = set.metadata;
-  const current = await ignoreNotFound(client.get<ReleaseSet>(RELEASE_SETS, { namespace, name }, { signal }));
+  const current = await ignoreNotFound(
+    client.get<ReleaseSet>(RELEASE_SETS, { namespace, name }, { signal, onWarning }),
+  );
   if (current && current.metadata.uid === uid && !current.metadata.deletionTimestamp) return current;
   throw new Error(`${formatSet(set)} was deleted`);
 }

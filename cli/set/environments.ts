@@ -17,13 +17,18 @@ export async function waitForEnvironments(
 ): Promise<{ set: ReleaseSet; summary: string }> {
   const commit = getRevision(set, options.revision) ? undefined : options.revision;
   const polling = { ...options, timeoutMessage: `${formatSet(set)} was not rolled out` };
+  let warnings: string[] = [];
   const releases = await poll<Release[]>(async (signal) => {
     // The set writes its status before its Releases, so this order never yields a status that is older than them.
     const members = commit === undefined ? [] : await listMembers(client, set);
-    set = await rereadSet(client, set, signal);
+    warnings = [];
+    set = await rereadSet(client, set, signal, (text) => warnings.push(text));
     return checkStatus(set) ?? (commit === undefined ? checkAll(set) : findReleases(set, members, commit));
   }, polling);
-  if (commit === undefined) return { set, summary: `rolled out\n${getRolloutCondition(set)!.message}` };
+  if (commit === undefined) {
+    for (const text of warnings) options.report(`warning: ${text}`);
+    return { set, summary: `rolled out\n${getRolloutCondition(set)!.message}` };
+  }
   for (const release of releases) await waitForRollout(client, release, { ...polling, isSetMember: true });
   const names = formatNames(releases.map(({ metadata }) => metadata.name));
   return { set, summary: `rolled out to ${names}\nrevision: ${getHeadCommit(releases[0]!)}` };

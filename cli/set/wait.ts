@@ -28,6 +28,7 @@ import { formatNames } from "../../shared/base/format/mod.ts";
 import type { WaitContext } from "../common/target_action.ts";
 import { poll, type PollOptions, type Progress } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
+import { describeCurrentProblem } from "../wait/warnings.ts";
 import { listMembers, rereadSet } from "./client.ts";
 import { waitForEnvironments } from "./environments.ts";
 import {
@@ -75,6 +76,8 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
     deployed = await waitForMembers(client, result.set, relevant, { ...options, revision: expected });
     // The expected version can have arrived as a change of the set, and a cluster can fail without a Release.
     if (isUnpinned) result = await waitForPass(client, result.set, options, true);
+  } else {
+    for (const text of [...result.warnings, ...describeUnhealthy(relevant)]) options.report(`warning: ${text}`);
   }
   const held = relevant.filter((release) => !isReached(release)).map(({ metadata }) => metadata.name);
   if (held.length > 0) {
@@ -85,11 +88,20 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
   return { set: result.set, summary: summarize(result, step, isUnpinned ? deployed : []) };
 }
 
+function describeUnhealthy(members: readonly Release[]): string[] {
+  const names = members.filter((release) => describeCurrentProblem(release, "Healthy")).map(({ metadata }) =>
+    metadata.name
+  );
+  return names.length > 0 ? [`these Releases were last reported as not healthy: ${formatNames(names, MAX_NAMES)}`] : [];
+}
+
 interface Pass {
   set: ReleaseSet;
   /** The IDs of the revision that was awaited, and of the one that has passed. */
   expected: string;
   passed: string;
+  /** The API server's warnings about stale results. */
+  warnings: string[];
 }
 
 /** @param hasCheckedMembers whether the Releases are known to have rolled out */
@@ -103,7 +115,8 @@ function waitForPass(
   const fetched = new Set<string>();
   let tracker: RevisionTracker | undefined;
   return poll<Pass>(async (signal) => {
-    set = await rereadSet(client, set, signal);
+    const warnings: string[] = [];
+    set = await rereadSet(client, set, signal, (text) => warnings.push(text));
     const outdated = checkStatus(set);
     if (outdated) return outdated;
     if (!tracker) {
@@ -122,7 +135,7 @@ function waitForPass(
     if ("failed" in progress && isFinished && getRolloutCondition(set)?.status === "False") {
       progress = hasCheckedMembers ? { pending: describeRollout(set) } : { done: id };
     }
-    return "done" in progress ? { done: { set, expected: id, passed: progress.done } } : progress;
+    return "done" in progress ? { done: { set, expected: id, passed: progress.done, warnings } } : progress;
   }, { ...options, timeoutMessage: `${formatSet(set)} ${step ? `did not pass step ${step}` : "was not rolled out"}` });
 }
 

@@ -26,7 +26,12 @@ export async function readWarnings(
 /** A rollout's result is final, so it does not show a later failure or drift. */
 export function describeCurrentProblem(release: Release, type: "Healthy" | "InSync"): string | undefined {
   const condition = findCondition(listConditions(release), type);
-  return condition?.status === "False"
-    ? `the rollout succeeded, but ${type} is False: ${condition.message}`
-    : undefined;
+  if (!condition) return undefined;
+  const { status, reason, message, lastTransitionTime = "" } = condition;
+  // The rollout's own progress can stay in the condition for a moment after it has finished.
+  const isProgressingAgain = type === "Healthy" && reason === "Progressing" &&
+    Date.parse(lastTransitionTime) > Date.parse(release.status?.history?.at(-1)?.finishedAt ?? "");
+  if (status !== "False" && !isProgressingAgain) return undefined;
+  // The condition can be stale, or older than the sync that has just repaired the objects.
+  return `the rollout succeeded, but ${type} was last reported as ${status}: ${message}`;
 }

@@ -126,7 +126,7 @@ Deno.test("O3: the results of a dead observer are shown as stale, and no gate ac
     assert.match((await runConvoy(kubeconfig, "tree", "base", "--no-pods")).out, /Deployment default\/base +Stale/);
     const waited = await runConvoy(kubeconfig, "wait", "base");
     assert.deepEqual([waited.code, waited.err.split("\n")[0]], [0, err]);
-    assert.match(waited.err, /warning: the rollout succeeded, but InSync is False/);
+    assert.match(waited.err, /warning: the rollout succeeded, but InSync was last reported as False/);
     const synced = await runConvoy(kubeconfig, "sync", "set-c1", "--wait", "--no-fetch");
     assert.ok(synced.err.includes(err), synced.err);
     const unpinned = await runConvoy(kubeconfig, "unpin", "set-c1", "--wait");

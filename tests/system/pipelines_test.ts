@@ -139,7 +139,7 @@ Deno.test("R12: wait reports the result of the given commit, not that of the pre
   await system.until("web", (release) => hasCondition(release, "Healthy", "False"), "the deletion is noticed");
   const late = await convoy("wait", "web");
   assertDeployed(late, await system.repository.head());
-  assert.match(late.err, /warning: the rollout succeeded, but Healthy is False/);
+  assert.match(late.err, /warning: the rollout succeeded, but Healthy was last reported as False/);
 
   await convoy("pin", "web");
   assertFailed(await push({ "web/a.yaml": settings("3") }), /is pinned to main@/);
