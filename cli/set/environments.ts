@@ -2,9 +2,10 @@
 import { getHeadCommit, isHeadCommit, type Release, type ReleaseSet, SET_ITEM } from "../../shared/api/mod.ts";
 import { getRevision, hasUnrecordedInputs } from "../../shared/api/state/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
-import type { KubeClient } from "../../shared/kube/client/mod.ts";
+import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { poll, type Progress, type WaitOptions } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
+import { describeUnhealthy } from "../wait/warnings.ts";
 import { listMembers, rereadSet } from "./client.ts";
 import { checkStatus, describeRollout, getRolloutCondition } from "./progress.ts";
 import { formatSet } from "./selection.ts";
@@ -26,7 +27,12 @@ export async function waitForEnvironments(
     return checkStatus(set) ?? (commit === undefined ? checkAll(set) : findReleases(set, members, commit));
   }, polling);
   if (commit === undefined) {
-    for (const text of warnings) options.report(`warning: ${text}`);
+    // The result needs only the permission to read the set.
+    const members = await listMembers(client, set).catch((error) => {
+      if (!hasReason(error, "Forbidden")) throw error;
+      return [];
+    });
+    for (const text of [...warnings, ...describeUnhealthy(members)]) options.report(`warning: ${text}`);
     return { set, summary: `rolled out\n${getRolloutCondition(set)!.message}` };
   }
   for (const release of releases) await waitForRollout(client, release, { ...polling, isSetMember: true });

@@ -28,7 +28,7 @@ import { formatNames } from "../../shared/base/format/mod.ts";
 import type { WaitContext } from "../common/target_action.ts";
 import { poll, type PollOptions, type Progress } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
-import { describeCurrentProblem } from "../wait/warnings.ts";
+import { describeUnhealthy } from "../wait/warnings.ts";
 import { listMembers, rereadSet } from "./client.ts";
 import { waitForEnvironments } from "./environments.ts";
 import {
@@ -86,13 +86,6 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
     );
   }
   return { set: result.set, summary: summarize(result, step, isUnpinned ? deployed : []) };
-}
-
-function describeUnhealthy(members: readonly Release[]): string[] {
-  const names = members.filter((release) => describeCurrentProblem(release, "Healthy")).map(({ metadata }) =>
-    metadata.name
-  );
-  return names.length > 0 ? [`these Releases were last reported as not healthy: ${formatNames(names, MAX_NAMES)}`] : [];
 }
 
 interface Pass {

@@ -1,6 +1,7 @@
 /** Finds the problems that remain after a successful rollout. @module */
 import type { Release } from "../../shared/api/mod.ts";
 import { listConditions, listWarnings } from "../../shared/api/state/mod.ts";
+import { formatNames } from "../../shared/base/format/mod.ts";
 import { keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { describeUnpruned } from "./unpruned.ts";
@@ -21,6 +22,13 @@ export async function readWarnings(
     for (const text of await read(child)) warnings.push(`Release ${keyOf(child)}: ${text}`);
   }
   return warnings;
+}
+
+/** Returns one warning for all unhealthy Releases of a set, or none. */
+export function describeUnhealthy(members: readonly Release[]): string[] {
+  const unhealthy = members.filter((release) => describeCurrentProblem(release, "Healthy"));
+  const names = unhealthy.map(({ metadata }) => metadata.name);
+  return names.length > 0 ? [`these Releases were last reported as not healthy: ${formatNames(names)}`] : [];
 }
 
 /** A rollout's result is final, so it does not show a later failure or drift. */

@@ -1,8 +1,11 @@
 /** Tests the warnings of commands that wait for a rollout that has already succeeded. */
 import assert from "node:assert/strict";
-import { deployment } from "../support/system/manifests.ts";
+import { GIT_REPOSITORIES, RELEASE_SETS } from "../../shared/api/mod.ts";
+import { FakeGitHost } from "../support/git_host/fake_git_host.ts";
+import { configMap, deployment } from "../support/system/manifests.ts";
 import { SimulatedSet, step } from "../support/system/simulated_set.ts";
 import { CONFIG_MAPS, DEPLOYMENTS } from "../support/system/system.ts";
+import { GIT_HOST_PATH } from "../whole/platform/platform.ts";
 import { test } from "../whole/testing.ts";
 
 test("waits for a Release and its set warn if it has since become unhealthy or stale", async () => {
@@ -26,4 +29,32 @@ test("waits for a Release and its set warn if it has since become unhealthy or s
   system.convoy.killProcess("observer");
   await system.advance(60);
   assert.match(await system.run("wait releaseset/web"), /warning: Healthy is stale/);
+});
+
+test("a wait for all environments of pull requests warns if one has since become unhealthy or stale", async () => {
+  await using system = await SimulatedSet.start({});
+  const { clock, clusters, receiver, sources } = system.platform;
+  const host = new FakeGitHost("GitHub", "team/apps", () => clock.now());
+  receiver.serveGitHost = (request) => host.handle(request);
+  host.set(1, { commit: await sources.commitToBranch("change-1", { "web/web.yaml": configMap("web", {}) }) });
+  const pullRequests = { type: host.type, apiURL: receiver.url + GIT_HOST_PATH, repository: host.repository };
+  await system.apply(GIT_REPOSITORIES, "apps", { spec: { ...sources.specs.git, pullRequests } });
+  const spec = {
+    serviceAccountName: "preview",
+    source: { git: { repository: "apps", path: "web" } },
+    render: { targetNamespace: "pr-${{ item.number }}", overrideNamespace: true },
+    createNamespace: {},
+  };
+  await system.apply(RELEASE_SETS, "preview", {
+    spec: { clusters: { names: ["staging"] }, items: { pullRequests: { repository: "apps" } }, template: { spec } },
+  });
+  assert.doesNotMatch(await system.run("sync releaseset/preview --wait"), /warning/);
+
+  await clusters["staging"]!.client.delete(CONFIG_MAPS, { namespace: "pr-1", name: "web" });
+  await system.advance(10);
+  assert.match(await system.run("wait releaseset/preview"), /warning: .* not healthy: preview-1-staging$/m);
+
+  system.convoy.killProcess("observer");
+  await system.advance(60);
+  assert.match(await system.run("wait releaseset/preview"), /warning: Healthy is stale/);
 });
