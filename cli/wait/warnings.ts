@@ -27,8 +27,11 @@ export async function readWarnings(
 /** Returns one warning for all unhealthy Releases of a set, or none. */
 export function describeUnhealthy(members: readonly Release[]): string[] {
   const unhealthy = members.filter((release) => describeCurrentProblem(release, "Healthy"));
-  const names = unhealthy.map(({ metadata }) => metadata.name);
-  return names.length > 0 ? [`these Releases were last reported as not healthy: ${formatNames(names)}`] : [];
+  if (unhealthy.length === 0) return [];
+  const names = formatNames(unhealthy.map(({ metadata }) => metadata.name));
+  const { name, namespace } = unhealthy[0]!.metadata;
+  const command = `convoy status ${name} -n ${namespace}`;
+  return [`these Releases were last reported as not healthy: ${names}. For the cause, run "${command}"`];
 }
 
 /** A rollout's result is final, so it does not show a later failure or drift. */

@@ -23,7 +23,7 @@ test("waits for a Release and its set warn if it has since become unhealthy or s
 
   await client.delete(CONFIG_MAPS, key);
   await system.advance(10);
-  assert.match(await system.run("wait releaseset/web"), /warning: .* not healthy: web-prod$/m);
+  assert.match(await system.run("wait releaseset/web"), /warning: .* not healthy: web-prod\. .*convoy status web-prod/);
   assert.doesNotMatch(await system.run("wait releaseset/web --step staging"), /warning/);
 
   system.convoy.killProcess("observer");
@@ -52,7 +52,7 @@ test("a wait for all environments of pull requests warns if one has since become
 
   await clusters["staging"]!.client.delete(CONFIG_MAPS, { namespace: "pr-1", name: "web" });
   await system.advance(10);
-  assert.match(await system.run("wait releaseset/preview"), /warning: .* not healthy: preview-1-staging$/m);
+  assert.match(await system.run("wait releaseset/preview"), /warning: .* not healthy: preview-1-staging\./);
 
   system.convoy.killProcess("observer");
   await system.advance(60);
