@@ -8,11 +8,10 @@ import { fileURLToPath } from "node:url";
 import { IS_BUNDLED } from "../../shared/base/runtime/mod.ts";
 
 /**
- * Limits heap growth. By default V8 lets the heap grow to several times its live size before collecting. The memory
- * saver mode also compacts it, which costs 5 to 15% more CPU time. The tasks in deno.json and `deno task build` use the
- * same flags.
+ * Limits heap growth. By default V8 lets the heap grow to several times its live size before collecting. The tasks in
+ * deno.json and `deno task build` use the same flags. V8's memory saver mode is off, because it slows down large fleets.
  */
-export const V8_FLAGS = "--v8-flags=--heap-growing-percent=30,--max-semi-space-size=4,--memory-saver-mode";
+export const V8_FLAGS = "--v8-flags=--heap-growing-percent=30,--max-semi-space-size=4";
 
 /** Returns the command that runs a bundle, regardless of any deno.json or package.json around it. */
 export function bundleCommand(bundle: string): string[] {
