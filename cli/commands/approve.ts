@@ -1,7 +1,6 @@
 /** Implements `convoy approve`. @module */
 import type { Command } from "commander";
 import { formatNames } from "../../shared/base/format/mod.ts";
-import { hasReason } from "../../shared/kube/client/mod.ts";
 import { getRestoreState, HISTORY_GAP_AFTER, RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
 import {
   describeRevision,
@@ -18,6 +17,7 @@ import {
   type StepRevision,
 } from "../../shared/api/state/mod.ts";
 import { describeUnshownRevision, listApprovedSteps } from "../../shared/api/preview/mod.ts";
+import { ignoreForbidden } from "../common/forbidden.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { formatError } from "../common/format_error.ts";
 import { formatRows, UsageError } from "../common/output.ts";
@@ -199,10 +199,7 @@ async function describeChanges(
 /** Returns the names of the step's Releases that have not caught up with their clusters since a restore. */
 async function listRestored(set: ReleaseSet, step: number, { client }: SetRequestContext): Promise<string[]> {
   if (set.metadata.annotations?.[HISTORY_GAP_AFTER] === undefined) return [];
-  const members = await listMembers(client, set).catch((error) => {
-    if (!hasReason(error, "Forbidden")) throw error;
-    return [];
-  });
+  const members = await ignoreForbidden(listMembers(client, set)) ?? [];
   return members.filter((release) => getRestoreState(release) && (findReleaseStep(set, release) ?? step) === step)
     .map(({ metadata }) => metadata.name);
 }

@@ -12,8 +12,9 @@ import { describeMissingPreview, readAwaitedRevision, type SetPreview } from "..
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { formatChangedPaths, type ReleaseDiff } from "../../shared/cluster/diff/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { hasReason, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { assessBase, explainChanges, isDeployedRender, previewHooks } from "../../shared/rollout/mod.ts";
+import { ignoreForbidden } from "../common/forbidden.ts";
 import { type ApiConnection, type ConnectOptions, withConnection } from "../common/connect.ts";
 import {
   compareSides,
@@ -195,14 +196,6 @@ function addPreviewDetails(result: DiffResult, name: string, { settings = [], wa
     ...warning ? [warning] : [],
   ];
   return { ...result, changedObjects, warnings };
-}
-
-/** A user may be allowed to read only the diff subresource. */
-function ignoreForbidden<T>(read: Promise<T>): Promise<T | undefined> {
-  return read.catch((error) => {
-    if (hasReason(error, "Forbidden")) return undefined;
-    throw error;
-  });
 }
 
 /** Explains a diff that is empty because it had nothing new to compare. @throws Error if that hides a newer revision */

@@ -2,7 +2,8 @@
 import { getHeadCommit, isHeadCommit, type Release, type ReleaseSet, SET_ITEM } from "../../shared/api/mod.ts";
 import { getRevision, hasUnrecordedInputs } from "../../shared/api/state/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
-import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
+import type { KubeClient } from "../../shared/kube/client/mod.ts";
+import { ignoreForbidden } from "../common/forbidden.ts";
 import { poll, type Progress, type WaitOptions } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
 import { describeUnhealthy } from "../wait/warnings.ts";
@@ -28,10 +29,7 @@ export async function waitForEnvironments(
   }, polling);
   if (commit === undefined) {
     // The result needs only the permission to read the set.
-    const members = await listMembers(client, set).catch((error) => {
-      if (!hasReason(error, "Forbidden")) throw error;
-      return [];
-    });
+    const members = await ignoreForbidden(listMembers(client, set)) ?? [];
     for (const text of [...warnings, ...describeUnhealthy(members)]) options.report(`warning: ${text}`);
     return { set, summary: `rolled out\n${getRolloutCondition(set)!.message}` };
   }

@@ -25,6 +25,7 @@ import {
 } from "../../shared/api/state/mod.ts";
 import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
+import { ignoreForbidden } from "../common/forbidden.ts";
 import type { WaitContext } from "../common/target_action.ts";
 import { poll, type PollOptions, type Progress } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
@@ -65,10 +66,8 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
   const isUnpinned = !result.set.status?.sources?.length;
   // The set reports the failures that it has continued after only for its newest revision.
   const hidesFailures = onFailure === "Continue" && step === undefined && result.passed !== result.set.status?.revision;
-  const members = await listMembers(client, result.set).catch((error) => {
-    if (isUnpinned || hidesFailures || !hasReason(error, "Forbidden")) throw error;
-    return [];
-  });
+  const listing = listMembers(client, result.set);
+  const members = isUnpinned || hidesFailures ? await listing : await ignoreForbidden(listing) ?? [];
   const relevant = members.filter((release) => !step || (findReleaseStep(result.set, release) ?? 0) <= step);
   let deployed: string[] = [];
   if (isUnpinned || hidesFailures) {

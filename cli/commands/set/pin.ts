@@ -19,12 +19,13 @@ import {
   type StepPin,
 } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
-import { hasReason, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { sendAction } from "../change.ts";
 import { parseExpiry } from "../requests.ts";
 import type { CommandIo } from "../shared.ts";
 import { UsageError } from "../../common/output.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
+import { ignoreForbidden } from "../../common/forbidden.ts";
 import type { Selection } from "../../common/targets.ts";
 import { poll, type Progress } from "../../wait/poll.ts";
 import { listMembers, requestSetSync, rereadSet, setPath } from "../../set/client.ts";
@@ -286,10 +287,7 @@ async function warnIfNotDeployed(
       "warning: with spec.strategy.commits: Follow, a pin holds the configuration, and new commits are still deployed",
     );
   }
-  const members = await listMembers(client, set).catch((error) => {
-    if (!hasReason(error, "Forbidden")) throw error;
-    return [];
-  });
+  const members = await ignoreForbidden(listMembers(client, set)) ?? [];
   const pinned = members.filter((release) => pins.some(({ step }) => step === (findReleaseStep(set, release) ?? step)));
   const warn = (releases: typeof pinned, state: string, end: string): void => {
     const names = formatNames(releases.map(({ metadata }) => metadata.name), MAX_NAMES);
