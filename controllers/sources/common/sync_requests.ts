@@ -102,7 +102,7 @@ export class SyncRequests {
     );
   }
 
-  /** A sync also fetches the source of each Release that generates values for it, and lists each source once. */
+  /** Returns one fetch request for each source of the Releases that generate values for `reader`. */
   #listGeneratorFetches(reader: Release): (SyncRequest & { key: string })[] {
     const id = pendingFetchRequest(reader);
     if (!id) return [];

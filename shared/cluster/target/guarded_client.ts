@@ -24,7 +24,7 @@ interface GuardOptions {
   reloadCredentials(rejected: KubeClient): Promise<KubeClient | undefined>;
   /** Describes the source of the credentials for an error message. */
   describeCredentials(): string;
-  /** Called when the server has rejected the credentials, and when it has served a request that needs them. */
+  /** Called with true when the cluster rejects the credentials, and with false when it accepts them. */
   onAuthentication(isRejected: boolean): void;
   /** Called when a response shows that the cached discovery is out of date. */
   onDiscoveryChanged(): void;
