@@ -1,4 +1,5 @@
 /** Polls for a condition, so that tests do not need fixed sleeps. @module */
+import { type Clock, systemClock } from "../../../shared/base/runtime/mod.ts";
 
 export interface EventuallyOptions {
   /** Maximum time to wait, in milliseconds. @default 5000 */
@@ -7,6 +8,8 @@ export interface EventuallyOptions {
   on?: string;
   /** Polling interval in milliseconds. @default 5 */
   every?: number;
+  /** Measures the timeout. If the condition advances a fake clock, pass it, so that the machine's speed has no effect. */
+  clock?: Clock;
 }
 
 /**
@@ -15,9 +18,9 @@ export interface EventuallyOptions {
  */
 export async function eventually<T>(
   condition: () => T | Promise<T>,
-  { timeout = 5000, on = "the condition", every = 5 }: EventuallyOptions = {},
+  { timeout = 5000, on = "the condition", every = 5, clock = systemClock }: EventuallyOptions = {},
 ): Promise<NonNullable<T>> {
-  const deadline = performance.now() + timeout;
+  const deadline = clock.monotonic() + timeout;
   let last: unknown;
   for (;;) {
     try {
@@ -27,7 +30,7 @@ export async function eventually<T>(
     } catch (error) {
       last = error;
     }
-    if (performance.now() >= deadline) {
+    if (clock.monotonic() >= deadline) {
       const lastResult = last instanceof Error ? last.message : String(last);
       throw new Error(`Timed out after ${timeout} ms waiting for ${on}; last result: ${lastResult}`, { cause: last });
     }

@@ -305,12 +305,12 @@ export class ObserverEnvironment {
     return inventory.inventory?.find((e) => `${e.kind}/${e.name}` === object);
   }
 
-  /** Advances the clock until `condition` returns a truthy value. */
+  /** Advances the clock until `condition` returns a truthy value, by at most one minute. */
   async until<T>(description: string, condition: () => T | Promise<T>, stepMs = 100): Promise<NonNullable<T>> {
     return await eventually(async () => {
       await this.advance(stepMs);
       return await condition();
-    }, { on: description, timeout: 8000, every: 0 });
+    }, { on: description, timeout: 60_000, every: 0, clock: this.clock });
   }
 
   /** Waits for a condition of the Release, given as `Status/Reason`. */
