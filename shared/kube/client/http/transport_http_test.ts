@@ -4,6 +4,7 @@ import http2 from "node:http2";
 import https from "node:https";
 import net, { type AddressInfo } from "node:net";
 import { createTestCa, eventually } from "../../../../tests/support/base/mod.ts";
+import { FakeClock } from "../../../../tests/support/base/fake_clock.ts";
 import { startProxy } from "../../../../tests/support/base/proxies.ts";
 import {
   createKubeClient,
@@ -249,10 +250,14 @@ Deno.test("httpTransport() detects a dead peer with pings", async () => {
   });
   await new Promise<void>((resolve) => relay.listen(0, "127.0.0.1", resolve));
   const { port } = relay.address() as AddressInfo;
-  const transport = connect(`https://127.0.0.1:${port}`, { pingIntervalMs: 30, pingTimeoutMs: 60 });
+  const clock = new FakeClock();
+  const transport = connect(`https://127.0.0.1:${port}`, { clock, pingIntervalMs: 30, pingTimeoutMs: 60 });
   const response = await transport.request({ method: "GET", path: "/" });
   await assert.rejects(async () => {
-    for await (const _ of response.lines()) silent = true;
+    for await (const _ of response.lines()) {
+      silent = true;
+      await clock.advance(30 + 60);
+    }
   }, /no response to a ping/);
   transport.close();
   for (const socket of sockets) socket.destroy();
@@ -260,15 +265,21 @@ Deno.test("httpTransport() detects a dead peer with pings", async () => {
 });
 
 Deno.test("httpTransport() stays connected while pings are acknowledged", async () => {
-  await using server = await serve("h2", (_request, response) => {
-    response.writeHead(200);
-    response.write("one\n");
-    setTimeout(() => response.end("two\n"), 200);
-  });
-  const transport = connect(server.url, { pingIntervalMs: 10, pingTimeoutMs: 100 });
-  const lines: string[] = [];
-  for await (const line of (await transport.request({ method: "GET", path: "/" })).lines()) lines.push(line);
-  assert.deepEqual(lines, ["one", "two"]);
+  await using server = await serve("h2", echo);
+  const clock = new FakeClock();
+  const transport = connect(server.url, { clock, pingIntervalMs: 10, pingTimeoutMs: 100 });
+  const roundTrip = async () => await (await transport.request({ method: "GET", path: "/" })).text();
+  await roundTrip();
+  const [session] = server.sessions;
+  let pings = 0;
+  session!.on("ping", () => pings++);
+  for (let i = 0; i < 12; i++) {
+    await clock.advance(10);
+    // The acknowledgement arrives before the response to a later request.
+    await roundTrip();
+  }
+  assert.equal(pings, 12);
+  assert.deepEqual([...server.sessions].map((open) => open === session), [true]);
   transport.close();
 });
 
