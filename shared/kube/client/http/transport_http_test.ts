@@ -265,19 +265,26 @@ Deno.test("httpTransport() detects a dead peer with pings", async () => {
 });
 
 Deno.test("httpTransport() stays connected while pings are acknowledged", async () => {
-  await using server = await serve("h2", echo);
+  const pinged = Promise.withResolvers<void>();
+  await using server = await serve("h2", (request, response) => {
+    response.writeHead(200);
+    if (request.url !== "/stream") return void response.end();
+    response.write("one\n");
+    pinged.promise.then(() => response.end("two\n"));
+  });
   const clock = new FakeClock();
   const transport = connect(server.url, { clock, pingIntervalMs: 10, pingTimeoutMs: 100 });
-  const roundTrip = async () => await (await transport.request({ method: "GET", path: "/" })).text();
-  await roundTrip();
+  const stream = await transport.request({ method: "GET", path: "/stream" });
   const [session] = server.sessions;
   let pings = 0;
   session!.on("ping", () => pings++);
   for (let i = 0; i < 12; i++) {
     await clock.advance(10);
     // The acknowledgement arrives before the response to a later request.
-    await roundTrip();
+    await (await transport.request({ method: "GET", path: "/" })).text();
   }
+  pinged.resolve();
+  assert.deepEqual(await Array.fromAsync(stream.lines()), ["one", "two"]);
   assert.equal(pings, 12);
   assert.deepEqual([...server.sessions].map((open) => open === session), [true]);
   transport.close();
