@@ -216,7 +216,7 @@ async function storePins(
   };
 }
 
-/** Returns what a pin does besides deploying its revision: at its expiry, and to rollouts that the history lacks. */
+/** Says what happens when the pin expires, and warns if it rolls back across a gap in the set's history. */
 function describeConsequences(set: ReleaseSet, { step, revision, expiresAt }: StepPin): string[] {
   const { revision: current, passedRevision, ownClusters } = listSteps(set)[step - 1] ?? {};
   if (ownClusters === 0) return [];

@@ -160,7 +160,7 @@ export class Tree {
     return this.entries.slice(from, end);
   }
 
-  /** Describes the deepest directory of a missing path that exists, with the names most similar to the missing one first. */
+  /** For a missing path, lists the subdirectories of its closest existing parent. The most similar names come first. */
   describeNearest(path: string): string {
     const parts = path.split("/");
     let depth = 0;
