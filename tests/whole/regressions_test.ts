@@ -84,6 +84,8 @@ const SCRIPTS = {
     "app a secret parallel item queue serial; commit a:label; commit a:rename; sleep 18; narrow a",
   "an environment is created soon after its quota has room": "app a previews; sleep 18; quota 45; open 1; sleep 40",
   "a parent whose quota is used up reports no success": "app a set child; app b child; quota 45; sleep 18; waitroot",
+  "a wait warns about a Release that has become unhealthy": "app a; sleep 18; crash a 45; sleep 18; wait a",
+  "a wait warns about a set that has become unhealthy": "app a set; sleep 90; crash a-c2 45; sleep 18; waitset a",
   "a plan is incomplete while a quota rejects a child": "app a child; app b child; quota 45; plan b:extra",
   "a set's Release prunes once its parent has created the other children":
     "app a approval child; app b child; sleep 55; commit a:extra",

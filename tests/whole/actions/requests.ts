@@ -1,6 +1,7 @@
 /** The commands that hold, release or deploy one Release, each with the result that its help promises. @module */
 import type { Release } from "../../../shared/api/mod.ts";
 import { checkClaims } from "../checks/claims.ts";
+import { runWait } from "../checks/warnings.ts";
 import { isContained } from "../model/expected.ts";
 import { findExpiry, needsRemoval } from "../model/expiry.ts";
 import type { ReleaseModel } from "../model/release.ts";
@@ -197,17 +198,7 @@ export const REQUESTS: Record<string, Action> = {
       const { id } = app.revisions.at(-1 - Number(age)) ?? app.head;
       const revision = app.has("oci") ? `sha256:${id}` : id;
       const startedAt = world.now;
-      const result = await world.run([
-        "wait",
-        name,
-        "--namespace",
-        app.namespace,
-        "--revision",
-        revision,
-        "--timeout",
-        "20",
-      ]);
-      await world.runUntil(() => false, world.platform.lagMs);
+      const result = await runWait(world, [release], [name, "--namespace", app.namespace, "--revision", revision]);
       checkClaims(world, readWait("wait", release, result, revision), startedAt);
     },
   }),

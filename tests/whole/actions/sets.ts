@@ -4,6 +4,7 @@ import type { Random } from "../../history/random.ts";
 import type { CommandResult } from "../../support/system/run_convoy.ts";
 import { isCertain } from "../checks/promotion.ts";
 import { checkPassed } from "../checks/set_status.ts";
+import { runWait } from "../checks/warnings.ts";
 import type { App, Revision } from "../model/app.ts";
 import { isContained } from "../model/expected.ts";
 import { needsRemoval } from "../model/expiry.ts";
@@ -266,9 +267,9 @@ export const SETS: Record<string, Action> = {
     vary: (random, app) => [random.pick(["0", "0", "1"]), ...random.chance(0.6) ? [chooseStep(random, app)] : []],
     async run(world, app, [age = "0", number]) {
       const { revision, flags } = nameRevision(app, age);
-      const args = ["wait", `releaseset/${app.name}`, "--namespace", app.namespace, ...flags, "--timeout", "20"];
-      const { code } = await world.run([...args, ...number ? ["--step", number] : []]);
-      await world.runUntil(() => false, world.platform.lagMs);
+      const args = [`releaseset/${app.name}`, "--namespace", app.namespace, ...flags];
+      if (number) args.push("--step", number);
+      const { code } = await runWait(world, number ? [] : world.listReleases(app), args);
       const versions = world.listVersions(app).filter((version) => app.isAt(version.revision, revision));
       const numbers = listSteps(app).map((step) => step.number).filter((own) => own <= Number(number ?? Infinity));
       if (code === 0) checkPassed(world, app, "wait releaseset", versions, numbers);
