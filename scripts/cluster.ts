@@ -1,7 +1,7 @@
 /** `deno task cluster`: manages a local Kubernetes control plane for manual testing. @module */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { clusterDown, clusterStatus, clusterUp, defaultDir } from "../tests/kube/cluster.ts";
+import { clusterDown, clusterStatus, clusterUp, defaultDir } from "../tests/external/kube/cluster.ts";
 
 const HELP =
   `Manage a local Kubernetes control plane: etcd, kube-apiserver, kube-controller-manager, kube-scheduler, and

@@ -12,7 +12,7 @@ const steps: [string, string[]][] = [
   ["lint", ["lint", "--quiet"]],
   ["types", ["check", "--quiet", "."]],
   // Checked separately, because this client's Node.js type declarations would apply to every other file.
-  ["types of the client-node program", ["check", "--quiet", "tests/clients/clientnode/checks.ts"]],
+  ["types of the client-node program", ["check", "--quiet", "tests/external/clients/clientnode/checks.ts"]],
   ["examples", ["run", "-A", "--quiet", "scripts/check_examples.ts"]],
   ["imports", ["run", "-A", "--quiet", "scripts/check_imports.ts"]],
   ["reference pages", ["task", "--quiet", "docs", "--check"]],

@@ -39,25 +39,24 @@ export const LONG_FILES: readonly string[] = [
   "shared/render/pipeline/engine/worker_test.ts",
   "shared/render/pipeline/job/input_digest_test.ts",
   "shared/render/pipeline/limits_test.ts",
-  "tests/history/check_test.ts",
+  "tests/random/history/check_test.ts",
 ];
 
 /** Folders whose tests start all of Convoy. They run in `long`, except for `QUICK_FILES`. */
-const LONG_FOLDERS: readonly string[] = ["shards", "system", "upgrade", "whole"];
+const LONG_FOLDERS: readonly string[] = ["features", "upgrade", "random/whole", "random/sequences"];
 
 /** The system tests of the main workflows, which run in `unit`. */
 export const QUICK_FILES: readonly string[] = [
-  "tests/system/clusters_test.ts",
-  "tests/system/correction_test.ts",
-  "tests/system/deletion_test.ts",
-  "tests/system/prune_test.ts",
-  "tests/system/release_workflow_test.ts",
-  "tests/system/requests_test.ts",
+  "tests/features/clusters/clusters_test.ts",
+  "tests/features/health/correction_test.ts",
+  "tests/features/prune/deletion_test.ts",
+  "tests/features/prune/prune_test.ts",
+  "tests/features/apply/release_workflow_test.ts",
+  "tests/features/apply/requests_test.ts",
 ];
 
 const inFolder = (name: string) => (file: string): boolean => file.startsWith(`tests/${name}/`);
-const needsNoService = (file: string): boolean =>
-  !/^tests\/(services|guides|clients|kube|corpus|dist|e2e|faults|ui|switch)\//.test(file);
+const needsNoService = (file: string): boolean => !/^tests\/(external|guides)\//.test(file);
 const isLong = (file: string): boolean =>
   LONG_FILES.includes(file) || LONG_FOLDERS.some((name) => inFolder(name)(file)) && !QUICK_FILES.includes(file);
 const readSource = (file: string): string => readFileSync(join(ROOT, file), "utf8");
@@ -72,22 +71,22 @@ export const SUITES: Record<string, Suite> = {
   restarts: {
     // Imports, previews, validation and plans run outside the Release controller, so its restart does not affect them.
     includes: (file) =>
-      inFolder("system")(file) && !/^tests\/system\/(import|preview|validate|json_schemas|plan)_/.test(file),
+      inFolder("features")(file) && !/^tests\/features\/(migration\/import_|plan\/|shards\/)/.test(file),
     parallel: true,
     environments: [{ CONVOY_RESTART: "before" }, { CONVOY_RESTART: "down" }],
   },
-  services: { includes: (file) => inFolder("services")(file) || inFolder("guides")(file), jobs: 3 },
-  clients: { includes: inFolder("clients") },
-  kube: { includes: inFolder("kube"), jobs: Deno.env.get("KUBECONFIG") ? 1 : 3 },
-  ui: { includes: inFolder("ui") },
-  dist: { includes: inFolder("dist") },
-  corpus: { includes: inFolder("corpus") },
-  e2e: { includes: inFolder("e2e") },
-  switch: { includes: inFolder("switch") },
+  services: { includes: (file) => inFolder("external/services")(file) || inFolder("guides")(file), jobs: 3 },
+  clients: { includes: inFolder("external/clients") },
+  kube: { includes: inFolder("external/kube"), jobs: Deno.env.get("KUBECONFIG") ? 1 : 3 },
+  ui: { includes: inFolder("external/ui") },
+  dist: { includes: inFolder("external/dist") },
+  corpus: { includes: inFolder("external/corpus") },
+  e2e: { includes: inFolder("external/e2e") },
+  switch: { includes: inFolder("external/switch") },
 };
 
 /** Files that mostly wait. They start first, so that other files use the CPU in the meantime. */
-const WAITING_FILES: readonly string[] = ["tests/kube/rollout_test.ts"];
+const WAITING_FILES: readonly string[] = ["tests/external/kube/rollout_test.ts"];
 
 /**
  * Distributes files into `count` groups, each of which shares an isolate. Loading Convoy's modules takes longer than most

@@ -27,7 +27,7 @@ Deno.test("consecutive parts run each file of a suite exactly once", () => {
 });
 
 Deno.test("a file with test hooks does not share its isolate", () => {
-  const withHooks = "tests/clients/kubectl_test.ts";
+  const withHooks = "tests/external/clients/kubectl_test.ts";
   assert.deepEqual(groupTestFiles(findFiles(/_test\.tsx?$/), 5).find((group) => group.includes(withHooks)), [
     withHooks,
   ]);

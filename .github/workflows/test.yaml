@@ -52,7 +52,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: deno task build --compile
-      - run: CONVOY_BINARY=dist/convoy deno task test tests/dist/bundle_test.ts
+      - run: CONVOY_BINARY=dist/convoy deno task test tests/external/dist/bundle_test.ts
 
   dockerfile:
     runs-on: ubuntu-24.04

@@ -42,7 +42,7 @@ Deno.test("builtinKinds: schemas equal those recorded from kube-apiserver", asyn
   assert.ok(compared > 100);
 });
 
-Deno.test("C08: env lists are keyed by name, and port lists by port and protocol, which defaults to TCP", () => {
+Deno.test("env lists are keyed by name, and port lists by port and protocol, which defaults to TCP", () => {
   const { definitions } = getKind("Deployment");
   const container = definitions!["io.k8s.api.core.v1.Container"]!.properties!;
   assert.deepEqual(container["ports"]!["x-kubernetes-list-map-keys"], ["containerPort", "protocol"]);

@@ -23,7 +23,7 @@ function getContainer(object: JsonObject): JsonObject {
   return spec.template.spec.containers[0]!;
 }
 
-Deno.test("C08 A: a port without a protocol matches the live TCP port, and a UDP port is a separate item", () =>
+Deno.test("A: a port without a protocol matches the live TCP port, and a UDP port is a separate item", () =>
   withServer(async (server) => {
     const live = deployment({ ports: [{ containerPort: 53, name: "t", protocol: "TCP" }] });
     assert.equal((await server.apply(PATH, live)).status, 201);
@@ -38,7 +38,7 @@ Deno.test("C08 A: a port without a protocol matches the live TCP port, and a UDP
     assert.deepEqual(again.body["metadata"], response.body["metadata"], "a repeated apply is a no-op");
   }));
 
-Deno.test("C08 B: duplicate live items survive an apply that omits their list", () =>
+Deno.test("B: duplicate live items survive an apply that omits their list", () =>
   withServer(async (server) => {
     const env = [{ name: "P", value: "a" }, { name: "P", value: "$(P):b" }];
     const created = await server.send("POST", PATH.slice(0, -2), deployment({ env }));
@@ -49,7 +49,7 @@ Deno.test("C08 B: duplicate live items survive an apply that omits their list", 
     assert.deepEqual(getContainer(response.body)["env"], env);
   }));
 
-Deno.test("C08 C: duplicates in the applied manifest are rejected with the path and the key", () =>
+Deno.test("C: duplicates in the applied manifest are rejected with the path and the key", () =>
   withServer(async (server) => {
     const response = await server.apply(
       PATH,
@@ -60,7 +60,7 @@ Deno.test("C08 C: duplicates in the applied manifest are rejected with the path 
     assert.equal((await server.send("GET", PATH)).status, 404);
   }));
 
-Deno.test("C08 D: changing an applied port from TCP to UDP leaves only the UDP port", () =>
+Deno.test("D: changing an applied port from TCP to UDP leaves only the UDP port", () =>
   withServer(async (server) => {
     const path = "/api/v1/namespaces/n/services/s";
     const service = (protocol: string) => ({

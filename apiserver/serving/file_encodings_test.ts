@@ -6,7 +6,7 @@ import { loadEncryptionFile } from "../storage/encryption.ts";
 import { readRequiredFile } from "./files.ts";
 import { watchTokenFile } from "./token_file.ts";
 
-Deno.test("R11: configuration files are read as UTF-16, and rejected by name in Windows-1252", async () => {
+Deno.test("configuration files are read as UTF-16, and rejected by name in Windows-1252", async () => {
   const path = await Deno.makeTempFile();
   const logger = captureLogger();
   const line = "secret,jürgen,1\r\n";

@@ -16,7 +16,7 @@ async function daysLeft(metrics: Metrics, series: string): Promise<number> {
   return Math.round((Number(line?.split(" ").at(-1)) * 1000 - Date.now()) / DAY);
 }
 
-Deno.test("P21: the serving certificate follows the extra names and the advertised URL", () =>
+Deno.test("the serving certificate follows the extra names and the advertised URL", () =>
   withTempDir(async (dataDir) => {
     const advertiseUrl = "https://convoy.example:8443";
     let kubeconfig = "";
@@ -32,7 +32,7 @@ Deno.test("P21: the serving certificate follows the extra names and the advertis
   }));
 
 for (const [age, caDays] of [[400, 3250], [3700, 3650]] as const) {
-  Deno.test(`P21: a server and its clients that have run for ${age} days use renewed certificates`, () =>
+  Deno.test(`a server and its clients that have run for ${age} days use renewed certificates`, () =>
     withTempDir(async (dataDir) => {
       const clock = pastClock(age);
       const metrics = createMetrics();
@@ -56,7 +56,7 @@ for (const [age, caDays] of [[400, 3250], [3700, 3650]] as const) {
     }));
 }
 
-Deno.test("P21: a client follows a Secret volume, and ignores invalid files and a changed current context", () =>
+Deno.test("a client follows a Secret volume, and ignores invalid files and a changed current context", () =>
   withTempDir((dir) =>
     withServer({}, (first) =>
       withServer({}, async (second) => {

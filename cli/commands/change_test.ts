@@ -22,7 +22,7 @@ function listFlags(parent: Command = createProgram(IO), prefix = ""): [string, s
   });
 }
 
-Deno.test("U19: every command that starts a rollout or deletes has the same flags, and the same checks of them", async () => {
+Deno.test("every command that starts a rollout or deletes has the same flags, and the same checks of them", async () => {
   const commands = listFlags().filter(([name]) => !WITHOUT_ROLLOUT.includes(name));
   assert.ok(commands.length >= 15);
   for (const [name, flags] of commands) {
@@ -43,7 +43,7 @@ Deno.test("U19: every command that starts a rollout or deletes has the same flag
   }
 });
 
-Deno.test("U19: the help of every command selects a Render with --revision", () => {
+Deno.test("the help of every command selects a Render with --revision", () => {
   // The --ref of a plan names a Git ref.
   const selecting = listFlags().filter(([name]) => !name.startsWith("storage") && name !== "plan")
     .map((

@@ -10,7 +10,7 @@ import { withTempDir } from "../../tests/support/apiserver/server.ts";
 import { eventually } from "../../tests/support/base/mod.ts";
 import { TestRepository } from "../../tests/support/sources/repository.ts";
 import { withCli } from "../../tests/support/storage/backup.ts";
-import { runConvoy } from "../../tests/support/system/run_convoy.ts";
+import { runConvoy } from "../../tests/harness/run_convoy.ts";
 import { complete } from "../completion.ts";
 import { createPlan } from "../plan/create_plan.ts";
 import { createProgram } from "../program.ts";
@@ -87,7 +87,7 @@ function readTree(folder: string): string[][] {
     .map(({ parentPath, name }) => [parentPath, name, readFileSync(join(parentPath, name), "base64")]).sort();
 }
 
-test("U12: sends every kind of local change from a subfolder, and leaves the checkout as it was", async (fixture) => {
+test("sends every kind of local change from a subfolder, and leaves the checkout as it was", async (fixture) => {
   const clone = await fixture.clone("-c", "core.autocrlf=true", "-c", "core.splitIndex=true");
   const write = (path: string, text: string) => Deno.writeTextFile(join(clone.folder, path), text);
   await clone.commit({ committed: "1\r\n" });

@@ -96,7 +96,7 @@ Deno.test("convoy render DIR prints hooks and describes them on standard error",
   });
 });
 
-Deno.test("R11: convoy render DIR reads variables as they are written, and names a wrong encoding", async () => {
+Deno.test("convoy render DIR reads variables as they are written, and names a wrong encoding", async () => {
   const manifest = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {a: 'web:${TAG}-${N}'}\n";
   await withFiles({ "app/a.yaml": manifest }, async (dir) => {
     const app = join(dir, "app");
@@ -121,7 +121,7 @@ Deno.test("convoy render DIR --exclude and --include skip files that are not man
   );
 });
 
-Deno.test("R12: random names in a chart's tests cause no warning", async () => {
+Deno.test("random names in a chart's tests cause no warning", async () => {
   const pod = (annotations: string) =>
     `apiVersion: v1\nkind: Pod\nmetadata:\n  name: p-{{ randAlpha 5 | lower }}\n  annotations: {${annotations}}\n`;
   const chart = { "Chart.yaml": "apiVersion: v2\nname: app\nversion: 1.0.0\n" };

@@ -90,7 +90,7 @@ Deno.test("the first file that defines a name wins entirely, and paths are relat
   });
 });
 
-Deno.test("A10 refreshed tokens are saved in the file that defines the user, and nothing else changes", async () => {
+Deno.test("refreshed tokens are saved in the file that defines the user, and nothing else changes", async () => {
   await using env = await setUp();
   const rest = { preferences: { colors: true }, extensions: [{ name: "no", extension: { version: "1.10" } }] };
   const users = (user: object) => [{ name: "other", user: { "client-key": "relative.key" } }, user];
@@ -108,7 +108,7 @@ Deno.test("A10 refreshed tokens are saved in the file that defines the user, and
   assert.equal(await Deno.readTextFile(hidden), toYaml({ users: [env.user()] }));
 });
 
-Deno.test("A10 clients that share a file redeem its refresh token once", async () => {
+Deno.test("clients that share a file redeem its refresh token once", async () => {
   await using env = await setUp();
   const file = await env.write("config", { ...env.base, users: [env.user()] });
   const requests = await Promise.all([1, 2, 3].map(() => env.open(file)));
@@ -116,7 +116,7 @@ Deno.test("A10 clients that share a file redeem its refresh token once", async (
   assert.deepEqual(env.redeemed, ["refresh-0"]);
 });
 
-Deno.test("A10 a kubeconfig from a Secret keeps its refreshed tokens in memory, and may not name a CA file", async () => {
+Deno.test("a kubeconfig from a Secret keeps its refreshed tokens in memory, and may not name a CA file", async () => {
   await using env = await setUp();
   const connect = (fields?: object) => env.connect(toYaml({ ...env.base, users: [env.user(fields)] }), { label: "s" });
   const request = connect();
@@ -129,7 +129,7 @@ Deno.test("A10 a kubeconfig from a Secret keeps its refreshed tokens in memory, 
   );
 });
 
-Deno.test("A10 a failed refresh names its cause, contains no token and leaves the file unchanged", async () => {
+Deno.test("a failed refresh names its cause, contains no token and leaves the file unchanged", async () => {
   await using env = await setUp();
   const fails = async (fields: object, message: RegExp) => {
     const document = { ...env.base, users: [env.user(fields)] };
@@ -150,7 +150,7 @@ Deno.test("A10 a failed refresh names its cause, contains no token and leaves th
   await fails({ "idp-certificate-authority-data": "" }, /certificate/);
 });
 
-Deno.test("A10 a new refresh token is saved even if the response has no ID token", async () => {
+Deno.test("a new refresh token is saved even if the response has no ID token", async () => {
   await using env = await setUp();
   env.issuer.routes.set("/token", () => Response.json({ access_token: "a", refresh_token: "next" }));
   const file = await env.write("config", { ...env.base, users: [env.user()] });
@@ -158,7 +158,7 @@ Deno.test("A10 a new refresh token is saved even if the response has no ID token
   assert.match(await Deno.readTextFile(file), /refresh-token: next\n/);
 });
 
-Deno.test("A10 the --kubeconfig of a role is refreshed and saved too", async () => {
+Deno.test("the --kubeconfig of a role is refreshed and saved too", async () => {
   await using env = await setUp();
   const file = await env.write("config", { ...env.base, users: [env.user()] });
   using cleanup = new DisposableStack();

@@ -1,13 +1,13 @@
 /** Tests the summary and the exit code of an import. */
 import assert from "node:assert/strict";
 import { application, documents, importFiles, importObjects } from "../../tests/support/import/argocd.ts";
-import { configMap } from "../../tests/support/system/manifests.ts";
+import { configMap } from "../../tests/harness/manifests.ts";
 import { summarize } from "./summary.ts";
 
 const FILES = { "argocd.yaml": documents(application("web")), "web/a.yaml": configMap("a", {}) };
 const BROKEN_APPLICATION = "apiVersion: argoproj.io/v1alpha1\nkind: Application\nspec: [";
 
-Deno.test("G9: a file that nothing deploys does not affect the exit code", async () => {
+Deno.test("a file that nothing deploys does not affect the exit code", async () => {
   const { code, err } = await importFiles({
     ...FILES,
     ".devcontainer/devcontainer.json": '{\n  // A comment\n  "a": 1,\n  "b": [\n}',
@@ -26,14 +26,14 @@ for (
     "apps/search.yaml": BROKEN_APPLICATION,
   })
 ) {
-  Deno.test(`G9: an unreadable ${path}, which would be deployed, fails the import`, async () => {
+  Deno.test(`an unreadable ${path}, which would be deployed, fails the import`, async () => {
     const { code, err } = await importFiles({ ...FILES, [path]: text });
     assert.equal(code, 1, err);
     assert.match(err, /Not converted or not read:\n +1 /);
   });
 }
 
-Deno.test("G9: the report ends with each cause once, and its number of objects", async () => {
+Deno.test("the report ends with each cause once, and its number of objects", async () => {
   const { err } = await importObjects(...["a", "b", "c"].map((name) => application(name, {}, { unknown: name })));
   const summary = err.slice(err.indexOf("\nSummary"));
   assert.match(
@@ -43,7 +43,7 @@ Deno.test("G9: the report ends with each cause once, and its number of objects",
   assert.match(summary, /\n3 objects: 0 converted, 3 converted with .*\n$/);
 });
 
-Deno.test("G9: what can delete data comes first, and only minor causes are left out", () => {
+Deno.test("what can delete data comes first, and only minor causes are left out", () => {
   const words = ["one", "two", "three", "four", "five"];
   const lines = summarize([
     ...words.flatMap((text) => (["Minor", "Deployment"] as const).map((section) => ({ section, text, subject: "a" }))),

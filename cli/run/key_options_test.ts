@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { completeKeyOptions, type KeyFlags } from "./key_options.ts";
 
-Deno.test("P21: --tls-san accepts names, wildcards, addresses and lists", () => {
+Deno.test("--tls-san accepts names, wildcards, addresses and lists", () => {
   const tlsSan = ["Convoy.Example., *.example", "192.0.2.1", "[2001:db8:0:0::1]"];
   assert.deepEqual(completeKeyOptions({ tlsSan, advertiseUrl: "https://convoy.example:443/" }), {
     hosts: ["convoy.example", "*.example", "192.0.2.1", "2001:db8::1"],

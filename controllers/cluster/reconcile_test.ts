@@ -172,7 +172,7 @@ Deno.test("ClusterReconciler warns about expiring credentials until they are ren
   assert.match(fixture.condition("CredentialsExpiring")!.message, /^The token in Secret a\/b expired at /);
 });
 
-Deno.test("S7 ClusterReconciler probes on time after the wall clock was set back", async () => {
+Deno.test("ClusterReconciler probes on time after the wall clock was set back", async () => {
   const fixture = new Fixture();
   const { after } = await fixture.run() as { after: number };
   fixture.clock.shiftWallClock(-DAY);

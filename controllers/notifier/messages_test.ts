@@ -210,7 +210,7 @@ Deno.test("the chart allows the same hosts as the flag's default", () => {
   assert.ok(readPage("deploy/install.yaml").includes(`--notification-hosts=${DEFAULT_NOTIFICATION_HOSTS.join()}\n`));
 });
 
-Deno.test("S7: a retry is not postponed when the wall clock is set back", async () => {
+Deno.test("a retry is not postponed when the wall clock is set back", async () => {
   await using h = await NotifierHarness.start();
   await h.addNotification("hook");
   h.receiver.respond = () => new Response("", { status: 429, headers: { "retry-after": "600" } });

@@ -18,7 +18,7 @@ import { recordRequests } from "./status/requests.ts";
 
 const TIME = new Date(0).toISOString();
 
-Deno.test("O3: stale health cannot finish a wave or a rollout, and a finished rollout ignores the outage", () => {
+Deno.test("stale health cannot finish a wave or a rollout, and a finished rollout ignores the outage", () => {
   const findIgnoredWaves = (states: string[], status: object) => {
     const entries = states.map((state, wave) =>
       ({ kind: "Pod", name: `p${wave}`, wave, state, renderRef: "r", assessedRenderRef: "r" }) as InventoryEntry
@@ -32,7 +32,7 @@ Deno.test("O3: stale health cannot finish a wave or a rollout, and a finished ro
   assert.deepEqual(findIgnoredWaves(["Healthy"], { history: [{ result: "Succeeded" }] }), []);
 });
 
-Deno.test("O3: a started hook does not time out while its result cannot be reported", () => {
+Deno.test("a started hook does not time out while its result cannot be reported", () => {
   const hook = { name: "migrate", phase: "PreApply", runsToCompletion: true } as RenderHook;
   const record = { name: hook.name, phase: hook.phase, renderRef: "r", run: TIME, startedAt: TIME };
   const operation = { renderRef: "r", startedAt: 0, attemptedAt: 0, now: 2_000, timeout: 1_000 };
@@ -42,7 +42,7 @@ Deno.test("O3: a started hook does not time out while its result cannot be repor
   assert.deepEqual(states, ["failed", "running"]);
 });
 
-Deno.test("O3: correction does not see stale drift", () => {
+Deno.test("correction does not see stale drift", () => {
   const heartbeats = new HeartbeatMonitor({
     readLease: async () => undefined,
     listLeases: async () => [],
@@ -59,7 +59,7 @@ Deno.test("O3: correction does not see stale drift", () => {
   assert.deepEqual(entry!.drift, { state: "Unknown", checkedRenderRef: "r" });
 });
 
-Deno.test("O3: a delete hook does not time out while its result cannot be reported", async () => {
+Deno.test("a delete hook does not time out while its result cannot be reported", async () => {
   const key = { name: "backup", phase: "PreDelete" };
   const ctx = {
     hooks: [{ ...key, object: {}, order: 0, runsToCompletion: true, deleteAfter: [] }],
@@ -74,7 +74,7 @@ Deno.test("O3: a delete hook does not time out while its result cannot be report
   );
 });
 
-Deno.test("O3: a lifecycle action neither succeeds nor times out on stale health", () => {
+Deno.test("a lifecycle action neither succeeds nor times out on stale health", () => {
   const spec = { timeout: "1m", desiredState: "Running", render: {}, lifecycle: { action: "Resume", id: "1" } };
   const release = { metadata: {}, spec } as Release;
   const at = (now: number) => ({

@@ -91,7 +91,7 @@ class Pipeline extends ReleaseSetFixture {
 
 const APPROVAL = { approval: "Required" };
 
-Deno.test("C61: rolling back the canary keeps its revision from production, until a fix has passed", async () => {
+Deno.test("rolling back the canary keeps its revision from production, until a fix has passed", async () => {
   for (const hasFailed of [true, false]) {
     await using set = await Pipeline.start();
     await set.applyClusters(["b"], { env: "staging" });
@@ -111,7 +111,7 @@ Deno.test("C61: rolling back the canary keeps its revision from production, unti
   }
 });
 
-Deno.test("C62: a failure with retries left rolls nothing back, and does not hold up its fix", async () => {
+Deno.test("a failure with retries left rolls nothing back, and does not hold up its fix", async () => {
   await using set = await Pipeline.start({ onChange: "Queue", onFailure: "Rollback" });
   await set.commit("bad");
   await set.finishRollouts("False", ["a"]);
@@ -209,7 +209,7 @@ Deno.test("ReleaseSet: waiting for a superseded revision fails if a cluster coul
   assert.match(JSON.stringify(evaluate(v2)), /failed.*without reaching every cluster/);
 });
 
-Deno.test("U1: held production clusters need the approval when they return", async () => {
+Deno.test("held production clusters need the approval when they return", async () => {
   await using set = await Pipeline.start({}, {}, APPROVAL);
   await set.hold("p", { suspend: true });
   await set.patch({ spec: { suspend: true } }, CLUSTERS, "q");
@@ -232,7 +232,7 @@ Deno.test("U1: held production clusters need the approval when they return", asy
   assert.ok(!(await set.release("p")).metadata.annotations?.[SET_NEXT]);
 });
 
-Deno.test("U2: a step with only held clusters waits until it is skipped, and the history records that", async () => {
+Deno.test("a step with only held clusters waits until it is skipped, and the history records that", async () => {
   await using set = await Pipeline.start();
   await set.hold("a", { suspend: true });
   const revision = await set.commit("v2");

@@ -5,7 +5,7 @@ import { describeDrift } from "./events.ts";
 import { configMap, createEnvironment } from "../../tests/support/observer/environment.ts";
 import { driftRole } from "./mod.ts";
 
-Deno.test("O9: each drift causes one event, which a restart does not repeat", async () => {
+Deno.test("each drift causes one event, which a restart does not repeat", async () => {
   await using env = await createEnvironment();
   await env.createRelease("shop");
   env.start(driftRole);
@@ -30,7 +30,7 @@ Deno.test("O9: each drift causes one event, which a restart does not repeat", as
   assert.equal(env.events.length, 2);
 });
 
-Deno.test("G10: the manager of an observed object is not said to have changed it", () => {
+Deno.test("the manager of an observed object is not said to have changed it", () => {
   const key = { group: "", kind: "ConfigMap", namespace: "t1", name: "cfg" };
   const [entry] = monitoredEntries({ inventory: [{ ...key, observedRenderRef: "r1" }] } as ReleaseInventory);
   const drift = { state: "Drifted" as const, changedBy: [{ manager: "argocd-controller" }] };

@@ -13,7 +13,7 @@ import { healthRole } from "../health/mod.ts";
 
 const HOUR = 3_600_000;
 
-Deno.test("S7: both loops report changes and a slow deletion after the wall clock is set back", async () => {
+Deno.test("both loops report changes and a slow deletion after the wall clock is set back", async () => {
   await using env = await createEnvironment();
   const read = async () =>
     [await env.condition("shop", "Healthy"), await env.condition("shop", "InSync")].map((c) => c?.text);
@@ -38,7 +38,7 @@ Deno.test("S7: both loops report changes and a slow deletion after the wall cloc
 });
 
 for (const [direction, ms] of [["back", -HOUR], ["forward", HOUR]] as const) {
-  Deno.test(`S7: an operator has 10 s to react to a spec change if the wall clock is set ${direction}`, async () => {
+  Deno.test(`an operator has 10 s to react to a spec change if the wall clock is set ${direction}`, async () => {
     await using env = await createEnvironment();
     const readHealth = async () => (await env.condition("shop", "Healthy"))?.text;
     const definition = crd("Database", { type: "object", "x-kubernetes-preserve-unknown-fields": true });

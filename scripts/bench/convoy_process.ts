@@ -7,7 +7,7 @@ import {
   kubeconfigFileTransport,
   type Transport,
 } from "../../shared/kube/client/mod.ts";
-import { goProgram } from "../../tests/kube/binaries.ts";
+import { goProgram } from "../../tests/external/kube/binaries.ts";
 import { buildBundle, DIST } from "../build/bundle.ts";
 import { SPLIT_BUNDLE } from "../build/split_bundle.ts";
 
@@ -153,7 +153,7 @@ export async function readRss(pid: number): Promise<number> {
   return Number(/^VmRSS:\s+(\d+)/m.exec(status)![1]) / 1024;
 }
 
-/** Runs a program in tests/kube that reads and prints JSON. */
+/** Runs a program in tests/external/kube that reads and prints JSON. */
 export async function runGoProgram<T>(name: "loadgen" | "smdbench", input: unknown, errorPrefix: string): Promise<T> {
   const child = new Deno.Command(await goProgram(name), { stdin: "piped", stdout: "piped", stderr: "piped" }).spawn();
   await Response.json(input).body!.pipeTo(child.stdin);

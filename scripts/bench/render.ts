@@ -8,7 +8,7 @@ import { sleep, systemClock } from "../../shared/base/runtime/mod.ts";
 import { createEngines, type Engines, prepareRender, renderRelease } from "../../shared/render/pipeline/mod.ts";
 import { IDLE_MS } from "../../shared/render/pipeline/engine/pool.ts";
 import { CHARTS_DIR } from "../../tests/inputs/mod.ts";
-import { goProgram } from "../../tests/kube/binaries.ts";
+import { goProgram } from "../../tests/external/kube/binaries.ts";
 
 const OBJECTS = 300;
 /** Number of unmeasured renders, which give V8 time to optimize the engines. */

@@ -83,7 +83,7 @@ export function measureConvoySsa(release: Obj, rounds: number): Cost {
   return { microseconds: (user + system) / rounds, object };
 }
 
-/** Measures apimachinery's field manager, configured as kube-apiserver does for a CRD (tests/kube/smdbench). */
+/** Measures apimachinery's field manager, configured as kube-apiserver does for a CRD (tests/external/kube/smdbench). */
 export async function measureGoSsa(release: Obj, rounds: number): Promise<Cost> {
   const input = {
     ...buildInput(release),

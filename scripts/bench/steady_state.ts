@@ -8,7 +8,7 @@ import { allConditionsTrue } from "../../cli/demo/live_table.ts";
 import type { KubeObject, Resource } from "../../shared/kube/client/mod.ts";
 import { systemClock } from "../../shared/base/runtime/mod.ts";
 import { startSimClusters } from "../../apiserver/simcluster/mod.ts";
-import { configMap, deployment, namespace } from "../../tests/support/system/manifests.ts";
+import { configMap, deployment, namespace } from "../../tests/harness/manifests.ts";
 import { TestRepository } from "../../tests/support/sources/repository.ts";
 import { type ConvoyProcess, readRss, startConvoy, wait, waitUntilStable } from "./convoy_process.ts";
 

@@ -1,6 +1,6 @@
 /** Renders the Helm chart with its default values as a plain manifest. @module */
 import { execFileSync } from "node:child_process";
-import { goProgram } from "../../tests/kube/binaries.ts";
+import { goProgram } from "../../tests/external/kube/binaries.ts";
 import { ROOT } from "../repository.ts";
 
 const HEADER = `# Generated from deploy/chart by "deno task generate". Do not edit. See docs/operations/installation.md.

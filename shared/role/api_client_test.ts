@@ -8,7 +8,7 @@ import { eventually } from "../../tests/support/base/mod.ts";
 import { PROXY_RESPONSES, PROXY_UNAUTHORIZED } from "../../tests/support/cluster/proxy_responses.ts";
 import { createApiClient } from "./mod.ts";
 
-Deno.test("P9: an outage of Convoy's API cannot be mistaken for an error of a target cluster", async () => {
+Deno.test("an outage of Convoy's API cannot be mistaken for an error of a target cluster", async () => {
   const list = (error: Error) =>
     createApiClient({ request: () => Promise.reject(error), close() {} }, {}).list(RELEASES);
   await assert.rejects(list(new TransportError("reset")), TransientError);
@@ -16,7 +16,7 @@ Deno.test("P9: an outage of Convoy's API cannot be mistaken for an error of a ta
   await assert.rejects(list(failure(403, "Forbidden", "denied")), StatusError);
 });
 
-Deno.test("A1 a proxy in front of Convoy's API causes an outage, and never a missing object", async () => {
+Deno.test("a proxy in front of Convoy's API causes an outage, and never a missing object", async () => {
   const key = { namespace: "a", name: "b" };
   for (const { status, headers, body } of [...Object.values(PROXY_RESPONSES), PROXY_UNAUTHORIZED]) {
     const response = { status, headers, text: () => Promise.resolve(body), async *lines() {} };

@@ -130,7 +130,7 @@ Deno.test("runRoles() uses one Lease per group for leader election", async () =>
   assert.equal(running.size, 0);
 });
 
-Deno.test("P10: a crash loop makes the process unready until the role runs stably, with one log line a minute", async () => {
+Deno.test("a crash loop makes the process unready until the role runs stably, with one log line a minute", async () => {
   const logger = captureLogger();
   const readiness = new Readiness(new FakeClock(), logger);
   let runs = 0;

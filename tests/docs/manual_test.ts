@@ -147,7 +147,7 @@ Deno.test("manual: each guide and tutorial has a test that runs it", () => {
   function isTested(page: string): boolean {
     // This page needs a real cluster.
     if (page === "docs/tutorial/first-release.md") {
-      return readPage("tests/kube/getting_started_test.ts").includes(`"${page}"`);
+      return readPage("tests/external/kube/getting_started_test.ts").includes(`"${page}"`);
     }
     const test = `tests/guides/${basename(page, ".md").replaceAll("-", "_")}_test.ts`;
     const source = existsSync(join(ROOT, test)) ? readPage(test) : "";

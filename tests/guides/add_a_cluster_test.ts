@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type Cluster, CLUSTERS, SECRETS } from "../../shared/api/mod.ts";
 import { parseKubeconfig } from "../../shared/kube/client/mod.ts";
-import { startSshd } from "../services/git_sshd.ts";
+import { startSshd } from "../external/services/git_sshd.ts";
 import { freePort } from "../support/base/ports.ts";
 import { startProxy } from "../support/base/proxies.ts";
-import { configMap } from "../support/system/manifests.ts";
-import { condition, CONFIG_MAPS } from "../support/system/system.ts";
+import { configMap } from "../harness/manifests.ts";
+import { condition, CONFIG_MAPS } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 
 Deno.test("guide: add a cluster", async () => {

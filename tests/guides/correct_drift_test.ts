@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { EVENTS } from "../../shared/kube/controller/mod.ts";
 import { eventually } from "../support/base/mod.ts";
-import { deployment, namespace } from "../support/system/manifests.ts";
-import { DEPLOYMENTS } from "../support/system/system.ts";
+import { deployment, namespace } from "../harness/manifests.ts";
+import { DEPLOYMENTS } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 
 Deno.test("guide: correct drift", async () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { SECRETS } from "../../shared/api/mod.ts";
 import { ChartRepository } from "../support/sources/chart_repository.ts";
-import { DEPLOYMENTS, targetResource } from "../support/system/system.ts";
+import { DEPLOYMENTS, targetResource } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 
 const NAMESPACES = targetResource("", "v1", "namespaces", "Namespace", false);

@@ -1,9 +1,9 @@
 /** Runs the guide to following an image with a real registry, and checks what staging and production run. */
 import assert from "node:assert/strict";
 import { SECRETS } from "../../shared/api/mod.ts";
-import { DockerRegistry, LOGIN } from "../services/docker_registry.ts";
-import { deployment } from "../support/system/manifests.ts";
-import { DEPLOYMENTS, NS } from "../support/system/system.ts";
+import { DockerRegistry, LOGIN } from "../external/services/docker_registry.ts";
+import { deployment } from "../harness/manifests.ts";
+import { DEPLOYMENTS, NS } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 
 const CLUSTERS = ["staging", "prod"];

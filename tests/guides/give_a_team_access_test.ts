@@ -1,12 +1,12 @@
-/** Runs the guide to onboarding a team. tests/kube/security checks the target's RBAC, which is not simulated. */
+/** Runs the guide to onboarding a team. tests/external/kube/security checks the target's RBAC, which is not simulated. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type Release, RELEASES } from "../../shared/api/mod.ts";
 import { parseDocuments } from "../../shared/base/yaml/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import { fencedBlocks, readPage } from "../support/docs/markdown.ts";
-import { deployment } from "../support/system/manifests.ts";
-import { DEPLOYMENTS, hasCondition } from "../support/system/system.ts";
+import { deployment } from "../harness/manifests.ts";
+import { DEPLOYMENTS, hasCondition } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 
 const PAGE = "docs/guides/give-a-team-access.md";

@@ -1,6 +1,6 @@
 /** Tests the harness itself. The first test is also an example of a fixture. */
 import assert from "node:assert/strict";
-import { CONFIG_MAPS } from "../support/system/system.ts";
+import { CONFIG_MAPS } from "../harness/system.ts";
 import { startGuideFromText } from "./harness/guide.ts";
 import { containsOutput } from "./harness/output.ts";
 

@@ -1,8 +1,8 @@
 /** Runs the guide to bootstrapping, and checks which applications the cluster has after each commit. */
 import assert from "node:assert/strict";
 import { eventually } from "../support/base/mod.ts";
-import { deployment } from "../support/system/manifests.ts";
-import { DEPLOYMENTS } from "../support/system/system.ts";
+import { deployment } from "../harness/manifests.ts";
+import { DEPLOYMENTS } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 
 const APPLICATIONS = ["api", "web"];

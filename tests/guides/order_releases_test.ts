@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Resource } from "../../shared/kube/client/mod.ts";
-import { DEPLOYMENTS, targetResource } from "../support/system/system.ts";
+import { DEPLOYMENTS, targetResource } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 import { application, editImage, pushImage, readImage, untilApplied, untilImage } from "./rollout_fixtures.ts";
 

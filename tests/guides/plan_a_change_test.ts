@@ -1,8 +1,8 @@
 /** Runs the guide to plans, with the job's own credentials for CI, and then compares the plan with the merge. */
 import assert from "node:assert/strict";
 import { API_VERSION, RELEASE_SETS } from "../../shared/api/mod.ts";
-import { configMap, deployment } from "../support/system/manifests.ts";
-import { CONFIG_MAPS, DEPLOYMENTS, NS } from "../support/system/system.ts";
+import { configMap, deployment } from "../harness/manifests.ts";
+import { CONFIG_MAPS, DEPLOYMENTS, NS } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 
 const CLUSTERS = ["eu", "us"];

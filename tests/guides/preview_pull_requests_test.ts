@@ -1,9 +1,9 @@
-/** Runs the guide to environments. tests/kube/environments_test.ts checks the target's RBAC, which is not simulated. */
+/** Runs the guide to environments. tests/external/kube/environments_test.ts checks the target's RBAC, which is not simulated. */
 import assert from "node:assert/strict";
 import { NAMESPACES } from "../../shared/api/mod.ts";
 import { FakeGitHost } from "../support/git_host/fake_git_host.ts";
-import { deployment } from "../support/system/manifests.ts";
-import { DEPLOYMENTS } from "../support/system/system.ts";
+import { deployment } from "../harness/manifests.ts";
+import { DEPLOYMENTS } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 
 Deno.test("guide: deploy each pull request to its own namespace", async () => {

@@ -1,8 +1,8 @@
 /** Runs the guide to promotion, and checks what staging and production run after each of its steps. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { deployment } from "../support/system/manifests.ts";
-import { DEPLOYMENTS } from "../support/system/system.ts";
+import { deployment } from "../harness/manifests.ts";
+import { DEPLOYMENTS } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 
 const CLUSTERS = ["staging", "prod"];

@@ -5,10 +5,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { ROOT } from "../../scripts/repository.ts";
-import { goProgram, kubectl } from "../kube/binaries.ts";
+import { goProgram, kubectl } from "../external/kube/binaries.ts";
 import { eventually } from "../support/base/mod.ts";
 import { run, SEARCH_PATH } from "../support/node/run.ts";
-import { runConvoy } from "../support/system/run_convoy.ts";
+import { runConvoy } from "../harness/run_convoy.ts";
 import { cachedBundle } from "./harness/bundle.ts";
 import { type Guide, startGuide } from "./harness/guide.ts";
 import {
@@ -131,7 +131,7 @@ async function testTunnel(t: Deno.TestContext, dir: string): Promise<void> {
     });
 
     const isRestored = await t.step(
-      "U17: rollouts continue after ssh was killed, and after packets were dropped",
+      "rollouts continue after ssh was killed, and after packets were dropped",
       async () => {
         await startClient({ hub: `${HUB_ADDRESSES[1]}:2222`, port: "10002", key: secondKey });
         await untilListening(10002);

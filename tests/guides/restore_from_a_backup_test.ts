@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { join, resolve } from "node:path";
 import { API_VERSION } from "../../shared/api/mod.ts";
 import { eventually } from "../support/base/mod.ts";
-import { deployment } from "../support/system/manifests.ts";
-import { DEPLOYMENTS, hasCondition, NS, startSystem } from "../support/system/system.ts";
+import { deployment } from "../harness/manifests.ts";
+import { DEPLOYMENTS, hasCondition, NS, startSystem } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 
 const ENCRYPTION = JSON.stringify({

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { eventually } from "../support/base/mod.ts";
 import { CheckEndpoint } from "../support/checks/endpoint.ts";
-import { DEPLOYMENTS } from "../support/system/system.ts";
+import { DEPLOYMENTS } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 
 const CLUSTERS = ["eu-1", "eu-2", "us-1"];

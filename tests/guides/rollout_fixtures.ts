@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { API_VERSION, RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { eventually } from "../support/base/mod.ts";
-import { DEPLOYMENTS, hasCondition, NS } from "../support/system/system.ts";
+import { DEPLOYMENTS, hasCondition, NS } from "../harness/system.ts";
 import type { Guide } from "./harness/guide.ts";
 
 /** Returns the file of an application that consists of one Deployment. */

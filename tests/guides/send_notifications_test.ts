@@ -3,7 +3,7 @@ import { NOTIFICATIONS } from "../../shared/api/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import { FakeGitHost } from "../support/git_host/fake_git_host.ts";
 import { Receiver } from "../support/notifier/receiver.ts";
-import { CONFIG_MAPS } from "../support/system/system.ts";
+import { CONFIG_MAPS } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 
 Deno.test("guide: send notifications", async () => {

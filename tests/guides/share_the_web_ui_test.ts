@@ -6,7 +6,7 @@ import { Command } from "commander";
 import { type AccessFlags, addAccessFlags } from "../../cli/run/access_options.ts";
 import { ROOT } from "../../scripts/repository.ts";
 import { API_VERSION } from "../../shared/api/mod.ts";
-import { goProgram } from "../kube/binaries.ts";
+import { goProgram } from "../external/kube/binaries.ts";
 import { withTempDir } from "../support/apiserver/server.ts";
 import { eventually } from "../support/base/mod.ts";
 import { freePort } from "../support/base/ports.ts";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { API_VERSION, RELEASE_SETS } from "../../shared/api/mod.ts";
 import { eventually } from "../support/base/mod.ts";
-import { deployment } from "../support/system/manifests.ts";
-import { condition, DEPLOYMENTS, NS } from "../support/system/system.ts";
+import { deployment } from "../harness/manifests.ts";
+import { condition, DEPLOYMENTS, NS } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 
 const manifest = (name: string, tag: string): string =>

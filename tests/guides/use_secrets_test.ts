@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { SECRETS } from "../../shared/api/mod.ts";
 import { condaBin, hasMicromamba } from "../support/programs/conda.ts";
 import { startGitHttp } from "../support/sources/git_http.ts";
-import { CONFIG_MAPS } from "../support/system/system.ts";
+import { CONFIG_MAPS } from "../harness/system.ts";
 import { REPOSITORY_URL, startGuide } from "./harness/guide.ts";
 
 const TOKEN = "dummy-token";

@@ -1,8 +1,8 @@
 /** Runs the guide to CI with the job's own credentials, and checks the clusters when each wait returns. */
 import assert from "node:assert/strict";
 import { API_VERSION, RELEASE_SETS } from "../../shared/api/mod.ts";
-import { deployment } from "../support/system/manifests.ts";
-import { DEPLOYMENTS, NS } from "../support/system/system.ts";
+import { deployment } from "../harness/manifests.ts";
+import { DEPLOYMENTS, NS } from "../harness/system.ts";
 import { startGuide } from "./harness/guide.ts";
 
 const buildManifest = (name: string, image: string): string => deployment(name, { image, namespace: "default" });

@@ -37,7 +37,7 @@ import { MemoryStorage } from "../../apiserver/storage/mod.ts";
 import { createTargets } from "../../shared/cluster/target/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import { SimCluster } from "../../apiserver/simcluster/mod.ts";
-import { restartingClient } from "../support/system/restarts.ts";
+import { restartingClient } from "../harness/restarts.ts";
 
 /** Namespace of Convoy's objects in tests. */
 export const NS = "default";

@@ -319,7 +319,7 @@ Deno.test("convoy wait does not accept a stopped Release while a newer Render wa
   assert.match(JSON.stringify(evaluateRollout(release, undefined, { revision: OLD })), /failed.*scaled to zero/);
 });
 
-Deno.test("U6: convoy status suggests a rollback for a failed upgrade, but not for a failed rollback", () => {
+Deno.test("convoy status suggests a rollback for a failed upgrade, but not for a failed rollback", () => {
   const suggest = (action: string): string[] => {
     const history = [{ renderRef: "r0", result: "Succeeded" }, { renderRef: "r1", action, result: "TimedOut" }];
     const release = createRelease({ conditions: { RolloutSucceeded: "False TimedOut" }, status: { history } });

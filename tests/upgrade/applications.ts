@@ -1,6 +1,6 @@
 /** The applications in an upgrade fixture. Each has a folder, a namespace and a Release of its name. @module */
 import { API_VERSION } from "../../shared/api/mod.ts";
-import { configMap, deployment, namespace } from "../support/system/manifests.ts";
+import { configMap, deployment, namespace } from "../harness/manifests.ts";
 
 type Files = Record<string, string>;
 

@@ -6,7 +6,7 @@ import * as api from "../../shared/api/mod.ts";
 import type { KubeClient, Resource } from "../../shared/kube/client/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import type { TestRepository } from "../support/sources/repository.ts";
-import { NS } from "../support/system/system.ts";
+import { NS } from "../harness/system.ts";
 import { FOLLOWING_RELEASES, holdFiles } from "./applications.ts";
 import { allIn, listObjects, waitForSet, waitForStates } from "./state.ts";
 

@@ -1,8 +1,8 @@
 /** Brings a released version into the state that a `-steps` fixture records: ReleaseSets that are halfway. @module */
 import * as api from "../../shared/api/mod.ts";
 import type { KubeClient, Resource } from "../../shared/kube/client/mod.ts";
-import { configMap, namespace } from "../support/system/manifests.ts";
-import { NS } from "../support/system/system.ts";
+import { configMap, namespace } from "../harness/manifests.ts";
+import { NS } from "../harness/system.ts";
 import type { Recorder } from "./deploy_holds.ts";
 import { allIn, waitForSet, waitForStates } from "./state.ts";
 

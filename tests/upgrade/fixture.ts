@@ -10,7 +10,7 @@ import type { KubeClient, KubeObject } from "../../shared/kube/client/mod.ts";
 import { readArchive } from "../support/sources/archive.ts";
 import { startGitHttp } from "../support/sources/git_http.ts";
 import { TestRepository } from "../support/sources/repository.ts";
-import { CONFIG_MAPS, DEPLOYMENTS, targetResource } from "../support/system/system.ts";
+import { CONFIG_MAPS, DEPLOYMENTS, targetResource } from "../harness/system.ts";
 import { listObjects, STORED_KINDS } from "./state.ts";
 
 export const FIXTURES = new URL("fixtures/", import.meta.url);

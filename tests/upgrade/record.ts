@@ -28,7 +28,7 @@ import { type SimCluster, startSimClusters } from "../../apiserver/simcluster/mo
 import { readArchive } from "../support/sources/archive.ts";
 import { startGitHttp } from "../support/sources/git_http.ts";
 import { TestRepository } from "../support/sources/repository.ts";
-import { NS, targetResource } from "../support/system/system.ts";
+import { NS, targetResource } from "../harness/system.ts";
 import { applicationFiles, UNHEALTHY_RELEASES, unhealthyFiles } from "./applications.ts";
 import { deployHolds } from "./deploy_holds.ts";
 import { deploySteps, STEP_CLUSTERS } from "./deploy_steps.ts";

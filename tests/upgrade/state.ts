@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import * as api from "../../shared/api/mod.ts";
 import type { KubeClient, KubeObject, Resource } from "../../shared/kube/client/mod.ts";
 import { eventually } from "../support/base/mod.ts";
-import { condition, hasCondition, NS } from "../support/system/system.ts";
+import { condition, hasCondition, NS } from "../harness/system.ts";
 
 /** The kinds that a fixture's store contains. */
 export const STORED_KINDS: readonly Resource[] = [

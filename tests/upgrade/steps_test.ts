@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { CONFIG_MAPS, type Release, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
 import { eventually } from "../support/base/mod.ts";
-import { runConvoy } from "../support/system/run_convoy.ts";
-import { NS } from "../support/system/system.ts";
+import { runConvoy } from "../harness/run_convoy.ts";
+import { NS } from "../harness/system.ts";
 import { applyObject, STEP_CLUSTERS, STEP_SETS } from "./deploy_steps.ts";
 import { type Fixture, FIXTURES, openFixture, startConvoy } from "./fixture.ts";
 import { listObjects, waitForSet, waitForStates } from "./state.ts";

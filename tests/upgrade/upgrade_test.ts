@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { type Release, RELEASE_SETS, RELEASES } from "../../shared/api/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { eventually } from "../support/base/mod.ts";
-import { condition, CONFIG_MAPS } from "../support/system/system.ts";
+import { condition, CONFIG_MAPS } from "../harness/system.ts";
 import { applicationFiles, CHARTS } from "./applications.ts";
 import { FIXTURES, openFixture, startConvoy, type TargetObject } from "./fixture.ts";
 import { listObjects, waitForCommit } from "./state.ts";

@@ -232,7 +232,7 @@ Deno.test("createOidcVerifier: follows a key rotation that keeps the key ID", ()
     assert.match(await check(old), /no key of the issuer matches/);
   }));
 
-Deno.test("P19 createOidcVerifier: waits as long as the issuer's Retry-After requests", () =>
+Deno.test("createOidcVerifier: waits as long as the issuer's Retry-After requests", () =>
   withIssuer(async (issuer, clock, createCheck) => {
     const check = createCheck({ usernamePrefix: "-" });
     const login = async () => await check(await issuer.token({ sub: "a" }, { now: clock.now() }));
@@ -245,7 +245,7 @@ Deno.test("P19 createOidcVerifier: waits as long as the issuer's Retry-After req
     assert.equal(await login(), "a");
   }));
 
-Deno.test("P14 createOidcVerifier: reaches the issuer through HTTPS_PROXY", () =>
+Deno.test("createOidcVerifier: reaches the issuer through HTTPS_PROXY", () =>
   withIssuer(async (issuer, clock, createCheck) => {
     await using proxy = await startProxy("http");
     issuer.url = issuer.url.replace("localhost", "issuer.localhost");

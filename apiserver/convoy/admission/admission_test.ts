@@ -197,7 +197,7 @@ Deno.test("admission: a directory counts as a chart while its latest Render is o
   }
 });
 
-Deno.test("U18: createNamespace: true is rejected with the form that works", async () => {
+Deno.test("createNamespace: true is rejected with the form that works", async () => {
   await using server = await openServer();
   const spec = { render: { targetNamespace: "shop" }, createNamespace: true };
   const set = convoyObject("ReleaseSet", "shop", {
@@ -420,7 +420,7 @@ Deno.test("admission: spec.createNamespace requires a target namespace and valid
   assert.equal((await create({ render, createNamespace: { labels: { team: "a" } } })).code, 201);
 });
 
-Deno.test("C54: a null that kubectl's client-side apply drops from a free-form field causes a warning", async () => {
+Deno.test("a null that kubectl's client-side apply drops from a free-form field causes a warning", async () => {
   await using server = await openServer();
   const annotate = (spec: JsonObject): JsonObject => ({
     annotations: { "kubectl.kubernetes.io/last-applied-configuration": JSON.stringify({ spec }) },

@@ -8,7 +8,7 @@ import { servedKinds } from "../../served_kinds.ts";
 import { MemoryStorage } from "../../storage/mod.ts";
 import { openAdmission } from "./mod.ts";
 
-Deno.test("P1: a stored inCluster Cluster stays writable, with warnings until a permitted user approves it", async () => {
+Deno.test("a stored inCluster Cluster stays writable, with warnings until a permitted user approves it", async () => {
   const storage = new MemoryStorage();
   const key = { namespace: "team", name: "local" };
   const metadata = { ...key, uid: crypto.randomUUID(), generation: 1, creationTimestamp: "2026-01-01T00:00:00Z" };

@@ -120,7 +120,7 @@ test("a push from each provider requests a fetch only for GitRepositories with a
   assert.match(await fixture.call({ body: plain.replace("shop", "none") }), /^200 No GitRepository matches/);
 });
 
-test("P18 accepts curl's form content type, a large GitHub push and an Azure DevOps push", async (fixture) => {
+test("accepts curl's form content type, a large GitHub push and an Azure DevOps push", async (fixture) => {
   const url = "https://git.example/org/team/_git/shop";
   await fixture.add("a-next", { url, ref: { branch: "next" } });
   await fixture.add("b-default", { url });

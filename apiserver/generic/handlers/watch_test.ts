@@ -92,7 +92,7 @@ Deno.test("watch: an idle watch gets a bookmark each minute, with a version it c
   });
 });
 
-Deno.test("C25: a watch from a compacted resourceVersion fails with 410", async () => {
+Deno.test("a watch from a compacted resourceVersion fails with 410", async () => {
   await withServer(async (server) => {
     await server.create(WIDGETS, widget("a"));
     for (let i = 0; i < 5; i++) await server.merge(`${WIDGETS}/a`, { spec: { size: i + 1 } });
@@ -103,7 +103,7 @@ Deno.test("C25: a watch from a compacted resourceVersion fails with 410", async 
   });
 });
 
-Deno.test("C25: losing the storage ends a watch with a 410 ERROR event", async () => {
+Deno.test("losing the storage ends a watch with a 410 ERROR event", async () => {
   await withServer(async (server) => {
     const watch = await server.watch(`${WIDGETS}?watch=1`);
     const next = watch.next();
@@ -116,7 +116,7 @@ Deno.test("C25: losing the storage ends a watch with a 410 ERROR event", async (
   }, { workers: false });
 });
 
-Deno.test("C25: a watch from a future resourceVersion sends a 504 ERROR event with a retry delay", async () => {
+Deno.test("a watch from a future resourceVersion sends a 504 ERROR event with a retry delay", async () => {
   await withServer(async (server) => {
     const watch = await server.watch(`${WIDGETS}?watch=1&resourceVersion=999999`);
     const event = await watch.next();

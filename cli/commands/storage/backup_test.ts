@@ -5,7 +5,7 @@ import { release, withServer, withTempDir } from "../../../tests/support/apiserv
 import { assertRestored, seed, withCli } from "../../../tests/support/storage/backup.ts";
 import { runCommandLine } from "../../program.ts";
 
-Deno.test("P6: backup and restore", (t) =>
+Deno.test("backup and restore", (t) =>
   withTempDir(async (dir) => {
     const file = join(dir, "backup");
     const plain = join(dir, "plain");
@@ -142,7 +142,7 @@ Deno.test("P6: backup and restore", (t) =>
     });
   }));
 
-Deno.test("P6: the standard roles and the loops may neither back up nor restore", () =>
+Deno.test("the standard roles and the loops may neither back up nor restore", () =>
   withServer({}, async (_, as) => {
     const admin = await as("root", "system:masters");
     const apiGroup = "rbac.authorization.k8s.io";

@@ -22,7 +22,7 @@ const set = (name: string, generator: object, source: object) =>
     },
   });
 
-Deno.test("G7: a long name does not block an Application that has no chart", async () => {
+Deno.test("a long name does not block an Application that has no chart", async () => {
   const long = "a".repeat(55);
   const longest = `${"b".repeat(60)}.${"c".repeat(60)}`;
   const { releases, objects, err } = await importObjects(
@@ -41,7 +41,7 @@ Deno.test("G7: a long name does not block an Application that has no chart", asy
   assert.match(err, / 1 not converted/);
 });
 
-Deno.test("G1: Applications with delete hooks are named as a risk to data", async () => {
+Deno.test("Applications with delete hooks are named as a risk to data", async () => {
   const result = await importFiles({
     "apps.yaml": documents(
       application("live", {}, {}, { finalizers: ["post-delete-finalizer.argocd.argoproj.io/cleanup"] }),

@@ -1,11 +1,16 @@
-/** `convoy switch` with Flux's objects on a simulated cluster. `tests/switch` runs the real controllers. */
+/** `convoy switch` with Flux's objects on a simulated cluster. `tests/external/switch` runs the real controllers. */
 import assert from "node:assert/strict";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import { createAs, TOOLS } from "../../../tests/support/cluster/other_tools.ts";
-import { runConvoy } from "../../../tests/support/system/run_convoy.ts";
-import { CONFIG_MAPS, hasCondition, startSystem } from "../../../tests/support/system/system.ts";
-import { HELM_RELEASES, installCrds, KUSTOMIZATIONS, minimalCrd } from "../../../tests/switch/flux_resources.ts";
+import { runConvoy } from "../../../tests/harness/run_convoy.ts";
+import { CONFIG_MAPS, hasCondition, startSystem } from "../../../tests/harness/system.ts";
+import {
+  HELM_RELEASES,
+  installCrds,
+  KUSTOMIZATIONS,
+  minimalCrd,
+} from "../../../tests/external/switch/flux_resources.ts";
 
 type Live = KubeObject & { spec: JsonObject; status?: JsonObject };
 
@@ -84,7 +89,7 @@ Deno.test("convoy switch with Flux on a simulated cluster", async (t) => {
   await add(KUSTOMIZATIONS, "watcher", { healthChecks }, [idOf(HELM_RELEASES, "explicit")]);
   for (const name of APPS) await system.until(name, (release) => hasCondition(release, "InSync", "True"), "a match");
 
-  await t.step("G3: stalled dependents are found, also behind a Kustomization that has no Release", async () => {
+  await t.step("stalled dependents are found, also behind a Kustomization that has no Release", async () => {
     assert.match(await convoySwitch(1, "db"), /HelmRelease default\/web would stall/);
     assert.match(await convoySwitch(1, "infra"), /HelmRelease default\/db would no longer get its spec .* waits for/);
     assert.match(await convoySwitch(1, "sick"), /Kustomization default\/watcher would stall/);

@@ -4,7 +4,7 @@ import { entryId, type ManagedEntry } from "../../../shared/status/inventory/mod
 import { nextCorrection } from "../../../shared/status/release/mod.ts";
 import { DriftCache } from "./drift_cache.ts";
 
-Deno.test("O5: the status lists the 100 most corrected objects, and the others still back off", () => {
+Deno.test("the status lists the 100 most corrected objects, and the others still back off", () => {
   const release = { spec: { interval: "5m", drift: { mode: "Correct" } } } as Release;
   const cache = new DriftCache();
   const drift = { state: "Drifted", checkedRenderRef: "r" };

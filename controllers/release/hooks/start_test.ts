@@ -176,7 +176,7 @@ Deno.test("a ConfigMap hook is recorded before it exists, whichever request or r
   }
 });
 
-Deno.test("C10: with a stale inventory cache, a running hook is neither created again nor treated as finished", async () => {
+Deno.test("with a stale inventory cache, a running hook is neither created again nor treated as finished", async () => {
   await using fixture = await Fixture.start();
   const cached = await fixture.server.inventory("web");
   const first = fixture.process([job("backup")], { cached });

@@ -235,7 +235,7 @@ Deno.test("Renderer", async (t) => {
     assert.equal(getData(await scenario.render("v: fixed")).v, "fixed");
   });
 
-  await t.step("U3: an overlay that an earlier version ignored applies after the next spec change", async () => {
+  await t.step("an overlay that an earlier version ignored applies after the next spec change", async () => {
     await scenario.start("");
     const { release } = scenario;
     const digest = JSON.stringify({ "a.yaml": configMap("") });

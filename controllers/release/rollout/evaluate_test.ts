@@ -74,7 +74,7 @@ Deno.test("evaluateRollout() times out, but succeeds if the objects become healt
   assert.equal(evaluateRollout({ ...late, entries: [entry("a", { state: "Healthy" })] })!.reason, "Succeeded");
 });
 
-Deno.test("C21: evaluateRollout() fails on a degraded object, but waits for the timeout if it was degraded before the rollout", () => {
+Deno.test("evaluateRollout() fails on a degraded object, but waits for the timeout if it was degraded before the rollout", () => {
   const degraded = { state: "Degraded" as const, message: "crash loop" };
   const failed = evaluateRollout({ ...base, entries: [entry("a", degraded)] })!;
   assert.deepEqual([failed.status, failed.reason], ["False", "Failed"]);

@@ -3,7 +3,7 @@ import { type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { createInformerFactory } from "../../../shared/kube/client/mod.ts";
 import { silentLogger, systemClock } from "../../../shared/base/runtime/mod.ts";
 import { eventually } from "../../../tests/support/base/mod.ts";
-import { startSystem } from "../../../tests/support/system/system.ts";
+import { startSystem } from "../../../tests/harness/system.ts";
 import { addIndexes } from "../common/indexes.ts";
 import { enqueueOnDependencyChange } from "./dependents.ts";
 

@@ -312,7 +312,7 @@ Deno.test("with onChange: Queue, the last step advances under endless commits an
   );
 });
 
-Deno.test("C61: whatever happens to the clusters, a revision that fails everywhere stays in the first step", () => {
+Deno.test("whatever happens to the clusters, a revision that fails everywhere stays in the first step", () => {
   fc.assert(
     fc.property(scenario, events, (scenario, events) => {
       const simulation = new Simulation({ ...scenario, sizes: null, approvals: [false, ...scenario.approvals] });

@@ -410,14 +410,14 @@ const TABLE: Record<string, Case> = {
     reason: "ClustersUnreachable",
     message: /a0; restore one, or run convoy approve --skip/,
   },
-  "U2: waits for a step whose clusters are all held": {
+  "waits for a step whose clusters are all held": {
     members: "",
     strategy: { steps: [step(), step()] },
     extra: { members: [onlyInStep(1, member("ah", 0)), onlyInStep(2, member("b", 1))] },
     reason: "WaitingForClusters",
     states: "Waiting Pending",
   },
-  "U1: requires the approval of a step whose clusters are all held": {
+  "requires the approval of a step whose clusters are all held": {
     members: "A bh ch",
     strategy: canary,
     reason: "WaitingForApproval",

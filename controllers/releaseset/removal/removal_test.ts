@@ -126,7 +126,7 @@ Deno.test("planRemoval() counts terminating Releases toward maxDelete, but not t
   assert.deepEqual(summarize({ spec: { ...spec, maxDelete: 1 }, unmatched, before: since(6, 2) }).deletes, ["a"]);
 });
 
-Deno.test("P6: planRemoval() requires a new approval after a restore", () => {
+Deno.test("planRemoval() requires a new approval after a restore", () => {
   const approve = (id: string) => ({ ...spec, approvals: { deletion: { id } } }) as RemovalInput["spec"];
   const { status: before, ...first } = run({ restored: true, spec: approve(run({}).status!.id) });
   assert.deepEqual(first, { ...nothing, blocked: true });

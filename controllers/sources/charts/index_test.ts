@@ -71,7 +71,7 @@ Deno.test("scanIndex() reads the requested charts and describes each invalid ent
   assert.deepEqual(await scan(BLOCK, []), {});
 });
 
-Deno.test("P17 scanIndex() resolves aliases of values in other entries, other charts and top-level keys", async () => {
+Deno.test("scanIndex() resolves aliases of values in other entries, other charts and top-level keys", async () => {
   const text = `---
 defaults: &base {description: R &D}
 entries:

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { ArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
 import { eventually } from "../../../tests/support/base/mod.ts";
-import { startSystem } from "../../../tests/support/system/system.ts";
+import { startSystem } from "../../../tests/harness/system.ts";
 import { FETCH_REQUESTED_AT, GIT_REPOSITORIES, type GitRepository } from "../../../shared/api/mod.ts";
 import { GitSourceReconciler } from "../gitrepository/reconcile.ts";
 import { DependencyReports } from "./dependency_reports.ts";

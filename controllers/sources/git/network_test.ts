@@ -43,7 +43,7 @@ async function resolve(
 
 const gitconfig = (text: string) => (dir: string) => Deno.writeTextFile(join(dir, ".gitconfig"), text).then(() => ({}));
 
-Deno.test("P12 git trusts the CA from the machine's variables and Git settings, and always verifies", async () => {
+Deno.test("git trusts the CA from the machine's variables and Git settings, and always verifies", async () => {
   await using server = await listenOnLoopback(https.createServer(tls, listRefs));
   const url = `https://127.0.0.1:${server.port}/repo.git`;
   const setUps = [
@@ -59,7 +59,7 @@ Deno.test("P12 git trusts the CA from the machine's variables and Git settings, 
   await assert.rejects(resolve(url, unverified), { reason: "CertificateInvalid" });
 });
 
-Deno.test("P14 git uses the proxy variables and http.proxy, and follows Go's NO_PROXY rules", async () => {
+Deno.test("git uses the proxy variables and http.proxy, and follows Go's NO_PROXY rules", async () => {
   await using secure = await listenOnLoopback(https.createServer(tls, listRefs));
   await using plain = await listenOnLoopback(http.createServer(listRefs));
   await using proxy = await startProxy("http", { login: "me:s3cr3t" });
@@ -114,7 +114,7 @@ Deno.test("git reports a sign-in page as a web page", async () => {
   }
 });
 
-Deno.test("P19 a GitRepository waits as long as Retry-After requests", async () => {
+Deno.test("a GitRepository waits as long as Retry-After requests", async () => {
   let headers: Record<string, string> = { "retry-after": "600" };
   await using server = await listenOnLoopback(
     http.createServer((_, response) => response.writeHead(429, headers).end()),
@@ -129,7 +129,7 @@ Deno.test("P19 a GitRepository waits as long as Retry-After requests", async () 
 });
 
 Deno.test(
-  "P4 an endless ref advertisement stops at git's memory limit",
+  "an endless ref advertisement stops at git's memory limit",
   { ignore: Deno.build.os !== "linux" },
   async () => {
     const chunk = `${COMMIT}\trefs/heads/x\n`.repeat(10_000);

@@ -29,7 +29,7 @@ Deno.test("parseAddress() accepts https, http, ssh and user@host:path, and file 
   assert.throws(() => parse("file:///srv/a"), failed("InvalidURL", /not allowed/));
 });
 
-Deno.test("A11 admission and parseAddress() accept the URL forms of git", () => {
+Deno.test("admission and parseAddress() accept the URL forms of git", () => {
   const forms = [
     ["https://org@dev.azure.com/org/My%20Shop/_git/a", "https://dev.azure.com/org/My%20Shop/_git/a", "dev.azure.com"],
     ["https://ann%40mail.example@h:8443/a", "https://h:8443/a", "h:8443"],

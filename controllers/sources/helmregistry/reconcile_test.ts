@@ -122,7 +122,7 @@ test("each failed chart is reported with a reason and a suggested fix", async (e
   assert.match(env.ready.message, /`helm repo add`/);
 });
 
-test("P16 a fetch request bypasses the cached index", async (env, charts) => {
+test("a fetch request bypasses the cached index", async (env, charts) => {
   await charts.add("web", "1.0.0");
   env.put({ url: charts.url });
   env.request(chart("web"));
@@ -137,7 +137,7 @@ test("P16 a fetch request bypasses the cached index", async (env, charts) => {
 });
 
 test(
-  "P17 an unusable entry fails the requests that select it, instead of yielding an older version",
+  "an unusable entry fails the requests that select it, instead of yielding an older version",
   async (env, charts) => {
     await charts.add("web", "1.0.0");
     await charts.add("web", "2.0.0", {}, { description: "x".repeat(300_000) });
@@ -170,7 +170,7 @@ test("credentials are sent only to the repository's own host", async (env, chart
   assert.equal(env.ready.reason, "AuthFailed");
 }, { login });
 
-test("P19 spec.passCredentials sends the credentials to the host of the archives", async (env, charts) => {
+test("spec.passCredentials sends the credentials to the host of the archives", async (env, charts) => {
   await using archives = await ChartRepository.start({ login });
   await archives.add("web", "1.0.0");
   await charts.add("web", "1.0.0", {}, { urls: [`${archives.url}/web-1.0.0.tgz`] });
@@ -265,7 +265,7 @@ test(
   },
 );
 
-test("S7: polling continues after the wall clock is set back, also after a restart", async (env, charts) => {
+test("polling continues after the wall clock is set back, also after a restart", async (env, charts) => {
   await charts.add("web", "1.0.0");
   env.put({ url: charts.url });
   env.request(chart("web"));

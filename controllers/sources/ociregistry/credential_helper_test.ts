@@ -101,7 +101,7 @@ Deno.test("a helper runs only for the namespaces and servers in the allowlist", 
   }
 });
 
-Deno.test("A8 a helper's failure is reported, and its output is only logged", async () => {
+Deno.test("a helper's failure is reported, and its output is only logged", async () => {
   const { ready, log } = await pull({ script: `echo token expired; ${LOGIN}; echo no role >&2; exit 1` });
   assert.match(
     ready,
@@ -114,7 +114,7 @@ Deno.test("A8 a helper's failure is reported, and its output is only logged", as
   assert.match((await pull({ script: "echo hunter2" })).ready, /did not print JSON/);
 });
 
-Deno.test("A8 a denied anonymous request names the helper that had no credentials", async () => {
+Deno.test("a denied anonymous request names the helper that had no credentials", async () => {
   const denyAll: Case["before"] = (_, response) => (response.writeHead(403).end(), true);
   for (
     const script of ["echo credentials not found in native keychain; exit 1", `echo '{"Username":"","Secret":""}'`]

@@ -293,7 +293,7 @@ test("many artifacts are fetched in batches, with a status write after each", as
   assert.equal(env.ready.message, "Fetched all requested artifacts (20)");
 });
 
-test("P19 Retry-After stops the requests for every artifact of the registry", async ({ env, registry }) => {
+test("Retry-After stops the requests for every artifact of the registry", async ({ env, registry }) => {
   const tags = ["a", "b", "c", "d", "e", "f"];
   for (const tag of tags) await registry.pushFiles("team/app", tag, { "a.yaml": "a: 1\n" });
   env.put({ url: `${registry.url}/team` });
@@ -317,7 +317,7 @@ test("P19 Retry-After stops the requests for every artifact of the registry", as
   assert.equal(env.ready.status, "True");
 });
 
-test("P4 a tag list with too many values is rejected before it is parsed", async ({ env, registry }) => {
+test("a tag list with too many values is rejected before it is parsed", async ({ env, registry }) => {
   registry.before = (_, response) => (response.end(`{"tags":[${"{},".repeat(1_100_000)}`), true);
   env.put({ url: `${registry.url}/team` });
   env.request(oci("app", { semver: "1.x" }));

@@ -284,14 +284,14 @@ function actAsHarbor(registry: FakeRegistry, parameters = ""): string[] {
   return queries;
 }
 
-test("A9 without credentials, a challenge proves that the registry is reachable", async ({ registry, client }) => {
+test("without credentials, a challenge proves that the registry is reachable", async ({ registry, client }) => {
   actAsHarbor(registry);
   await client.ping(never);
   registry.before = (_, response) => (response.writeHead(401).end(), true);
   await assert.rejects(client.ping(never), failure("AuthFailed"));
 });
 
-test("A9 a token request has no empty scope", async ({ registry, client }) => {
+test("a token request has no empty scope", async ({ registry, client }) => {
   const queries = actAsHarbor(registry);
   await client.ping(never);
   assert.deepEqual(queries, ["?service=harbor"]);

@@ -102,7 +102,7 @@ Deno.test("parseRegistryAddress() accepts only a host, port and path", () => {
   }
 });
 
-Deno.test("P15 parseRegistryAddress() maps Docker Hub's short name to its API host", () => {
+Deno.test("parseRegistryAddress() maps Docker Hub's short name to its API host", () => {
   for (const host of ["docker.io", "Docker.io:443", "registry-1.docker.io"]) {
     assert.equal(parseRegistryAddress(`oci://${host}/team`, false).origin, "https://registry-1.docker.io");
   }

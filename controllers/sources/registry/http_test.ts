@@ -25,7 +25,7 @@ async function get(url: string, ...[credentials = {}, options]: Partial<Rest>): 
 }
 type Rest = ConstructorParameters<typeof HttpClient> extends [string, ...infer R] ? R : never;
 
-Deno.test("P12 HttpClient trusts SSL_CERT_FILE and uses HTTPS_PROXY", async () => {
+Deno.test("HttpClient trusts SSL_CERT_FILE and uses HTTPS_PROXY", async () => {
   await using server = await listenOnLoopback(https.createServer(tls, ok));
   await using proxy = await startProxy("http", { login: "me:s3cr3t" });
   const SSL_CERT_FILE = await Deno.makeTempFile();
@@ -40,7 +40,7 @@ Deno.test("P12 HttpClient trusts SSL_CERT_FILE and uses HTTPS_PROXY", async () =
   });
 });
 
-Deno.test("P13 HttpClient accepts a self-signed CA certificate as the server's only if it is ca.crt", async () => {
+Deno.test("HttpClient accepts a self-signed CA certificate as the server's only if it is ca.crt", async () => {
   const own = await createSelfSignedServer("127.0.0.1");
   const other = await createSelfSignedServer("127.0.0.1");
   await using server = await listenOnLoopback(https.createServer(own, ok));
@@ -73,7 +73,7 @@ Deno.test("HttpClient presents only its own client certificate, and reports a mi
   }
 });
 
-Deno.test("P4 HttpClient limits a decompressed index, and does not decompress a chart archive", async () => {
+Deno.test("HttpClient limits a decompressed index, and does not decompress a chart archive", async () => {
   const compressed = gzipSync(Buffer.alloc(100_000));
   await using server = await listenOnLoopback(
     http.createServer((_, response) => response.writeHead(200, { "content-encoding": "gzip" }).end(compressed)),

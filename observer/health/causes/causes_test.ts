@@ -80,7 +80,7 @@ async function assertUnchangedByRestart(env: ObserverEnvironment): Promise<void>
   assert.deepEqual(await env.inventory("shop"), before);
 }
 
-Deno.test("O7: a crash loop of the newest revision is reported once, and cleared on recovery", async () => {
+Deno.test("a crash loop of the newest revision is reported once, and cleared on recovery", async () => {
   await using env = await deploy(web, unavailable);
   await addPod(env, await addReplicaSet(env, "9"), "old", crashing(1));
   const set = await addReplicaSet(env, "10");
@@ -104,7 +104,7 @@ Deno.test("O7: a crash loop of the newest revision is reported once, and cleared
   assert.deepEqual([reads(env), (await entry(env)).cause], [[], undefined]);
 });
 
-Deno.test("O7, R12: the scheduler is quoted, even if the Pod is on a later page of a large workload", async () => {
+Deno.test("the scheduler is quoted, even if the Pod is on a later page of a large workload", async () => {
   await using env = await deploy(statefulSet, unavailable);
   for (let i = 0; i < 200; i++) await addPod(env, statefulSet, `a-${i}`);
   const message = "0/3 nodes are available: 3 Insufficient cpu. preemption: 0/3 nodes are available.";
@@ -236,7 +236,7 @@ async function deployStuckPod(
   return { env, pod };
 }
 
-Deno.test("U6: a StatefulSet's failing Pod with an outdated template is named, with the command that deletes it", async () => {
+Deno.test("a StatefulSet's failing Pod with an outdated template is named, with the command that deletes it", async () => {
   const stuck = await deployStuckPod("bad");
   await using env = stuck.env;
   assert.equal(
@@ -248,7 +248,7 @@ Deno.test("U6: a StatefulSet's failing Pod with an outdated template is named, w
   await untilMessage(env, /^0 of 1 ready; container c cannot pull image img:1 \(ImagePullBackOff\)$/);
 });
 
-Deno.test("U6: deleting a Pod is advised only if its replacement gets another template", async () => {
+Deno.test("deleting a Pod is advised only if its replacement gets another template", async () => {
   const partitioned = { updateStrategy: { type: "RollingUpdate", rollingUpdate: { partition: 1 } } };
   const cases: [revision: string, spec: object, isAdvised: boolean][] = [
     ["first", partitioned, false],

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { customResourceDefinitions } from "../../../apiserver/convoy/mod.ts";
 import { startEtcd } from "../../../tests/support/storage/etcd.ts";
-import { readState, startControlPlane } from "../../../tests/kube/control_plane.ts";
+import { readState, startControlPlane } from "../../../tests/external/kube/control_plane.ts";
 import { ROOT } from "../../repository.ts";
 import { readRss, runGoProgram, wait } from "../convoy_process.ts";
 
@@ -15,7 +15,7 @@ export interface Server {
   stop(): Promise<void>;
 }
 
-/** Input of the load generator. Mirrors `Job` in tests/kube/loadgen. */
+/** Input of the load generator. Mirrors `Job` in tests/external/kube/loadgen. */
 export interface Job {
   work: "requests" | "pages" | "watch";
   request: { method: string; path: string; contentType?: string; body?: string };
@@ -30,7 +30,7 @@ export interface Job {
   identity?: boolean;
 }
 
-/** Output of the load generator, with latencies in milliseconds. Mirrors `Result` in tests/kube/loadgen. */
+/** Output of the load generator, with latencies in milliseconds. Mirrors `Result` in tests/external/kube/loadgen. */
 export interface LoadResult {
   requests: number;
   seconds: number;

@@ -2,7 +2,7 @@
 import { GIT_REPOSITORIES, RELEASE_SETS, RELEASES } from "../../../shared/api/mod.ts";
 import type { PlanReport } from "../../../shared/api/plan/report.ts";
 import { TestRepository } from "../../../tests/support/sources/repository.ts";
-import { runConvoy } from "../../../tests/support/system/run_convoy.ts";
+import { runConvoy } from "../../../tests/harness/run_convoy.ts";
 import { median } from "../apiserver/run.ts";
 import { readUsage, wait } from "../convoy_process.ts";
 import { createRow, type Row } from "../rows.ts";

@@ -11,7 +11,7 @@ import {
   type ControlPlaneOptions,
   readState,
   startControlPlane,
-} from "../../../tests/kube/control_plane.ts";
+} from "../../../tests/external/kube/control_plane.ts";
 import { readUsage, startMeasured } from "../convoy_process.ts";
 import { NAMESPACE } from "./apps.ts";
 

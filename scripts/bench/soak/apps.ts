@@ -1,6 +1,6 @@
 /** Generates the applications of the soak. Each version updates a Deployment and replaces a ConfigMap. @module */
 import { helmHook, job } from "../../../tests/support/release/hooks.ts";
-import { configMap, deployment } from "../../../tests/support/system/manifests.ts";
+import { configMap, deployment } from "../../../tests/harness/manifests.ts";
 
 /** The applications' namespace on the target clusters. */
 export const NAMESPACE = "soak";

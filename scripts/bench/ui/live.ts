@@ -2,8 +2,8 @@
 import { type SimClusters, startSimClusters } from "../../../apiserver/simcluster/mod.ts";
 import { silentLogger } from "../../../shared/base/runtime/mod.ts";
 import { TestRepository } from "../../../tests/support/sources/repository.ts";
-import { deployment, namespace } from "../../../tests/support/system/manifests.ts";
-import { System } from "../../../tests/support/system/system.ts";
+import { deployment, namespace } from "../../../tests/harness/manifests.ts";
+import { System } from "../../../tests/harness/system.ts";
 import { startConvoy } from "../convoy_process.ts";
 
 export const LOG_LINES_PER_SECOND = 10_000;

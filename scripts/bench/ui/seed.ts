@@ -4,8 +4,8 @@ import type { Storage } from "../../../apiserver/storage/mod.ts";
 import { GROUP, type Release, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { KubeObject } from "../../../shared/kube/client/mod.ts";
-import { deployment, namespace } from "../../../tests/support/system/manifests.ts";
-import { startSystem } from "../../../tests/support/system/system.ts";
+import { deployment, namespace } from "../../../tests/harness/manifests.ts";
+import { startSystem } from "../../../tests/harness/system.ts";
 
 const APPLICATIONS = 10;
 

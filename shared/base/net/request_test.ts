@@ -28,7 +28,7 @@ Deno.test("sendRequest() sends a body, and returns the status and Retry-After wi
   assert.deepEqual([response.status, response.text, response.retryAfterMs], [307, "POST 127.0.0.1 /a?b ä", 7000]);
 });
 
-Deno.test("P12 sendRequest() trusts SSL_CERT_FILE and SSL_CERT_DIR, unless only the given CA is trusted", async () => {
+Deno.test("sendRequest() trusts SSL_CERT_FILE and SSL_CERT_DIR, unless only the given CA is trusted", async () => {
   await using server = await listenOnLoopback(https.createServer(tls, echo));
   const url = `https://127.0.0.1:${server.port}/`;
   const dir = await Deno.makeTempDir();
@@ -48,7 +48,7 @@ Deno.test("P12 sendRequest() trusts SSL_CERT_FILE and SSL_CERT_DIR, unless only 
 });
 
 for (const scheme of ["http", "https", "socks5"] as const) {
-  Deno.test(`P14 sendRequest() uses a proxy with the scheme ${scheme} and never reveals its credentials`, async () => {
+  Deno.test(`sendRequest() uses a proxy with the scheme ${scheme} and never reveals its credentials`, async () => {
     await using secure = await listenOnLoopback(https.createServer(tls, echo));
     await using plain = await listenOnLoopback(http.createServer(echo));
     await using proxy = await startProxy(scheme, { login: "me:s3cr3t @", tls });
@@ -87,7 +87,7 @@ Deno.test("sendRequest() verifies the certificate of an HTTPS proxy", async () =
   assert.deepEqual(proxy.targets, []);
 });
 
-Deno.test("P4 sendRequest() limits the body, after decompression", async () => {
+Deno.test("sendRequest() limits the body, after decompression", async () => {
   await using server = await listenOnLoopback(http.createServer((request, response) => {
     const body = Buffer.alloc(Number(request.url!.slice(1)), "a");
     response.writeHead(200, { "content-encoding": "gzip" }).end(gzipSync(body));

@@ -34,7 +34,7 @@ Deno.test("the allowlist runs its own executable, whatever directory the kubecon
   assert.equal(authorize(`/tmp/other/${EKS}`).command, "/plugins/aws");
 });
 
-Deno.test("P11 the allowlist rejects other programs, subcommands, files, URLs and variables", () => {
+Deno.test("the allowlist rejects other programs, subcommands, files, URLs and variables", () => {
   assert.throws(() => authorize("cp a b"), /"cp" is not allowed in namespace fleet; .* --credential-plugins$/);
   assert.throws(() => authorize(EKS, {}, CLOUDS, "team"), /"aws" is not allowed in namespace team/);
   for (

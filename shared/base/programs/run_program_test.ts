@@ -4,7 +4,7 @@ import { MAX_CONCURRENT_PLUGINS, runProgram } from "./mod.ts";
 
 const shell = (script: string) => ({ command: "/bin/sh", args: ["-c", script], env: { MY_TOKEN: "hunter2" } });
 
-Deno.test("A8 logsOutput logs the redacted standard output of a failed program, but never its result", async () => {
+Deno.test("logsOutput logs the redacted standard output of a failed program, but never its result", async () => {
   const logger = captureLogger();
   const options = { signal: new AbortController().signal, logger, logsOutput: true };
   await runProgram(shell("echo succeeded"), options);
@@ -14,7 +14,7 @@ Deno.test("A8 logsOutput logs the redacted standard output of a failed program, 
   assert.deepEqual(logger.lines.map(({ fields }) => fields.stdout), ["denied: [redacted]\n[redacted]"]);
 });
 
-Deno.test("A7 plugins share a limit, and another namespace waits for one run at most", async () => {
+Deno.test("plugins share a limit, and another namespace waits for one run at most", async () => {
   const started: string[] = [];
   const hanging = Array.from({ length: 30 }, () => new AbortController());
   const run = (namespace: string | undefined, script: string, { signal } = new AbortController()) =>

@@ -25,7 +25,7 @@ const drift = async (t: TestTarget, manifest: Unstructured, owner = release()) =
 };
 
 for (const manager of ["kubectl-client-side-apply", "helm"]) {
-  Deno.test(`C04: a field set by ${manager} and dropped from the manifest shows in the dry run and is removed`, async () => {
+  Deno.test(`a field set by ${manager} and dropped from the manifest shows in the dry run and is removed`, async () => {
     await using t = await start(manager);
     assert.deepEqual(await drift(t, cfg({ a: "1" })), ["/data/old"]);
     assert.deepEqual(await data(t), { a: "1", old: "x" }, "a dry run changes nothing");
@@ -38,7 +38,7 @@ for (const manager of ["kubectl-client-side-apply", "helm"]) {
   });
 }
 
-Deno.test("C04: fields that Helm 4 applied server-side are adopted", async () => {
+Deno.test("fields that Helm 4 applied server-side are adopted", async () => {
   await using t = await TestTarget.start();
   await t.client.apply(t.resource(cfg({})), cfg({ a: "1", old: "x" }), { fieldManager: "helm" });
   assert.deepEqual(await drift(t, cfg({ a: "1" })), ["/data/old"]);
@@ -47,7 +47,7 @@ Deno.test("C04: fields that Helm 4 applied server-side are adopted", async () =>
   assert.deepEqual(await t.managers(cfg({})), ["convoy/Apply"]);
 });
 
-Deno.test("C04: the last-applied annotation is removed for both the current and the legacy kubectl manager", async () => {
+Deno.test("the last-applied annotation is removed for both the current and the legacy kubectl manager", async () => {
   for (const manager of ["kubectl-client-side-apply", "kubectl"]) {
     await using t = await start(manager, { a: "1", old: "x" }, { annotations: { [LAST_APPLIED]: "{}" } });
     assert.deepEqual(await drift(t, cfg({ a: "1" })), [
@@ -63,7 +63,7 @@ Deno.test("C04: the last-applied annotation is removed for both the current and 
   assert.deepEqual(await data(t), { a: "1", old: "x" }, "without the annotation, kubectl is not adopted");
 });
 
-Deno.test("C04: spec.adoptManagers replaces the default managers, and an empty list disables adoption", async () => {
+Deno.test("spec.adoptManagers replaces the default managers, and an empty list disables adoption", async () => {
   await using t = await start("argo");
   await t.apply(cfg({ a: "1" }));
   assert.deepEqual(await data(t), { a: "1", old: "x" });
@@ -78,7 +78,7 @@ Deno.test("C04: spec.adoptManagers replaces the default managers, and an empty l
   }
 });
 
-Deno.test("C04: fields of unrelated managers are preserved and are not reported as drift", async () => {
+Deno.test("fields of unrelated managers are preserved and are not reported as drift", async () => {
   await using t = await start("helm", { a: "1", old: "x", shared: "s", edited: "e" });
   await t.client.apply(t.resource(cfg({})), cfg({ shared: "s" }), { fieldManager: "other" });
   await t.edit(cfg({}), { data: { edited: "f" } });
@@ -88,7 +88,7 @@ Deno.test("C04: fields of unrelated managers are preserved and are not reported 
   assert.deepEqual(await t.managers(cfg({})), ["convoy/Apply", "edit/Update", "other/Apply"]);
 });
 
-Deno.test("C04: defaults owned by the previous tool are preserved and are not reported as drift", async () => {
+Deno.test("defaults owned by the previous tool are preserved and are not reported as drift", async () => {
   await using t = await TestTarget.start();
   const old = deployment("img:1", { minReadySeconds: 5 }, { tty: true, ports: [{ containerPort: 80 }] });
   await t.client.create(t.resource(old), old, { fieldManager: "kubectl-client-side-apply" });
@@ -102,7 +102,7 @@ Deno.test("C04: defaults owned by the previous tool are preserved and are not re
   assert.deepEqual(after.spec, rest);
 });
 
-Deno.test("C04: adopted list items that the manifest lacks are removed", async () => {
+Deno.test("adopted list items that the manifest lacks are removed", async () => {
   await using t = await TestTarget.start();
   const old = deployment("img:1", {}, { env: [{ name: "A", value: "1" }, { name: "B", value: "2" }] });
   await t.client.create(t.resource(old), old, { fieldManager: "helm" });
@@ -114,7 +114,7 @@ Deno.test("C04: adopted list items that the manifest lacks are removed", async (
   assert.deepEqual(live.spec.template.spec.containers[0]!.env, [{ name: "B", value: "2" }]);
 });
 
-Deno.test("C04: the previous tool's subresource fields are not adopted", async () => {
+Deno.test("the previous tool's subresource fields are not adopted", async () => {
   await using t = await TestTarget.start();
   const web = deployment("img:1");
   await t.client.create(t.resource(web), web, { fieldManager: "helm" });
@@ -124,7 +124,7 @@ Deno.test("C04: the previous tool's subresource fields are not adopted", async (
   assert.deepEqual(await t.managers(web), ["convoy/Apply", "helm/Update"]);
 });
 
-Deno.test("C04 and C02: ignored fields keep their values after adoption", async () => {
+Deno.test("ignored fields keep their values after adoption", async () => {
   await using t = await start("helm");
   const owner = release({ drift: { mode: "Report", ignore: [{ paths: ["/data/old"] }] } });
   assert.deepEqual(await drift(t, cfg({ a: "1" }), owner), []);
@@ -133,7 +133,7 @@ Deno.test("C04 and C02: ignored fields keep their values after adoption", async 
   assert.deepEqual(await data(t), { a: "2", old: "x" });
 });
 
-Deno.test("C04: fields that the previous tool writes during the apply are adopted too", async () => {
+Deno.test("fields that the previous tool writes during the apply are adopted too", async () => {
   await using t = await start("helm");
   let once = true;
   t.before = async (request) => {
@@ -146,7 +146,7 @@ Deno.test("C04: fields that the previous tool writes during the apply are adopte
   assert.deepEqual(await t.managers(cfg({})), ["convoy/Apply"]);
 });
 
-Deno.test("C04: a crash between adoption and apply leaves no stale fields", async () => {
+Deno.test("a crash between adoption and apply leaves no stale fields", async () => {
   await using t = await start("helm");
   let patches = 0;
   t.before = (request) => {
@@ -159,7 +159,7 @@ Deno.test("C04: a crash between adoption and apply leaves no stale fields", asyn
   assert.deepEqual(await data(t), { a: "1" });
 });
 
-Deno.test("C04: an object without managedFields is adopted if spec.adoptManagers lists before-first-apply", async () => {
+Deno.test("an object without managedFields is adopted if spec.adoptManagers lists before-first-apply", async () => {
   await using t = await start("kubectl-create");
   await t.client.patch(t.resource(cfg({})), cfg({}).metadata, {
     type: "merge",
@@ -196,7 +196,7 @@ const dropEmpty = (value: JsonValue): JsonValue => {
   return Object.fromEntries(entries.filter(([, v]) => v !== null && (!isObject(v) || Object.keys(v).length > 0)));
 };
 
-Deno.test("C04: for any previous spec, both the dry run and the apply yield the manifest's spec", async () => {
+Deno.test("for any previous spec, both the dry run and the apply yield the manifest's spec", async () => {
   await using t = await TestTarget.start();
   await t.define("Any");
   let run = 0;

@@ -36,7 +36,7 @@ Deno.test("applyObject() checks the owner of an object that unexpectedly exists"
   assert.deepEqual((await t.live(cfg({}))).data, { a: "1", theirs: "1" });
 });
 
-Deno.test("C12: an object that another Release creates between the read and the apply is not overwritten", async () => {
+Deno.test("an object that another Release creates between the read and the apply is not overwritten", async () => {
   await using t = await TestTarget.start();
   t.before = async (request) => {
     if (request.method !== "PATCH") return;
@@ -156,7 +156,7 @@ Deno.test("applyObject() removes defaulted or foreign fields that are incompatib
   }
 });
 
-Deno.test("C08: applyObject() handles defaulted list keys, one port with two protocols, and duplicate keys", async () => {
+Deno.test("applyObject() handles defaulted list keys, one port with two protocols, and duplicate keys", async () => {
   await using t = await TestTarget.start();
   const ports = (...list: object[]) => deployment("img:1", {}, { ports: list });
   const live = async () =>
@@ -181,7 +181,7 @@ Deno.test("C08: applyObject() handles defaulted list keys, one port with two pro
   assert.deepEqual(await live().then((c) => c.env), twice);
 });
 
-Deno.test("C16: applies and dry runs do not modify the manifest", async () => {
+Deno.test("applies and dry runs do not modify the manifest", async () => {
   await using t = await TestTarget.start();
   const r = release({ drift: { mode: "Report", ignore: [{ paths: ["/data/b"] }] } });
   const secret = object("v1", "Secret", "s", { data: { b: btoa("x") }, stringData: { a: "1" } });

@@ -113,7 +113,7 @@ Deno.test("a Secret that Helm wrote with stringData keeps its values when the ma
   }
 });
 
-Deno.test("C08: lists with duplicate keys are stored as written, next to another manager's items", async () => {
+Deno.test("lists with duplicate keys are stored as written, next to another manager's items", async () => {
   await using t = await TestTarget.start();
   const lists = fc.record({
     env: fc.array(fc.tuple(fc.constantFrom("A", "B"), fc.constantFrom("1", "$(A):2")), { maxLength: 3 }),

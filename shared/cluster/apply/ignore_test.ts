@@ -11,7 +11,7 @@ const summary = (
   { spec }: Spec,
 ) => [spec.replicas, ...spec.template.spec.containers.map((c) => `${c.name}=${c.image}`)];
 
-Deno.test("C02: ignored replicas are preserved, whether or not an autoscaler changed them", async () => {
+Deno.test("ignored replicas are preserved, whether or not an autoscaler changed them", async () => {
   await using t = await TestTarget.start();
   const owner = ignoring("/spec/replicas");
   const v1 = deployment("img:1", { replicas: 2 });
@@ -31,7 +31,7 @@ Deno.test("C02: ignored replicas are preserved, whether or not an autoscaler cha
   assert.deepEqual(summary(await t.live(v1)), [3, "c=img:4"]);
 });
 
-Deno.test("C02: an ignore rule added after creation preserves the live value", async () => {
+Deno.test("an ignore rule added after creation preserves the live value", async () => {
   await using t = await TestTarget.start();
   const v1 = deployment("img:1", { replicas: 2 });
   await t.apply(v1);
@@ -42,7 +42,7 @@ Deno.test("C02: an ignore rule added after creation preserves the live value", a
   assert.deepEqual(summary(await t.live(v1)), [7, "c=img:2"]);
 });
 
-Deno.test("C02: a field of a list item can be ignored by key, index or wildcard", async () => {
+Deno.test("a field of a list item can be ignored by key, index or wildcard", async () => {
   for (const path of ["[name=c]/image", "/0/image", "/*/image"]) {
     await using t = await TestTarget.start();
     const owner = ignoring(`/spec/template/spec/containers${path}`);
@@ -62,7 +62,7 @@ Deno.test("C02: a field of a list item can be ignored by key, index or wildcard"
   }
 });
 
-Deno.test("C02: a Service port can be ignored by name, although the name is not a list key", async () => {
+Deno.test("a Service port can be ignored by name, although the name is not a list key", async () => {
   await using t = await TestTarget.start();
   const owner = ignoring("/spec/ports[name=web]/targetPort");
   const service = (web: number, other: number) =>
@@ -76,7 +76,7 @@ Deno.test("C02: a Service port can be ignored by name, although the name is not 
   assert.deepEqual(ports.map((p) => p.targetPort), [7, 2]);
 });
 
-Deno.test("C02 and C08: a list item that omits a key matches the live item with the default value", async () => {
+Deno.test("a list item that omits a key matches the live item with the default value", async () => {
   await using t = await TestTarget.start();
   const number = { type: "integer" };
   const mode = { type: "string", default: "http" };
@@ -98,7 +98,7 @@ Deno.test("C02 and C08: a list item that omits a key matches the live item with 
   assert.deepEqual(await listeners(), [{ port: 80, mode: "grpc", size: 1 }, { port: 80, mode: "http", size: 2 }]);
 });
 
-Deno.test("C02: a new list item is created with its ignored fields", async () => {
+Deno.test("a new list item is created with its ignored fields", async () => {
   await using t = await TestTarget.start();
   const owner = ignoring("/spec/template/spec/containers/*/image");
   await t.apply(deployment("img:1"), owner);
@@ -110,7 +110,7 @@ Deno.test("C02: a new list item is created with its ignored fields", async () =>
   assert.deepEqual(summary(await t.live(more)), [1, "c=img:1"], "an item dropped from the manifest is removed");
 });
 
-Deno.test("C02: an ignored list item is neither removed nor restored", async () => {
+Deno.test("an ignored list item is neither removed nor restored", async () => {
   await using t = await TestTarget.start();
   const owner = ignoring("/spec/template/spec/containers[name=side]");
   const both = deployment("img:1");
@@ -125,7 +125,7 @@ Deno.test("C02: an ignored list item is neither removed nor restored", async () 
   assert.deepEqual(summary(await t.live(both)), [1, "c=img:3"], "the item removed by a user is not restored");
 });
 
-Deno.test("C02: part of an atomic list in a custom resource can be ignored", async () => {
+Deno.test("part of an atomic list in a custom resource can be ignored", async () => {
   await using t = await TestTarget.start();
   await t.define("Route");
   const route = (weight: number, host = "a") =>
@@ -143,7 +143,7 @@ Deno.test("C02: part of an atomic list in a custom resource can be ignored", asy
   }
 });
 
-Deno.test("C02: ignored map keys keep their values and are not restored after removal", async () => {
+Deno.test("ignored map keys keep their values and are not restored after removal", async () => {
   await using t = await TestTarget.start();
   const owner = ignoring("/data/theirs", "/metadata/annotations/note");
   const cfg = (data?: JsonObject) =>
@@ -163,7 +163,7 @@ Deno.test("C02: ignored map keys keep their values and are not restored after re
   assert.deepEqual(await data() ?? {}, {});
 });
 
-Deno.test("C02: an ignored value is preserved when the manifest drops its parent", async () => {
+Deno.test("an ignored value is preserved when the manifest drops its parent", async () => {
   await using t = await TestTarget.start();
   const owner = ignoring("/spec/strategy/rollingUpdate/maxSurge", "/spec/template/spec/volumes[name=v]");
   const surge = async () => (await t.live<{ spec: { strategy: unknown } }>(deployment())).spec.strategy;
@@ -183,7 +183,7 @@ Deno.test("C02: an ignored value is preserved when the manifest drops its parent
   }
 });
 
-Deno.test("C02: a rotated Secret key can be ignored under data or stringData", async () => {
+Deno.test("a rotated Secret key can be ignored under data or stringData", async () => {
   for (const path of ["/data/token", "/stringData/token", "/data"]) {
     await using t = await TestTarget.start();
     const owner = ignoring(path);
@@ -195,7 +195,7 @@ Deno.test("C02: a rotated Secret key can be ignored under data or stringData", a
   }
 });
 
-Deno.test("C02: ignoring all metadata still applies the name and the owner label", async () => {
+Deno.test("ignoring all metadata still applies the name and the owner label", async () => {
   await using t = await TestTarget.start();
   const cfg = object("v1", "ConfigMap", "cfg", { data: { a: "1" } }, { labels: { team: "x" } });
   const owner = ignoring("/metadata", "/data");
@@ -210,7 +210,7 @@ Deno.test("C02: ignoring all metadata still applies the name and the owner label
   assert.equal((await t.live(cfg)).metadata.labels?.["convoy.kumodo.io/release-uid"], "uid-shop");
 });
 
-Deno.test("C02: another manager can apply an ignored field without a conflict", async () => {
+Deno.test("another manager can apply an ignored field without a conflict", async () => {
   await using t = await TestTarget.start();
   const owner = ignoring("/spec/replicas");
   const web = deployment("img:1", { replicas: 2 });
@@ -222,7 +222,7 @@ Deno.test("C02: another manager can apply an ignored field without a conflict", 
   assert.deepEqual(summary(await t.live(web)), [9, "c=img:2"]);
 });
 
-Deno.test("C02: replicas that an autoscaler sets between the read and the apply are preserved", async () => {
+Deno.test("replicas that an autoscaler sets between the read and the apply are preserved", async () => {
   await using t = await TestTarget.start();
   const owner = ignoring("/spec/replicas");
   const web = deployment("img:1", { replicas: 2 });
@@ -236,7 +236,7 @@ Deno.test("C02: replicas that an autoscaler sets between the read and the apply 
   assert.ok(replicas > 2);
 });
 
-Deno.test("C02: suspending and resuming a Release sets replicas even if they are ignored", async () => {
+Deno.test("suspending and resuming a Release sets replicas even if they are ignored", async () => {
   await using t = await TestTarget.start();
   const drift = { mode: "Report" as const, ignore: [{ paths: ["/spec/replicas"] }] };
   const running = release({ drift });
@@ -291,7 +291,7 @@ const normalize = (content: AnySpec): AnySpec => {
   return a && Object.keys(a).length > 0 ? { ...rest, a } : rest;
 };
 
-Deno.test("C02: after any edit, ignored paths keep their live values and all others match the manifest", async () => {
+Deno.test("after any edit, ignored paths keep their live values and all others match the manifest", async () => {
   await using t = await TestTarget.start();
   await t.define("Any");
   let run = 0;

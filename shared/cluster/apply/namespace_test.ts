@@ -17,7 +17,7 @@ async function getLabels(t: TestTarget, namespace: Unstructured): Promise<Record
   return Object.fromEntries(Object.entries(labels).filter(([key]) => !key.includes("/")));
 }
 
-Deno.test("R9: concurrent Releases create one namespace, and each maintains its own labels", async () => {
+Deno.test("concurrent Releases create one namespace, and each maintains its own labels", async () => {
   await using t = await TestTarget.start();
   const namespace = newNamespace();
   const names = [..."abcdefgh"];
@@ -31,7 +31,7 @@ Deno.test("R9: concurrent Releases create one namespace, and each maintains its 
   assert.deepEqual(await getLabels(t, namespace), { h: "1", all: "1" });
 });
 
-Deno.test("R9: a label changes once all Releases that set it agree, and a disagreement is reported", async () => {
+Deno.test("a label changes once all Releases that set it agree, and a disagreement is reported", async () => {
   await using t = await TestTarget.start();
   const namespace = newNamespace();
   const ensure = (name: string, team: string) =>
@@ -45,7 +45,7 @@ Deno.test("R9: a label changes once all Releases that set it agree, and a disagr
   assert.deepEqual(await getLabels(t, namespace), { team: "blue" });
 });
 
-Deno.test("R9: an existing namespace needs no write, and a rendered one is protected from pruning", async () => {
+Deno.test("an existing namespace needs no write, and a rendered one is protected from pruning", async () => {
   await using t = await TestTarget.start();
   const namespace = newNamespace({ team: "red" });
   await t.client.create(t.resource(namespace), namespace);

@@ -68,7 +68,7 @@ Deno.test("removeObject() reports the deletion timestamp and finalizers of a ter
   assert.equal(t.requests.filter((line) => line.startsWith("DELETE")).length, 1);
 });
 
-Deno.test("C12: an object that was recreated between the read and the delete is not deleted", async () => {
+Deno.test("an object that was recreated between the read and the delete is not deleted", async () => {
   await using t = await start();
   t.before = async ({ method }) => {
     if (method !== "DELETE") return;
@@ -81,7 +81,7 @@ Deno.test("C12: an object that was recreated between the read and the delete is 
   assert.ok(await t.exists());
 });
 
-Deno.test("C12: the wait for a deletion ends when another client recreates the object", async () => {
+Deno.test("the wait for a deletion ends when another client recreates the object", async () => {
   await using t = await start();
   await t.edit(cfg, { metadata: { finalizers: ["demo.example/hold"] } });
   const outcome = await t.remove();

@@ -136,7 +136,7 @@ Deno.test("an owner of a namespace is protected by the contents of that namespac
   assert.match(await t.verdict(tenant), /^hold: its dependent Namespace t1 .*PersistentVolumeClaim t1\/data/);
 });
 
-Deno.test("C34: a custom resource protects its CRD unless it is about to be garbage collected", async () => {
+Deno.test("a custom resource protects its CRD unless it is about to be garbage collected", async () => {
   await using t = await start();
   const crd = await t.client.get<Unstructured>(CRDS, { name: "things.demo.example" });
   const retained =

@@ -39,7 +39,7 @@ function assertStates(groupKind: string, rule: string, expected: StatusesByState
   }
 }
 
-Deno.test("O1: a custom object without a status is Progressing, unless its kind gets none", () => {
+Deno.test("a custom object without a status is Progressing, unless its kind gets none", () => {
   for (const status of [undefined, {}, { conditions: [] }]) {
     const got = assessKind(DATABASE, status, {}, { expectsStatus: () => true });
     assert.equal(got.state, "Progressing");
@@ -59,7 +59,7 @@ Deno.test("O1: a custom object without a status is Progressing, unless its kind 
   }
 });
 
-Deno.test("O1: a CRD promises a status only if that can report health", () => {
+Deno.test("a CRD promises a status only if that can report health", () => {
   const expects = (status: object | undefined, subresources: object = { status: {} }) =>
     crdExpectsStatus({
       spec: {
@@ -79,7 +79,7 @@ Deno.test("O1: a CRD promises a status only if that can report health", () => {
   assert.ok(!expects({ properties: { hits: {} } }));
 });
 
-Deno.test("O2: a failed custom object is Degraded with its message", () => {
+Deno.test("a failed custom object is Degraded with its message", () => {
   assert.deepEqual(assessKind(DATABASE, { phase: "Failed", message: "disk full" }), {
     state: "Degraded",
     message: "status.phase is Failed: disk full (rule: generic)",
@@ -161,7 +161,7 @@ Deno.test("past states in a history of conditions do not count", () => {
   });
 });
 
-Deno.test("O1: a status that only acknowledges the object is Progressing if the CRD declares readiness", () => {
+Deno.test("a status that only acknowledges the object is Progressing if the CRD declares readiness", () => {
   for (const [field, state] of [["conditions", "Progressing"], ["observedGeneration", "Healthy"]] as const) {
     const schema = { openAPIV3Schema: { properties: { status: { properties: { [field]: {} } } } } };
     const crd = { spec: { versions: [{ name: "v1", subresources: { status: {} }, schema }] } };
@@ -207,7 +207,7 @@ Deno.test("a retried error is Progressing for a minute, unless the object was he
   }
 });
 
-Deno.test("R6: a Prometheus is Progressing until it is available", () =>
+Deno.test("a Prometheus is Progressing until it is available", () =>
   assertStates("monitoring.coreos.com/Prometheus", "Prometheus operator", {
     Progressing: [
       {},
@@ -219,7 +219,7 @@ Deno.test("R6: a Prometheus is Progressing until it is available", () =>
     Degraded: ["Available=False", "Available=True Reconciled=False"],
   }, { replicas: 2 }));
 
-Deno.test("O13: pausing a Deployment does not hide an outage", () => {
+Deno.test("pausing a Deployment does not hide an outage", () => {
   const state = (status: object) =>
     assess(deployment(2, { ...status, observedGeneration: 2 }, { replicas: 2, paused: true }), { healthyGeneration: 1 })
       .state;
@@ -232,7 +232,7 @@ Deno.test("O13: pausing a Deployment does not hide an outage", () => {
   assert.equal(state(conditions("ReplicaFailure=True")), "Degraded");
 });
 
-Deno.test("O13: pausing a custom object does not hide a failure", () => {
+Deno.test("pausing a custom object does not hide a failure", () => {
   const failed = conditions("Ready=False:BuildFailed", { observedGeneration: 1 });
   for (const spec of [{ paused: true }, { suspend: true }]) {
     assertStates(DATABASE, "generic", {

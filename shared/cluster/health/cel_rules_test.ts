@@ -93,7 +93,7 @@ Deno.test("healthRules: an expression that exceeds the cost limit is rejected", 
   assert.equal(assessWithRules(app({ l: [1, 2, 3] }), rule({ healthy: slow })).state, "Healthy");
 });
 
-Deno.test("P3: a rule that is too costly on any object is rejected, and a stored one reports the limit", () => {
+Deno.test("a rule that is too costly on any object is rejected, and a stored one reports the limit", () => {
   const healthy = COSTLY_EXPRESSIONS["list concatenation"];
   assert.match(healthRuleError(healthy)!, /^even on an empty object, .* exceeds the cost limit of 200,000/);
   const { state, message } = assessWithRules(app({}), rule({ healthy }));

@@ -25,7 +25,7 @@ async function getVersion(data: Buffer): Promise<unknown> {
   return await client.raw({ method: "GET", path: "/version" }).finally(() => client.close());
 }
 
-Deno.test("R11 a kubeconfig Secret may be UTF-16, and the error for another encoding names it", async () => {
+Deno.test("a kubeconfig Secret may be UTF-16, and the error for another encoding names it", async () => {
   await using server = await listenOnLoopback(http.createServer((_, response) => response.end('{"gitVersion":"v1"}')));
   assert.deepEqual(await getVersion(Buffer.from(`\ufeff${kubeconfig(server.port)}`, "utf16le")), { gitVersion: "v1" });
   await assert.rejects(getVersion(Buffer.from(kubeconfig(server.port), "latin1")), {
@@ -33,7 +33,7 @@ Deno.test("R11 a kubeconfig Secret may be UTF-16, and the error for another enco
   });
 });
 
-Deno.test("P4 the response of a target cluster is limited", async () => {
+Deno.test("the response of a target cluster is limited", async () => {
   await using server = await listenOnLoopback(http.createServer((_, response) => response.end("x".repeat(17 << 20))));
   await assert.rejects(getVersion(Buffer.from(kubeconfig(server.port))), {
     message: `Cannot read a response from http://127.0.0.1:${server.port}: it exceeds the limit of 16 MiB`,

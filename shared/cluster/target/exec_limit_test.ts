@@ -66,7 +66,7 @@ async function startFleet(size: number) {
   };
 }
 
-Deno.test("A7 the plugins of 100 Clusters run eight at a time, and every Cluster gets its credentials", async () => {
+Deno.test("the plugins of 100 Clusters run eight at a time, and every Cluster gets its credentials", async () => {
   await using fleet = await startFleet(100);
   const results = Promise.all(fleet.names.map((name) => fleet.request(name)));
   await fleet.whenStarted(MAX_CONCURRENT_PLUGINS);
@@ -76,7 +76,7 @@ Deno.test("A7 the plugins of 100 Clusters run eight at a time, and every Cluster
   assert.equal(Math.max(...fleet.readRuns().map(({ running }) => running)), MAX_CONCURRENT_PLUGINS);
 });
 
-Deno.test("A7 a deleted Cluster's plugin is killed or never starts, and another namespace gets the turn", async () => {
+Deno.test("a deleted Cluster's plugin is killed or never starts, and another namespace gets the turn", async () => {
   await using fleet = await startFleet(20);
   using cleanup = new DisposableStack();
   const { env, names } = fleet;
@@ -107,7 +107,7 @@ Deno.test("A7 a deleted Cluster's plugin is killed or never starts, and another 
   assert.ok(fleet.readRuns().every(({ name }) => name !== waiting));
 });
 
-Deno.test("A7 the wait for other plugins does not time out a plan's request", async () => {
+Deno.test("the wait for other plugins does not time out a plan's request", async () => {
   await using fleet = await startFleet(2 * MAX_CONCURRENT_PLUGINS + 1);
   const { clock, targets } = fleet.env;
   const background = createBackgroundTargets(targets, { clock, clusters: { get: () => undefined } });

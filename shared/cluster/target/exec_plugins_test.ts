@@ -28,7 +28,7 @@ const allow = (command: string): Partial<TargetsOptions> => ({
   ),
 });
 
-Deno.test("P11 a plugin runs only if it is allowed and its credentials go to an allowed server", async () => {
+Deno.test("a plugin runs only if it is allowed and its credentials go to an allowed server", async () => {
   await using plugin = await standInProgram("plugin", 'touch "$DIR/ran"; exit 1');
   const rejected = /^Cluster fleet\/prod cannot be used: .* key "kubeconfig": the plugin "plugin" is not allowed in/;
   assert.match(await requestError(allow("other"), { command: plugin.path }), rejected);
@@ -46,7 +46,7 @@ Deno.test("P11 a plugin runs only if it is allowed and its credentials go to an 
   assert.match(await requestError(allow(plugin.path), { command: "plugin" }), /exited with code 1/);
 });
 
-Deno.test("P11 an allowed plugin gets a minimal environment, and --allow-exec-plugins the full one", async () => {
+Deno.test("an allowed plugin gets a minimal environment, and --allow-exec-plugins the full one", async () => {
   await using plugin = await standInProgram("plugin", 'env > "$DIR/env"; exit 1');
   const variables = async (options: Partial<TargetsOptions>) => {
     await requestError(options, { command: plugin.path });
@@ -59,7 +59,7 @@ Deno.test("P11 an allowed plugin gets a minimal environment, and --allow-exec-pl
   assert.deepEqual(Object.keys(Deno.env.toObject()).filter((name) => /^\w+$/.test(name) && !all.includes(name)), []);
 });
 
-Deno.test("P11 a failed plugin's standard error reaches only the log, bounded and redacted", async () => {
+Deno.test("a failed plugin's standard error reaches only the log, bounded and redacted", async () => {
   await using plugin = await standInProgram(
     "kubelogin",
     `echo from-stdout

@@ -42,7 +42,7 @@ async function withFile(data: string | Uint8Array, use: (path: string) => Promis
   await use(path).finally(() => Deno.remove(path));
 }
 
-Deno.test("P12 a kubeconfig without a CA trusts SSL_CERT_FILE, and one with a CA trusts only that", async () => {
+Deno.test("a kubeconfig without a CA trusts SSL_CERT_FILE, and one with a CA trusts only that", async () => {
   await using server = await listenOnLoopback(http2.createSecureServer(tls, (_, response) => response.end("ok")));
   const cluster = { server: `https://127.0.0.1:${server.port}` };
   const pinned = { ...cluster, "certificate-authority-data": btoa((await createTestCa()).ca) };
@@ -53,7 +53,7 @@ Deno.test("P12 a kubeconfig without a CA trusts SSL_CERT_FILE, and one with a CA
   });
 });
 
-Deno.test("P14 a kubeconfig uses its proxy-url, or else HTTPS_PROXY", async () => {
+Deno.test("a kubeconfig uses its proxy-url, or else HTTPS_PROXY", async () => {
   await using server = await listenOnLoopback(http2.createSecureServer(tls, (_, response) => response.end("ok")));
   await using company = await startProxy("http");
   await using own = await startProxy("socks5");
@@ -84,7 +84,7 @@ Deno.test("selectClusterProxy() never proxies the pod's own cluster, and ignores
   assert.equal(selectClusterProxy(new URL("https://10.96.0.2"), { ALL_PROXY: "proxy:3128" }), undefined);
 });
 
-Deno.test("P11 an exec plugin receives the cluster's exec extension as spec.cluster.config", async () => {
+Deno.test("an exec plugin receives the cluster's exec extension as spec.cluster.config", async () => {
   await using server = await listenOnLoopback(http.createServer((request, response) => {
     response.end(atob(request.headers.authorization!.slice("Bearer ".length)));
   }));
@@ -106,7 +106,7 @@ Deno.test("P11 an exec plugin receives the cluster's exec extension as spec.clus
   }
 });
 
-Deno.test("R11 kubeconfigFileTransport() reads UTF-16", async () => {
+Deno.test("kubeconfigFileTransport() reads UTF-16", async () => {
   await using server = await listenOnLoopback(http.createServer((_, response) => response.end("ok")));
   const text = `\ufeff${kubeconfig({ server: `http://127.0.0.1:${server.port}` })}`;
   await withFile(new Uint8Array(Uint16Array.from(text, (char) => char.charCodeAt(0)).buffer), async (path) => {
@@ -136,7 +136,7 @@ function writeEndlessly(response: http.ServerResponse, chunk: string): void {
 const LIMITS = { objectBytes: 2 ** 17, pageBytes: 2 ** 18, values: 1000, listBytes: 2 ** 20, listObjects: 50 };
 
 for (const protocol of ["h2", "http"] as const) {
-  Deno.test(`P4 an endless response over ${protocol} fails with the server and the limit`, async () => {
+  Deno.test(`an endless response over ${protocol} fails with the server and the limit`, async () => {
     let status = 200;
     let open = 0;
     const handler: http.RequestListener = (_, response) => {
@@ -163,7 +163,7 @@ for (const protocol of ["h2", "http"] as const) {
   });
 }
 
-Deno.test("P4 the number of JSON values is limited, and text in strings does not count", async () => {
+Deno.test("the number of JSON values is limited, and text in strings does not count", async () => {
   const handler: http.RequestListener = (request, response) => {
     const many = Array.from({ length: 2000 }, () => ({ a: "\\" }));
     response.end(JSON.stringify(request.url === "/values" ? many : JSON.stringify(many)));
@@ -174,7 +174,7 @@ Deno.test("P4 the number of JSON values is limited, and text in strings does not
   });
 });
 
-Deno.test("P4 a list of large objects is read in smaller pages, up to a total size and count", async () => {
+Deno.test("a list of large objects is read in smaller pages, up to a total size and count", async () => {
   let item = { metadata: { name: "x".repeat(30_000) } };
   let isEmpty = false;
   const handler: http.RequestListener = (request, response) => {
@@ -197,7 +197,7 @@ Deno.test("P4 a list of large objects is read in smaller pages, up to a total si
   });
 });
 
-Deno.test("P4 events after the initial ones do not count toward the limits of a list", async () => {
+Deno.test("events after the initial ones do not count toward the limits of a list", async () => {
   const end = { type: "BOOKMARK", object: { metadata: { annotations: { "k8s.io/initial-events-end": "true" } } } };
   const events = [end, ...Array(100).fill({ type: "MODIFIED", object: { metadata: { name: "x".repeat(20_000) } } })];
   const handler: http.RequestListener = (_, response) => response.end(events.map((e) => JSON.stringify(e)).join("\n"));
@@ -206,7 +206,7 @@ Deno.test("P4 events after the initial ones do not count toward the limits of a 
   });
 });
 
-Deno.test("P19 the client waits until the date in Retry-After", async () => {
+Deno.test("the client waits until the date in Retry-After", async () => {
   const clock = new FakeClock();
   const delays: number[] = [];
   const handler: http.RequestListener = (_, response) => {

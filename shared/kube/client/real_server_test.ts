@@ -163,7 +163,7 @@ for (const [name, createFixture] of [["in process", inProcess], ["over TLS", ove
     }
   });
 
-  Deno.test(`C25: an informer ${name} catches up after a disconnect, with and without compaction`, async () => {
+  Deno.test(`an informer ${name} catches up after a disconnect, with and without compaction`, async () => {
     const fixture = await createFixture();
     const { transport, hold } = makeInterruptible(fixture.transport);
     const abort = new AbortController();

@@ -166,7 +166,7 @@ Deno.test("runLeaderElection() renews the Lease during shutdown until the leader
   assert.equal(clock.pending, 0);
 });
 
-Deno.test("P10: overlapping role sets run each role once, and never next to a holder of the entire Lease", async () => {
+Deno.test("overlapping role sets run each role once, and never next to a holder of the entire Lease", async () => {
   const clock = new FakeClock();
   const server = createTinyServer();
   const running = new Set<string>();

@@ -21,7 +21,7 @@ const hard = (name: string, linkname: string): TarEntry => ({ header: { name, ty
 const isUnsafeEntry = (entry: string) => (e: unknown) =>
   e instanceof ArtifactError && e.problem === "Unsafe" && e.message.includes(`"${entry}"`);
 
-Deno.test("C28: a symlink within the root is preserved", async () => {
+Deno.test("a symlink within the root is preserved", async () => {
   const { tree, contents } = await unpack([file("bin/a", "exe"), link("bin/b", "a")]);
   assert.deepEqual(tree.map((e) => [e.path, e.mode, e.link]), [["bin/a", "100644", undefined], [
     "bin/b",
@@ -31,7 +31,7 @@ Deno.test("C28: a symlink within the root is preserved", async () => {
   assert.deepEqual(contents, ["exe"]);
 });
 
-Deno.test("C28: an archive with an escaping or conflicting entry is rejected, and the error names the entry", async () => {
+Deno.test("an archive with an escaping or conflicting entry is rejected, and the error names the entry", async () => {
   await assert.rejects(unpack([link("out", "/tmp/victim"), file("out/x")]), isUnsafeEntry("out"));
   await assert.rejects(unpack([link("l1", "l2"), link("l2", "../.."), file("l1/x")]), isUnsafeEntry("l2"));
   await assert.rejects(unpack([link("l1", "l2"), file("l1/x")]), isUnsafeEntry("l1/x"));
@@ -43,7 +43,7 @@ Deno.test("C28: an archive with an escaping or conflicting entry is rejected, an
   await assert.rejects(unpack([link("out", "/tmp"), file("out/x")], { links: "any" }), isUnsafeEntry("out/x"));
 });
 
-Deno.test("C28: redundant path components and hard links to symlinks within the root are accepted", async () => {
+Deno.test("redundant path components and hard links to symlinks within the root are accepted", async () => {
   const { tree } = await unpack([file("./a/./x"), file("a//y"), link("a/l", "x"), hard("b", "a/l"), link("c", "a/x")]);
   assert.deepEqual(tree.map((e) => [e.path, e.link]), [
     ["a/x", undefined],
@@ -172,7 +172,7 @@ Deno.test("putArchive() strips leading directories from paths and hard link targ
   await assert.rejects(put(await packTar([link("web/l", "../x")]) as Uint8Array, { strip: 1 }), isUnsafeEntry("l"));
 });
 
-Deno.test("C28: the limits stop decompression bombs of zeros, directories and empty files", async () => {
+Deno.test("the limits stop decompression bombs of zeros, directories and empty files", async () => {
   const limits = { totalBytes: 10_000, entries: 10 };
   const many = (type: "directory" | "file") =>
     packTar(Array.from({ length: 11 }, (_, i): TarEntry => ({ header: { name: `f${i}`, type, size: 0 } })));

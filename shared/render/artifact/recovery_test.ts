@@ -9,7 +9,7 @@ const ref = (digest: string, peer = "old") => ({
   url: `http://${peer}.test/`,
 });
 
-Deno.test("P9: a silent peer delays one read, and neither later reads nor those from its successor", async () => {
+Deno.test("a silent peer delays one read, and neither later reads nor those from its successor", async () => {
   const clock = new FakeClock();
   const recovery = new ArtifactRecovery(clock);
   const never = new Promise(() => {});
@@ -18,7 +18,7 @@ Deno.test("P9: a silent peer delays one read, and neither later reads nor those 
   assert.equal(await recovery.wait(ref("a", "new"), Promise.resolve("tree")), "tree");
 });
 
-Deno.test("P9: a missing artifact fails two minutes after the last one was recovered", async () => {
+Deno.test("a missing artifact fails two minutes after the last one was recovered", async () => {
   const clock = new FakeClock();
   const recovery = new ArtifactRecovery(clock);
   const read = (digest: string) => recovery.wait(ref(digest), Promise.reject(new ArtifactError("FetchFailed", "down")));

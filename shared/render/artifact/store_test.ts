@@ -79,7 +79,7 @@ Deno.test("an artifact's digest depends on content, path and mode, but not on ti
     assert.notEqual(await putDirectory(store, join(dir, "1")), one);
   }));
 
-Deno.test("C28: a symlink is readable only if its target is within the root", () =>
+Deno.test("a symlink is readable only if its target is within the root", () =>
   withFolder(async (dir) => {
     await writeFile(join(dir, "secret"), "TOP");
     const source = await write(join(dir, "src"), { "chart/Chart.yaml": "c", "bin/a": "exe" });

@@ -24,7 +24,7 @@ function read(render: object) {
   return new ValuesReader({ get } as unknown as KubeClient, systemClock).read(release, true);
 }
 
-Deno.test("R11: valuesFrom decodes UTF-16 and rejects Windows-1252 by name, even if the entry is optional", async () => {
+Deno.test("valuesFrom decodes UTF-16 and rejects Windows-1252 by name, even if the entry is optional", async () => {
   for (const kind of ["Secret", "ConfigMap"]) {
     const readValues = async (key: string) =>
       (await read({ helm: { valuesFrom: [{ kind, name: kind, key, optional: true }] } })).values[0]?.text;

@@ -22,7 +22,7 @@ const json = (name: string) =>
 const CHART = { "Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n" };
 const sopsFile = (name: string) => Deno.readTextFileSync(new URL(`../sops/testdata/${name}`, import.meta.url));
 
-Deno.test("R11: file forms", async (t) => {
+Deno.test("file forms", async (t) => {
   const engines = createEngines({ workers: 1 });
   const prepare = (files: Files, settings: RenderSettings = {}, context: Partial<RenderContext> = {}) => {
     const listed = Object.entries(files).map(([path, data]) => ({

@@ -16,7 +16,7 @@ async function render(texts: readonly string[], settings: RenderSettings = {}) {
   });
 }
 
-Deno.test("P4: a manifest with millions of values fails by name", async () => {
+Deno.test("a manifest with millions of values fails by name", async () => {
   await assert.rejects(
     render([`${object(0)}x:\n${"- {a: 1}\n".repeat(3e6)}`]),
     /0\.yaml:1:1: .*limit of 2,000,000 lines/,
@@ -28,7 +28,7 @@ Deno.test("the parser stops at its limit, before it reaches the rest of the docu
   assert.throws(() => parseDocuments(`a: [${"1,".repeat(1.1e6)} }`), /limit of 1,000,000 keys and values/);
 });
 
-Deno.test("P4: the bytes of aliases count, also across files", async () => {
+Deno.test("the bytes of aliases count, also across files", async () => {
   await assert.rejects(render([object(0) + aliases(900)]), /0\.yaml:\d+:4: .*limit of 64 MiB.*aliases/);
   await assert.rejects(render([object(0) + aliases(9)]), /0\.yaml:1: ConfigMap "a0" exceeds .*3 MiB for one object/);
   await assert.rejects(render(times(30, (i) => object(i) + aliases(4))), /26\.yaml:\d+:\d+: .*limit of 64 MiB[^(]*$/);

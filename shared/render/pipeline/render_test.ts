@@ -82,7 +82,7 @@ const steps: Record<string, (fixture: Fixture) => Promise<void>> = {
     await assert.rejects(render(files, "just", { type: "Helm" }), /just: there is no Chart\.yaml/);
   },
 
-  "C01, C05: both engines produce the same scalar types as kubectl": async ({ render }) => {
+  "both engines produce the same scalar types as kubectl": async ({ render }) => {
     const data = "apiVersion: demo.example/v1\nkind: Lease\n" +
       'metadata: {name: big, namespace: t1, annotations: {build: "1e3"}}\n' +
       "spec: {expiryMs: 3600000, serial: 9007199254740993, mode: 0644, flag: on, word: 'on', zero: '0123'}\n";
@@ -245,7 +245,7 @@ const steps: Record<string, (fixture: Fixture) => Promise<void>> = {
     assert.deepEqual(names(objects), ["ConfigMap/default/a"]);
   },
 
-  "R9: overrideNamespace moves objects and the references to them": async ({ render }) => {
+  "overrideNamespace moves objects and the references to them": async ({ render }) => {
     const files = source({
       "m/a.yaml": `{apiVersion: v1, kind: ServiceAccount, metadata: {name: app, namespace: default}}
 ---

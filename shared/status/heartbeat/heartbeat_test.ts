@@ -84,7 +84,7 @@ async function setUpShards() {
   return { ...connected, a, b };
 }
 
-Deno.test("O3: a dead loop is stale within 30 s, and immediately for a restarted reader", async () => {
+Deno.test("a dead loop is stale within 30 s, and immediately for a restarted reader", async () => {
   const { kill, staleAfter, startMonitor } = await setUp();
   kill();
   assert.equal(await staleAfter(1, startMonitor()), "a,b");
@@ -129,7 +129,7 @@ Deno.test("a loop that keeps crashing before its first result is down", async ()
   assert.equal(monitor.isUp("health"), false);
 });
 
-Deno.test("P9: a failover makes nothing stale, but gates wait for the new holder's results", async () => {
+Deno.test("a failover makes nothing stale, but gates wait for the new holder's results", async () => {
   const { kill, confirmed, startLoop, staleAfter } = await setUp();
   kill();
   for (let i = 0; i < 18; i++) assert.deepEqual([await staleAfter(1), confirmed()], ["", ""]);
@@ -219,7 +219,7 @@ Deno.test("an unsharded observer needs no permission to list Leases", async () =
 });
 
 for (const [direction, ms] of [["back", -3_600_000], ["forward", 3_600_000]] as const) {
-  Deno.test(`S7: a wall clock that is set ${direction} interrupts neither heartbeats nor confirmations`, async () => {
+  Deno.test(`a wall clock that is set ${direction} interrupts neither heartbeats nor confirmations`, async () => {
     const { clock, sender, assertNoGap, confirmed, monitor } = await setUp();
     sender.expect("a");
     assert.equal(confirmed(), "");
@@ -231,7 +231,7 @@ for (const [direction, ms] of [["back", -3_600_000], ["forward", 3_600_000]] as 
     assert.equal(monitor.recoveredAt("health", release("a")), 0);
   });
 
-  Deno.test(`S7: a wall clock that is set ${direction} hides neither an overdue Release nor a dead loop`, async () => {
+  Deno.test(`a wall clock that is set ${direction} hides neither an overdue Release nor a dead loop`, async () => {
     const { clock, sender, kill, staleAfter, startLoop, monitor } = await setUp();
     sender.expect("b");
     clock.shiftWallClock(ms);

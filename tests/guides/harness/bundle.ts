@@ -5,7 +5,7 @@ import { mkdir, readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { SPLIT_BUNDLE } from "../../../scripts/build/split_bundle.ts";
 import { findFiles, isProductSource, ROOT } from "../../../scripts/repository.ts";
-import { cacheDir } from "../../kube/binaries.ts";
+import { cacheDir } from "../../external/kube/binaries.ts";
 
 const MAX_AGE_MS = 86_400_000;
 

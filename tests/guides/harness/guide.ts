@@ -6,9 +6,9 @@ import { type SimCluster, type SimClusters, startSimClusters } from "../../../ap
 import { bundleCommand } from "../../../cli/common/self.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import type { KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
-import { kubectl } from "../../kube/binaries.ts";
+import { kubectl } from "../../external/kube/binaries.ts";
 import { type FencedBlock, fencedBlocks, readPage } from "../../support/docs/markdown.ts";
-import { startSystem, type System, type SystemOptions } from "../../support/system/system.ts";
+import { startSystem, type System, type SystemOptions } from "../../harness/system.ts";
 import { cachedBundle } from "./bundle.ts";
 import { containsOutput } from "./output.ts";
 import { quote, Shell } from "./shell.ts";

@@ -3,16 +3,9 @@ import assert from "node:assert/strict";
 import { type Cluster, CLUSTERS, type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { ignoreNotFound, type KubeClient, type Resource } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
-import { describeFailure, listPaths, LiveReads } from "../../support/system/live_reads.ts";
-import { configMap, namespace } from "../../support/system/manifests.ts";
-import {
-  CONFIG_MAPS,
-  DEPLOYMENTS,
-  hasCondition,
-  NS,
-  type System,
-  targetResource,
-} from "../../support/system/system.ts";
+import { describeFailure, listPaths, LiveReads } from "../../harness/fixtures/live_reads.ts";
+import { configMap, namespace } from "../../harness/manifests.ts";
+import { CONFIG_MAPS, DEPLOYMENTS, hasCondition, NS, type System, targetResource } from "../../harness/system.ts";
 import { POD_LOG, WAIT } from "./sites.ts";
 
 // deno-lint-ignore no-explicit-any

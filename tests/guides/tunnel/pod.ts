@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { PASSWD } from "../../../scripts/image/config.ts";
 import { SECRETS } from "../../../shared/api/mod.ts";
 import type { KubeClient, Resource } from "../../../shared/kube/client/mod.ts";
-import { CONFIG_MAPS, DEPLOYMENTS } from "../../support/system/system.ts";
+import { CONFIG_MAPS, DEPLOYMENTS } from "../../harness/system.ts";
 
 // deno-lint-ignore no-explicit-any
 type Manifest = any;

@@ -4,10 +4,10 @@ import { startSimClusters } from "../../../apiserver/simcluster/mod.ts";
 import { bundleCommand } from "../../../cli/common/self.ts";
 import { RELEASES } from "../../../shared/api/mod.ts";
 import { createKubeClient, type KubeClient, kubeconfigFileTransport } from "../../../shared/kube/client/mod.ts";
-import { type ControlPlane, startControlPlane } from "../../kube/control_plane.ts";
+import { type ControlPlane, startControlPlane } from "../../external/kube/control_plane.ts";
 import { createTestCa, eventually } from "../../support/base/mod.ts";
 import { TestRepository } from "../../support/sources/repository.ts";
-import { System } from "../../support/system/system.ts";
+import { System } from "../../harness/system.ts";
 import { cachedBundle } from "../harness/bundle.ts";
 import { HUB_ADDRESSES, IN_HUB, routeService } from "./network.ts";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type RunningApiServer, startApiServer, type StartApiServerOptions } from "../../../apiserver/mod.ts";
-import { kubectl as kubectlPath } from "../../kube/binaries.ts";
+import { kubectl as kubectlPath } from "../../external/kube/binaries.ts";
 
 export interface KubectlResult {
   code: number;

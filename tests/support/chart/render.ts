@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { ROOT } from "../../../scripts/repository.ts";
 import { parseDocuments, parseYaml } from "../../../shared/base/yaml/mod.ts";
-import { goProgram } from "../../kube/binaries.ts";
+import { goProgram } from "../../external/kube/binaries.ts";
 import { readPage, yamlExamples } from "../docs/markdown.ts";
 import { run } from "../node/run.ts";
 

@@ -1,6 +1,6 @@
 /**
  * Fixtures for the apply tests. The target is an in-process API server by default, and a real control plane when
- * `tests/kube/apply` runs the tests.
+ * `tests/external/kube/apply` runs the tests.
  * @module
  */
 import assert from "node:assert/strict";

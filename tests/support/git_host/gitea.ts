@@ -11,7 +11,7 @@ import {
 import { eventually } from "../base/mod.ts";
 import { freePort } from "../base/ports.ts";
 import { condaBin } from "../programs/conda.ts";
-import { NS, type System } from "../system/system.ts";
+import { NS, type System } from "../../harness/system.ts";
 import type { FakeGitHost } from "./fake_git_host.ts";
 
 export const REPO = "repos/team/apps";

@@ -20,7 +20,7 @@ import {
 import type { RoleContext } from "../../../shared/role/mod.ts";
 import { FakeClock } from "../base/fake_clock.ts";
 import { captureLogger, eventually } from "../base/mod.ts";
-import { NS, startSystem, type System } from "../system/system.ts";
+import { NS, startSystem, type System } from "../../harness/system.ts";
 import { Receiver } from "./receiver.ts";
 
 export const SIGNING_KEY = "whsec_" + btoa("a dummy key with thirty-two byte");

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { cacheDir } from "../../kube/binaries.ts";
+import { cacheDir } from "../../external/kube/binaries.ts";
 
 const ENVIRONMENTS = {
   node: [

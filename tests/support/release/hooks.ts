@@ -1,5 +1,5 @@
 /** Manifests and observations for tests of hooks. @module */
-import type { Simulation } from "../../crash/simulation.ts";
+import type { Simulation } from "../../harness/simulation.ts";
 
 type Annotations = Record<string, string>;
 

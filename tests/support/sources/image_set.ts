@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { API_VERSION, OCI_REGISTRIES, RELEASE_SETS, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { ignoreNotFound, type KubeObject } from "../../../shared/kube/client/mod.ts";
-import { deployment, namespace } from "../system/manifests.ts";
-import { runConvoy } from "../system/run_convoy.ts";
-import { DEPLOYMENTS, NS, startSystem, type System } from "../system/system.ts";
+import { deployment, namespace } from "../../harness/manifests.ts";
+import { runConvoy } from "../../harness/run_convoy.ts";
+import { DEPLOYMENTS, NS, startSystem, type System } from "../../harness/system.ts";
 
 export const IMAGE = { name: "web", registry: "team", repository: "web", semver: "1.x" };
 export const STEPS = [

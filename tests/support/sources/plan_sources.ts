@@ -9,7 +9,7 @@ import { createInformerFactory } from "../../../shared/kube/client/mod.ts";
 import { DiskArtifactStore, readAccessKey } from "../../../shared/render/artifact/mod.ts";
 import type { RoleContext } from "../../../shared/role/mod.ts";
 import { FakeClock } from "../base/fake_clock.ts";
-import { NS, type System } from "../system/system.ts";
+import { NS, type System } from "../../harness/system.ts";
 
 export class PlanProcess {
   readonly artifacts: DiskArtifactStore;

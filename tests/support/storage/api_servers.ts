@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { formatKubeconfig } from "../../../apiserver/startup/kubeconfig.ts";
 import { createKubeClient, type KubeClient, kubeconfigTransport } from "../../../shared/kube/client/mod.ts";
-import { ServerProcess } from "../../faults/server_process.ts";
+import { ServerProcess } from "../../random/faults/server_process.ts";
 import { type Etcd, type EtcdVersion, startEtcd } from "./etcd.ts";
 import { freePort } from "../base/ports.ts";
 

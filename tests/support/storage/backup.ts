@@ -4,7 +4,7 @@ import type { RunningApiServer, StartApiServerOptions } from "../../../apiserver
 import { API_VERSION, CONFIG_MAPS, RELEASE_INVENTORIES, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import type { KubeClient, KubeObject } from "../../../shared/kube/client/mod.ts";
 import { release, withServer, withTempDir } from "../apiserver/server.ts";
-import { type CommandResult, runConvoy } from "../system/run_convoy.ts";
+import { type CommandResult, runConvoy } from "../../harness/run_convoy.ts";
 
 /** Starts a server, and passes an administrator's command line and client to `run`. */
 export async function withCli<T>(

@@ -1,10 +1,10 @@
 /**
- * Runs a real etcd on loopback for tests. Version 3.7 is built from tests/kube/etcd, 3.6 comes from the reference
+ * Runs a real etcd on loopback for tests. Version 3.7 is built from tests/external/kube/etcd, 3.6 comes from the reference
  * control plane, and 3.4 from Debian.
  * @module
  */
 import { join } from "node:path";
-import { cacheDir, goProgram } from "../../kube/binaries.ts";
+import { cacheDir, goProgram } from "../../external/kube/binaries.ts";
 import { freePort } from "../base/ports.ts";
 
 /** The newest and the oldest supported version. Tests that name no version use 3.6. */

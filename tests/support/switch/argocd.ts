@@ -7,7 +7,7 @@ import {
   type Resource,
 } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../base/mod.ts";
-import { targetResource } from "../system/system.ts";
+import { targetResource } from "../../harness/system.ts";
 
 const CRDS = targetResource(
   "apiextensions.k8s.io",

@@ -4,10 +4,10 @@ import { type Application, APPLICATIONS } from "../../../cli/switch/argocd/appli
 import { CONFIG_MAPS, type ConfigMap, type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { Http1Agent } from "../../../shared/kube/client/http/http1.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
-import { patch } from "../../whole/platform/patch.ts";
-import { configMap } from "../system/manifests.ts";
-import type { CommandResult } from "../system/run_convoy.ts";
-import { SimulatedSet } from "../system/simulated_set.ts";
+import { patch } from "../../harness/platform/patch.ts";
+import { configMap } from "../../harness/manifests.ts";
+import type { CommandResult } from "../../harness/run_convoy.ts";
+import { SimulatedSet } from "../../harness/simulated_set.ts";
 import { AUTOMATED, CASCADE, create, installKind, LOCAL } from "./argocd.ts";
 
 const HOOK_FINALIZER = "pre-delete-finalizer.argocd.argoproj.io";

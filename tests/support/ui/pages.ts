@@ -1,6 +1,6 @@
 /** Navigates the UI's pages and performs actions as a user would. @module */
 import type { Locator } from "playwright-core";
-import type { System } from "../system/system.ts";
+import type { System } from "../../harness/system.ts";
 import type { Page } from "./browser.ts";
 
 export const see = (page: Page, text: string | RegExp): Promise<void> =>

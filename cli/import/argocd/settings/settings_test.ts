@@ -101,7 +101,7 @@ const INSTALLATIONS: Record<string, Record<string, string>> = {
 };
 
 for (const [name, files] of Object.entries(INSTALLATIONS)) {
-  Deno.test(`G6: Argo CD's settings are read from ${name}`, async () => {
+  Deno.test(`Argo CD's settings are read from ${name}`, async () => {
     const { releases: { web }, err } = await importFiles({ ...APPS, ...files });
     assert.deepEqual(web!.drift.ignore, [{ group: "apps", kind: "Deployment", paths: ["/spec/replicas"] }], err);
     assert.deepEqual(web!.dependsOn, [{ name: "db" }]);
@@ -109,7 +109,7 @@ for (const [name, files] of Object.entries(INSTALLATIONS)) {
   });
 }
 
-Deno.test("G6: the summary says what was assumed if settings are missing or cannot be read", async () => {
+Deno.test("the summary says what was assumed if settings are missing or cannot be read", async () => {
   assert.match(readSummary(await importFiles(APPS), "Can change"), /found no argocd-cm.*assumed.*-f/);
   const partial = await importFiles({
     ...APPS,

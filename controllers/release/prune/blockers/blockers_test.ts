@@ -10,7 +10,7 @@ function object(kind: string, name: string, spec: object, status: object = {}): 
   return { apiVersion: "v1", kind, metadata, spec, status } as Unstructured;
 }
 
-Deno.test("C37: findValueHolders() blames a stale Ingress only if removing it resolves the webhook's denial", async () => {
+Deno.test("findValueHolders() blames a stale Ingress only if removing it resolves the webhook's denial", async () => {
   const ingress = (name: string, host = "shop.example") => object("Ingress", name, { rules: [{ host }] });
   const holders = async (denial: string, otherError?: string) => {
     const message = `admission webhook "validate.example" denied the request: ${denial}`;
@@ -26,7 +26,7 @@ Deno.test("C37: findValueHolders() blames a stale Ingress only if removing it re
   assert.deepEqual(await holders(`${taken} apps/old`, "annotation is invalid"), []);
 });
 
-Deno.test("C37: findWorkloadBlockers() requires a pending pod that waits for what an old pod holds", async () => {
+Deno.test("findWorkloadBlockers() requires a pending pod that waits for what an old pod holds", async () => {
   const volumes = [{ persistentVolumeClaim: { claimName: "data" } }];
   const old = object("Pod", "old", { volumes, nodeName: "a" }, { phase: "Running" });
   const isBlocked = async (spec: object, status: object = {}, mode = "ReadWriteOnce") => {

@@ -9,7 +9,7 @@ const SYNC_OPTIONS = "argocd.argoproj.io/sync-options";
 const config = (data: JsonObject = {}, metadata: object = {}) => object("v1", "ConfigMap", "cfg", { data }, metadata);
 
 for (const section of ["annotations", "labels"]) {
-  Deno.test(`C40: IfNotPresent in ${section} creates an object and never updates it`, async () => {
+  Deno.test(`IfNotPresent in ${section} creates an object and never updates it`, async () => {
     await using t = await TestTarget.start();
     const manifest = config({ key: "placeholder" }, { [section]: { [SSA]: "ifnotpresent" } });
     assert.equal((await t.apply(manifest)).kind, "created");
@@ -19,7 +19,7 @@ for (const section of ["annotations", "labels"]) {
     assert.deepEqual((await t.converge(config({ key: "new" }))).data, { key: "new" });
   });
 
-  Deno.test(`C40: ssa: Ignore and reconcile: disabled in ${section} work on the manifest and the live object`, async () => {
+  Deno.test(`ssa: Ignore and reconcile: disabled in ${section} work on the manifest and the live object`, async () => {
     for (const [key, value] of [[SSA, "Ignore"], [RECONCILE, "disabled"]] as const) {
       await using t = await TestTarget.start();
       await t.apply(config({ a: "1" }, { [section]: { [key]: value } }));
@@ -43,7 +43,7 @@ Deno.test("the source ends a pause by enabling reconciliation, or by dropping a 
   assert.deepEqual((await t.converge(resumed)).data, { a: "3" });
 });
 
-Deno.test("C40: a manifest that is marked as partial preserves the fields of Helm and kubectl", async () => {
+Deno.test("a manifest that is marked as partial preserves the fields of Helm and kubectl", async () => {
   const options = ["ClientSideApplyMigration=false", "ServerSideApply=true, Validate=false"];
   for (const annotations of [{ [SSA]: "Merge" }, ...options.map((value) => ({ [SYNC_OPTIONS]: value }))]) {
     await using t = await TestTarget.start();
@@ -66,7 +66,7 @@ Deno.test("Validate=false turns an unknown field into a warning", async () => {
   }
 });
 
-Deno.test("C40: unsupported options and misspelled values are listed", () => {
+Deno.test("unsupported options and misspelled values are listed", () => {
   const annotations = {
     [SYNC_OPTIONS]: "Prune=false, Replace=true,Delet=false",
     "argocd.argoproj.io/ignore-healthcheck": "true",

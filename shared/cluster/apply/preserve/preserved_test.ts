@@ -15,7 +15,7 @@ function sentSpec(apiVersion: string, kind: string, spec: JsonObject, liveSpec: 
   return withoutIgnoredPaths(desired, live, resolveApplyPolicy(release(), desired, live, {})).body.spec;
 }
 
-Deno.test("O12: an APIService keeps its injected CA bundle and its TLS verification", () => {
+Deno.test("an APIService keeps its injected CA bundle and its TLS verification", () => {
   const send = (spec: JsonObject) =>
     sentSpec("apiregistration.k8s.io/v1", "APIService", { service, ...spec }, { service, caBundle: INJECTED });
   assert.deepEqual(send({ caBundle: "Cg==" }), { service });
@@ -23,7 +23,7 @@ Deno.test("O12: an APIService keeps its injected CA bundle and its TLS verificat
   assert.deepEqual(send({ caBundle: OWN }), { service, caBundle: OWN });
 });
 
-Deno.test("O12: a conversion webhook keeps its injected CA bundle", () => {
+Deno.test("a conversion webhook keeps its injected CA bundle", () => {
   const spec = (config: JsonObject) => ({ conversion: { webhook: { clientConfig: { service, ...config } } } });
   const send = (caBundle: string | null) =>
     sentSpec("apiextensions.k8s.io/v1", "CustomResourceDefinition", spec({ caBundle }), spec({ caBundle: INJECTED }));

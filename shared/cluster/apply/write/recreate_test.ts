@@ -20,7 +20,7 @@ const expectApiError = async (promise: Promise<unknown>): Promise<StatusError> =
   return error;
 };
 
-Deno.test("C07: a Job whose template changed is rejected with a hint, and recreated if its manifest opts in", async () => {
+Deno.test("a Job whose template changed is rejected with a hint, and recreated if its manifest opts in", async () => {
   await using t = await TestTarget.start();
   await t.apply(job("a"));
   const { metadata: { uid } } = await t.live(job(""));
@@ -44,7 +44,7 @@ Deno.test("C07: a Job whose template changed is rejected with a hint, and recrea
   assert.equal((await t.apply(job("b", ENABLED))).kind, "unchanged");
 });
 
-Deno.test("C07: adding a field to a Job's template recreates the Job", async () => {
+Deno.test("adding a field to a Job's template recreates the Job", async () => {
   await using t = await TestTarget.start();
   await t.apply(job("a", ENABLED));
   const more = job("a", ENABLED);
@@ -55,7 +55,7 @@ Deno.test("C07: adding a field to a Job's template recreates the Job", async () 
   assert.match(JSON.stringify(await t.live(more)), /"env":\[{"name":"A","value":"1"}\]/);
 });
 
-Deno.test("C07: the error for an immutable Secret includes the remediation hint", async () => {
+Deno.test("the error for an immutable Secret includes the remediation hint", async () => {
   await using t = await TestTarget.start();
   const secret = (value: string) => object("v1", "Secret", "s", { immutable: true, stringData: { a: value } });
   await t.apply(secret("hush"));
@@ -65,7 +65,7 @@ Deno.test("C07: the error for an immutable Secret includes the remediation hint"
   );
 });
 
-Deno.test("C07: the old object is not deleted if the new one would be rejected or onRecreate fails", async () => {
+Deno.test("the old object is not deleted if the new one would be rejected or onRecreate fails", async () => {
   await using t = await TestTarget.start();
   await t.apply(job("a", ENABLED));
   const { metadata: { uid } } = await t.live(job(""));
@@ -90,7 +90,7 @@ const apiError = (code: number, message: string, causes: object[] = []) =>
     ...(causes.length > 0 ? { details: { causes } } : {}),
   });
 
-Deno.test("C07: an invalid manifest deletes nothing, even if it opts in to recreation", async () => {
+Deno.test("an invalid manifest deletes nothing, even if it opts in to recreation", async () => {
   await using t = await TestTarget.start();
   const service = (spec: object) => object("v1", "Service", "api", { spec }, ENABLED);
   await t.apply(service({ ports: [{ port: 80 }], selector: { app: "api" } }));
@@ -101,7 +101,7 @@ Deno.test("C07: an invalid manifest deletes nothing, even if it opts in to recre
   assert.ok(!t.requests.some((request) => request.startsWith("DELETE")));
 });
 
-Deno.test("C07: recreation waits for the old object's finalizers", async () => {
+Deno.test("recreation waits for the old object's finalizers", async () => {
   await using t = await TestTarget.start();
   await t.apply(job("a", ENABLED));
   await t.edit(job(""), { metadata: { finalizers: ["demo.example/hold"] } });
@@ -116,7 +116,7 @@ Deno.test("C07: recreation waits for the old object's finalizers", async () => {
   assert.equal(await image(t), "b");
 });
 
-Deno.test("C07: a shutdown or crash after the deletion does not prevent the creation", async () => {
+Deno.test("a shutdown or crash after the deletion does not prevent the creation", async () => {
   await using t = await TestTarget.start();
   await t.apply(job("a", ENABLED));
   const shutdown = new AbortController();
@@ -134,7 +134,7 @@ Deno.test("C07: a shutdown or crash after the deletion does not prevent the crea
   assert.equal((await t.apply(job("c", ENABLED))).kind, "created");
 });
 
-Deno.test("C07: a field that admission rewrites on creation does not cause repeated recreation", async () => {
+Deno.test("a field that admission rewrites on creation does not cause repeated recreation", async () => {
   await using t = await TestTarget.start();
   // Simulate a mutating webhook that pins images only on creation.
   const pinImage = (manifest: Unstructured) =>
@@ -159,7 +159,7 @@ Deno.test("C07: a field that admission rewrites on creation does not cause repea
   assert.ok((await t.apply(job("b", ENABLED)) as { recreated?: true }).recreated);
 });
 
-Deno.test("C12: an object that another client recreated is not deleted", async () => {
+Deno.test("an object that another client recreated is not deleted", async () => {
   await using t = await TestTarget.start();
   await t.apply(job("a", ENABLED));
   let theirs: string | undefined;

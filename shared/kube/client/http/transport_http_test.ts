@@ -309,7 +309,7 @@ Deno.test("httpTransport() verifies the CA and the server name unless insecure i
 });
 
 for (const scheme of ["http", "https", "socks5"] as const) {
-  Deno.test(`P14 httpTransport() connects through a ${scheme}:// proxy and still verifies the server`, async () => {
+  Deno.test(`httpTransport() connects through a ${scheme}:// proxy and still verifies the server`, async () => {
     await using proxy = await startProxy(scheme, { login: "me:s3cr3t pass", tls: serverCert });
     const get = async (url: string, proxyUrl: string, serverName = "api.example") => {
       const transport = connect(url, { tls: { ca: authority.ca, serverName, proxy: new URL(proxyUrl) } });

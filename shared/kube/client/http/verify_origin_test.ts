@@ -67,7 +67,7 @@ function sendEach(client: KubeClient, resource: Resource): (() => Promise<unknow
   ];
 }
 
-Deno.test("A1 a proxy's response is a TransportError for every request, even if discovery gets through", async () => {
+Deno.test("a proxy's response is a TransportError for every request, even if discovery gets through", async () => {
   for (const [name, response] of Object.entries(PROXY_RESPONSES)) {
     for (const client of [connect(response), connect(response, discovery("v1"))]) {
       for (const send of [MAPS, WIDGETS].flatMap((resource) => sendEach(client, resource))) {
@@ -77,7 +77,7 @@ Deno.test("A1 a proxy's response is a TransportError for every request, even if 
   }
 });
 
-Deno.test("A1 discovery fails if a proxy answers any one of its requests", async () => {
+Deno.test("discovery fails if a proxy answers any one of its requests", async () => {
   for (const [name, response] of Object.entries(PROXY_RESPONSES)) {
     for (const path of Object.keys(discovery("v1"))) {
       const client = connect(response, { ...discovery("v1"), [path]: response });
@@ -90,7 +90,7 @@ Deno.test("A1 discovery fails if a proxy answers any one of its requests", async
   }
 });
 
-Deno.test("A1 an object is absent on a Status that names it or its namespace, and on no other", async () => {
+Deno.test("an object is absent on a Status that names it or its namespace, and on no other", async () => {
   const get = (details: object) => connect(status(404, "NotFound", "not found", details)).get(WIDGETS, KEY);
   for (const kind of ["widgets", "Widget"]) {
     await assert.rejects(get({ name: "web", group: "x.test", kind }), { reason: "NotFound" });
@@ -102,7 +102,7 @@ Deno.test("A1 an object is absent on a Status that names it or its namespace, an
   await assert.rejects(get({ name: "web", group: "y.test", kind: "widgets" }), TransportError);
 });
 
-Deno.test("A1 a kind is unserved only if discovery lacks it, and its objects only if no version is left", async () => {
+Deno.test("a kind is unserved only if discovery lacks it, and its objects only if no version is left", async () => {
   await assert.rejects(connect(NO_ROUTE, discovery()).get(WIDGETS, KEY), { reason: "NotFound" });
   await assert.rejects(connect(NO_ROUTE, discovery("v2")).list(WIDGETS), { reason: "NotFound" });
   await assert.rejects(connect(NO_ROUTE, discovery("v2")).delete(WIDGETS, KEY), {
@@ -113,7 +113,7 @@ Deno.test("A1 a kind is unserved only if discovery lacks it, and its objects onl
   await assert.rejects(connect({ ...NO_ROUTE, headers: AUDITED }, discovery("v1")).get(WIDGETS, KEY), { code: 503 });
 });
 
-Deno.test("A1 an object is not absent while discovery lacks both the old and the new version of its CRD", async () => {
+Deno.test("an object is not absent while discovery lacks both the old and the new version of its CRD", async () => {
   const crd = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/widgets.x.test";
   const get = (routes: Record<string, ProxyResponse>) =>
     connect({ ...NO_ROUTE, headers: AUDITED }, routes).get(WIDGETS, KEY);
@@ -138,7 +138,7 @@ Deno.test("A1 an object is not absent while discovery lacks both the old and the
   });
 });
 
-Deno.test("A1 a 404 with which admission rejects a write does not mean that the object is absent", async () => {
+Deno.test("a 404 with which admission rejects a write does not mean that the object is absent", async () => {
   const denial = status(404, "NotFound", 'admission webhook "policy.test" denied the request: no such team');
   await assert.rejects(connect(denial).delete(MAPS, KEY), { code: 400, message: /no such team/ });
   const noRole = status(404, "NotFound", 'roles.x.test "r" not found', { name: "r", group: "x.test", kind: "roles" });
@@ -148,7 +148,7 @@ Deno.test("A1 a 404 with which admission rejects a write does not mean that the 
   });
 });
 
-Deno.test("A1 a 503 Status without an Audit-Id is from a proxy if the server's responses have one", async () => {
+Deno.test("a 503 Status without an Audit-Id is from a proxy if the server's responses have one", async () => {
   const unavailable = status(503, "ServiceUnavailable", "error trying to reach service: cluster agent disconnected");
   const client = connect(unavailable, { "/version": json(200, { gitVersion: "v1" }, AUDITED) });
   await assert.rejects(client.get(MAPS, KEY), { name: "StatusError" });
@@ -156,7 +156,7 @@ Deno.test("A1 a 503 Status without an Audit-Id is from a proxy if the server's r
   await assert.rejects(client.get(MAPS, KEY), TransportError);
 });
 
-Deno.test("S6 a response whose body is cut off keeps its status code", async () => {
+Deno.test("a response whose body is cut off keeps its status code", async () => {
   const cutOff = (status: number, headers = {}) =>
     sendEach(connect({ status, headers, body: "" }, discovery(), true), MAPS);
   for (const send of cutOff(401)) await assert.rejects(send, { code: 401, reason: "Unauthorized" });

@@ -42,7 +42,7 @@ Deno.test("informer paginates a consistent list and falls back to a full list wh
 });
 
 for (const form of ["as an HTTP status", "as an ERROR event in the stream"] as const) {
-  Deno.test(`C25: informer relists after a 410 ${form} and reports the deletions that it missed`, async () => {
+  Deno.test(`informer relists after a 410 ${form} and reports the deletions that it missed`, async () => {
     using s = await setupSynced();
     if (form === "as an HTTP status") {
       s.stream.break(new TransportError("broken"));
@@ -60,7 +60,7 @@ for (const form of ["as an HTTP status", "as an ERROR event in the stream"] as c
   });
 }
 
-Deno.test("C25: informer backs off after repeated 410 responses", async () => {
+Deno.test("informer backs off after repeated 410 responses", async () => {
   using s = await setupSynced();
   s.stream.send({ type: "ERROR", object: { ...GONE.status } as never });
   const started = s.clock.now();
@@ -75,7 +75,7 @@ Deno.test("C25: informer backs off after repeated 410 responses", async () => {
   assert(s.clock.now() - started >= 30_000, `6 rounds in ${s.clock.now() - started} ms`);
 });
 
-Deno.test("C25: informer backs off and then relists when watches close immediately without an event", async () => {
+Deno.test("informer backs off and then relists when watches close immediately without an event", async () => {
   using s = await setupSynced();
   s.stream.end();
   const started = s.clock.now();
@@ -94,7 +94,7 @@ Deno.test("C25: informer backs off and then relists when watches close immediate
   assert.deepEqual(s.script.log, ["list", "watch 100", "watch 100", "watch 100", "list"]);
 });
 
-Deno.test("C25: informer resumes from the last bookmark after a watch timeout, without relisting", async () => {
+Deno.test("informer resumes from the last bookmark after a watch timeout, without relisting", async () => {
   using s = await setupSynced();
   s.stream.send(bookmark("900"));
   await s.clock.advance(300_000);
@@ -104,7 +104,7 @@ Deno.test("C25: informer resumes from the last bookmark after a watch timeout, w
   assert.deepEqual(s.events, []);
 });
 
-Deno.test("C25: informer resumes from the same version after an idle watch without bookmarks times out", async () => {
+Deno.test("informer resumes from the same version after an idle watch without bookmarks times out", async () => {
   using s = await setupSynced();
   await s.clock.advance(300_000);
   s.stream.end();
@@ -141,7 +141,7 @@ for (const watchList of [false, true]) {
   });
 }
 
-Deno.test("C25: informer discards a list that is older than the last observed version", async () => {
+Deno.test("informer discards a list that is older than the last observed version", async () => {
   using s = await setupSynced();
   s.stream.send(event("ADDED", createTestObject("c", "700")), { type: "ERROR", object: { ...GONE.status } as never });
   await s.clock.advance(0);
@@ -171,7 +171,7 @@ Deno.test("informer assumes a restore from backup and accepts the tenth stale li
   assert.equal(s.informer.size, 1);
 });
 
-Deno.test("C25: 504 too large resource version falls back to a list without a version, with backoff and jitter", async () => {
+Deno.test("504 too large resource version falls back to a list without a version, with backoff and jitter", async () => {
   let random = 0;
   using s = await setupSynced({ random: () => random });
   s.stream.break(new TransportError("broken"));

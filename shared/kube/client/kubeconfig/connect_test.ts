@@ -74,7 +74,7 @@ Deno.test("kubeconfigTransport() replaces all kubeconfig impersonation headers w
   transport.close();
 });
 
-Deno.test("P2: a request cannot impersonate a user that the kubeconfig's own user may not impersonate", async () => {
+Deno.test("a request cannot impersonate a user that the kubeconfig's own user may not impersonate", async () => {
   await using server = await startEchoServer(false);
   const transport = kubeconfigTransport(config(server.url, { token: "t", as: "bot" }), { label: "x" });
   const response = await transport.request({ method: "GET", path: "/", headers: { "impersonate-user": "other" } });

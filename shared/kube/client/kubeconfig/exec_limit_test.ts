@@ -5,7 +5,7 @@ import { createKubeClient, kubeconfigTransport } from "../mod.ts";
 
 const API_VERSION = "client.authentication.k8s.io/v1";
 
-Deno.test("A7 a wait for other plugins counts toward no time limit, and ends when the client is closed", async () => {
+Deno.test("a wait for other plugins counts toward no time limit, and ends when the client is closed", async () => {
   await using server = Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen() {} },
     () => Response.json({ gitVersion: "v1" }),

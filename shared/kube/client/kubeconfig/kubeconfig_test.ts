@@ -217,7 +217,7 @@ Deno.test("parseKubeconfig() does not look up ./plugin in PATH for a kubeconfig 
   );
 });
 
-Deno.test("R11 parseKubeconfig() reads booleans and merge keys like kubectl, and keeps words in string fields", () => {
+Deno.test("parseKubeconfig() reads booleans and merge keys like kubectl, and keeps words in string fields", () => {
   const text = (insecure: string) => `
 current-context: no
 defaults: &defaults {server: "https://h"}

@@ -26,7 +26,7 @@ Deno.test("manifests are accepted in the forms that kubectl reads", async () => 
   }
 });
 
-Deno.test("R8: a label or an annotation without a value is an empty string", async () => {
+Deno.test("a label or an annotation without a value is an empty string", async () => {
   const { objects } = await renderManifests([file(`${yaml("a")}  labels: {version: }\n  annotations:\n    note:\n`)]);
   assert.deepEqual([objects[0]!.metadata.labels, objects[0]!.metadata.annotations], [{ version: "" }, { note: "" }]);
 });

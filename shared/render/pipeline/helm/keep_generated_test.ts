@@ -21,7 +21,7 @@ Deno.test("generated values are preserved", async (t) => {
     return await renderRelease(job, { engines, earlier: async (object) => createCounterpartFinder(earlier)(object) });
   };
 
-  await t.step("R3: a checksum changes exactly when the Secret that it covers does", async () => {
+  await t.step("a checksum changes exactly when the Secret that it covers does", async () => {
     const chart = {
       "a.yaml": secret("a", 'stringData: {password: "{{ randAlphaNum 16 }}", user: {{ .Values.a }}}'),
       "b.yaml": secret("b", 'data: {token: "{{ randBytes 16 }}", host: {{ b64enc .Values.b }}}'),

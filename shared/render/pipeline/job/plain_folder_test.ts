@@ -38,7 +38,7 @@ Deno.test("folders of kustomizations, inline patches and Jsonnet", async (t) => 
 });
 
 const steps: Record<string, (render: Render) => Promise<void>> = {
-  "R7 each subfolder is built, and files that it does not list are ignored": async (render) => {
+  "each subfolder is built, and files that it does not list are ignored": async (render) => {
     const files = {
       "apps/a/kustomization.yaml": "resources: [a.yaml, inner]\nnamePrefix: x-\n",
       "apps/a/a.yaml": configMap("a"),
@@ -92,7 +92,7 @@ const steps: Record<string, (render: Render) => Promise<void>> = {
     assert.deepEqual(names(await render(files, { kustomize })), ["x-a"]);
   },
 
-  "R10 Jsonnet is evaluated with its imports and variables": async (render) => {
+  "Jsonnet is evaluated with its imports and variables": async (render) => {
     const files = {
       "apps/main.jsonnet": `local k = import "k.libsonnet";
         function(count, suffix="") [k.map("m" + i + suffix, importstr 'sub/text.txt') for i in std.range(1, count)]`,
@@ -122,7 +122,7 @@ const steps: Record<string, (render: Render) => Promise<void>> = {
     assert.notEqual(await digest({ "top.json": "{}" }), await digest({}));
   },
 
-  "R10 Jsonnet that is not enabled is named": async (render) => {
+  "Jsonnet that is not enabled is named": async (render) => {
     const files = { "apps/app.jsonnet": "{}" };
     const message = /apps\/app.jsonnet: Jsonnet is not evaluated: set render/;
     await assert.rejects(render(files), message);

@@ -228,7 +228,7 @@ Deno.test("large integers and nulls in manifests are preserved", async () => {
   assert.deepEqual(objects[0]!.spec, { serial: 9007199254740993n, gone: null, empty: {} });
 });
 
-Deno.test("C05: manifests are parsed with YAML 1.1 booleans and octal numbers", async () => {
+Deno.test("manifests are parsed with YAML 1.1 booleans and octal numbers", async () => {
   const { objects } = await renderManifests(files({
     "c05.yaml": `apiVersion: v1
 kind: Pod

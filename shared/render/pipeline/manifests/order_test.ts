@@ -4,7 +4,7 @@ import { applyOrder, applyRank } from "../mod.ts";
 
 const object = (apiVersion: string, kind: string, name = "x") => ({ apiVersion, kind, metadata: { name } });
 
-Deno.test("C14: core Namespaces and CRDs are applied before a custom kind named Namespace", () => {
+Deno.test("core Namespaces and CRDs are applied before a custom kind named Namespace", () => {
   const objects = [
     object("bus.vendor.example/v1", "Namespace", "queue"),
     object("v1", "Namespace", "team"),

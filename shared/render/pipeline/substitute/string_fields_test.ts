@@ -11,7 +11,7 @@ function substitute(value: string, ...objects: object[]): Unstructured {
 const metadata = { name: "a" };
 const secret = (text: string): object => ({ apiVersion: "v1", kind: "Secret", metadata, stringData: { k: text } });
 
-Deno.test("C55: a field that must be a string receives the variable's exact text", () => {
+Deno.test("a field that must be a string receives the variable's exact text", () => {
   const values = "123456789|007|1.10|1e3|0x1F|true|no|null|2024-01-01|[a]|{a: 1}|a: b|*a|&a|#a|a #b|@a|'a".split("|");
   for (const value of values) {
     assert.deepEqual(substitute(value, secret("${V}")).stringData, { k: value });

@@ -1,0 +1,88 @@
+/** Controls the pod in tools.yaml. @module */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { type CertAndKey, createTestCa, type TestCa } from "../../support/base/certs.ts";
+import type { Pod, PodCluster } from "../../support/node/pod_cluster.ts";
+import { kubernetesProgram, run } from "../../support/node/run.ts";
+
+export const TOOLS_IMAGE = "localhost/convoy-tools:test";
+const NAMESPACE = "e2e-tools";
+
+export class Tools implements AsyncDisposable {
+  /** The pod's IP address. */
+  address = "";
+
+  private constructor(readonly cluster: PodCluster, private readonly authority: TestCa) {}
+
+  static async start(cluster: PodCluster): Promise<Tools> {
+    const gitCore = await run("git", ["--exec-path"]);
+    await cluster.loadBusyboxImage(TOOLS_IMAGE, {
+      git: join(gitCore, "git"),
+      "git-http-backend": join(gitCore, "git-http-backend"),
+      etcd: await kubernetesProgram("etcd"),
+    });
+    const tools = new Tools(cluster, await createTestCa());
+    await cluster.kubectl(`create namespace ${NAMESPACE}`);
+    await tools.#createTlsSecret(NAMESPACE, await tools.authority.server("etcd"));
+    await cluster.kubectl(`-n ${NAMESPACE} wait serviceaccount/default --for=create`);
+    await cluster.kubectl(["-n", NAMESPACE, "create", "-f", join(import.meta.dirname!, "tools.yaml")]);
+    await cluster.kubectl(`-n ${NAMESPACE} wait pod/tools --for=condition=Ready --timeout=2m`);
+    tools.address = await cluster.kubectl(`-n ${NAMESPACE} get pod/tools -o jsonpath={.status.podIP}`);
+    return tools;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.cluster.kubectl(`delete namespace/${NAMESPACE} pv/e2e --ignore-not-found --wait=false`);
+  }
+
+  shell(script: string, input?: string): Promise<string> {
+    return this.cluster.kubectl(
+      ["-n", NAMESPACE, "exec", "-i", "tools", "-c", "http", "--", "sh", "-ec", script],
+      input,
+    );
+  }
+
+  /** Creates a Secret with a client certificate for etcd, and returns the chart's `etcd` values. */
+  async etcdValues(namespace: string): Promise<object> {
+    await this.#createTlsSecret(namespace, await this.authority.client("convoy"));
+    return {
+      endpoints: [`https://${this.address}:2379`],
+      tls: { caSecret: "etcd-tls", clientSecret: "etcd-tls", serverName: "etcd" },
+    };
+  }
+
+  /** Reserves the directory that this pod sees as /volume for a claim. */
+  async provideVolume(namespace: string, claim: string): Promise<void> {
+    const volume = `
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: e2e}
+spec:
+  capacity: {storage: 8Gi}
+  accessModes: [ReadWriteOnce]
+  claimRef: {namespace: ${namespace}, name: ${claim}}
+  local: {path: /var/lib/convoy-e2e}
+  nodeAffinity:
+    required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}`;
+    await this.cluster.kubectl("create -f -", volume);
+  }
+
+  /** Removes a pod without letting it shut down. Even a forced deletion would send SIGTERM first. */
+  async killPod({ metadata, status }: Pod): Promise<void> {
+    const container = /[0-9a-f]{64}$/.exec(status.containerStatuses![0]!.containerID)?.[0];
+    assert(container, `Pod ${metadata.name} has no container ID`);
+    // When a container's PID 1 ends, the kernel kills its other processes.
+    await this.shell(`
+      for process in $(grep -ls ${container} /proc/[0-9]*/cgroup | cut -d/ -f3); do
+        if grep -qs '^NSpid:.*[[:space:]]1$' /proc/$process/status; then kill -KILL $process; exit; fi
+      done
+      exit 1`);
+    await this.cluster.kubectl(`-n ${metadata.namespace} delete pod ${metadata.name} --force`);
+  }
+
+  async #createTlsSecret(namespace: string, { cert, key }: CertAndKey): Promise<void> {
+    const stringData = { "ca.crt": this.authority.ca, "tls.crt": cert, "tls.key": key };
+    const secret = { apiVersion: "v1", kind: "Secret", metadata: { name: "etcd-tls", namespace }, stringData };
+    await this.cluster.kubectl("create -f -", JSON.stringify(secret));
+  }
+}

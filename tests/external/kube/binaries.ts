@@ -1,0 +1,117 @@
+/**
+ * Builds the Go programs that tests use. They are cached outside the checkout under a digest of their source.
+ * Running this module builds the programs of the test suites ahead of time.
+ *
+ * @module
+ */
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+const HERE = dirname(fileURLToPath(import.meta.url));
+const FLAGS: Record<string, string> = {
+  controlplane: ["gitVersion=v1.36.3", "gitMajor=1", "gitMinor=36"].map((v) => `-X k8s.io/component-base/version.${v}`)
+    .join(" "),
+  kubectl: ["gitVersion=v1.36.3", "gitMajor=1", "gitMinor=36"].map((v) => `-X k8s.io/component-base/version.${v}`).join(
+    " ",
+  ),
+  etcd: "",
+  kwok: "",
+  loadgen: "",
+  clientgo: "",
+  h2spec: "",
+  smdbench: "",
+  helm: "",
+  kustomize: "",
+  "source-controller": "",
+  "kustomize-controller": "",
+};
+/** Programs from another module. Their folder only pins the version. */
+const PACKAGES: Record<string, string> = {
+  helm: "helm.sh/helm/v4/cmd/helm",
+  kustomize: "sigs.k8s.io/kustomize/kustomize/v5",
+  "source-controller": "github.com/fluxcd/source-controller",
+  "kustomize-controller": "github.com/fluxcd/kustomize-controller",
+};
+/** Programs that are not built in `tests/external/kube/<name>`. */
+const FOLDERS: Record<string, string> = {
+  clientgo: "../clients/clientgo",
+  h2spec: "../clients/h2spec",
+  "source-controller": "flux",
+  "kustomize-controller": "flux",
+};
+
+type Program =
+  | "controlplane"
+  | "etcd"
+  | "kwok"
+  | "kubectl"
+  | "loadgen"
+  | "smdbench"
+  | "clientgo"
+  | "h2spec"
+  | "helm"
+  | "kustomize"
+  | "source-controller"
+  | "kustomize-controller";
+
+/**
+ * Compiler flags for `CONVOY_QUICK_BUILD=1`. Without inlining and debug information, a build takes about a third less
+ * CPU time. The programs are slower, so benchmarks must not use them. All programs get the same flags, because Go
+ * shares a compiled package only between such builds.
+ */
+const QUICK_FLAGS = ["-gcflags=all=-dwarf=false -l", "-gcflags=std=-dwarf=false"];
+
+/** Returns the cache directory: `$CONVOY_CACHE`, or `~/.cache/convoy` by default. */
+export function cacheDir(): string {
+  return Deno.env.get("CONVOY_CACHE") ?? join(Deno.env.get("HOME") ?? "/tmp", ".cache", "convoy");
+}
+
+/** Returns the program's path. Builds it unless it is cached, which takes minutes when Go's build cache is cold. */
+export async function goProgram(name: Program): Promise<string> {
+  const source = join(HERE, FOLDERS[name] ?? name);
+  const hash = createHash("sha256");
+  const files: string[] = [];
+  for await (const { name } of Deno.readDir(source)) if (/\.go$|^go\.(mod|sum)$/.test(name)) files.push(name);
+  for (const file of files.sort()) hash.update(await Deno.readFile(join(source, file)));
+  const optimized = join(cacheDir(), `${name}-${hash.digest("hex").slice(0, 16)}`);
+  const isQuick = Deno.env.get("CONVOY_QUICK_BUILD") === "1" && !existsSync(optimized);
+  const path = isQuick ? `${optimized}-quick` : optimized;
+  if (existsSync(path)) return path;
+  await Deno.mkdir(dirname(path), { recursive: true });
+  // The programs share most of their packages, which concurrent builds would each compile.
+  using lock = await Deno.open(join(cacheDir(), "build.lock"), { create: true, write: true });
+  await lock.lock(true);
+  if (existsSync(path)) return path;
+  console.error(`building ${name} (once; minutes when Go's build cache is cold) …`);
+  const partial = `${path}.${Deno.pid}`;
+  const flags = [...isQuick ? QUICK_FLAGS : [], "-ldflags", `-s -w ${FLAGS[name]}`];
+  const { code, stderr } = await new Deno.Command("go", {
+    args: ["build", ...flags, "-o", partial, PACKAGES[name] ?? "."],
+    cwd: source,
+    // The compiler runs faster with less garbage collection.
+    env: { GOGC: "300" },
+    stderr: "piped",
+  }).output().catch((error) => {
+    throw new Error(`Cannot build ${name}: the program "go" (1.26 or newer) cannot be started: ${error.message}`);
+  });
+  if (code !== 0) throw new Error(`Cannot build ${name}: ${new TextDecoder().decode(stderr).slice(-4000)}`);
+  await Deno.rename(partial, path);
+  return path;
+}
+
+/** Returns the kubectl on PATH, or builds kubectl if none is installed. */
+export async function kubectl(): Promise<string> {
+  const found = await new Deno.Command("kubectl", { args: ["version", "--client"], stdout: "null", stderr: "null" })
+    .output()
+    .then((o) => o.success, () => false);
+  return found ? "kubectl" : await goProgram("kubectl");
+}
+
+if (import.meta.main) {
+  // Build the programs in the order in which CI needs them.
+  for (const name of ["controlplane", "etcd", "helm", "kubectl", "clientgo", "h2spec", "kwok", "kustomize"] as const) {
+    await goProgram(name);
+  }
+}

@@ -1,0 +1,79 @@
+/** Runs Argo CD's controllers, its repository server and Redis as local processes. @module */
+import { join } from "node:path";
+import { APPLICATION_SETS, APPLICATIONS } from "../../../../cli/switch/argocd/application.ts";
+import { CONFIG_MAPS, NAMESPACES, SECRETS } from "../../../../shared/api/mod.ts";
+import type { KubeClient, Resource } from "../../../../shared/kube/client/mod.ts";
+import { goProgram } from "../../kube/binaries.ts";
+import { startProgram } from "../../kube/processes.ts";
+import { condaBin } from "../../../support/programs/conda.ts";
+import { create, installKind } from "../../../support/switch/argocd.ts";
+
+const PROJECTS: Resource = { ...APPLICATIONS, plural: "appprojects", kind: "AppProject" };
+
+/** The processes use their default ports, so the caller must have a network namespace of its own. */
+export async function startArgoCd(client: KubeClient, kubeconfig: string, dir: string): Promise<AsyncDisposable> {
+  await install(client);
+  const bin = join(dir, "bin");
+  const empty = join(dir, "empty");
+  for (const folder of [bin, empty]) await Deno.mkdir(folder, { recursive: true });
+  await Deno.symlink(await goProgram("helm"), join(bin, "helm"));
+  const config = join(dir, "kubeconfig");
+  const text = await Deno.readTextFile(kubeconfig);
+  await Deno.writeTextFile(config, text.replace("user: admin}", "user: admin, namespace: argocd}"));
+  const environment = [
+    `PATH=${bin}:${Deno.env.get("PATH")}`,
+    `KUBECONFIG=${config}`,
+    `HOME=${dir}`,
+    `TMPDIR=${dir}`,
+    "ARGOCD_FAKE_IN_CLUSTER=true",
+    "ARGOCD_GPG_ENABLED=false",
+    ...["PLUGINSOCKFILEPATH", "TLS_DATA_PATH", "SSH_DATA_PATH"].map((name) => `ARGOCD_${name}=${empty}`),
+  ];
+  const argocd = join(await condaBin("argocd"), "argocd");
+  const stack = new AsyncDisposableStack();
+  const start = (name: string, ...command: string[]): void => {
+    const args = [...environment, `ARGOCD_BINARY_NAME=${name}`, ...command];
+    stack.adopt(startProgram({ dir, name, file: "env", args, detached: false }), async (child) => {
+      try {
+        child.kill("SIGKILL");
+      } catch { /* The process has already exited. */ }
+      await child.status;
+    });
+  };
+  const redis = "--redis=127.0.0.1:6379";
+  start("redis", "redis-server", "--bind", "127.0.0.1", "--save", "");
+  start("argocd-repo-server", argocd, redis, "--revision-cache-expiration=1s");
+  const repoServer = "127.0.0.1:8081";
+  start(
+    "argocd-application-controller",
+    argocd,
+    redis,
+    `--repo-server=${repoServer}`,
+    "--app-resync=10",
+    "--app-resync-jitter=5",
+  );
+  start(
+    "argocd-applicationset-controller",
+    argocd,
+    `--argocd-repo-server=${repoServer}`,
+    "--metrics-addr=:9080",
+    "--probe-addr=:9081",
+  );
+  return stack;
+}
+
+async function install(client: KubeClient): Promise<void> {
+  await create(client, NAMESPACES, { name: "argocd" });
+  await installKind(client, APPLICATIONS);
+  await installKind(client, APPLICATION_SETS, { status: {} });
+  await installKind(client, PROJECTS);
+  const metadata = { namespace: "argocd", labels: { "app.kubernetes.io/part-of": "argocd" } };
+  await create(client, CONFIG_MAPS, { ...metadata, name: "argocd-cm" });
+  await create(client, SECRETS, { ...metadata, name: "argocd-secret" }, { stringData: { "server.secretkey": "test" } });
+  const spec = {
+    sourceRepos: ["*"],
+    destinations: [{ server: "*", namespace: "*" }],
+    clusterResourceWhitelist: [{ group: "*", kind: "*" }],
+  };
+  await create(client, PROJECTS, { namespace: "argocd", name: "default" }, { spec });
+}

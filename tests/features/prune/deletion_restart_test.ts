@@ -1,0 +1,65 @@
+/** Pruning and deletion have the same outcome whether or not the controller restarts. */
+import assert from "node:assert/strict";
+import { API_VERSION, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { Simulation } from "../../harness/simulation.ts";
+import { configMap, namespace } from "../../harness/manifests.ts";
+import { condition, CONFIG_MAPS, NS } from "../../harness/system.ts";
+
+const SPEC = { cluster: { name: "c1" }, source: { git: { repository: "apps", path: "shop" } } };
+const FILES = { "shop/ns.yaml": namespace(), "shop/cfg.yaml": configMap("cfg", {}) };
+const FORBIDDEN = { refuse: [{ resource: "configmaps", code: 403 as const }] };
+const IDLE_MS = 40_000;
+
+const releases = async (simulation: Simulation) => (await simulation.client.list<Release>(RELEASES)).items;
+
+async function install(simulation: Simulation): Promise<void> {
+  await simulation.push(FILES);
+  await simulation.applyRelease(SPEC);
+  await simulation.runUntilIdle(IDLE_MS);
+}
+
+Deno.test("after a restart, an object whose every apply was forbidden does not block the deletion", async () => {
+  await using simulation = await Simulation.start();
+  simulation.cluster.faults.set(FORBIDDEN);
+  await install(simulation);
+  assert.equal(condition((await releases(simulation))[0]!, "Applied")?.reason, "ApplyFailed");
+  simulation.kill("manager");
+  await simulation.deleteRelease();
+  await simulation.runUntilIdle(IDLE_MS);
+  assert.deepEqual(await releases(simulation), []);
+});
+
+Deno.test("an applied object that has become unreadable blocks the deletion", async () => {
+  await using simulation = await Simulation.start();
+  await install(simulation);
+  simulation.cluster.faults.set(FORBIDDEN);
+  simulation.kill("observer");
+  await simulation.push({ ...FILES, "shop/cfg.yaml": configMap("cfg", { changed: "yes" }) });
+  await simulation.runUntilIdle(IDLE_MS);
+  simulation.kill("manager");
+  await simulation.deleteRelease();
+  await simulation.runUntilIdle(IDLE_MS);
+  assert.match(
+    condition((await releases(simulation))[0]!, "Applied")!.message,
+    /ConfigMap apps\/cfg cannot be deleted/,
+  );
+});
+
+Deno.test("a Release that is renamed during a long controller outage hands its objects over", async () => {
+  await using simulation = await Simulation.start();
+  await install(simulation);
+  const live = async () =>
+    (await simulation.targetClient.get(CONFIG_MAPS, { namespace: "apps", name: "cfg" })).metadata;
+  const { uid } = await live();
+  simulation.kill("manager", 180_000);
+  await simulation.apply(RELEASES, {
+    apiVersion: API_VERSION,
+    kind: "Release",
+    metadata: { name: "store", namespace: NS },
+    spec: SPEC,
+  });
+  await simulation.deleteRelease();
+  await simulation.runUntilIdle(200_000);
+  assert.equal((await live()).uid, uid);
+  assert.equal((await live()).annotations?.["convoy.kumodo.io/release"], `${NS}/store`);
+});

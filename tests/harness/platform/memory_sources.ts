@@ -1,0 +1,181 @@
+/** Runs the real source controllers on repositories in memory. Only git and the registry clients are replaced. @module */
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { wirePlanRole } from "../../../cli/run/plan_role.ts";
+import {
+  connectionFailure,
+  getHostLimit,
+  registryRole,
+  type RegistrySession,
+  SourceFailure,
+} from "../../../controllers/sources/common/mod.ts";
+import { withDependencies } from "../../../controllers/sources/dependencies/mod.ts";
+import type { fetchChange, fetchSource } from "../../../controllers/sources/git/mod.ts";
+import { createGitRepositoryRole } from "../../../controllers/sources/gitrepository/mod.ts";
+import { createPlanSources } from "../../../controllers/sources/plan/mod.ts";
+import { HELM_REGISTRIES, OCI_REGISTRIES } from "../../../shared/api/mod.ts";
+import type { Resource } from "../../../shared/kube/client/mod.ts";
+import type { ArtifactStore, NewEntry } from "../../../shared/render/artifact/mod.ts";
+import type { Role } from "../../../shared/role/mod.ts";
+import type { Files } from "../../random/whole/model/fixtures.ts";
+import type { Sources } from "./platform.ts";
+
+interface Published {
+  /** The commit, the chart version or the tag. */
+  version: string;
+  hash: string;
+  files: Files;
+  /** The digest in the artifact store. */
+  stored?: string;
+}
+
+/** A fetch below this URL ends only when it is canceled. */
+export const HANGING_URL = "https://git.invalid/hanging";
+const MAIN = "refs/heads/main";
+const HOST = "sources.invalid";
+const interval = "15s";
+
+export class MemorySources implements Sources {
+  readonly specs = {
+    git: { url: "https://git.invalid/apps.git", ref: { branch: "main" }, interval },
+    chart: { url: "https://charts.invalid", interval },
+    oci: { url: "oci://registry.invalid/apps", interval },
+  };
+  readonly roles: Role[];
+  /** The revisions of each chart and OCI repository by name, and those of the Git repository under "". */
+  readonly #published = new Map<string, Published[]>();
+  /** The commits of the other branches, each with the files of its parent. */
+  readonly #branches: (Published & { parent: Files })[] = [];
+  unlimitedFetches = 0;
+  #isDown = false;
+
+  constructor(usesRegistries: boolean) {
+    const plan = wirePlanRole((ctx) =>
+      createPlanSources(ctx, {
+        fetchSource: this.#fetchSource,
+        fetchChange: this.#fetchChange,
+        openRegistry: async () => this.#openRegistry(ctx.artifacts),
+      })
+    );
+    this.roles = [createGitRepositoryRole(this.#fetchSource), plan];
+    if (!usesRegistries) return;
+    this.roles.push(this.#createRole(HELM_REGISTRIES, "HelmRegistry"), this.#createRole(OCI_REGISTRIES, "OCIRegistry"));
+  }
+
+  async commit(files: Files): Promise<string> {
+    return this.#publish("", "main", files, "sha1");
+  }
+
+  async commitToBranch(branch: string, files: Files): Promise<string> {
+    const hash = createHash("sha1").update(`branch ${this.#branches.length}`).digest("hex");
+    this.#branches.push({ version: branch, hash, files, parent: this.#published.get("")!.at(-1)!.files });
+    return hash;
+  }
+
+  async publishChart(name: string, version: string, files: Files): Promise<void> {
+    this.#publish(name, version, files, "sha256");
+  }
+
+  async pushArtifact(name: string, files: Files): Promise<string> {
+    return this.#publish(name, "latest", files, "sha256");
+  }
+
+  pushImage(name: string, tag: string): string {
+    return `registry.invalid/apps/${name}:${tag}@sha256:${this.#publish(name, tag, {}, "sha256")}`;
+  }
+
+  setDown(isDown: boolean): void {
+    this.#isDown = isDown;
+  }
+
+  #publish(name: string, version: string, files: Files, algorithm: string): string {
+    const all = this.#published.get(name) ?? [];
+    const hash = createHash(algorithm).update(`${name} ${all.length}`).digest("hex");
+    this.#published.set(name, [...all, { version, hash, files }]);
+    return hash;
+  }
+
+  /** Returns the revision that the reference names exactly, or else the newest. */
+  #find(name: string, reference = ""): Published {
+    this.#checkHost();
+    if (this.#isDown) throw new SourceFailure("FetchFailed", "Cannot fetch: the connection was refused");
+    const all = this.#published.get(name)!;
+    return [...all, ...this.#branches].find(({ hash, version }) => reference.endsWith(hash) || reference === version) ??
+      all.at(-1)!;
+  }
+
+  /** Reads the host limit as git's wrapper and the HTTP client do. */
+  #checkHost(): void {
+    const limit = getHostLimit();
+    if (!limit) this.unlimitedFetches++;
+    try {
+      limit?.checkHost(HOST);
+    } catch (error) {
+      throw connectionFailure(error, HOST);
+    }
+  }
+
+  readonly #fetchSource: typeof fetchSource = async ({ url, ref }, _secrets, _previous, { artifacts }, signal) => {
+    if (url.startsWith(HANGING_URL)) {
+      if (!signal.aborted) await once(signal, "abort");
+      throw signal.reason;
+    }
+    const found = this.#find("", ref?.commit);
+    const revision = `${ref?.commit ? "" : "main@"}sha1:${found.hash}`;
+    const digest = await store(artifacts, found);
+    return { revision, digest, ref: ref?.commit ? "" : MAIN, message: `Fetched ${revision}`, pointers: [] };
+  };
+
+  /** Merges whole files, because no script changes a file on both sides. */
+  readonly #fetchChange: typeof fetchChange = async (_spec, _secrets, { ref }, { artifacts }) => {
+    const base = this.#find("");
+    const head = this.#branches.findLast(({ hash, version }) => ref === hash || ref === version);
+    if (!head) throw new SourceFailure("InvalidReference", `${ref} not found`);
+    const entries = Object.keys({ ...base.files, ...head.files })
+      .map((path) => [path, (head.files[path] === head.parent[path] ? base : head).files[path]]);
+    const files = Object.fromEntries(entries.filter(([, text]) => text !== undefined));
+    const hash = createHash("sha1").update(base.hash + head.hash).digest("hex");
+    return {
+      ref: MAIN,
+      headCommit: head.hash,
+      base: { revision: `main@sha1:${base.hash}`, digest: await store(artifacts, base) },
+      merged: { revision: `main@sha1:${hash}`, digest: await store(artifacts, { version: "main", hash, files }) },
+      holds: [],
+    };
+  };
+
+  #openRegistry(artifacts: ArtifactStore): RegistrySession {
+    return {
+      check: async () => {},
+      close() {},
+      selectImage: async ({ name }) => {
+        const { version, hash } = this.#find(name);
+        return { version, revision: `registry.invalid/apps/${name}:${version}@sha256:${hash}` };
+      },
+      fetch: async ({ name, reference }) => {
+        const found = this.#find(name, reference);
+        const { version, hash } = found;
+        return { version, revision: `${version}@sha256:${hash}`, digest: await store(artifacts, found) };
+      },
+    };
+  }
+
+  #createRole(resource: Resource, kind: "HelmRegistry" | "OCIRegistry"): Role {
+    const role = registryRole({
+      name: kind.toLowerCase(),
+      resource: { ...resource, kind },
+      prepare: async ({ artifacts }) => async () => this.#openRegistry(artifacts),
+    });
+    return withDependencies(role, kind);
+  }
+}
+
+async function store(artifacts: ArtifactStore, published: Published): Promise<string> {
+  if (published.stored && await artifacts.has(published.stored)) return published.stored;
+  async function* listEntries(): AsyncIterable<NewEntry> {
+    for (const [path, text] of Object.entries(published.files)) {
+      yield { path, executable: false, data: new TextEncoder().encode(text) };
+    }
+  }
+  return published.stored = await artifacts.putEntries(listEntries());
+}

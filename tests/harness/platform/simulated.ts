@@ -1,0 +1,120 @@
+/** A platform with simulated clusters, sources in memory and virtual time. It sends nothing over the network. @module */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { inProcessTransport } from "../../../apiserver/generic/mod.ts";
+import { SimCluster } from "../../../apiserver/simcluster/mod.ts";
+import { HttpSession } from "../../../shared/base/net/mod.ts";
+import { type Clock, silentLogger } from "../../../shared/base/runtime/mod.ts";
+import { Http1Agent } from "../../../shared/kube/client/http/http1.ts";
+import type { Transport } from "../../../shared/kube/client/mod.ts";
+import { runConvoy } from "../run_convoy.ts";
+import { MemorySources } from "./memory_sources.ts";
+import { patch } from "./patch.ts";
+import { GIT_HOST_PATH, type Platform, type TargetCluster } from "./platform.ts";
+import { VirtualTime } from "./virtual_time.ts";
+
+const ADMIN = { name: "admin", groups: ["system:masters", "system:authenticated"] };
+
+/** The path selects the server, and no request leaves the process. */
+function formatKubeconfig(name: string): string {
+  return JSON.stringify({
+    "current-context": name,
+    contexts: [{ name, context: { cluster: name, user: name } }],
+    clusters: [{ name, cluster: { server: `http://servers.invalid/${name}` } }],
+    users: [{ name, user: {} }],
+  });
+}
+
+export async function startSimulatedCluster(
+  name: string,
+  clock: Clock,
+  stack: AsyncDisposableStack,
+): Promise<TargetCluster> {
+  const cluster = new SimCluster({
+    name,
+    clock,
+    logger: silentLogger,
+    delays: { ready: 1500, job: 2000, bind: 300, address: 800 },
+    children: true,
+    nodes: 1,
+    kubeconfig: () => name,
+  });
+  stack.defer(() => cluster.close());
+  return {
+    client: await cluster.client(),
+    connect: () => inProcessTransport(cluster, ADMIN),
+    kubeconfig: formatKubeconfig(name),
+    crash: (names) => cluster.faults.set({ crash: names.map((name) => ({ name })) }),
+  };
+}
+
+/** Serves the requests for the proxy of any Service. */
+function addServiceProxy(inner: Transport, serve: (url: URL) => Response | undefined): Transport {
+  return {
+    ...inner.server && { server: inner.server },
+    close: () => inner.close(),
+    async request(request) {
+      const [, path] = /\/services\/[^/]+\/proxy(\/.*)$/.exec(request.path) ?? [];
+      const response = path && serve(new URL(path, "http://service.invalid"));
+      if (!response) return await inner.request(request);
+      const text = await response.text();
+      return {
+        status: response.status,
+        headers: Object.fromEntries(response.headers),
+        text: async () => text,
+        async *lines() {
+          yield text;
+        },
+      };
+    },
+  };
+}
+
+/** Replaces global functions until it is disposed, so only one can exist at a time. */
+export async function startSimulatedPlatform(names: readonly string[], usesRegistries: boolean): Promise<Platform> {
+  const stack = new AsyncDisposableStack();
+  // The artifact store syncs every file, which is slow on a disk.
+  const dir = await Deno.makeTempDir({ prefix: "convoy-whole-", ...existsSync("/dev/shm") && { dir: "/dev/shm" } });
+  stack.defer(() => Deno.remove(dir, { recursive: true }));
+  const time = stack.use(new VirtualTime());
+  stack.defer(() => time.settle());
+  const receiver: Platform["receiver"] = { url: "http://receiver.invalid", requests: [] };
+  stack.use(patch(HttpSession.prototype, "send", () => async (url, request) => {
+    if (url.pathname.startsWith(GIT_HOST_PATH)) {
+      return await time.track(receiver.serveGitHost!(new Request(url, request as RequestInit)));
+    }
+    const response = receiver.serveCheck?.(url);
+    if (response) return response;
+    receiver.requests.push({ path: url.pathname, text: String(request?.body) });
+    return new Response(null, { status: 204 });
+  }));
+  const started = names.map(async (name) => {
+    const cluster = await startSimulatedCluster(name, time.clock, stack);
+    const connect = (): Transport => addServiceProxy(cluster.connect(), (url) => receiver.serveCheck?.(url, name));
+    return [name, { ...cluster, connect }] as const;
+  });
+  const clusters = Object.fromEntries(await Promise.all(started));
+  return {
+    clock: time.hostClock,
+    lagMs: 0,
+    dir,
+    clusters,
+    sources: new MemorySources(usesRegistries),
+    receiver,
+    async connectCli(server, wrap = (hub) => hub) {
+      const file = join(dir, "kubeconfig");
+      await Deno.writeTextFile(file, formatKubeconfig("hub"));
+      const hub = wrap(inProcessTransport(server.handler, ADMIN));
+      stack.use(patch(Http1Agent.prototype, "request", () => (request) => {
+        const [, name, path] = /^\/(\w+)(.*)$/.exec(request.path)!;
+        const transport = name === "hub" ? hub : clusters[name!]!.connect();
+        return time.sendForCommand(() => transport.request({ ...request, path: path! }));
+      }));
+      return (args) => time.runCommand(() => runConvoy(file, ...args));
+    },
+    settle: () => time.settle(),
+    advance: (ms) => time.advance(ms),
+    noteActivity: () => void time.activity++,
+    [Symbol.asyncDispose]: () => stack.disposeAsync(),
+  };
+}

@@ -1,0 +1,161 @@
+/**
+ * Runs a whole process on a virtual clock. Time advances only while no file access, render or command is in progress.
+ * @module
+ */
+import { AsyncLocalStorage } from "node:async_hooks";
+import { createHash } from "node:crypto";
+import { setImmediate } from "node:timers/promises";
+import { Pacer } from "../../../controllers/release/plan/pacer.ts";
+import { Blobs } from "../../../shared/render/artifact/blobs.ts";
+import { DiskArtifactStore } from "../../../shared/render/artifact/mod.ts";
+import { EnginePool } from "../../../shared/render/pipeline/engine/pool.ts";
+import { ProcessClock, VirtualClock } from "./clock.ts";
+import { Random } from "../../random/history/random.ts";
+import { patch } from "./patch.ts";
+
+/** Timers that are due within this time of each other fire together, which saves most of the waiting for idleness. */
+const TICK_MS = 250;
+/** A command's timer up to this length is a sleep between two checks. A longer one is a time limit. */
+const MAX_SLEEP_MS = 2_000;
+const HANG_MS = 120_000;
+
+/** An engine reads nothing but its job, so all runs of a process share one pool and its results. */
+const engines = {
+  pool: undefined as EnginePool | undefined,
+  results: new Map<string, Promise<unknown>>(),
+};
+
+/** Ends the workers that the runs of this process have shared. */
+export function closeEngines(): void {
+  engines.pool?.close();
+  engines.pool = undefined;
+}
+
+export class VirtualTime implements Disposable {
+  /** The clock of the target clusters. */
+  readonly clock = new VirtualClock();
+  /** The clock of Convoy's machine, which `Date.now` follows. */
+  readonly hostClock = new ProcessClock(this.clock);
+  activity = 0;
+  /** The running commands. One that waits for neither a timer nor a response is reading or writing a file. */
+  readonly #commands = new Set<{ waits: number }>();
+  readonly #command = new AsyncLocalStorage<{ waits: number } | undefined>();
+  readonly #pending = new Set<Promise<unknown>>();
+  readonly #patches = new DisposableStack();
+
+  constructor() {
+    const random = new Random(1);
+    this.#patches.use(patch(Math, "random", () => () => random.next()));
+    this.#patches.use(patch(Date, "now", () => () => this.hostClock.now()));
+    // Without its pauses, a plan finishes before any timer fires, so every write meanwhile is its own.
+    this.#patches.use(patch(Pacer.prototype, "awaitTurn", () => () => this.track(setImmediate())));
+    this.#replaceTimers();
+    this.#shareEngines();
+    this.#trackMethods(DiskArtifactStore.prototype);
+    this.#trackMethods(Blobs.prototype);
+  }
+
+  /** Keeps time from advancing until the promise has settled. */
+  track<T>(promise: Promise<T>): Promise<T> {
+    const done = (): void => void this.#pending.delete(settled);
+    const settled: Promise<void> = promise.then(done, done);
+    this.#pending.add(settled);
+    return promise;
+  }
+
+  runCommand<T>(run: () => Promise<T>): Promise<T> {
+    const command = { waits: 0 };
+    this.#commands.add(command);
+    return this.#command.run(command, run).finally(() => this.#commands.delete(command));
+  }
+
+  /** Sends a request of the calling command. Time may advance until the response arrives. */
+  sendForCommand<T>(send: () => Promise<T>): Promise<T> {
+    const end = this.#beginWait();
+    return this.#command.run(undefined, send).finally(end);
+  }
+
+  #beginWait(): () => void {
+    let command = this.#command.getStore();
+    if (command) command.waits++;
+    return () => {
+      if (command) command.waits--;
+      command = undefined;
+      this.activity++;
+    };
+  }
+
+  async settle(): Promise<void> {
+    const startedAt = performance.now();
+    for (let idleTurns = 0; idleTurns < 2;) {
+      const seen = this.activity;
+      await setImmediate();
+      const isBusy = this.#pending.size > 0 || this.#commands.values().some(({ waits }) => waits === 0);
+      idleTurns = isBusy || seen !== this.activity ? 0 : idleTurns + 1;
+      await Promise.all(this.#pending);
+      if (performance.now() - startedAt > HANG_MS) {
+        throw new Error("Convoy does not become idle while time stands still");
+      }
+    }
+  }
+
+  async advance(ms: number): Promise<void> {
+    const { clock } = this;
+    clock.moveTo(Math.min(Math.max(Math.ceil(clock.next / TICK_MS) * TICK_MS, clock.now() + 1), clock.now() + ms));
+    await this.settle();
+  }
+
+  /** The CLI has no injectable clock. */
+  #replaceTimers(): void {
+    const start = (callback: () => void, ms = 0) => {
+      const wake = ms <= MAX_SLEEP_MS ? this.#beginWait() : () => {};
+      const cancel = this.clock.after(ms, () => {
+        wake();
+        callback();
+      });
+      return { stopVirtualTimer: () => void [wake(), cancel()], ref() {}, unref() {} };
+    };
+    this.#patches.use(patch(globalThis, "setTimeout", () => start as unknown as typeof setTimeout));
+    this.#patches.use(patch(globalThis, "clearTimeout", (clear) => (timer) => {
+      const { stopVirtualTimer } = (timer ?? {}) as Partial<ReturnType<typeof start>>;
+      if (stopVirtualTimer) stopVirtualTimer();
+      else clear(timer);
+    }));
+    this.#patches.use(patch(AbortSignal, "timeout", () => (ms) => {
+      const abort = new AbortController();
+      this.clock.after(ms, () => abort.abort(new DOMException("Signal timed out", "TimeoutError")));
+      return abort.signal;
+    }));
+  }
+
+  #shareEngines(): void {
+    const track = this.track.bind(this);
+    this.#patches.use(patch(EnginePool.prototype, "run", (run) =>
+      async function (this: EnginePool, job) {
+        // This clock never advances, so the worker never ends for being idle.
+        engines.pool ??= new EnginePool({ ...this["options"], workers: 1, clock: new VirtualClock() });
+        const key = createHash("sha256").update(job.job).digest("base64");
+        const result = engines.results.get(key) ?? run.call(engines.pool, { ...job, signal: undefined });
+        engines.results.set(key, result);
+        return structuredClone(await track(result)) as Awaited<ReturnType<typeof run>>;
+      }));
+  }
+
+  #trackMethods(prototype: object): void {
+    const track = this.track.bind(this);
+    for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
+      if (name === "constructor" || typeof value !== "function") continue;
+      this.#patches.use(
+        patch(prototype as Record<string, unknown>, name, () =>
+          function (this: unknown, ...args: unknown[]) {
+            const result = value.apply(this, args);
+            return result instanceof Promise ? track(result) : result;
+          }),
+      );
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#patches.dispose();
+  }
+}

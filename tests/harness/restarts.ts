@@ -1,0 +1,69 @@
+/**
+ * Restarts the Release controller around each change that a scenario makes, to show that no result depends on its caches.
+ * `CONVOY_RESTART=before` restarts it before the change, and `CONVOY_RESTART=down` makes the change while it is stopped.
+ *
+ * @module
+ */
+import { releaseRole } from "../../controllers/release/mod.ts";
+import type { KubeClient } from "../../shared/kube/client/mod.ts";
+
+export const RESTART_MODE = Deno.env.get("CONVOY_RESTART") || undefined;
+if (RESTART_MODE && RESTART_MODE !== "before" && RESTART_MODE !== "down") {
+  throw new Error(`CONVOY_RESTART must be "before" or "down", not "${RESTART_MODE}"`);
+}
+
+/** Stops a controller. Resolves to a function that starts it again. */
+export type StopController = () => Promise<() => Promise<void> | void>;
+
+const running = new Set<() => Promise<void>>();
+let resumed: Promise<unknown> = Promise.resolve();
+
+if (RESTART_MODE) {
+  const { run } = releaseRole;
+  releaseRole.run = async (ctx) => {
+    while (!ctx.signal.aborted) {
+      const abort = new AbortController();
+      const done = run({ ...ctx, signal: AbortSignal.any([ctx.signal, abort.signal]) });
+      const stop = () => (abort.abort(), done);
+      const forget = () => running.delete(stop);
+      running.add(stop);
+      ctx.signal.addEventListener("abort", forget);
+      await done.finally(forget);
+      await resumed;
+    }
+  };
+}
+
+/** Stops every Release controller of this test file. */
+const stopRoles: StopController = async () => {
+  const gate = Promise.withResolvers<void>();
+  resumed = Promise.all([resumed, gate.promise]);
+  await Promise.all([...running].map((stop) => stop()));
+  return () => {
+    gate.resolve();
+    return new Promise((resolve) => setImmediate(resolve));
+  };
+};
+
+/** Makes a change, with the restart that `CONVOY_RESTART` selects. */
+export async function withRestart<T>(change: () => Promise<T>, stop = stopRoles): Promise<T> {
+  if (!RESTART_MODE) return await change();
+  const start = await stop();
+  if (RESTART_MODE === "down") return await change().finally(start);
+  await start();
+  return await change();
+}
+
+/** Returns a client whose writes count as changes. */
+export function restartingClient(client: KubeClient, stop = stopRoles): KubeClient {
+  if (!RESTART_MODE) return client;
+  return {
+    ...client,
+    create: (...args) => withRestart(() => client.create(...args), stop),
+    update: (...args) => withRestart(() => client.update(...args), stop),
+    apply: (...args) => withRestart(() => client.apply(...args), stop),
+    patch: (...args) => withRestart(() => client.patch(...args), stop),
+    delete: (...args) => withRestart(() => client.delete(...args), stop),
+    raw: (request) => request.method === "GET" ? client.raw(request) : withRestart(() => client.raw(request), stop),
+  };
+}

@@ -1,0 +1,147 @@
+/** Runs Convoy with the clusters c1 and c2 and the GitRepository `apps` in virtual time, for tests of ReleaseSets. @module */
+import assert from "node:assert/strict";
+import {
+  API_VERSION,
+  CLUSTERS,
+  CONFIG_MAPS,
+  type ConfigMap,
+  GIT_REPOSITORIES,
+  type Release,
+  RELEASE_SETS,
+  RELEASES,
+  type ReleaseSet,
+  SECRETS,
+} from "../../shared/api/mod.ts";
+import { ignoreNotFound, type Resource } from "../../shared/kube/client/mod.ts";
+import { findCondition } from "../../shared/kube/controller/mod.ts";
+import { NamespaceLimits } from "../../shared/role/mod.ts";
+import { Installation, PROCESSES } from "./installation.ts";
+import type { Platform } from "./platform/platform.ts";
+import { startSimulatedPlatform } from "./platform/simulated.ts";
+import { closeEngines } from "./platform/virtual_time.ts";
+
+const namespace = "default";
+const TIMEOUT_SECONDS = 120;
+
+/** A ConfigMap whose `version` {@link SimulatedFleet.read} returns. */
+export function versioned(name: string, version: string): string {
+  return JSON.stringify({ apiVersion: "v1", kind: "ConfigMap", metadata: { name, namespace }, data: { version } });
+}
+
+export function inGit(path: string): { source: object } {
+  return { source: { git: { repository: "apps", path } } };
+}
+
+/**
+ * Registers a test that starts with these files in the repository.
+ * @param quotas the fields of an entry of `--namespace-limits` for every namespace
+ */
+export function testFleet(
+  name: string,
+  files: Record<string, string | undefined>,
+  run: (fleet: SimulatedFleet) => Promise<void>,
+  quotas?: object,
+): void {
+  Deno.test(name, async () => {
+    await using stack = new AsyncDisposableStack();
+    stack.defer(closeEngines);
+    const platform = stack.use(await startSimulatedPlatform(["c1", "c2"], false));
+    const limits = quotas && NamespaceLimits.parse(JSON.stringify([{ namespaces: ["*"], ...quotas }]));
+    const convoy = stack.use(await Installation.start(platform, undefined, limits));
+    const fleet = new SimulatedFleet(platform, convoy, await platform.connectCli(convoy.server));
+    await fleet.commit(files);
+    for (const [name, { kubeconfig }] of Object.entries(platform.clusters)) {
+      await fleet.apply(SECRETS, name, { stringData: { kubeconfig } });
+      await fleet.apply(CLUSTERS, name, { spec: { kubeconfigSecretRef: { name } } });
+    }
+    await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { ...platform.sources.specs.git, interval: "5s" } });
+    for (const name of PROCESSES) convoy.startProcess(name);
+    await run(fleet);
+  });
+}
+
+export class SimulatedFleet {
+  #files: Record<string, string> = {};
+
+  constructor(
+    readonly platform: Platform,
+    readonly convoy: Installation,
+    private readonly runCommand: Awaited<ReturnType<Platform["connectCli"]>>,
+  ) {}
+
+  /** Changes files, or deletes those without a text. Returns the commit. */
+  commit(changes: Record<string, string | undefined>): Promise<string> {
+    const entries = Object.entries({ ...this.#files, ...changes }).filter(([, text]) => text !== undefined);
+    return this.platform.sources.commit(this.#files = Object.fromEntries(entries) as Record<string, string>);
+  }
+
+  async apply(resource: Resource, name: string, body: object): Promise<void> {
+    const apiVersion = resource.group ? API_VERSION : "v1";
+    const object = { apiVersion, kind: resource.kind, metadata: { namespace, name }, ...body };
+    await this.convoy.client.apply(resource, object, { fieldManager: "user", force: true });
+  }
+
+  /** Applies a set, by default on both clusters. */
+  applySet(name: string, template: object, spec: object = {}): Promise<void> {
+    const clusters = { names: ["c1", "c2"] };
+    return this.apply(RELEASE_SETS, name, { spec: { clusters, variables: {}, template: { spec: template }, ...spec } });
+  }
+
+  applyRelease(name: string, cluster: string, spec: object): Promise<void> {
+    return this.apply(RELEASES, name, { spec: { cluster: { name: cluster }, ...spec } });
+  }
+
+  getSet(name: string): Promise<ReleaseSet> {
+    return this.convoy.client.get<ReleaseSet>(RELEASE_SETS, { namespace, name });
+  }
+
+  /** Returns a condition as `Reason: message`, or "" if it or its object does not exist. */
+  async describe(resource: Resource, name: string, type: string): Promise<string> {
+    const object = await ignoreNotFound(this.convoy.client.get<Release | ReleaseSet>(resource, { namespace, name }));
+    const condition = findCondition(object?.status?.conditions, type);
+    return condition ? `${condition.reason}: ${condition.message}` : "";
+  }
+
+  async cli(...args: string[]): Promise<void> {
+    const { code, err } = await this.runCommand(args);
+    assert.equal(code, 0, err);
+  }
+
+  /** Returns the versions of a ConfigMap on c1 and c2, such as "2 -". */
+  async read(name: string): Promise<string> {
+    const versions = Object.values(this.platform.clusters).map(async ({ client }) =>
+      (await ignoreNotFound(client.get<ConfigMap>(CONFIG_MAPS, { namespace, name })))?.data?.["version"] ?? "-"
+    );
+    return (await Promise.all(versions)).join(" ");
+  }
+
+  async run(seconds: number): Promise<void> {
+    const { clock } = this.platform;
+    const end = clock.monotonic() + seconds * 1000;
+    while (clock.monotonic() < end) await this.platform.advance(end - clock.monotonic());
+  }
+
+  /** Runs until the text matches. */
+  async until(read: () => Promise<string>, expected: RegExp): Promise<void> {
+    for (let i = 0; i < TIMEOUT_SECONDS && !expected.test(await read()); i++) await this.run(1);
+    assert.match(await read(), expected);
+  }
+
+  /** Runs until the ConfigMaps have these versions, and checks that they keep them for `seconds`. */
+  async expect(expected: Record<string, string>, seconds = 0): Promise<void> {
+    const read = async (): Promise<Record<string, string>> =>
+      Object.fromEntries(await Promise.all(Object.keys(expected).map(async (name) => [name, await this.read(name)])));
+    for (let i = 0; i < TIMEOUT_SECONDS && JSON.stringify(await read()) !== JSON.stringify(expected); i++) {
+      await this.run(1);
+    }
+    await this.run(seconds);
+    assert.deepEqual(await read(), expected);
+  }
+
+  /** Approves a set once it waits for that. */
+  async approve(name: string, revision?: string): Promise<void> {
+    await this.until(async () => JSON.stringify((await this.getSet(name)).status?.steps ?? []), /"WaitingForApproval"/);
+    const path = `/apis/${API_VERSION}/namespaces/${namespace}/releasesets/${name}/approve`;
+    await this.convoy.client.raw({ method: "POST", path, body: { revision } });
+  }
+}

@@ -1,0 +1,243 @@
+/** Changes to sources, specs and referenced inputs. @module */
+import {
+  CONFIG_MAPS,
+  FETCH_REQUESTED_AT,
+  GIT_REPOSITORIES,
+  HELM_REGISTRIES,
+  OCI_REGISTRIES,
+  RELEASE_SETS,
+  RELEASES,
+  SECRETS,
+} from "../../../../shared/api/mod.ts";
+import { hasReason, type Resource } from "../../../../shared/kube/client/mod.ts";
+import { type App, type Content, type Defect, DEFECTS, type Draft, type Settings } from "../model/app.ts";
+import { formatPassword } from "../model/expected.ts";
+import { buildOwner, SOURCE } from "../model/fixtures.ts";
+import { buildOverrideEntries } from "../model/set_spec.ts";
+import { DELETION_DELAY_MS } from "../model/steps.ts";
+import type { World } from "../world.ts";
+import { type Action, allowDeletion, onApp } from "./action.ts";
+
+function canHave(app: App, defect: Defect): boolean {
+  if (defect === "errors") return app.has("checked");
+  if (defect === "template") return app.has("secret") && app.has("helm");
+  return defect === "hook" ? app.has("hook") : defect === "syntax" || defect === "image" || app.has("secret");
+}
+
+/** The edits of a child's spec. */
+function editChild(world: World, app: App, word: string, token: string): Partial<Settings> | undefined {
+  if (word === "option") return { option: token };
+  if (word === "tag") return { imageTag: token };
+  if (word === "remove" && !world.apps.some(({ dependency }) => dependency === app)) return { isRemoved: true };
+  if (word === "add" && !app.has("set") && !world.readRelease(app)) return { isRemoved: false };
+  return undefined;
+}
+
+/** The edits that a commit can contain, by their word in a script. */
+function edit(world: World, app: App, content: Content, word: string): Content {
+  const token = world.createToken();
+  const defect = DEFECTS.find((defect) => defect === word && canHave(app, defect));
+  if (defect || word === "own") return { ...content, own: token, defect };
+  if (word === "lib") return { ...content, lib: token };
+  if (word === "setting" && content.setting) return { ...content, setting: token };
+  if (word === "extra") return { ...content, hasExtra: !content.hasExtra };
+  if (word === "override" && (app.has("helm") || app.has("jsonnet"))) {
+    return { ...content, override: content.override ? undefined : token };
+  }
+  if (word === "move" && app.has("annex")) return { ...content, isMoved: !content.isMoved };
+  const settings = content.settings && editChild(world, app, word, token);
+  if (settings) return { ...content, settings: { ...content.settings!, ...settings } };
+  if (word === "rename" && app.has("item") && !app.has("listed")) return { ...content, directory: `${app.name}x` };
+  if (word === "revert") {
+    return {
+      ...(app.revisions.at(-2) ?? app.head).value,
+      directory: content.directory,
+      ...content.settings && { settings: content.settings },
+    };
+  }
+  return content;
+}
+
+/** Annotates a source as a webhook does. */
+export async function announce(world: World, kind: Resource): Promise<void> {
+  const body = { metadata: { annotations: { [FETCH_REQUESTED_AT]: `step ${world.step}` } } };
+  await world.convoy.client.patch(kind, { namespace: "default", name: SOURCE }, { type: "merge", body });
+}
+
+/** Applies the words of the form `APP:EDIT` to the newest files. */
+export function draftCommit(world: World, words: readonly string[]): Draft {
+  const { contents, values }: Draft = { contents: new Map(), values: new Map() };
+  for (const [name, word] of words.map((text) => text.split(":"))) {
+    const app = world.apps.find((app) => app.name === name);
+    if (word === "values" && app?.has("values")) values.set(app, world.createToken());
+    else if (app) contents.set(app, edit(world, app, contents.get(app) ?? app.head.value, word!));
+  }
+  return { contents, values };
+}
+
+export async function publishDraft(world: World, { contents, values }: Draft, isPolled: boolean): Promise<void> {
+  for (const app of [...contents.keys(), ...values.keys()]) touch(world, app);
+  for (const [app, value] of values) app.values.push({ value, step: world.step });
+  const kinds = new Set(
+    contents.keys().map((app) => app.isInGit ? GIT_REPOSITORIES : app.has("oci") ? OCI_REGISTRIES : HELM_REGISTRIES),
+  );
+  if (values.size > 0) kinds.add(GIT_REPOSITORIES);
+  await world.publish(contents, kinds.has(GIT_REPOSITORIES));
+  for (const kind of isPolled ? [] : kinds) await announce(world, kind);
+}
+
+function touch(world: World, app: App): void {
+  for (const release of world.listReleases(app)) release.lastRequestStep = world.step;
+}
+
+/** Changes a spec, with a commit for a child. Returns false if the API server rejects the change. */
+export async function changeSettings(world: World, app: App, change: Partial<Settings>): Promise<boolean> {
+  const value = { ...app.currentSettings, ...change };
+  touch(world, app);
+  if (app.has("child")) {
+    await world.publish(new Map([[app, { ...app.head.value, settings: value }]]));
+    await announce(world, GIT_REPOSITORIES);
+    return true;
+  }
+  if (world.listReleases(app).some(({ requests }) => requests.deleted !== undefined)) return false;
+  try {
+    await world.apply(app.has("set") ? RELEASE_SETS : RELEASES, buildOwner(app, value));
+  } catch (error) {
+    if (hasReason(error, "Invalid")) return false;
+    throw error;
+  }
+  app.settings.push({ value, step: world.step });
+  if (value.isNarrowed && !app.has("retain") && !app.has("guarded")) {
+    const release = world.listReleases(app)[1]!;
+    allowDeletion(world, release);
+    release.deletableAt ??= world.now + DELETION_DELAY_MS;
+  }
+  return true;
+}
+
+export async function applyInputs(world: World, app: App): Promise<void> {
+  const head = { apiVersion: "v1", metadata: { namespace: app.namespace, name: `${app.name}-input` } };
+  const setting = app.configMap.at(-1)!.value;
+  const data = app.has("mapped") ? buildOverrideEntries(app, setting) : { setting };
+  const stringData = { password: formatPassword(app.secret.at(-1)!.value) };
+  if (app.has("configmap")) await world.apply(CONFIG_MAPS, { ...head, kind: "ConfigMap", data });
+  if (app.has("secret")) await world.apply(SECRETS, { ...head, kind: "Secret", stringData });
+}
+
+function isSiblingPaused(world: World, { name }: App): boolean {
+  return world.readRelease({ name: `${name}-inputs` })?.spec.suspend === true;
+}
+
+function changeInput(trait: "configmap" | "secret", history: "configMap" | "secret"): Action {
+  return onApp({
+    weight: 3,
+    suits: (app) => app.has(trait),
+    async run(world, app) {
+      if (!app.has(trait)) return;
+      touch(world, app);
+      app[history].push({ value: world.createToken(), step: world.step });
+      await applyInputs(world, app);
+    },
+  });
+}
+
+export const CHANGES: Record<string, Action> = {
+  /** `commit APP:EDIT...` publishes one revision with all the edits. With the word `polled`, no webhook announces it. */
+  commit: {
+    weight: 24,
+    followers: ["rollback", "wait", "commit", "sync", "review"],
+    choose(world, random, focus) {
+      const apps = random.chance(0.3) ? world.apps : [random.pick(focus).app];
+      const edits = apps.flatMap((app) => {
+        const defects = DEFECTS.filter((defect) => canHave(app, defect));
+        const word = random.pick(["own", "own", "own", "lib", "lib", "override", "extra", "extra", "revert"]);
+        const words = [random.chance(0.25) ? random.pick(defects) : word];
+        if (app.has("child") && random.chance(0.4)) words.push("option");
+        if (app.has("sibling") && random.chance(0.6)) words.push("setting");
+        if (app.has("item") && random.chance(0.15)) words.push("rename");
+        return words.map((word) => `${app.name}:${word}`);
+      });
+      return random.chance(0.2) ? [...edits, "polled"] : edits;
+    },
+    run: (world, words) => publishDraft(world, draftCommit(world, words), words.includes("polled")),
+    finish(world) {
+      const edits = world.apps.filter(({ head }) => head.value.defect).map(({ name }) => `${name}:own`);
+      return edits.length > 0 ? [["commit", ...edits]] : [];
+    },
+  },
+
+  values: onApp({
+    weight: 4,
+    suits: (app) => app.has("values"),
+    async run(world, app) {
+      if (app.has("values")) await publishDraft(world, draftCommit(world, [`${app.name}:values`]), true);
+    },
+  }),
+
+  /** `tag APP [polled]` publishes a higher tag of the followed image. */
+  tag: onApp({
+    weight: 12,
+    followers: ["rollback", "wait", "tag", "sync", "review"],
+    suits: (app) => app.has("tagged"),
+    vary: (random) => random.chance(0.2) ? ["polled"] : [],
+    async run(world, app, [polled]) {
+      if (!app.has("tagged")) return;
+      touch(world, app);
+      world.pushImage(app);
+      if (!polled) await announce(world, OCI_REGISTRIES);
+    },
+  }),
+
+  /** Pauses or unpauses the sibling that applies the application's ConfigMap. */
+  sibling: onApp({
+    weight: 6,
+    followers: ["commit"],
+    suits: (app) => app.has("sibling"),
+    async run(world, app) {
+      if (app.has("sibling")) {
+        await world.run([isSiblingPaused(world, app) ? "unpause" : "pause", `${app.name}-inputs`]);
+      }
+    },
+    finish: (world) => world.apps.filter((app) => isSiblingPaused(world, app)).map(({ name }) => ["sibling", name]),
+  }),
+
+  configmap: changeInput("configmap", "configMap"),
+  secret: changeInput("secret", "secret"),
+
+  option: onApp({
+    weight: 3,
+    run: async (world, app) => void await changeSettings(world, app, { option: world.createToken() }),
+  }),
+
+  /** Adds or removes an image override. */
+  image: onApp({
+    weight: 3,
+    group: "overlay",
+    async run(world, app) {
+      await changeSettings(world, app, { imageTag: app.currentSettings.imageTag ? undefined : world.createToken() });
+    },
+  }),
+
+  /** Starts or ends observe-only. */
+  observe: onApp({
+    weight: 4,
+    group: "observe",
+    followers: ["switch"],
+    run: async (world, app) => void await changeSettings(world, app, { observeOnly: !app.currentSettings.observeOnly }),
+    finish: (world) => world.apps.filter((app) => app.currentSettings.observeOnly).map(({ name }) => ["observe", name]),
+  }),
+
+  /** Starts or ends manual sync. */
+  manual: onApp({
+    weight: 2,
+    group: "manual",
+    followers: ["commit", "option"],
+    suits: (app) => !app.has("set") && !app.has("child"),
+    async run(world, app) {
+      if (app.has("set") || app.has("child")) return;
+      if (!await changeSettings(world, app, { isManual: !app.currentSettings.isManual })) return;
+      // An earlier request approves nothing.
+      for (const release of world.listReleases(app)) release.approvedStep = -1;
+    },
+  }),
+};

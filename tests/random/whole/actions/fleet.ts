@@ -1,0 +1,152 @@
+/** Actions on ReleaseSets, the root Release, Grants and the existence of Releases. @module */
+import { API_VERSION, GRANTS, RELEASES } from "../../../../shared/api/mod.ts";
+import { checkClaims, type Claim } from "../checks/claims.ts";
+import { buildOwner, SOURCE, TARGET_NAMESPACE } from "../model/fixtures.ts";
+import { readAppliedReason } from "../reporters.ts";
+import { type Action, allowDeletion, listExisting, maybeWait, onApp, onRelease } from "./action.ts";
+import { changeSettings } from "./changes.ts";
+
+export const GRANT = {
+  apiVersion: API_VERSION,
+  kind: "Grant",
+  metadata: { namespace: "default", name: "team" },
+  spec: {
+    namespaces: ["team"],
+    clusters: { selector: {} },
+    targetNamespaces: [TARGET_NAMESPACE],
+    sources: ["GitRepository", "HelmRegistry", "OCIRegistry"].map((kind) => ({ kind, name: SOURCE })),
+  },
+};
+
+export const FLEET: Record<string, Action> = {
+  /** `delete RELEASE [cli [--wait]]` uses the API, or `convoy delete`, which may refuse. */
+  delete: onRelease({
+    weight: 3,
+    group: "delete",
+    suits: ({ app }) => !app.has("set") && !app.has("child"),
+    vary: (random) => random.chance(0.5) ? ["cli", ...maybeWait(random)] : [],
+    async run(world, release, [cli, ...flags]) {
+      const { app, name } = release;
+      if (app.has("set") || app.has("child")) return;
+      const record = (): void => {
+        release.requests.deleted = world.step;
+        allowDeletion(world, release);
+      };
+      if (!cli) {
+        record();
+        return void await world.convoy.client.delete(RELEASES, { namespace: app.namespace, name });
+      }
+      const args = ["delete", name, "--namespace", app.namespace, "--yes", "--timeout", "15", ...flags];
+      const { code } = await world.run(args, record, () => !listExisting(world).includes(release));
+      const isDeleted = (): boolean =>
+        flags.includes("--wait") ? !world.readRelease(release) : !listExisting(world).includes(release);
+      if (code !== 0 || await world.runUntil(isDeleted, 2 * world.platform.lagMs)) return;
+      world.report({ rule: "command/delete", message: `convoy ${args.join(" ")} has left the Release`, release });
+    },
+  }),
+
+  create: onApp({
+    weight: 6,
+    suits: (app, world) => world.listReleases(app)[0]!.requests.deleted !== undefined && !world.readRelease(app),
+    async run(world, app) {
+      const release = world.listReleases(app)[0]!;
+      if (release.requests.deleted === undefined || world.readRelease(app)) return;
+      release.requests = {};
+      await world.apply(RELEASES, buildOwner(app, app.currentSettings));
+    },
+    finish: (world) =>
+      world.releases.filter((release) => release.requests.deleted !== undefined && !world.readRelease(release))
+        .map(({ name }) => ["create", name]),
+  }),
+
+  /** `narrow APP [observe]` removes the second cluster from a set, or adds it again. */
+  narrow: onApp({
+    weight: 2,
+    group: "delete",
+    suits: (app) => app.has("set") && !app.has("child"),
+    vary: (random) => random.chance(0.3) ? ["observe"] : [],
+    async run(world, app, [observe]) {
+      if (!app.has("set") || app.has("child")) return;
+      const isNarrowed = !app.currentSettings.isNarrowed;
+      await changeSettings(world, app, { isNarrowed, ...observe && { observeOnly: true } });
+    },
+    // A Release that is kept gets no fix, and can block those in later cluster waves.
+    finish: (world) =>
+      world.apps.filter((app) => app.has("retain") && app.currentSettings.isNarrowed).map((
+        { name },
+      ) => ["narrow", name]),
+  }),
+
+  /** Edits the first step of a set so that it selects its cluster in another way, or reverts that. */
+  layout: onApp({
+    weight: 2,
+    followers: ["commit", "approve", "layout"],
+    suits: (app) => app.has("set") && !app.has("child") && !app.has("parallel"),
+    async run(world, app) {
+      if (!app.has("set") || app.has("child") || app.has("parallel")) return;
+      await changeSettings(world, app, { isReordered: !app.currentSettings.isReordered });
+    },
+    // The step waits if the set or its dependency no longer selects the cluster that it names.
+    finish: (world) =>
+      world.apps.filter(({ currentSettings: { isReordered, isNarrowed }, dependency }) =>
+        isReordered && (isNarrowed || dependency?.currentSettings.isNarrowed)
+      )
+        .map(({ name }) => ["layout", name]),
+  }),
+
+  /** Removes a child Release from Git, or gives a child set an override that selects an empty directory. */
+  remove: onApp({
+    weight: 2,
+    suits: (app, world) => app.has("child") && !world.apps.some(({ dependency }) => dependency === app),
+    async run(world, app) {
+      if (!app.has("child") || world.apps.some(({ dependency }) => dependency === app)) return;
+      await changeSettings(world, app, { isRemoved: true });
+    },
+  }),
+
+  /** Confirms the blocked prune of the root Release. */
+  confirm: {
+    weight: 6,
+    choose: (world) => world.apps.some((app) => app.currentSettings.isRemoved) ? [] : undefined,
+    async run(world) {
+      await world.run(["sync", "root", "--confirm-prune"], () => {
+        world.confirmedStep = world.step;
+        for (const release of world.releases) {
+          if (release.app.currentSettings.isRemoved && !release.app.has("set")) allowDeletion(world, release);
+        }
+      });
+    },
+    finish: (world) => readAppliedReason(world.readRelease({ name: "root" })) === "PruneBlocked" ? [["confirm"]] : [],
+  },
+
+  /** Waits for the root Release, which includes its children. */
+  waitroot: {
+    weight: 4,
+    choose: (world) => world.hasRoot ? [] : undefined,
+    async run(world) {
+      const children = world.releases.filter(({ app }) => app.has("child") && !app.has("set"));
+      const revision = children[0]?.app.head.id;
+      if (!revision) return;
+      const startedAt = world.now;
+      const { code } = await world.run(["wait", "root", "--revision", revision, "--timeout", "25"]);
+      await world.runUntil(() => false, world.platform.lagMs);
+      const claims = children.filter(({ app, isHeld }) => !isHeld && !app.currentSettings.isManual)
+        .map((release): Claim => ({ reporter: "wait root", release, revision, says: ["applied", "rolledOut"] }));
+      if (code === 0) checkClaims(world, claims, startedAt);
+    },
+  },
+
+  /** Revokes the tenants' Grant, or restores it. */
+  grant: {
+    weight: 5,
+    choose: (world) => world.apps.some((app) => app.has("tenant")) ? [] : undefined,
+    async run(world) {
+      if (!world.apps.some((app) => app.has("tenant"))) return;
+      world.revokedStep = world.revokedStep === undefined ? world.step : undefined;
+      await (world.revokedStep === undefined
+        ? world.apply(GRANTS, GRANT)
+        : world.convoy.client.delete(GRANTS, GRANT.metadata));
+    },
+    finish: (world) => world.revokedStep === undefined ? [] : [["grant"]],
+  },
+};

@@ -1,0 +1,28 @@
+/** Part of check 2: a set has only the Releases that it selects, labels them, and deletes none early. @module */
+import type { Release } from "../../../../shared/api/mod.ts";
+import type { World } from "../world.ts";
+
+/** Timestamps have whole seconds. */
+const ROUNDING_MS = 1_000;
+
+/** Checks one stored version of a Release. */
+export function checkMember(world: World, { metadata, spec }: Release): void {
+  const { name, labels, annotations, deletionTimestamp } = metadata;
+  const app = world.apps.find((app) => app.name === labels?.["convoy.kumodo.io/release-set"]);
+  if (!app) return;
+  const release = world.listReleases(app).find((release) => release.name === name);
+  const isRenamed = app.isRenamed && name.startsWith(`${app.name}-${app.head.value.directory}-`);
+  if (!app.clusters.includes(spec.cluster.name) || !release && !isRenamed) {
+    world.report({
+      rule: "hold/unselected",
+      message: `The set ${app.name} has a Release ${name} that it does not select`,
+    });
+  }
+  if (app.has("labeled") && [labels, annotations].some((map) => map?.["id"] !== spec.cluster.name)) {
+    world.report({ rule: "hold/metadata", message: `${name} lacks the label or the annotation of its template` });
+  }
+  const remainingMs = (release?.deletableAt ?? -Infinity) - world.now;
+  if (deletionTimestamp && remainingMs > ROUNDING_MS && world.restoredStep < 0) {
+    world.report({ rule: "hold/deletionDelay", message: `The set deleted ${name} ${remainingMs} ms early` });
+  }
+}

@@ -1,0 +1,95 @@
+/** Shrunk scripts of failures that the whole-system test has found in Convoy. */
+import { assertPassed, test } from "./testing.ts";
+import { runScript } from "./run.ts";
+import { parseScript } from "./script.ts";
+
+const SCRIPTS = {
+  "a restored Release is not Applied without an object that was pruned after the backup":
+    "app b set; sleep 18; backup; commit b:extra; sleep 18; restore",
+  "a cluster wave does not wait for a child that its parent is about to prune":
+    "app a child; app c wave child; remove a",
+  "a wait does not accept a commit for a set's Release that was rolled back to an earlier template":
+    "app b set child; sleep 18; option b; sleep 40; rollback b-c2; sleep 18; wait b-c2",
+  "a wait does not accept a commit whose change to a child set is still blocked":
+    "app a set child; sleep 18; remove a; wait a-c1",
+  "a sync after a restore approves the waiting Render":
+    "app a manual; sleep 3; backup; sync a; sleep 8; restore; sleep 3",
+  "a prune does not wait for a takeover that depends on it":
+    "app a; app b depends observe; sleep 8; pause a; observe b; commit a:extra",
+  "a step without a soak period finishes after the clock is set back":
+    "app a approval; sleep 18; clock 3600; approve a; sleep 8",
+  "a set deletes an unmatched Release after the clock is set back":
+    "app a set; sleep 18; narrow a; clock 3600; sleep 18",
+  "rolling back a failed canary keeps the failed revision from the other clusters":
+    "app a set; sleep 18; commit a:image; sleep 30; rollback a-c1; sleep 18",
+  "a held canary holds commits back from the other clusters": "app a set; sleep 18; pause a-c1; commit a:own; sleep 18",
+  "holding the Releases of a step keeps its approval":
+    "app a approval; sleep 18; approve a; sleep 18; pause a-c2; commit a:own; sleep 18; unpause a-c2; sleep 18",
+  "the diff of a first promotion shows what is then installed": "app a approval; sleep 18; reviewset a",
+  "a changed ConfigMap goes through the steps":
+    "app a approval configmap; sleep 18; approve a; sleep 18; configmap a; sleep 3",
+  "dependsOn orders an upgrade between two sets":
+    "app a approval; app b set depends; sleep 18; approve a; sleep 40; commit a:own b:own; sleep 40",
+  "a set's Release prunes while a Release with computed names is up to date at another commit":
+    "app a set; app b set helm; sleep 30; commit a:extra; sleep 18",
+  "a set's Release deploys its revision after the sibling that applies its values has a newer commit":
+    "app a approval sibling; app b; sleep 18; commit b:own; sleep 3; approve a; sleep 18",
+  "a set updates a Release whose pin has expired": "app a set; sleep 18; pin a-c1 applied 10; sleep 18; commit a:own",
+  "renaming the directory of a chart item does not uninstall the chart":
+    "app a item; sleep 30; commit a:rename; sleep 60",
+  "an edit that makes a set observe-only and drops a cluster uninstalls nothing":
+    "app a set; sleep 30; narrow a observe; sleep 40",
+  "a child set that follows its source does not combine the files of a commit with an earlier template":
+    "app a follow child; sleep 18; commit a:own a:option",
+  "a rollout with a hook times out after the clock is set back":
+    "app a hook queue; sleep 18; commit a:hook; sleep 1; clock 3600; sleep 3; commit a:image; sleep 8",
+  "a check during the soak ends after the clock is set back": "app a checked prometheus; sleep 8; clock 3600",
+  "the errors of a newer revision do not fail the check of the one that a revert brings back":
+    "app a checked delayed; sleep 14; commit a:own; sleep 14; commit a:revert; sleep 20",
+  "a sync of a retired Release approves no later value":
+    "app a manual configmap; retire a; sync a; configmap a; sleep 12",
+  "a sync of a paused Release without a pending Render approves no later spec":
+    "app a manual; sync a; sleep 8; pause a; sync a; option a; unpause a; sleep 3",
+  "a sync during an outage approves no later spec":
+    "app a manual; sync a; sleep 8; network c1 down 20; sync a; option a; sleep 40",
+  "setting the clock back revives no expired mutation":
+    "app a; sleep 8; mutate a image 10; sleep 18; clock 3600; sync a; sleep 3",
+  "a wait does not accept a commit that the set has just taken back from the Release":
+    "app a set; sleep 18; commit a:syntax; sleep 8; pinstep a 1 0; relabel c2 canary; sleep 3; rollbackset a 2; sleep 1; sleep 1",
+  "a dry run changes nothing":
+    "app a; app b approval; sleep 18; commit a:own b:own; sleep 18; dryrun a delete; dryrun a retire; dryrun a rollback; " +
+    "dryrun b-c1 approve set; dryrun b-c1 pin set; pin a previous --wait; dryrun a unpin; pause a; dryrun a unpause; sleep 8",
+  "the commands that end a hold or delete do what their dry run and their wait report":
+    "app a; sleep 18; pause a; commit a:own; sleep 8; review a dry; pin a previous --wait; unpin a --wait; " +
+    "removecluster a; delete a cli --wait",
+  "a plan is complete while a failed rollout leaves objects of the previous Render":
+    "app a; sleep 18; commit a:image; plan a:own",
+  "a plan is complete for a chart without generated values whose base is not deployed":
+    "app b helm; commit b:own polled; plan b:own",
+  "a plan is complete while the Git host cannot list pull requests":
+    "app a previews; sleep 18; host 500 20; plan a:own",
+  "a pull request's plan is repeated after an outage, also if the clock is set back":
+    "app a previews; sleep 18; network preview down 5; open 1; sleep 3; clock 3600; kill manager 1",
+  "a pull request's plan is repeated when a restored Release has caught up":
+    "app a previews; sleep 18; backup; open 1; sleep 40; network preview 404 45; sleep 8; commit a:image; sleep 20; restore",
+  "an old ReplicaSet that a deleted Release left behind may be masked":
+    "app b helm hook orphan; sleep 18; delete b cli; commit b:hook; sleep 18",
+  "a plan traces the Secret values of a chart that follows an image": "app b helm secret tagged; plan b:override",
+  "a plan does not list the removal of a child that does not exist yet": "app a set child; app b child; plan b:remove",
+  "a set whose quota is used up reports no success": "app a set; quota 45; sleep 18; commit a:own; waitset a; sleep 40",
+  "a queued fix replaces a revision whose failures have used up maxUnavailable":
+    "app a parallel queue continue serial; plan a:image",
+  "the deletion delay restarts when a cluster leaves while a rename waits for it":
+    "app a secret parallel item queue serial; commit a:label; commit a:rename; sleep 18; narrow a",
+  "an environment is created soon after its quota has room": "app a previews; sleep 18; quota 45; open 1; sleep 40",
+  "a parent whose quota is used up reports no success": "app a set child; app b child; quota 45; sleep 18; waitroot",
+  "a wait warns about a Release that has become unhealthy": "app a; sleep 18; crash a 45; sleep 18; wait a",
+  "a wait warns about a set that has become unhealthy": "app a set; sleep 90; crash a-c2 45; sleep 18; waitset a",
+  "a plan is incomplete while a quota rejects a child": "app a child; app b child; quota 45; plan b:extra",
+  "a set's Release prunes once its parent has created the other children":
+    "app a approval child; app b child; sleep 55; commit a:extra",
+};
+
+for (const [name, script] of Object.entries(SCRIPTS)) {
+  test(name, async () => assertPassed(await runScript(parseScript(script))));
+}
