@@ -8,7 +8,7 @@ import { sleep, systemClock } from "../../shared/base/runtime/mod.ts";
 import { createEngines, type Engines, prepareRender, renderRelease } from "../../shared/render/pipeline/mod.ts";
 import { IDLE_MS } from "../../shared/render/pipeline/engine/pool.ts";
 import { CHARTS_DIR } from "../../tests/inputs/mod.ts";
-import { goProgram } from "../../tests/external/kube/binaries.ts";
+import { pinnedProgram } from "../../tests/external/kube/binaries.ts";
 
 const OBJECTS = 300;
 /** Number of unmeasured renders, which give V8 time to optimize the engines. */
@@ -41,8 +41,8 @@ export async function benchRender(rounds: number, chart = join(CHARTS_DIR, "web"
   const dir = await mkdtemp(join(tmpdir(), "convoy-bench-render-"));
   const engines = createEngines({ workers: 1 });
   try {
-    const helm = await goProgram("helm");
-    const kustomize = await goProgram("kustomize");
+    const helm = await pinnedProgram("helm");
+    const kustomize = await pinnedProgram("kustomize");
     await writeSources(dir);
     const values = join(dir, "values.yaml");
     const workloads: Workload[] = [

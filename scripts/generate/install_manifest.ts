@@ -1,6 +1,6 @@
 /** Renders the Helm chart with its default values as a plain manifest. @module */
 import { execFileSync } from "node:child_process";
-import { goProgram } from "../../tests/external/kube/binaries.ts";
+import { pinnedProgram } from "../../tests/external/kube/binaries.ts";
 import { ROOT } from "../repository.ts";
 
 const HEADER = `# Generated from deploy/chart by "deno task generate". Do not edit. See docs/operations/installation.md.
@@ -13,6 +13,6 @@ const HEADER = `# Generated from deploy/chart by "deno task generate". Do not ed
 
 export async function generate(): Promise<string> {
   const args = ["template", "convoy", "deploy/chart", "--namespace=convoy-system"];
-  const manifest = execFileSync(await goProgram("helm"), args, { cwd: ROOT, encoding: "utf8" });
+  const manifest = execFileSync(await pinnedProgram("helm"), args, { cwd: ROOT, encoding: "utf8" });
   return HEADER + manifest.replace(/^(# Source: .*| *app\.kubernetes\.io\/managed-by: Helm|)\n/gm, "");
 }

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { ROOT } from "../../scripts/repository.ts";
-import { goProgram, kubectl } from "../external/kube/binaries.ts";
+import { controlPlaneProgram, goProgram, kubectl } from "../external/kube/binaries.ts";
 import { eventually } from "../support/base/mod.ts";
 import { run, SEARCH_PATH } from "../support/node/run.ts";
 import { runConvoy } from "../harness/run_convoy.ts";
@@ -32,7 +32,13 @@ const missing = dir ? undefined : findMissingRequirement();
 Deno.test(missing ? `${NAME} (needs ${missing})` : NAME, { ignore: missing !== undefined }, async (t) => {
   if (dir) return await testTunnel(t, dir);
   // Nothing can be downloaded inside the namespaces.
-  await Promise.all([goProgram("controlplane"), goProgram("kwok"), kubectl(), cachedBundle()]);
+  await Promise.all([
+    controlPlaneProgram("kube-apiserver"),
+    goProgram("etcd"),
+    goProgram("kwok"),
+    kubectl(),
+    cachedBundle(),
+  ]);
   const temporary = await Deno.makeTempDir({ prefix: "convoy-tunnel-" });
   const { success, stdout, stderr } = await new Deno.Command("unshare", {
     args: [...UNSHARE, Deno.execPath(), "test", "-A", "--no-check", import.meta.filename!],

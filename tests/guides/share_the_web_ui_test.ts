@@ -6,7 +6,7 @@ import { Command } from "commander";
 import { type AccessFlags, addAccessFlags } from "../../cli/run/access_options.ts";
 import { ROOT } from "../../scripts/repository.ts";
 import { API_VERSION } from "../../shared/api/mod.ts";
-import { goProgram } from "../external/kube/binaries.ts";
+import { pinnedProgram } from "../external/kube/binaries.ts";
 import { withTempDir } from "../support/apiserver/server.ts";
 import { eventually } from "../support/base/mod.ts";
 import { freePort } from "../support/base/ports.ts";
@@ -19,7 +19,7 @@ const CHART = join(ROOT, "deploy/chart");
 
 Deno.test("guide: share the web UI", () =>
   withTempDir(async (dir) => {
-    const helm = await goProgram("helm");
+    const helm = await pinnedProgram("helm");
     const input = yamlExamples(readPage(PAGE))[0]!;
     const template = ["template", "convoy", CHART, "--kubeconfig=/dev/null", "--values=-"];
     const args = execFileSync(helm, template, { input, encoding: "utf8" }).match(/--oidc-[^\s"']+/g)!;

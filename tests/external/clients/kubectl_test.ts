@@ -1,7 +1,7 @@
 /** Tests Convoy's API server with a kubectl built from k8s.io/kubectl v0.36, and with the kubectl on PATH, if any. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { goProgram } from "../kube/binaries.ts";
+import { pinnedProgram } from "../kube/binaries.ts";
 import { canRun, type Outcome, run, startTarget, type Target } from "./target.ts";
 
 let target: Target;
@@ -308,7 +308,7 @@ const CHECKS: Record<string, (kubectl: Kubectl) => Promise<void>> = {
 const go = await canRun("go", "version");
 const onPath = await canRun("kubectl", "version", "--client");
 const variants = [
-  { name: "kubectl 1.36", available: go, missing: "no go on PATH", program: () => goProgram("kubectl") },
+  { name: "pinned kubectl", available: go, missing: "no go on PATH", program: () => pinnedProgram("kubectl") },
   { name: "kubectl on PATH", available: onPath, missing: "not installed", program: async () => "kubectl" },
 ];
 for (const [i, { name, available, missing, program }] of variants.entries()) {

@@ -7,7 +7,7 @@
 import { join } from "node:path";
 import { convoyCommand } from "../../../cli/common/self.ts";
 import { eventually } from "../../support/base/mod.ts";
-import { goProgram } from "../kube/binaries.ts";
+import { pinnedProgram } from "../kube/binaries.ts";
 import { startControlPlane } from "../kube/control_plane.ts";
 
 /** A server for the clients of one test file. */
@@ -103,7 +103,7 @@ async function startReferenceServer(): Promise<Target> {
   const plane = await startControlPlane();
   const [program, ...args] = convoyCommand();
   const crds = await run(program!, [...args, "api", "crds"], {});
-  const kubectl = await goProgram("kubectl");
+  const kubectl = await pinnedProgram("kubectl");
   const env = { KUBECONFIG: plane.kubeconfig, HOME: plane.dir };
   for (const step of [["apply", "--server-side", "-f", "-"], ["wait", "--for=condition=Established", "crd", "--all"]]) {
     const { code, err } = await run(kubectl, step, env, step.includes("-") ? crds.out : undefined);

@@ -1,6 +1,6 @@
 /**
- * Builds the Go programs that tests use. They are cached outside the checkout under a digest of their source.
- * Running this module builds the programs of the test suites ahead of time.
+ * Provides the Kubernetes and Go programs that tests use. Those that conda-forge lacks are built, and cached outside the
+ * checkout under a digest of their source.
  *
  * @module
  */
@@ -8,6 +8,10 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { cacheDir } from "../../support/programs/cache.ts";
+import { condaBin, hasMicromamba } from "../../support/programs/conda.ts";
+
+export { cacheDir };
 
 const HERE = dirname(fileURLToPath(import.meta.url));
 const FLAGS: Record<string, string> = {
@@ -17,6 +21,7 @@ const FLAGS: Record<string, string> = {
     " ",
   ),
   etcd: "",
+  "etcd-3.6": "",
   kwok: "",
   loadgen: "",
   clientgo: "",
@@ -29,6 +34,7 @@ const FLAGS: Record<string, string> = {
 };
 /** Programs from another module. Their folder only pins the version. */
 const PACKAGES: Record<string, string> = {
+  "etcd-3.6": "go.etcd.io/etcd/server/v3",
   helm: "helm.sh/helm/v4/cmd/helm",
   kustomize: "sigs.k8s.io/kustomize/kustomize/v5",
   "source-controller": "github.com/fluxcd/source-controller",
@@ -36,6 +42,7 @@ const PACKAGES: Record<string, string> = {
 };
 /** Programs that are not built in `tests/external/kube/<name>`. */
 const FOLDERS: Record<string, string> = {
+  "etcd-3.6": "controlplane",
   clientgo: "../clients/clientgo",
   h2spec: "../clients/h2spec",
   "source-controller": "flux",
@@ -45,6 +52,7 @@ const FOLDERS: Record<string, string> = {
 type Program =
   | "controlplane"
   | "etcd"
+  | "etcd-3.6"
   | "kwok"
   | "kubectl"
   | "loadgen"
@@ -62,11 +70,6 @@ type Program =
  * shares a compiled package only between such builds.
  */
 const QUICK_FLAGS = ["-gcflags=all=-dwarf=false -l", "-gcflags=std=-dwarf=false"];
-
-/** Returns the cache directory: `$CONVOY_CACHE`, or `~/.cache/convoy` by default. */
-export function cacheDir(): string {
-  return Deno.env.get("CONVOY_CACHE") ?? join(Deno.env.get("HOME") ?? "/tmp", ".cache", "convoy");
-}
 
 /** Returns the program's path. Builds it unless it is cached, which takes minutes when Go's build cache is cold. */
 export async function goProgram(name: Program): Promise<string> {
@@ -101,17 +104,34 @@ export async function goProgram(name: Program): Promise<string> {
   return path;
 }
 
-/** Returns the kubectl on PATH, or builds kubectl if none is installed. */
+/** Returns the kubectl on PATH, or the pinned one if none is installed. */
 export async function kubectl(): Promise<string> {
   const found = await new Deno.Command("kubectl", { args: ["version", "--client"], stdout: "null", stderr: "null" })
     .output()
     .then((o) => o.success, () => false);
-  return found ? "kubectl" : await goProgram("kubectl");
+  return found ? "kubectl" : await pinnedProgram("kubectl");
 }
 
-if (import.meta.main) {
-  // Build the programs in the order in which CI needs them.
-  for (const name of ["controlplane", "etcd", "helm", "kubectl", "clientgo", "h2spec", "kwok", "kustomize"] as const) {
-    await goProgram(name);
-  }
+/** The oldest and the newest supported Kubernetes, or the newest that conda-forge has. Only `newest` is compiled. */
+export type KubernetesVersion = "oldest" | "prebuilt" | "newest";
+
+/** Returns `$CONVOY_KUBERNETES`. The default is `prebuilt`, or `newest` on a machine without micromamba. */
+export function kubernetesVersion(): KubernetesVersion {
+  const version = Deno.env.get("CONVOY_KUBERNETES") || (hasMicromamba ? "prebuilt" : "newest");
+  if (version === "oldest" || version === "prebuilt" || version === "newest") return version;
+  throw new Error(`CONVOY_KUBERNETES is "${version}", but must be oldest, prebuilt or newest`);
+}
+
+/** Returns the path of a client: conda-forge's, or with the newest Kubernetes the version in its Go module. */
+export async function pinnedProgram(name: "kubectl" | "helm" | "kustomize"): Promise<string> {
+  return kubernetesVersion() === "newest" ? await goProgram(name) : join(await condaBin("clients"), name);
+}
+
+/** Returns the path of a control plane component, which must be run through a link that has the component's name. */
+export async function controlPlaneProgram(
+  name: "kube-apiserver" | "kube-controller-manager" | "kube-scheduler",
+  version: KubernetesVersion = kubernetesVersion(),
+): Promise<string> {
+  if (version === "newest") return await goProgram("controlplane");
+  return join(await condaBin(version === "oldest" ? "oldestKubernetes" : "kubernetes"), name);
 }

@@ -7,8 +7,7 @@ import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { request } from "node:https";
 import { join } from "node:path";
 import { freePort } from "../../support/base/ports.ts";
-import { condaBin } from "../../support/programs/conda.ts";
-import { goProgram } from "./binaries.ts";
+import { controlPlaneProgram, goProgram, type KubernetesVersion } from "./binaries.ts";
 import { isRunning, killPrograms, type Program, startProgram } from "./processes.ts";
 
 /** A running control plane. */
@@ -38,8 +37,8 @@ export interface ClusterState {
 }
 
 export interface ControlPlaneOptions {
-  /** Which supported version of Kubernetes to run. @default `$CONVOY_KUBERNETES`, or "newest" */
-  version?: "oldest" | "newest";
+  /** Which supported version of Kubernetes to run. @default kubernetesVersion() */
+  version?: KubernetesVersion;
   /** Directory for data and logs. It must be empty or not exist. @default a new temporary directory */
   dir?: string;
   /** Keeps the control plane running after this process exits. @default false */
@@ -65,12 +64,6 @@ const START_TIMEOUT_MS = 180_000;
 export async function startControlPlane(options: ControlPlaneOptions = {}): Promise<ControlPlane> {
   const { dir: requestedDir, detached = false, controllers = true, serviceAccounts = controllers, fsync = false } =
     options;
-  const controlplane = await goProgram("controlplane");
-  const version = options.version ?? Deno.env.get("CONVOY_KUBERNETES") ?? "newest";
-  if (version !== "oldest" && version !== "newest") {
-    throw new Error(`CONVOY_KUBERNETES is "${version}", but must be oldest or newest`);
-  }
-  const oldest = version === "oldest" ? await condaBin("oldestKubernetes") : undefined;
   const dir = requestedDir ?? await Deno.makeTempDir({ prefix: "convoy-kube-" });
   await Deno.mkdir(dir, { recursive: true });
   const token = randomBytes(16).toString("hex");
@@ -96,8 +89,9 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
     await Deno.remove(dir, { recursive: true });
   };
   try {
-    for (const name of ["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"]) {
-      await Deno.symlink(oldest && name !== "etcd" ? join(oldest, name) : controlplane, join(dir, name));
+    await Deno.symlink(await goProgram("etcd"), join(dir, "etcd"));
+    for (const name of ["kube-apiserver", "kube-controller-manager", "kube-scheduler"] as const) {
+      await Deno.symlink(await controlPlaneProgram(name, options.version), join(dir, name));
     }
     const [etcdPort, peerPort, port] = await Promise.all([freePort(), freePort(), freePort()]);
     const key = join(dir, "sa.key");

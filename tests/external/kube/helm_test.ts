@@ -15,7 +15,7 @@ import {
   type System,
   targetResource,
 } from "../../harness/system.ts";
-import { goProgram, kubectl } from "./binaries.ts";
+import { kubectl, pinnedProgram } from "./binaries.ts";
 import { type RealCluster, realCluster } from "./suite.ts";
 
 const CRDS = targetResource(
@@ -85,7 +85,7 @@ class App {
   }
 
   async run(program: "helm" | "kubectl", ...args: string[]): Promise<void> {
-    const path = program === "helm" ? await goProgram("helm") : await kubectl();
+    const path = program === "helm" ? await pinnedProgram("helm") : await kubectl();
     args.push("--kubeconfig", this.real.kubeconfig, "--namespace", this.name);
     const { success, stderr } = await new Deno.Command(path, { args }).output();
     assert.ok(success, new TextDecoder().decode(stderr));

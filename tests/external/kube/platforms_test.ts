@@ -13,7 +13,7 @@ import { hasMicromamba } from "../../support/programs/conda.ts";
 import { helmHook, job } from "../../support/release/hooks.ts";
 import { configMap, deployment } from "../../harness/manifests.ts";
 import { CONFIG_MAPS, DEPLOYMENTS, hasCondition, NS, startSystem, targetResource } from "../../harness/system.ts";
-import { goProgram, kubectl as findKubectl } from "./binaries.ts";
+import { kubectl as findKubectl, pinnedProgram } from "./binaries.ts";
 import { startControlPlane } from "./control_plane.ts";
 
 const PAGE = "docs/operations/platforms.md";
@@ -52,7 +52,11 @@ async function startCluster(stack: AsyncDisposableStack, version: "oldest" | "ne
     /** Installs or upgrades the chart in standalone mode, and returns Helm's output. */
     async install(namespace: string, values: object, ...flags: string[]): Promise<string> {
       const args = ["upgrade", "--install", "convoy", CHART, "-n", namespace, "--values=-", "--set=mode=standalone"];
-      return run(await goProgram("helm"), [`--kubeconfig=${kubeconfig}`, ...args, ...flags], JSON.stringify(values));
+      return run(
+        await pinnedProgram("helm"),
+        [`--kubeconfig=${kubeconfig}`, ...args, ...flags],
+        JSON.stringify(values),
+      );
     },
     /** Creates a Pod in a dry run. Pod Security rejects only Pods, not the workloads that create them. */
     admitPod(namespace: string, { metadata, spec }: Manifest): Promise<unknown> {

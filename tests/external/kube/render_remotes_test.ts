@@ -5,7 +5,7 @@ import { runCommandLine } from "../../../cli/program.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { RemoteServers } from "../../support/sources/remotes.ts";
-import { goProgram } from "./binaries.ts";
+import { pinnedProgram } from "./binaries.ts";
 
 const map = (name: string, data = "{a: b}") =>
   `apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: ${name}\ndata: ${data}\n`;
@@ -127,7 +127,7 @@ generators: [generator.yaml]
 patches: [{target: {name: l-values}, patch: '- {op: add, path: /data/patched, value: x}'}]`,
     },
   };
-  const [helm, kustomize] = [await goProgram("helm"), await goProgram("kustomize")];
+  const [helm, kustomize] = [await pinnedProgram("helm"), await pinnedProgram("kustomize")];
   for (const [name, files] of Object.entries(cases)) {
     await t.step(name, async () => {
       const app = join(

@@ -16,11 +16,11 @@ import {
 } from "../../../shared/render/pipeline/mod.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { CHARTS_DIR, KUSTOMIZE_DIR } from "../../inputs/mod.ts";
-import { goProgram } from "./binaries.ts";
+import { pinnedProgram } from "./binaries.ts";
 import { CHARTS, KUSTOMIZE_SETTINGS, VALUES } from "./render_cases.ts";
 
 async function run(program: "helm" | "kustomize", args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await new Deno.Command(await goProgram(program), { args }).output();
+  const { code, stdout, stderr } = await new Deno.Command(await pinnedProgram(program), { args }).output();
   assert.equal(code, 0, new TextDecoder().decode(stderr));
   return new TextDecoder().decode(stdout);
 }

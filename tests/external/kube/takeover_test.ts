@@ -9,7 +9,7 @@ import { createAs, resourceOf, type Tool, TOOLS } from "../../support/cluster/ot
 import { run } from "../../support/node/run.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
 import { condition, hasCondition, NS, startSystem, targetResource } from "../../harness/system.ts";
-import { goProgram } from "./binaries.ts";
+import { pinnedProgram } from "./binaries.ts";
 import { realCluster } from "./suite.ts";
 
 const RBAC = "rbac.authorization.k8s.io";
@@ -131,7 +131,7 @@ Deno.test("takeover on a real control plane", async (t) => {
 
   async function testHelm(): Promise<void> {
     const name = await createNamespace("helm");
-    const program = await goProgram("helm");
+    const program = await pinnedProgram("helm");
     const helm = (...args: string[]) => run(program, ["--kubeconfig", real.kubeconfig, "-n", name, ...args]);
     const chart = join(system.repository.folder, name);
     const render = { targetNamespace: name };
@@ -168,7 +168,7 @@ Deno.test("takeover on a real control plane", async (t) => {
   async function testHelmRecord(): Promise<void> {
     const name = await createNamespace("record");
     const storage = await createNamespace("storage");
-    const program = await goProgram("helm");
+    const program = await pinnedProgram("helm");
     const chart = join(system.repository.folder, name);
     const helm = (...args: string[]) => run(program, ["--kubeconfig", real.kubeconfig, "-n", storage, ...args]);
     await push({

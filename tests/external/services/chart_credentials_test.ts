@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { ROOT } from "../../../scripts/repository.ts";
 import { PluginAllowlist } from "../../../shared/base/programs/mod.ts";
 import { parseDocuments, parseYaml } from "../../../shared/base/yaml/mod.ts";
-import { goProgram } from "../kube/binaries.ts";
+import { pinnedProgram } from "../kube/binaries.ts";
 import { readPage, yamlExamples } from "../../support/docs/markdown.ts";
 import { execFileSync } from "node:child_process";
 
@@ -31,7 +31,7 @@ const examples = (page: string, file: string) =>
 /** Returns a function that finds a rendered object by kind and name suffix. */
 async function render(values: string): Promise<(kind: string, name: string) => Rendered> {
   const args = ["template", "convoy", join(ROOT, "deploy/chart"), "--values=-"];
-  const text = execFileSync(await goProgram("helm"), args, { input: values, encoding: "utf8" });
+  const text = execFileSync(await pinnedProgram("helm"), args, { input: values, encoding: "utf8" });
   const objects = parseDocuments(text).map(({ value }) => value as unknown as Rendered);
   return (kind, name) => objects.find((object) => object?.kind === kind && object.metadata.name === `convoy-${name}`)!;
 }

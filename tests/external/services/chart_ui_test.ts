@@ -6,7 +6,7 @@ import { parsePolicy } from "../../../apiserver/auth/audit/policy.ts";
 import { parseRequest } from "../../../apiserver/generic/mod.ts";
 import { ROOT } from "../../../scripts/repository.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
-import { goProgram } from "../kube/binaries.ts";
+import { pinnedProgram } from "../kube/binaries.ts";
 
 // deno-lint-ignore no-explicit-any
 type Rendered = Record<string, any>;
@@ -17,7 +17,7 @@ const oidc = { issuerUrl: "https://login.example.com", clientId: "convoy" };
 /** Returns the objects by "KIND NAME". @throws Error with Helm's message */
 async function render(values: object): Promise<Rendered> {
   const args = ["template", "convoy", join(ROOT, "deploy/chart"), "--namespace=ops", "--values=-"];
-  const { status, stdout, stderr } = spawnSync(await goProgram("helm"), [...args, "--kubeconfig=/dev/null"], {
+  const { status, stdout, stderr } = spawnSync(await pinnedProgram("helm"), [...args, "--kubeconfig=/dev/null"], {
     input: JSON.stringify(values),
     encoding: "utf8",
   });

@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import { join } from "node:path";
 import { ChartIndexes, openSession } from "../../../controllers/sources/charts/mod.ts";
 import { HELM_REGISTRIES, type HelmRegistry, helmRegistrySpec } from "../../../shared/api/mod.ts";
-import { goProgram } from "../kube/binaries.ts";
+import { pinnedProgram } from "../kube/binaries.ts";
 import { tarGz } from "../../support/base/mod.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { RegistryHarness } from "../../support/sources/registry_harness.ts";
@@ -35,7 +35,7 @@ async function pullWithBoth(
     ? { [`127.0.0.1:${registry.port}`]: { auth: btoa(`${LOGIN.username}:${LOGIN.password}`) } }
     : {};
   await Deno.writeTextFile(join(env.folder, "config.json"), JSON.stringify({ auths }));
-  const { success, stderr } = await new Deno.Command(await goProgram("helm"), {
+  const { success, stderr } = await new Deno.Command(await pinnedProgram("helm"), {
     args: [
       ...["pull", "--version=1.0.0", "--untar", ...url.startsWith("oci:") ? [`${url}/web`] : ["web", "--repo", url]],
       ...ca ? ["--ca-file=ca.crt"] : [],

@@ -1,7 +1,7 @@
 /** Runs the scenarios in `argocd/` in a network namespace, because Argo CD listens on all interfaces. */
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
-import { goProgram } from "../kube/binaries.ts";
+import { controlPlaneProgram, goProgram, pinnedProgram } from "../kube/binaries.ts";
 import { findProgram, SEARCH_PATH } from "../../support/node/run.ts";
 import { condaBin, hasMicromamba } from "../../support/programs/conda.ts";
 
@@ -14,7 +14,12 @@ Deno.test({
   async fn() {
     // Nothing can be downloaded inside the namespace.
     await condaBin("argocd");
-    for (const name of ["controlplane", "kwok", "helm"] as const) await goProgram(name);
+    await Promise.all([
+      controlPlaneProgram("kube-apiserver"),
+      goProgram("etcd"),
+      goProgram("kwok"),
+      pinnedProgram("helm"),
+    ]);
     const scenarios = fileURLToPath(new URL("argocd/scenarios.ts", import.meta.url));
     const deno = [Deno.execPath(), "test", "-A", "--no-check", scenarios];
     const user = Deno.uid() === 0 ? [] : ["--map-root-user"];

@@ -7,7 +7,7 @@
 import { join } from "node:path";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import type { KubeObject } from "../../../shared/kube/client/mod.ts";
-import { goProgram } from "../kube/binaries.ts";
+import { pinnedProgram } from "../kube/binaries.ts";
 import type { RealCluster } from "../kube/suite.ts";
 import { run } from "../../support/node/run.ts";
 import { HELM_RELEASES } from "./flux_resources.ts";
@@ -33,7 +33,7 @@ export async function startHelmStandIn(
   root: string,
 ): Promise<AsyncDisposable & { actions: string[] }> {
   const { client } = real;
-  const program = await goProgram("helm");
+  const program = await pinnedProgram("helm");
   const actions: string[] = [];
 
   async function reconcile({ metadata, spec, status = {} }: HelmRelease): Promise<void> {

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { ROOT } from "../../../scripts/repository.ts";
 import { parseDocuments, parseYaml } from "../../../shared/base/yaml/mod.ts";
-import { goProgram } from "../../external/kube/binaries.ts";
+import { pinnedProgram } from "../../external/kube/binaries.ts";
 import { readPage, yamlExamples } from "../docs/markdown.ts";
 import { run } from "../node/run.ts";
 
@@ -13,7 +13,7 @@ export const CHART: string = join(ROOT, "deploy/chart");
 
 export async function renderChart(values: object = {}, ...flags: string[]): Promise<Manifest[]> {
   const args = ["template", "convoy", CHART, "--values=-", ...flags];
-  const text = await run(await goProgram("helm"), args, JSON.stringify(values));
+  const text = await run(await pinnedProgram("helm"), args, JSON.stringify(values));
   return parseDocuments(text).map(({ value }) => value).filter(Boolean);
 }
 

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { cacheDir } from "../../external/kube/binaries.ts";
+import { cacheDir } from "./cache.ts";
 
 const ENVIRONMENTS = {
   node: [
@@ -22,6 +22,8 @@ const ENVIRONMENTS = {
   argocd: ["argocd-cli=3.4.3"],
   cosign: ["cosign=3.0.4"],
   vault: ["vault=1.21.4"],
+  clients: ["kubernetes-client=1.34.3", "kubernetes-helm=4.2.0", "kustomize=5.8.1"],
+  kubernetes: ["kubernetes-server=1.34.3"],
   oldestKubernetes: ["kubernetes-server=1.30.3"],
 };
 
@@ -32,18 +34,31 @@ export const hasMicromamba: boolean = spawnSync("micromamba", ["--version"]).sta
 export async function condaBin(name: keyof typeof ENVIRONMENTS): Promise<string> {
   const packages = ENVIRONMENTS[name];
   const prefix = join(cacheDir(), `${name}-${createHash("sha256").update(packages.join()).digest("hex").slice(0, 16)}`);
+  // An environment cannot be renamed, so a marker file distinguishes it from an interrupted installation.
+  const marker = join(prefix, "installed");
+  if (existsSync(marker)) return join(prefix, "bin");
   await Deno.mkdir(cacheDir(), { recursive: true });
   using lock = await Deno.open(join(cacheDir(), "conda.lock"), { create: true, write: true });
   await lock.lock(true);
-  // An environment cannot be renamed, so a marker file distinguishes it from an interrupted installation.
-  const marker = join(prefix, "installed");
   if (!existsSync(marker)) {
     if (existsSync(prefix)) await Deno.remove(prefix, { recursive: true });
-    const { success, stderr } = await new Deno.Command("micromamba", {
-      args: ["create", "--yes", "--quiet", "--prefix", prefix, "--channel", "conda-forge", ...packages],
-    }).output();
-    if (!success) throw new Error(`Cannot install ${packages.join(" ")}: ${new TextDecoder().decode(stderr)}`);
+    await createEnvironment(prefix, packages);
     await Deno.writeTextFile(marker, "");
   }
   return join(prefix, "bin");
+}
+
+async function createEnvironment(prefix: string, packages: string[]): Promise<void> {
+  const problem = `Cannot install ${packages.join(" ")} from conda-forge`;
+  if (!hasMicromamba) throw new Error(`${problem}: micromamba is not on the PATH. Install micromamba`);
+  // With --quiet, micromamba does not print its errors either.
+  const { success, code, stdout, stderr } = await new Deno.Command("micromamba", {
+    args: ["create", "--yes", "--prefix", prefix, "--channel", "conda-forge", ...packages],
+  }).output();
+  if (success) return;
+  const output = new TextDecoder().decode(stderr.length > 0 ? stderr : stdout).trim().slice(-2000);
+  throw new Error(
+    `${problem}: micromamba exited with code ${code}:\n${output}\n` +
+      "To test without a network, first run `deno run -A tests/support/programs/install.ts` with one",
+  );
 }

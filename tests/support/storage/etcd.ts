@@ -36,11 +36,11 @@ export interface Etcd {
 }
 
 /**
- * Returns the path of the etcd binary, building or downloading it if needed. 3.6 must be run through a link named etcd.
+ * Returns the path of the etcd binary, building or downloading it if needed.
  */
 async function findEtcdBinary(version: EtcdVersion): Promise<string> {
   if (version === "3.7") return await goProgram("etcd");
-  if (version === "3.6") return await goProgram("controlplane");
+  if (version === "3.6") return await goProgram("etcd-3.6");
   // Test files run in parallel processes, and concurrent runs of `apt-get update` fail.
   await Deno.mkdir(cacheDir(), { recursive: true });
   using lock = await Deno.open(join(cacheDir(), "etcd-3.4.lock"), { create: true, write: true });

@@ -6,7 +6,7 @@ import { CLUSTERS, type Release, RELEASES } from "../../../../shared/api/mod.ts"
 import { hasReason } from "../../../../shared/kube/client/mod.ts";
 import { eventually } from "../../../support/base/mod.ts";
 import { condition, hasCondition, NS, type System } from "../../../harness/system.ts";
-import { goProgram } from "../binaries.ts";
+import { pinnedProgram } from "../binaries.ts";
 import type { WorkingChart } from "./chart.ts";
 import type { Step } from "./sequence.ts";
 
@@ -55,7 +55,7 @@ export class HelmInstaller {
   }
 
   async #helm(command: string, ...args: string[]): Promise<Outcome> {
-    const { success, stdout, stderr } = await new Deno.Command(await goProgram("helm"), {
+    const { success, stdout, stderr } = await new Deno.Command(await pinnedProgram("helm"), {
       args: [command, this.chart.name, ...args, `--namespace=${this.namespace}`],
       clearEnv: true,
       env: { KUBECONFIG: this.kubeconfig, HOME: join(dirname(this.kubeconfig), "home"), GOGC: "400" },

@@ -14,7 +14,7 @@ import { eventually } from "../../../support/base/mod.ts";
 import { Random } from "../../../random/history/random.ts";
 import { SEED } from "../../../support/base/seed.ts";
 import { startSystem, type System } from "../../../harness/system.ts";
-import { goProgram } from "../binaries.ts";
+import { pinnedProgram } from "../binaries.ts";
 import { readYaml, WorkingChart } from "./chart.ts";
 import { AuditedCluster } from "./cluster.ts";
 import { compareObservations, type Difference } from "./compare.ts";
@@ -37,7 +37,7 @@ export async function compareWithHelm(t: Deno.TestContext, folder: string): Prom
   const pending = readdirSync(folder).sort().map((name) => resolve(folder, name))
     .filter((chart) => existsSync(join(chart, "Chart.yaml")));
   assert.ok(pending.length > 0, `${folder} has no subfolder with a Chart.yaml`);
-  await goProgram("helm");
+  await pinnedProgram("helm");
   await using helmCluster = await AuditedCluster.start();
   await using convoyCluster = await AuditedCluster.start();
   await using system = await startSystem({ clusters: [] });

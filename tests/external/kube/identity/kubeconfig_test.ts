@@ -1,7 +1,7 @@
 /** Compares Convoy with kubectl on kubeconfigs, certificates and keys, against a real kube-apiserver. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { goProgram } from "../binaries.ts";
+import { pinnedProgram } from "../binaries.ts";
 import { startControlPlane } from "../control_plane.ts";
 import { askConvoy, askKubectl, buildKubeconfig } from "./clients.ts";
 import { CA, type CertificateOptions, HAS_OPENSSL, issue, type Issued, run } from "./openssl.ts";
@@ -319,7 +319,7 @@ Deno.test({
     const fixture = { dir, root, intermediate, clientCas, servers, url, token };
     const cases = [...listServerCases(fixture), ...await listClientCases(fixture), ...await listFieldCases(fixture)];
     const file = join(dir, "kubeconfig");
-    const program = await goProgram("kubectl");
+    const program = await pinnedProgram("kubectl");
     const differences: string[] = [];
     let accepted = 0;
     for (const [name, kubeconfig] of cases) {

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { APPLICATION_SETS, APPLICATIONS } from "../../../../cli/switch/argocd/application.ts";
 import { CONFIG_MAPS, NAMESPACES, SECRETS } from "../../../../shared/api/mod.ts";
 import type { KubeClient, Resource } from "../../../../shared/kube/client/mod.ts";
-import { goProgram } from "../../kube/binaries.ts";
+import { pinnedProgram } from "../../kube/binaries.ts";
 import { startProgram } from "../../kube/processes.ts";
 import { condaBin } from "../../../support/programs/conda.ts";
 import { create, installKind } from "../../../support/switch/argocd.ts";
@@ -16,7 +16,7 @@ export async function startArgoCd(client: KubeClient, kubeconfig: string, dir: s
   const bin = join(dir, "bin");
   const empty = join(dir, "empty");
   for (const folder of [bin, empty]) await Deno.mkdir(folder, { recursive: true });
-  await Deno.symlink(await goProgram("helm"), join(bin, "helm"));
+  await Deno.symlink(await pinnedProgram("helm"), join(bin, "helm"));
   const config = join(dir, "kubeconfig");
   const text = await Deno.readTextFile(kubeconfig);
   await Deno.writeTextFile(config, text.replace("user: admin}", "user: admin, namespace: argocd}"));
