@@ -1,101 +1,109 @@
-/** Defines the test suites and selects their files. @module */
+/** Defines the test suites, and distributes their files over processes. @module */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./repository.ts";
+import { type FileTime, readTimes } from "./test_times.ts";
+
+export type Environment = Record<string, string>;
 
 export interface Suite {
   /** Whether a test file, given relative to the root, belongs to the suite. */
   includes(file: string): boolean;
-  /** Whether files run in concurrent groups that each share a process. */
-  parallel?: boolean;
-  /** For other suites, how many files run concurrently, each in its own process. @default 1 */
+  /** How many files run concurrently, each in its own process. If unset, files share a few concurrent processes. */
   jobs?: number;
-  /** The files run once with each of these sets of environment variables. @default [{}] */
-  environments?: Record<string, string>[];
+  /** A file runs once with each of these sets of variables. @default [{}] */
+  listEnvironments?(file: string): Environment[];
 }
 
-/** Slow files that need no service. They run in `long` instead of `unit`, which must take under 3 minutes on 2 cores. */
-export const LONG_FILES: readonly string[] = [
-  "apiserver/auth/server_test.ts",
-  "apiserver/auth/tokens/oidc_test.ts",
-  "apiserver/convoy/plans_test.ts",
-  "apiserver/generic/codec/bombs_test.ts",
-  "apiserver/keys/keys_secret_test.ts",
-  "apiserver/maintenance/rewrite_stale_test.ts",
-  "apiserver/serving/http2_test.ts",
-  "apiserver/storage/sqlite/check_test.ts",
-  "cli/commands/plan_test.ts",
-  "cli/commands/storage/backup_test.ts",
-  "cli/commands/storage/storage_migrate_test.ts",
-  "cli/switch/flux/flux_test.ts",
-  "controllers/notifier/environments_test.ts",
-  "controllers/notifier/messages_test.ts",
-  "controllers/notifier/pull_requests_test.ts",
-  "controllers/release/render/content_test.ts",
-  "controllers/release/render/renderer_test.ts",
-  "observer/drift/waiting_test.ts",
-  "observer/health/causes/causes_test.ts",
-  "shared/render/pipeline/engine/engine_test.ts",
-  "shared/render/pipeline/engine/worker_test.ts",
-  "shared/render/pipeline/job/input_digest_test.ts",
-  "shared/render/pipeline/limits_test.ts",
-  "tests/random/history/check_test.ts",
-];
+/** Files that run in one process. */
+export interface Group {
+  files: string[];
+  environment: Environment;
+}
 
-/** Folders whose tests start all of Convoy. They run in `long`, except for `QUICK_FILES`. */
-const LONG_FOLDERS: readonly string[] = ["features", "upgrade", "random/whole", "random/sequences"];
+/** The most CPU time and elapsed time of a file of `deno task test`, which must take under two minutes on two cores. */
+const QUICK_LIMITS: FileTime = [1.5, 10];
+/** A file without a record counts as quick, so that a new test runs by default. */
+const UNRECORDED: FileTime = [0.5, 0.5];
+/** Loading Convoy takes seconds, so files share a process. The cost of starting git grows with the size of the process. */
+const GROUP_CPU_SECONDS = 60;
 
-/** The system tests of the main workflows, which run in `unit`. */
-export const QUICK_FILES: readonly string[] = [
-  "tests/features/clusters/clusters_test.ts",
-  "tests/features/health/correction_test.ts",
-  "tests/features/prune/deletion_test.ts",
-  "tests/features/prune/prune_test.ts",
-  "tests/features/apply/release_workflow_test.ts",
-  "tests/features/apply/requests_test.ts",
-];
-
-const inFolder = (name: string) => (file: string): boolean => file.startsWith(`tests/${name}/`);
-const needsNoService = (file: string): boolean => !/^tests\/(external|guides)\//.test(file);
-const isLong = (file: string): boolean =>
-  LONG_FILES.includes(file) || LONG_FOLDERS.some((name) => inFolder(name)(file)) && !QUICK_FILES.includes(file);
+const TIMES = readTimes();
+const getTime = (file: string): FileTime => TIMES[file] ?? UNRECORDED;
 const readSource = (file: string): string => readFileSync(join(ROOT, file), "utf8");
+const inFolder = (...names: string[]) => (file: string): boolean =>
+  names.some((name) => file.startsWith(`tests/${name}/`));
+const needsService = inFolder("external", "guides");
+const isQuick = (file: string): boolean => getTime(file).every((seconds, index) => seconds <= QUICK_LIMITS[index]!);
+
+/** Imports and plans run outside the Release controller, and the tests of shards stop it themselves. */
+function isAffectedByRestarts(file: string): boolean {
+  return inFolder("features", "random/sequences")(file) &&
+    !/^tests\/features\/(migration\/import_|plan\/(?!diff_)|shards\/)/.test(file);
+}
+
+/** Returns the values of `CONVOY_RESTART` with which `test:long` runs a file. "" means no restarts. */
+export function listRestartModes(file: string, selected: string): string[] {
+  if (!selected || !isAffectedByRestarts(file)) return [""];
+  // Such a file has assertions that hold only without restarts, such as counts of requests.
+  return readSource(file).includes("RESTART_MODE") ? ["", selected] : [selected];
+}
+
+const RESTART_MODE = Deno.env.get("CONVOY_RESTART") ?? "";
 
 export const SUITES: Record<string, Suite> = {
-  unit: { includes: (file) => needsNoService(file) && !isLong(file), parallel: true },
+  unit: { includes: (file) => !needsService(file) && isQuick(file) },
   long: {
-    includes: (file) => isLong(file) || needsNoService(file) && readSource(file).includes('base/long.ts"'),
-    parallel: true,
-    environments: [{ CONVOY_LONG: "1" }],
+    includes(file) {
+      if (needsService(file)) return false;
+      if (RESTART_MODE && isAffectedByRestarts(file)) return true;
+      return !isQuick(file) || readSource(file).includes('base/long.ts"');
+    },
+    listEnvironments: (file) =>
+      listRestartModes(file, RESTART_MODE).map((mode) => ({ CONVOY_LONG: "1", CONVOY_RESTART: mode })),
   },
   restarts: {
-    // Imports, previews, validation and plans run outside the Release controller, so its restart does not affect them.
-    includes: (file) =>
-      inFolder("features")(file) && !/^tests\/features\/(migration\/import_|plan\/|shards\/)/.test(file),
-    parallel: true,
-    environments: [{ CONVOY_RESTART: "before" }, { CONVOY_RESTART: "down" }],
+    includes: isAffectedByRestarts,
+    listEnvironments: () => [{ CONVOY_RESTART: "before" }, { CONVOY_RESTART: "down" }],
   },
-  services: { includes: (file) => inFolder("external/services")(file) || inFolder("guides")(file), jobs: 3 },
-  clients: { includes: inFolder("external/clients") },
+  services: { includes: inFolder("external/services", "guides"), jobs: 3 },
+  clients: { includes: inFolder("external/clients"), jobs: 1 },
   kube: { includes: inFolder("external/kube"), jobs: Deno.env.get("KUBECONFIG") ? 1 : 3 },
-  ui: { includes: inFolder("external/ui") },
-  dist: { includes: inFolder("external/dist") },
-  corpus: { includes: inFolder("external/corpus") },
-  e2e: { includes: inFolder("external/e2e") },
-  switch: { includes: inFolder("external/switch") },
+  ui: { includes: inFolder("external/ui"), jobs: 1 },
+  dist: { includes: inFolder("external/dist"), jobs: 1 },
+  corpus: { includes: inFolder("external/corpus"), jobs: 1 },
+  e2e: { includes: inFolder("external/e2e"), jobs: 1 },
+  switch: { includes: inFolder("external/switch"), jobs: 1 },
 };
 
-/** Files that mostly wait. They start first, so that other files use the CPU in the meantime. */
-const WAITING_FILES: readonly string[] = ["tests/external/kube/rollout_test.ts"];
+/** Returns the groups in which `jobs` processes run the files, the longest first. */
+export function groupTestFiles(suite: Suite, files: readonly string[], jobs: number): Group[] {
+  const runs = files.flatMap((file) => (suite.listEnvironments?.(file) ?? [{}]).map((env) => ({ file, env })));
+  // Hooks apply to all tests of a process.
+  const runsAlone = (file: string): boolean => !!suite.jobs || /Deno\.test\.(before|after)/.test(readSource(file));
+  const compatible = Map.groupBy(runs, ({ file, env }) => JSON.stringify([env, runsAlone(file) && file]));
+  return [...compatible.values()]
+    .flatMap((runs) =>
+      balance(runs.map(({ file }) => file), jobs).map((files) => ({ files, environment: runs[0]!.env }))
+    )
+    .sort((a, b) => sumTimes(b.files)[1] - sumTimes(a.files)[1]);
+}
 
-/**
- * Distributes files into `count` groups, each of which shares an isolate. Loading Convoy's modules takes longer than most
- * test files run. A file with test hooks gets a group of its own, because hooks apply to the whole isolate.
- */
-export function groupTestFiles(files: readonly string[], count: number): string[][] {
-  const hasHooks = (file: string) => /Deno\.test\.(before|after)/.test(readSource(file));
-  const ordered = new Set([...WAITING_FILES.filter((file) => files.includes(file)), ...files]);
-  return [...Map.groupBy(ordered, (file, index) => hasHooks(file) ? file : index % count).values()];
+function sumTimes(files: readonly string[]): FileTime {
+  return files.map(getTime).reduce((sum, [cpu, elapsed]) => [sum[0] + cpu, sum[1] + elapsed], [0, 0]);
+}
+
+/** Splits the files into parts of similar CPU time. Neighbors stay together, because they load the same modules. */
+function balance(files: readonly string[], jobs: number): string[][] {
+  const [total] = sumTimes(files);
+  const count = Math.max(jobs, Math.ceil(total / GROUP_CPU_SECONDS));
+  let sum = 0;
+  const parts = Map.groupBy(files, (file) => {
+    const [cpu] = getTime(file);
+    sum += cpu;
+    return Math.min(Math.floor((sum - cpu / 2) / total * count), count - 1);
+  });
+  return [...parts.values()];
 }
 
 /** Returns one of `count` disjoint parts of the files. Consecutive values of `index` cycle through all parts. */

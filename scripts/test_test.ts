@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
-import { parseSummary } from "./test.ts";
 import { findFiles } from "./repository.ts";
-import { groupTestFiles, LONG_FILES, QUICK_FILES, selectPart, SUITES } from "./test_suites.ts";
+import { isolateEnvironment, parseSummary, runGroup } from "./test_process.ts";
+import { groupTestFiles, listRestartModes, selectPart, SUITES } from "./test_suites.ts";
+
+const FILES = findFiles(/_test\.tsx?$/);
 
 Deno.test("parseSummary() reads passed, failed and ignored, with and without steps", () => {
   assert.deepEqual(parseSummary("x\nok | 12 passed | 0 failed (3s)\n"), { passed: 12, failed: 0, skipped: 0 });
@@ -14,21 +16,47 @@ Deno.test("parseSummary() reads passed, failed and ignored, with and without ste
 });
 
 Deno.test("every test file is in a suite and in exactly one group", () => {
-  const files = findFiles(/_test\.tsx?$/);
-  assert.deepEqual([...LONG_FILES, ...QUICK_FILES].filter((file) => !files.includes(file)), []);
-  assert.deepEqual(files.filter((file) => !Object.values(SUITES).some((suite) => suite.includes(file))), []);
-  assert.deepEqual(groupTestFiles(files, 5).flat().sort(), files);
+  const { restarts: _, ...others } = SUITES;
+  assert.deepEqual(FILES.filter((file) => !Object.values(others).some((suite) => suite.includes(file))), []);
+  assert.deepEqual(groupTestFiles(SUITES["unit"]!, FILES, 5).flatMap(({ files }) => files).sort(), FILES);
 });
 
 Deno.test("consecutive parts run each file of a suite exactly once", () => {
-  const files = findFiles(/_test\.tsx?$/).filter(SUITES["restarts"]!.includes);
+  const files = FILES.filter(SUITES["restarts"]!.includes);
   assert.deepEqual([1273, 1274, 1275, 1276].flatMap((index) => selectPart(files, index, 4)).sort(), files);
   assert.deepEqual(selectPart(files, 0, 1), files);
 });
 
 Deno.test("a file with test hooks does not share its isolate", () => {
   const withHooks = "tests/external/clients/kubectl_test.ts";
-  assert.deepEqual(groupTestFiles(findFiles(/_test\.tsx?$/), 5).find((group) => group.includes(withHooks)), [
-    withHooks,
-  ]);
+  const group = groupTestFiles(SUITES["unit"]!, FILES, 5).find(({ files }) => files.includes(withHooks));
+  assert.deepEqual(group?.files, [withHooks]);
+});
+
+Deno.test("a restart mode omits no assertion that holds only without restarts", () => {
+  assert.deepEqual(listRestartModes("tests/features/hooks/hooks_test.ts", "down"), ["down"]);
+  assert.deepEqual(listRestartModes("tests/features/apply/requests_test.ts", "down"), ["", "down"]);
+  assert.deepEqual(listRestartModes("tests/upgrade/upgrade_test.ts", "down"), [""]);
+});
+
+Deno.test("only tests that need a service get the user's proxy and cluster", () => {
+  const user = { PATH: "/bin", https_proxy: "http://proxy.invalid", NO_PROXY: "corp", KUBECONFIG: "k", GIT_DIR: "g" };
+  const listKept = (needsService: boolean) =>
+    Object.keys(user).filter((name) => name in isolateEnvironment(user, needsService));
+  assert.deepEqual(listKept(false), ["PATH"]);
+  assert.deepEqual(listKept(true), ["PATH", "https_proxy", "NO_PROXY", "KUBECONFIG"]);
+  assert.match(isolateEnvironment(user, true)["NO_PROXY"]!, /127\.0\.0\.1.*,corp$/);
+});
+
+Deno.test("a group counts only the tests of its files, and fails if one cannot be loaded", async () => {
+  const file = await Deno.makeTempFile({ suffix: ".js" });
+  await using _file = { [Symbol.asyncDispose]: () => Deno.remove(file) };
+  const run = async (source: string) => {
+    await Deno.writeTextFile(file, source);
+    const { passed, failed, times } = await runGroup({ files: [file], environment: Deno.env.toObject() }, [], () => {});
+    return { passed, failed, timed: Object.keys(times) };
+  };
+  const tests = 'Deno.test("a", () => {}); Deno.test("b", () => Promise.reject());';
+  assert.deepEqual(await run(tests), { passed: 1, failed: 1, timed: [file] });
+  assert.deepEqual(await run('import "./missing.js";'), { passed: 0, failed: 1, timed: [] });
 });
