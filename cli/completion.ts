@@ -3,6 +3,7 @@ import type { Command, Option } from "commander";
 import { kindDefinitions } from "../apiserver/convoy/mod.ts";
 import { CLUSTERS, NAMESPACES, RELEASE_SETS, type ReleaseSet } from "../shared/api/mod.ts";
 import { FINAL_STEP_NAME } from "../shared/api/state/mod.ts";
+import type { Clock } from "../shared/base/runtime/mod.ts";
 import {
   collectionPath,
   type KubeList,
@@ -13,6 +14,7 @@ import {
 import { type ConnectOptions, findKubeconfigFiles, withConnection } from "./common/connect.ts";
 import { loadKubeconfig } from "./common/kubeconfig.ts";
 import { findKind, getAcceptedKinds } from "./common/targets.ts";
+import { startTimeout } from "./common/timeout.ts";
 
 export interface Completions {
   candidates: { value: string; description?: string }[];
@@ -25,7 +27,7 @@ const TIMEOUT_MS = 3_000;
 const PATH = /file|dir|folder/i;
 
 /** Completes the last of `words`, which are the arguments up to the cursor. A server error yields no candidates. */
-export async function complete(program: Command, words: readonly string[]): Promise<Completions> {
+export async function complete(program: Command, words: readonly string[], clock: Clock): Promise<Completions> {
   const line = parseLine(program, words.slice(0, -1));
   const { command } = line;
   let current = words.at(-1) ?? "";
@@ -34,7 +36,7 @@ export async function complete(program: Command, words: readonly string[]): Prom
   if (!option && flag) [option, current] = [findOption(command, flag), value!];
   const help = command.createHelp();
   let found: Completions;
-  if (option) found = await completeValue(option, line).catch(() => toCompletions([]));
+  if (option) found = await completeValue(option, line, clock).catch(() => toCompletions([]));
   else if (current.startsWith("-")) {
     const options = help.visibleOptions(command);
     found = { candidates: options.map((o) => ({ value: o.long ?? o.short!, description: o.description })) };
@@ -44,7 +46,7 @@ export async function complete(program: Command, words: readonly string[]): Prom
   } else {
     const args = command.registeredArguments;
     const argument = args[line.args.length] ?? args.find((a) => a.variadic);
-    const names = argument && (argument.argChoices ?? await completeArgument(line, current).catch(() => []));
+    const names = argument && (argument.argChoices ?? await completeArgument(line, current, clock).catch(() => []));
     const unused = (names ?? []).filter((name) => !line.args.includes(name));
     found = { ...toCompletions(unused), files: PATH.test(argument?.name() ?? "") };
   }
@@ -89,14 +91,14 @@ function findOption(command: Command, flag: string): Option | undefined {
   return command.options.find(({ long, short }) => flag === long || flag === short);
 }
 
-async function completeValue(option: Option, { args, values }: Line): Promise<Completions> {
+async function completeValue(option: Option, { args, values }: Line, clock: Clock): Promise<Completions> {
   if (option.long === "--step" || option.long === "--waive") {
-    return toCompletions(await listStepValues(option, args.at(-1), values));
+    return toCompletions(await listStepValues(option, args.at(-1), values, clock));
   }
   if (option.long === "--namespace" || option.long === "--source-namespace") {
-    return toCompletions(await listNames(NAMESPACES, values));
+    return toCompletions(await listNames(NAMESPACES, values, clock));
   }
-  if (option.long === "--cluster") return toCompletions(await listNames(CLUSTERS, values));
+  if (option.long === "--cluster") return toCompletions(await listNames(CLUSTERS, values, clock));
   if (option.long === "--context") {
     return toCompletions((await loadKubeconfig(await findKubeconfigFiles(values.kubeconfig))).contexts);
   }
@@ -104,18 +106,18 @@ async function completeValue(option: Option, { args, values }: Line): Promise<Co
   return { ...toCompletions(choices), files: PATH.test(option.flags) };
 }
 
-async function completeArgument({ command, args, values }: Line, current: string): Promise<string[]> {
+async function completeArgument({ command, args, values }: Line, current: string, clock: Clock): Promise<string[]> {
   const isGet = command.name() === "get";
   const kinds = isGet ? kindDefinitions().map(({ plural }) => findKind(plural)!) : getAcceptedKinds(command);
   const accept = (text: string) => kinds.find(({ kind }) => kind === findKind(text)?.kind);
   if (current.includes("/")) {
     const prefix = current.split("/")[0]!;
     const resource = accept(prefix);
-    return resource ? (await listNames(resource, values)).map((name) => `${prefix}/${name}`) : [];
+    return resource ? (await listNames(resource, values, clock)).map((name) => `${prefix}/${name}`) : [];
   }
   if (isGet && args.length === 0) return kinds.map(({ plural }) => plural);
   const resource = accept(args[0] ?? "") ?? (isGet ? undefined : kinds[0]);
-  return resource ? await listNames(resource, values) : [];
+  return resource ? await listNames(resource, values, clock) : [];
 }
 
 /** Lists the steps, or for `--waive` the checks, of the ReleaseSet that an argument names. */
@@ -123,13 +125,15 @@ async function listStepValues(
   { long }: Option,
   argument: string | undefined,
   options: ConnectOptions,
+  clock: Clock,
 ): Promise<string[]> {
   const name = argument?.split("/").at(-1);
   if (!name) return [];
+  using timeout = startTimeout(clock, TIMEOUT_MS);
   const { spec: { strategy: { steps = [] } } } = await withConnection(
     options,
-    ({ client, namespace }) =>
-      client.get<ReleaseSet>(RELEASE_SETS, { namespace, name }, { signal: AbortSignal.timeout(TIMEOUT_MS) }),
+    clock,
+    ({ client, namespace }) => client.get<ReleaseSet>(RELEASE_SETS, { namespace, name }, { signal: timeout.signal }),
   );
   const values = long === "--waive"
     ? steps.flatMap(({ checks = [] }) => checks.map((check) => check.name))
@@ -137,13 +141,14 @@ async function listStepValues(
   return [...new Set(values)];
 }
 
-function listNames(resource: Resource, options: ConnectOptions): Promise<string[]> {
-  return withConnection(options, async ({ client, namespace }) => {
+function listNames(resource: Resource, options: ConnectOptions, clock: Clock): Promise<string[]> {
+  return withConnection(options, clock, async ({ client, namespace }) => {
+    using timeout = startTimeout(clock, TIMEOUT_MS);
     const { items } = await client.raw<KubeList<KubeObject>>({
       method: "GET",
       path: collectionPath(resource, resource.namespaced ? namespace : undefined),
       accept: METADATA_ONLY,
-      signal: AbortSignal.timeout(TIMEOUT_MS),
+      signal: timeout.signal,
     });
     return items.map(({ metadata }) => metadata.name);
   });

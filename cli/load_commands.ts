@@ -1,14 +1,20 @@
 /** The table of commands. Their modules are evaluated on demand, which saves startup time and memory. @module */
 import type { Command } from "commander";
+import type { Clock } from "../shared/base/runtime/mod.ts";
 import type { CommandIo, Print } from "./commands/shared.ts";
 
-/** Defines the top-level commands of one module. */
-export type AddCommands = (program: Command, io: CommandIo) => void;
+export interface CallerIo extends Omit<CommandIo, "clock"> {
+  /** The source of time for the client commands. Defaults to the system's clock. */
+  clock?: Clock | undefined;
+}
+
+/** Defines top-level commands. */
+export type AddCommands<Io = CallerIo> = (program: Command, io: Io) => void;
 
 interface CommandModule {
   /** The commands that work with only this module. */
   names: readonly string[];
-  load(): Promise<AddCommands>;
+  load(): Promise<AddCommands<CommandIo>>;
 }
 
 /** Within a group, the help lists the commands in this order. */
@@ -21,10 +27,10 @@ const MODULES: readonly CommandModule[] = [
   { names: ["bootstrap"], load: async () => (await import("./commands/bootstrap.ts")).addBootstrap },
   { names: ["import"], load: async () => (await import("./commands/import.ts")).addImport },
   { names: ["switch"], load: async () => (await import("./switch/command.ts")).addSwitch },
-  { names: ["status"], load: async () => withPrinters((await import("./commands/status.ts")).addStatus) },
-  { names: ["tree"], load: async () => withPrinters((await import("./commands/tree.ts")).addTree) },
-  { names: ["logs"], load: async () => withPrinters((await import("./commands/logs.ts")).addLogs) },
-  { names: ["get"], load: async () => withPrinters((await import("./commands/get.ts")).addGet) },
+  { names: ["status"], load: async () => (await import("./commands/status.ts")).addStatus },
+  { names: ["tree"], load: async () => (await import("./commands/tree.ts")).addTree },
+  { names: ["logs"], load: async () => (await import("./commands/logs.ts")).addLogs },
+  { names: ["get"], load: async () => (await import("./commands/get.ts")).addGet },
   { names: ["plan"], load: async () => (await import("./commands/plan.ts")).addPlan },
   { names: ["sync"], load: async () => (await import("./commands/sync.ts")).addSync },
   { names: ["wait"], load: async () => (await import("./commands/wait.ts")).addWait },
@@ -36,31 +42,34 @@ const MODULES: readonly CommandModule[] = [
   },
   { names: ["pin", "unpin", "mutate", "history"], load: async () => (await import("./commands/pin.ts")).addPin },
   { names: ["delete"], load: async () => (await import("./commands/delete.ts")).addDelete },
-  { names: ["ui"], load: async () => withPrinters((await import("./commands/ui.ts")).addUi) },
-  { names: ["events"], load: async () => withPrinters((await import("./commands/events.ts")).addEvents) },
-  { names: ["render"], load: async () => withPrinters((await import("./commands/render.ts")).addRender) },
-  { names: ["validate"], load: async () => withPrinters((await import("./commands/validate.ts")).addValidate) },
-  { names: ["diff"], load: async () => withPrinters((await import("./commands/diff.ts")).addDiff) },
-  { names: ["health"], load: async () => withPrinters((await import("./commands/health.ts")).addHealth) },
-  { names: ["check"], load: async () => withPrinters((await import("./commands/check.ts")).addCheck) },
-  { names: ["backup"], load: async () => withPrinters((await import("./commands/storage/backup.ts")).addBackup) },
-  { names: ["restore"], load: async () => withPrinters((await import("./commands/storage/restore.ts")).addRestore) },
+  { names: ["ui"], load: async () => (await import("./commands/ui.ts")).addUi },
+  { names: ["events"], load: async () => (await import("./commands/events.ts")).addEvents },
+  { names: ["render"], load: async () => (await import("./commands/render.ts")).addRender },
+  { names: ["validate"], load: async () => (await import("./commands/validate.ts")).addValidate },
+  { names: ["diff"], load: async () => (await import("./commands/diff.ts")).addDiff },
+  { names: ["health"], load: async () => (await import("./commands/health.ts")).addHealth },
+  { names: ["check"], load: async () => (await import("./commands/check.ts")).addCheck },
+  { names: ["backup"], load: async () => (await import("./commands/storage/backup.ts")).addBackup },
+  { names: ["restore"], load: async () => (await import("./commands/storage/restore.ts")).addRestore },
   { names: ["storage"], load: async () => (await import("./commands/storage/storage.ts")).addStorage },
   { names: ["api"], load: async () => withPrinters((await import("./commands/api.ts")).addApi) },
   // Completion needs every command.
-  { names: [], load: async () => withPrinters((await import("./commands/completion.ts")).addCompletion) },
-  // Every program has the version command.
-  { names: ["version", "--version"], load: async () => () => {} },
+  { names: [], load: async () => (await import("./commands/completion.ts")).addCompletion },
 ];
 
 /** Loads the module of the command that `args` starts with, or every module if it starts with anything else. */
-export async function loadCommands(args: readonly string[] = []): Promise<AddCommands[]> {
+export async function loadCommands(args: readonly string[] = []): Promise<AddCommands> {
+  // Every program has the version command, which needs no further module.
+  if (args[0] === "version" || args[0] === "--version") return () => {};
+  const { systemClock } = await import("../shared/base/runtime/mod.ts");
   const named = MODULES.find(({ names }) => names.includes(args[0] ?? ""));
-  const commands: AddCommands[] = [];
+  const commands: AddCommands<CommandIo>[] = [];
   for (const { load } of named ? [named] : MODULES) commands.push(await load());
-  return commands;
+  return (program, { clock = systemClock, ...io }) => {
+    for (const add of commands) add(program, { ...io, clock });
+  };
 }
 
-function withPrinters(add: (program: Command, print: Print, printError: Print) => void): AddCommands {
+function withPrinters(add: (program: Command, print: Print, printError: Print) => void): AddCommands<CommandIo> {
   return (program, io) => add(program, io.print, io.printError);
 }

@@ -21,8 +21,8 @@ Deno.test("each command is defined the same when only its module is loaded", asy
 });
 
 Deno.test("every command is loaded for the help, for leading flags and for an unknown command", async () => {
-  const { length } = await loadCommands();
+  const { length } = createProgram(IO).commands;
   for (const args of [["--help"], ["help", "get"], ["-n", "get", "status"], ["stauts"]]) {
-    assert.equal((await loadCommands(args)).length, length);
+    assert.equal(buildProgram(await loadCommands(args), IO).commands.length, length);
   }
 });

@@ -1,13 +1,12 @@
 /** Builds the `convoy` command tree from loaded commands, and maps errors to exit codes. @module */
 import { Command, CommanderError } from "commander";
 import { escapeControls } from "../shared/base/format/mod.ts";
-import type { CommandIo } from "./commands/shared.ts";
 import { addVersion, type Version } from "./commands/version.ts";
 import { ExitCodeError, UsageError } from "./common/output.ts";
 import { GROUPS, sortByGroup } from "./common/help.ts";
 import { moveLeadingFlags } from "./common/leading_flags.ts";
 import { addTracing } from "./common/tracing.ts";
-import type { AddCommands } from "./load_commands.ts";
+import type { AddCommands, CallerIo } from "./load_commands.ts";
 
 /**
  * 0 is success, 1 a failure and 2 a usage error. `diff` and `plan` use 1 for differences and 2 for every failure. `check` uses 3
@@ -15,12 +14,12 @@ import type { AddCommands } from "./load_commands.ts";
  */
 export type ExitCode = 0 | 1 | 2 | 3;
 
-export interface ProgramIo extends CommandIo {
+export interface ProgramIo extends CallerIo {
   version: Version;
 }
 
 /** Builds the command tree without running it. */
-export function buildProgram(commands: readonly AddCommands[], io: ProgramIo): Command {
+export function buildProgram(addCommands: AddCommands, io: ProgramIo): Command {
   const program = new Command("convoy")
     .description("Deploy applications to many Kubernetes clusters and report the state of every object.")
     .configureHelp({ minWidthToWrap: 20, subcommandTerm: (command) => command.name() })
@@ -29,7 +28,7 @@ export function buildProgram(commands: readonly AddCommands[], io: ProgramIo): C
       writeOut: (text) => io.print(text.trimEnd()),
       writeErr: (text) => io.printError(text.trimEnd()),
     });
-  for (const add of commands) add(program, io);
+  addCommands(program, io);
   addVersion(program, io.print, io.version);
   program.commandsGroup(`${GROUPS.other}:`).helpCommand("help [command]", "Show the help of a command");
   addTracing(program, io.version.convoy);
@@ -39,18 +38,17 @@ export function buildProgram(commands: readonly AddCommands[], io: ProgramIo): C
 
 /** Runs one command line and returns its exit code. Errors are printed, and control characters are escaped. */
 export async function runCommands(
-  commands: readonly AddCommands[],
+  addCommands: AddCommands,
   args: readonly string[],
   output: ProgramIo,
 ): Promise<ExitCode> {
   const io: ProgramIo = {
+    ...output,
     print: (text) => output.print(escapeControls(text)),
     printError: (text) => output.printError(escapeControls(text)),
-    confirm: output.confirm,
-    version: output.version,
   };
   try {
-    const program = buildProgram(commands, io);
+    const program = buildProgram(addCommands, io);
     await program.parseAsync(moveLeadingFlags(program, args), { from: "user" });
     return 0;
   } catch (error) {

@@ -1,6 +1,7 @@
 /** Checks that each loop role is running, from its Leases and the API server's metrics. @module */
 import { ignoreNotFound } from "../../shared/kube/client/mod.ts";
 import { BUCKETS, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { findRoleHolder, type Lease, LEASES } from "../../shared/kube/controller/mod.ts";
 import { INSPECT_LABEL, parseAnnouncement } from "../../shared/role/mod.ts";
 import {
@@ -65,8 +66,8 @@ async function checkRole(api: ApiConnection, role: LoopEntry, metrics: string, o
   const isSharded = listShardHolders(groupLease, role.shardable ? check : "release").length > 0;
   const fix = describeFix(isSharded ? " --sharded" : groupLease ? " --leader-elect" : "");
   if (role.shardable && isSharded) {
-    if (loop) return await checkShards(check, () => listHeartbeats(api, namespace, loop), fix);
-    return await checkShards(check, async () => listShardHolders(await readGroupLease(), check), fix);
+    if (loop) return await checkShards(check, () => listHeartbeats(api, namespace, loop), fix, api.clock);
+    return await checkShards(check, async () => listShardHolders(await readGroupLease(), check), fix, api.clock);
   }
   const heartbeat = loop && await readLease(heartbeatLeaseName(loop));
   if (!heartbeat && local === "1") return passed(check, "running in the API server's process");
@@ -83,18 +84,23 @@ async function checkRole(api: ApiConnection, role: LoopEntry, metrics: string, o
     heartbeat ? current?.spec?.renewTime : current && findRoleHolder(current, check)?.renewTime;
   const renewed = getRenewal(lease);
   const subject = heartbeat ? "heartbeat" : "Lease";
-  const isRunning = isRecent(renewed) || await poll(async () => {
+  const isRunning = isRecent(renewed, api.clock.now()) || await poll(async () => {
     const current = getRenewal(await readLease(lease.metadata.name));
     return current && current !== renewed ? { done: true } : { pending: "" };
-  }, { timeoutMs: RENEWAL_MS, timeoutMessage: "" }).catch(() => false);
+  }, { clock: api.clock, timeoutMs: RENEWAL_MS, timeoutMessage: "" }).catch(() => false);
   if (isRunning) return passed(check, `${subject} is current`);
   const message = renewed ? `${subject} was last renewed at ${renewed}` : "no process holds the Lease";
   return { check, result: "failed", message, fix };
 }
 
 /** Passes once running shards cover all buckets. A bucket that is moving has no owner for a moment. */
-async function checkShards(check: string, listShards: () => Promise<ShardHolder[]>, fix: string): Promise<Finding> {
-  const { running: { length }, uncovered } = await observeHolders(listShards);
+async function checkShards(
+  check: string,
+  listShards: () => Promise<ShardHolder[]>,
+  fix: string,
+  clock: Clock,
+): Promise<Finding> {
+  const { running: { length }, uncovered } = await observeHolders(listShards, clock);
   const running = length === 1 ? "1 shard is running" : `${length} shards are running`;
   if (uncovered === 0) return passed(check, `${running}, and all Clusters have an owner`);
   const message = `${running}, and ${uncovered} of ${BUCKETS} buckets of Clusters have no running owner`;
@@ -116,13 +122,13 @@ async function checkInspect(api: ApiConnection, namespace: string, isLocal: bool
     fix,
   });
   const announced = await list().catch((error) => isLocal ? [] : Promise.reject(error));
-  const problem = announced.find(({ problem, renewTime }) => problem && isRecent(renewTime))?.problem;
+  const problem = announced.find(({ problem, renewTime }) => problem && isRecent(renewTime, api.clock.now()))?.problem;
   if (problem) return warn(problem, "Restart the observer with an address that it can listen on");
   if (isLocal) return passed(check, "running in the API server's process");
   if (announced.length === 0) {
     return warn(`there is no Lease in namespace "${namespace}"`, `${fix}. An older observer needs an upgrade`);
   }
-  const { uncovered } = await observeHolders(list);
+  const { uncovered } = await observeHolders(list, api.clock);
   if (uncovered === 0) return passed(check, "Lease is current");
   return warn(`${uncovered} of ${BUCKETS} buckets of Clusters have no running owner`, fix);
 }

@@ -8,6 +8,7 @@ import {
   NOTIFICATIONS,
   OCI_REGISTRIES,
 } from "../../shared/api/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { hasReason, StatusError } from "../../shared/kube/client/mod.ts";
 import { type ApiConnection, connect, type ConnectOptions } from "../common/connect.ts";
 import { checkKubeconfig, checkServingCertificate } from "./certificates.ts";
@@ -39,11 +40,11 @@ const ROLES_UNKNOWN: Finding = {
   fix: STORAGE_FIX,
 };
 
-export async function* runChecks(options: CheckOptions): AsyncIterable<Finding> {
+export async function* runChecks(options: CheckOptions, clock: Clock): AsyncIterable<Finding> {
   const warnings: string[] = [];
   let api: ApiConnection;
   try {
-    api = await connect({ ...options, onWarnings: (latest) => warnings.push(...latest) });
+    api = await connect({ ...options, onWarnings: (latest) => warnings.push(...latest) }, clock);
   } catch (error) {
     const fix = "Select a valid kubeconfig with --kubeconfig and --context";
     return yield* [{ check: "kubeconfig", result: "failed", message: (error as Error).message, fix }, SKIPPED];
@@ -63,7 +64,7 @@ async function* checkInstallation(
 ): AsyncIterable<Finding> {
   const { client, context: { server } } = api;
   const attempt = (check: string, work: Promise<Finding | Finding[]>, onError = notChecked): Promise<Finding[]> =>
-    limitTime(work, options.timeoutMs).then((found) => [found].flat(), (error) => [onError(check, error)]);
+    limitTime(work, options.timeoutMs, api.clock).then((found) => [found].flat(), (error) => [onError(check, error)]);
   const get = <T>(path: string) => client.raw<T>({ method: "GET", path });
 
   let isStandalone = false;
@@ -78,11 +79,11 @@ async function* checkInstallation(
   yield connection!;
   yield* await attempt("kubeconfig CA", checkKubeconfig(api));
   const certificate = isStandalone || connection!.result !== "ok" ? "server certificate" : "host's certificate";
-  const serving = await attempt(certificate, checkServingCertificate(certificate, api.context));
+  const serving = await attempt(certificate, checkServingCertificate(certificate, api));
   // Without a connection, only a certificate that explains the failure is of interest.
   if (connection!.result !== "ok") return yield* [...serving.filter(({ result }) => result === "failed"), SKIPPED];
   yield* serving;
-  if (!isStandalone) yield* await attempt("APIService", checkApiService(client));
+  if (!isStandalone) yield* await attempt("APIService", checkApiService(client, api.clock.now()));
   const served = get(`/apis/${API_VERSION}`).then(() => passed("API", `${API_VERSION} is served`));
   const [discovery] = await attempt("API", served, connectionFailed);
   yield discovery!;
@@ -140,8 +141,8 @@ function mergeRoles(findings: Finding[]): Finding[] {
   }));
 }
 
-function limitTime<T>(work: Promise<T>, ms: number): Promise<T> {
+function limitTime<T>(work: Promise<T>, ms: number, clock: Clock): Promise<T> {
   const { promise, reject } = Promise.withResolvers<never>();
-  const timer = setTimeout(() => reject(new Error(`no response within ${ms / 1000} s`)), ms);
-  return Promise.race([work, promise]).finally(() => clearTimeout(timer));
+  const cancel = clock.after(ms, () => reject(new Error(`no response within ${ms / 1000} s`)));
+  return Promise.race([work, promise]).finally(cancel);
 }

@@ -18,7 +18,7 @@ function readApiService(client: KubeClient): Promise<ApiService | undefined> {
 }
 
 /** Checks how a host cluster reaches Convoy's API server in aggregated mode. */
-export async function checkApiService(client: KubeClient): Promise<Finding[]> {
+export async function checkApiService(client: KubeClient, now: number): Promise<Finding[]> {
   const check = "APIService";
   const name = `${VERSION}.${GROUP}`;
   const found = await readApiService(client);
@@ -28,7 +28,7 @@ export async function checkApiService(client: KubeClient): Promise<Finding[]> {
   }
   const { service, caBundle } = found.spec ?? {};
   const available = findCondition(found.status?.conditions, "Available");
-  const certificate = caBundle ? [checkCaBundle("APIService CA", atob(caBundle))] : [];
+  const certificate = caBundle ? [checkCaBundle("APIService CA", atob(caBundle), now)] : [];
   if (available?.status === "True") {
     return [passed(check, service ? `${name} is available` : "Convoy's kinds are served as CRDs"), ...certificate];
   }

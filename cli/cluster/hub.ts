@@ -1,6 +1,7 @@
 /** The Cluster and its kubeconfig Secret on the hub, which is the API server that serves Convoy's kinds. @module */
 import { Buffer } from "node:buffer";
 import { type Cluster, CLUSTERS, type Secret, SECRETS, SYNC_REQUESTED_AT } from "../../shared/api/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { toYaml } from "../../shared/base/yaml/mod.ts";
 import {
   type Condition,
@@ -106,9 +107,10 @@ export async function waitForProbe(
   client: KubeClient,
   { key, cluster }: HubState,
   timeoutMs: number,
+  clock: Clock,
 ): Promise<Condition> {
   // The status of an existing Cluster may describe its previous Secret, so request a new probe.
-  const request = cluster && new Date().toISOString();
+  const request = cluster && new Date(clock.now()).toISOString();
   if (request) {
     const body = { metadata: { annotations: { [SYNC_REQUESTED_AT]: request } } };
     await client.patch(CLUSTERS, key, { type: "merge", body });
@@ -120,6 +122,7 @@ export async function waitForProbe(
       ? { done: reachable }
       : { pending: "check that Convoy's controller manager is running, then run this command again" };
   }, {
+    clock,
     timeoutMs,
     timeoutMessage: `Cluster ${keyOf({ metadata: key })} was saved, but its connection was not checked`,
   });

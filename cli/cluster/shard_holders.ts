@@ -1,5 +1,6 @@
 /** Reads which replicas of a group have claimed which buckets of Clusters, and whether they are running. @module */
 import { BUCKETS } from "../../shared/api/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { findRoleHolder, type Lease, readRoleHolders, type RoleHolder } from "../../shared/kube/controller/mod.ts";
 import { listShards } from "../../shared/role/mod.ts";
 import { poll } from "../wait/poll.ts";
@@ -20,17 +21,18 @@ export function listShardHolders(lease: Lease | undefined, role: string): ShardH
 }
 
 /** The holder's clock may differ from this machine's, so a time that is not recent only counts if it stays unchanged. */
-export function isRecent(renewTime: string | undefined): boolean {
-  return Math.abs(Date.now() - Date.parse(renewTime ?? "")) < RENEWAL_MS;
+export function isRecent(renewTime: string | undefined, now: number): boolean {
+  return Math.abs(now - Date.parse(renewTime ?? "")) < RENEWAL_MS;
 }
 
 /** Reads the holders until the running ones cover all buckets, or for one renewal interval. */
 export async function observeHolders(
   read: () => Promise<ShardHolder[]>,
+  clock: Clock,
 ): Promise<{ running: ShardHolder[]; stopped: ShardHolder[]; uncovered: number }> {
   let holders = await read();
   const first = new Set(holders.map(({ renewTime }) => renewTime));
-  const isRunning = ({ renewTime }: ShardHolder) => isRecent(renewTime) || !first.has(renewTime);
+  const isRunning = ({ renewTime }: ShardHolder) => isRecent(renewTime, clock.now()) || !first.has(renewTime);
   const classify = () => {
     const running = holders.filter(isRunning);
     const stopped = holders.filter((holder) => !running.includes(holder));
@@ -40,6 +42,6 @@ export async function observeHolders(
   await poll(async () => {
     holders = await read();
     return classify().uncovered === 0 ? { done: true } : { pending: "" };
-  }, { timeoutMs: RENEWAL_MS, timeoutMessage: "" }).catch(() => {});
+  }, { clock, timeoutMs: RENEWAL_MS, timeoutMessage: "" }).catch(() => {});
   return classify();
 }

@@ -8,6 +8,7 @@ import {
   type Resource,
 } from "../../shared/kube/client/mod.ts";
 import { NAMESPACES, type Secret, SECRETS } from "../../shared/api/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { poll } from "../wait/poll.ts";
 import { type Change, type ClusterKey, getOwned, ownerLabels, planDelete, planWrite } from "./changes.ts";
 
@@ -133,9 +134,14 @@ export async function readToken(client: KubeClient, metadata: ObjectMeta): Promi
 }
 
 /** Waits until the target's token controller has filled in the token Secret. */
-export function waitForToken(client: KubeClient, metadata: ObjectMeta, timeoutMs: number): Promise<string> {
+export function waitForToken(
+  client: KubeClient,
+  metadata: ObjectMeta,
+  timeoutMs: number,
+  clock: Clock,
+): Promise<string> {
   return poll<string>(async () => {
     const token = await readToken(client, metadata);
     return token ? { done: token } : { pending: "check that kube-controller-manager runs its token controller" };
-  }, { timeoutMs, timeoutMessage: `Secret ${keyOf({ metadata })} received no token` });
+  }, { clock, timeoutMs, timeoutMessage: `Secret ${keyOf({ metadata })} received no token` });
 }

@@ -147,7 +147,7 @@ async function approveStep(
   const isApproval = !skip && !waive;
   const named = options.revision && findOnlyRevision(before, options.revision);
   if (options.revision && !named) throw unknownRevision(before, options.revision);
-  const target = selectApproval(before, { step: options.step, revision: named, skip, waive }, Date.now());
+  const target = selectApproval(before, { step: options.step, revision: named, skip, waive }, context.api.clock.now());
   if (typeof target === "string") throw new Error(`The ${formatSet(before)} ${target}`);
   // The previews end when the step starts.
   const changes = isApproval ? await describeChanges(before, target, dryRun, context) : [];
@@ -237,13 +237,13 @@ function warnIfHeld(
   set: ReleaseSet,
   { step, revision }: StepRevision,
   isApproval: boolean,
-  { report }: SetRequestContext,
+  { api, report }: SetRequestContext,
 ): void {
   const { name } = set.metadata;
   const title = describeStep(set, step);
   const { failedRevision, retrying, state } = listSteps(set)[step - 1] ?? {};
   warnIfPaused(set, report);
-  if (listActivePins(set, Date.now()).some((pin) => pin.step === step)) {
+  if (listActivePins(set, api.clock.now()).some((pin) => pin.step === step)) {
     report(`warning: ${title} is pinned, so it gets the revision only when the pin is removed or expires`);
   }
   const unpassed = listSteps(set).slice(getRevision(set, revision)?.passedSteps ?? step, step - 1)[0];

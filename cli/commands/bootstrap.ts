@@ -71,7 +71,7 @@ export function addBootstrap(program: Command, io: CommandIo): void {
       const wait = options.wait !== false && !options.dryRun;
       const source = buildSource({ ...options, values: [] }, undefined)!;
       if (options.export) return io.print(await exportObjects(name, source, options));
-      await withConnection(options, async (api) => {
+      await withConnection(options, io.clock, async (api) => {
         const release = await createRelease(
           api,
           describeRoot(api, name, source, options, io),

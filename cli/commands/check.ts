@@ -5,7 +5,7 @@ import type { ConnectOptions } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { ExitCodeError, parseFormat, serialize, wrapText } from "../common/output.ts";
 import { parseTimeout } from "../wait/poll.ts";
-import { addConnectOptions, createSystemNamespaceOption, type Print } from "./shared.ts";
+import { addConnectOptions, type CommandIo, createSystemNamespaceOption } from "./shared.ts";
 
 const HELP: CommandHelp = {
   group: "operate",
@@ -22,7 +22,7 @@ interface Options extends ConnectOptions {
   output: string;
 }
 
-export function addCheck(program: Command, print: Print): void {
+export function addCheck(program: Command, { print, clock }: CommandIo): void {
   addConnectOptions(addCommand(program, "check", HELP))
     .description(
       "Check the connection, certificates, version, permissions, roles, Clusters and sources. " +
@@ -34,7 +34,7 @@ export function addCheck(program: Command, print: Print): void {
     .action(async (options: Options) => {
       const format = parseFormat(options.output, ["table", "json", "yaml"]);
       const checks: Finding[] = [];
-      for await (const finding of runChecks({ ...options, timeoutMs: parseTimeout(options.timeout) })) {
+      for await (const finding of runChecks({ ...options, timeoutMs: parseTimeout(options.timeout) }, clock)) {
         checks.push(finding);
         if (format === "table") print(formatFinding(finding));
       }

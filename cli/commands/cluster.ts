@@ -1,6 +1,6 @@
 /** `convoy cluster`, whose subcommands register, list and remove clusters. @module */
 import type { Command } from "commander";
-import { createKubeClient, keyOf, kubeconfigTransport } from "../../shared/kube/client/mod.ts";
+import { keyOf } from "../../shared/kube/client/mod.ts";
 import type { Change } from "../cluster/changes.ts";
 import {
   buildClusterEntry,
@@ -11,7 +11,7 @@ import {
 } from "../cluster/context.ts";
 import { explainFailure, mergeOverrides, planHub, readHub, waitForProbe } from "../cluster/hub.ts";
 import { type Permissions, planTarget, readClusterId, readToken, waitForToken } from "../cluster/target.ts";
-import { connect, type ConnectOptions } from "../common/connect.ts";
+import { connect, type ConnectOptions, createClient } from "../common/connect.ts";
 import { collect } from "../common/flags.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { UsageError } from "../common/output.ts";
@@ -19,7 +19,7 @@ import { parseTimeout } from "../wait/poll.ts";
 import { addClusterRemove } from "./cluster_remove.ts";
 import { addClusterShards } from "./cluster_shards.ts";
 import { addGetOptions, type GetOptions, runGet } from "./get.ts";
-import { addConnectOptions, type CommandIo, type Print } from "./shared.ts";
+import { addConnectOptions, type CommandIo } from "./shared.ts";
 
 interface AddFlags extends ConnectOptions, ConnectionOverrides, Permissions {
   targetKubeconfig?: string;
@@ -51,7 +51,6 @@ const LIST_HELP: CommandHelp = {
 };
 
 export function addCluster(program: Command, io: CommandIo): void {
-  const { print, printError } = io;
   const cluster = addCommand(program, "cluster", CLUSTER_HELP).description(
     "Register, list and remove target clusters, and show which replicas work on them.",
   );
@@ -74,26 +73,28 @@ export function addCluster(program: Command, io: CommandIo): void {
     )
     .option("--dry-run", "check and print the changes without writing them")
     .option("--timeout <duration>", "time to wait for the token and for the connection check", "1m");
-  addConnectOptions(add).action((context: string, flags: AddFlags) =>
-    registerCluster(context, flags, print, printError)
-  );
+  addConnectOptions(add).action((context: string, flags: AddFlags) => registerCluster(context, flags, io));
   addGetOptions(addCommand(cluster, "list", LIST_HELP))
     .description("List the Clusters, as `convoy get clusters` does.")
-    .action((options: GetOptions) => runGet(["clusters"], options, print, printError));
+    .action((options: GetOptions) => runGet(["clusters"], options, io));
   addClusterRemove(cluster, io);
-  addClusterShards(cluster, print);
+  addClusterShards(cluster, io);
 }
 
-async function registerCluster(context: string, flags: AddFlags, print: Print, printError: Print): Promise<void> {
+async function registerCluster(
+  context: string,
+  flags: AddFlags,
+  { print, printError, clock }: CommandIo,
+): Promise<void> {
   const name = flags.name ?? deriveClusterName(context);
   const labels = parseLabels(flags.label ?? []);
   const timeoutMs = parseTimeout(flags.timeout);
   validateFlags(name, flags);
   const config = await findTargetContext(context, flags);
-  const { client: hubClient, namespace } = await connect(flags);
+  const { client: hubClient, namespace } = await connect(flags, clock);
   using clients = new DisposableStack();
   clients.defer(() => hubClient.close());
-  const target = createKubeClient(kubeconfigTransport(config.text, config), { userAgent: "convoy-cli" });
+  const target = createClient(config, clock);
   clients.defer(() => target.close());
 
   const failOn = (side: string) => (error: Error): never => {
@@ -127,9 +128,9 @@ async function registerCluster(context: string, flags: AddFlags, print: Print, p
     await send("hub", planHubWith(await readToken(target, tokenSecret).catch(failOn("target"))));
     return print(`Convoy would connect to ${describeRoute(entry)}`);
   }
-  const token = await waitForToken(target, tokenSecret, timeoutMs).catch(failOn("target"));
+  const token = await waitForToken(target, tokenSecret, timeoutMs, clock).catch(failOn("target"));
   await send("hub", planHubWith(token));
-  const reachable = await waitForProbe(hubClient, hub, timeoutMs);
+  const reachable = await waitForProbe(hubClient, hub, timeoutMs, clock);
   if (reachable.status !== "True") {
     throw new Error(
       `The hub cannot connect: ${reachable.message}\n${explainFailure(reachable, entry)}\n` +

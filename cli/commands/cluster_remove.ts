@@ -1,13 +1,12 @@
 /** Implements `convoy cluster remove`. @module */
 import { type Command, Option } from "commander";
 import { type Cluster, CLUSTERS, SECRETS } from "../../shared/api/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import {
-  createKubeClient,
   ignoreNotFound,
   keyOf,
   type KubeClient,
-  kubeconfigTransport,
   type KubeObject,
   type Resource,
 } from "../../shared/kube/client/mod.ts";
@@ -15,7 +14,7 @@ import { type ClusterKey, planDelete } from "../cluster/changes.ts";
 import { findTargetContext, guessTargetContext } from "../cluster/context.ts";
 import { type Credentials, findSharers, readCredentials } from "../cluster/removal.ts";
 import { listAccess, readClusterId } from "../cluster/target.ts";
-import { type ApiConnection, withConnection } from "../common/connect.ts";
+import { type ApiConnection, createClient, withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { formatError } from "../common/format_error.ts";
 import { findParent } from "../common/parent.ts";
@@ -66,7 +65,11 @@ export function addClusterRemove(cluster: Command, io: CommandIo): void {
     wait: "wait until each object is deleted, as the command always does",
   }).action((argument: string, options: Options) => {
     const { name } = parseName(argument, [CLUSTERS]);
-    return withConnection(options, (api) => removeCluster(api, { namespace: api.namespace, name }, options, io));
+    return withConnection(
+      options,
+      io.clock,
+      (api) => removeCluster(api, { namespace: api.namespace, name }, options, io),
+    );
   });
 }
 
@@ -99,7 +102,7 @@ async function removeCluster(
     );
   } else if (credentials) {
     if (options.hubOnly) kept.push("the ServiceAccount, bindings and token on the target, because of --hub-only");
-    else removals.push(...await planRevocation(key, credentials, options, clients));
+    else removals.push(...await planRevocation(key, credentials, options, clients, io.clock));
     removals.push({ side: "hub", client, resource: SECRETS, object: credentials.secret });
   }
   if (removals.length === 0) throw new Error(`${title} does not exist. Kept: ${kept.join("; ")}`);
@@ -120,7 +123,11 @@ async function removeCluster(
   if (options.dryRun) return io.print(`${title} would be removed (dry run)`);
 
   await requireUnused(client, subject);
-  const waiting = toWaitOptions(options, { startedAt: performance.now(), report: io.printError }, io);
+  const waiting = toWaitOptions(
+    options,
+    { clock: io.clock, startedAt: io.clock.monotonic(), report: io.printError },
+    io,
+  );
   for (const removal of removals) {
     await send(removal, false);
     // A Release that was created meanwhile holds the Cluster back, and then needs the credentials.
@@ -162,11 +169,12 @@ async function planRevocation(
   { clusterId, server }: Credentials,
   options: Options,
   clients: DisposableStack,
+  clock: Clock,
 ): Promise<Removal[]> {
   try {
     const context = options.targetContext ?? await guessTargetContext({ name: key.name, server }, options);
     const config = await findTargetContext(context, options);
-    const client = createKubeClient(kubeconfigTransport(config.text, config), { userAgent: "convoy-cli" });
+    const client = createClient(config, clock);
     clients.defer(() => client.close());
     const found = await readClusterId(client);
     if (found !== clusterId) {

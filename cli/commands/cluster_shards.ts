@@ -2,6 +2,7 @@
 import { ignoreNotFound, type KubeClient, type ObjectKey } from "../../shared/kube/client/mod.ts";
 import type { Command } from "commander";
 import { BUCKETS, clusterBucket, CLUSTERS } from "../../shared/api/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { findRoleHolder, type Lease, LEASES } from "../../shared/kube/controller/mod.ts";
 import { findSystemNamespace } from "../check/server.ts";
 import { type ConnectOptions, withConnection } from "../common/connect.ts";
@@ -15,7 +16,7 @@ import {
   type SelectOptions,
   selectTargets,
 } from "../common/targets.ts";
-import { addConnectOptions, createSystemNamespaceOption, type Print } from "./shared.ts";
+import { addConnectOptions, type CommandIo, createSystemNamespaceOption } from "./shared.ts";
 
 interface Options extends ConnectOptions, SelectOptions {
   systemNamespace?: string;
@@ -35,7 +36,7 @@ const HELP: CommandHelp = {
   },
 };
 
-export function addClusterShards(cluster: Command, print: Print): void {
+export function addClusterShards(cluster: Command, { print, clock }: CommandIo): void {
   addConnectOptions(addTargetArguments(addCommand(cluster, "shards", HELP), [CLUSTERS]))
     .description(
       "Show the controller manager and the observer that hold each Cluster in their Leases. " +
@@ -47,14 +48,14 @@ export function addClusterShards(cluster: Command, print: Print): void {
     .action(async (names: string[], options: Options) => {
       const format = parseFormat(options.output, ["table", "json", "yaml"]);
       const selection = parseSelection(names, options, [CLUSTERS], { allowAll: true });
-      await withConnection(options, async (api) => {
+      await withConnection(options, clock, async (api) => {
         const targets = await selectTargets(api, selection);
         // Every name has a bucket, so a mistyped one would get a result too.
         if (isSingleName(selection)) await api.client.get(CLUSTERS, targets[0]!);
         const systemNamespace = options.systemNamespace ?? await findSystemNamespace(api.client);
         const [controllerOf, observerOf] = await Promise.all([
-          readOwners(api.client, { namespace: systemNamespace, name: "convoy-controller-manager" }, "release"),
-          readOwners(api.client, { namespace: systemNamespace, name: "convoy-observer" }, "health"),
+          readOwners(api.client, { namespace: systemNamespace, name: "convoy-controller-manager" }, "release", clock),
+          readOwners(api.client, { namespace: systemNamespace, name: "convoy-observer" }, "health", clock),
         ]);
         const clusters = targets.map(({ namespace, name }) => {
           const bucket = clusterBucket(`${namespace}/${name}`);
@@ -74,6 +75,7 @@ async function readOwners(
   client: KubeClient,
   key: ObjectKey,
   role: string,
+  clock: Clock,
 ): Promise<(bucket: number) => Owner | null> {
   const read = async () => {
     const lease = await ignoreNotFound(client.get<Lease>(LEASES, key));
@@ -83,7 +85,7 @@ async function readOwners(
   };
   // A process without leader election holds nothing, so there is no renewal to wait for.
   if ((await read()).length === 0) return () => null;
-  const { running, stopped } = await observeHolders(read);
+  const { running, stopped } = await observeHolders(read, clock);
   return (bucket) => {
     const holder = [...running, ...stopped].find(({ buckets }) => buckets.has(bucket));
     return holder ? { identity: holder.identity, running: running.includes(holder) } : null;

@@ -3,7 +3,7 @@ import { script, ShellCompDirective } from "@bomb.sh/tab";
 import { Argument, type Command } from "commander";
 import { complete } from "../completion.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
-import type { Print } from "./shared.ts";
+import type { CommandIo } from "./shared.ts";
 
 const HELP: CommandHelp = {
   group: "other",
@@ -15,7 +15,7 @@ const HELP: CommandHelp = {
   },
 };
 
-export function addCompletion(program: Command, print: Print): void {
+export function addCompletion(program: Command, { print, clock }: CommandIo): void {
   addCommand(program, "completion", HELP)
     .description("Print a script that completes commands, flags and the names of objects on the server.")
     .addArgument(new Argument("<shell>", "shell to print the script for").choices(["bash", "zsh", "fish"]))
@@ -23,7 +23,7 @@ export function addCompletion(program: Command, print: Print): void {
   program.command("complete", { hidden: true })
     .argument("[words...]")
     .action(async (words: string[]) => {
-      const { candidates, files } = await complete(program, words);
+      const { candidates, files } = await complete(program, words, clock);
       for (const { value, description } of candidates) print(description ? `${value}\t${description}` : value);
       print(`:${files ? 0 : ShellCompDirective.ShellCompDirectiveNoFileComp}`);
     });

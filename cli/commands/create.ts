@@ -75,7 +75,7 @@ export function addCreate(program: Command, io: CommandIo): void {
       }
       if (options.export) return io.print(await exportObjects(name, options));
       const source = buildSource(options, undefined);
-      await withConnection(options, async (api) => {
+      await withConnection(options, io.clock, async (api) => {
         const release = await createRelease(api, describeRelease(api, name, source, options), options, io);
         const alternative = `or run "convoy wait ${name}" to accept the current revision`;
         if (options.wait) io.print(await waitForCreated(api, release, { ...options, alternative }, io));

@@ -150,6 +150,7 @@ export async function waitForCreated(
 ): Promise<string> {
   const { name } = release.metadata;
   const { status } = await waitForRollout(client, release, {
+    clock: io.clock,
     newest: true,
     isSynced: true,
     alternative,

@@ -68,7 +68,7 @@ async function runDelete(args: string[], options: Options, io: CommandIo): Promi
   const deletions: Deletion[] = [];
   const find = ({ metadata }: KubeObject): Deletion =>
     deletions.find(({ object }) => object.metadata.uid === metadata.uid)!;
-  await withConnection(options, (api) =>
+  await withConnection(options, io.clock, (api) =>
     runTargetAction<KubeObject>(api, selection, {
       format: "name",
       io,

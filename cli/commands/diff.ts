@@ -36,7 +36,7 @@ import { connectToLiveCluster, type LiveCluster } from "../target/live_cluster.t
 import { addHubError, ClusterAccessError, isAccessError } from "../target/connection.ts";
 import { ExitCodeError, UsageError } from "../common/output.ts";
 import { completeNames, parseName } from "../common/targets.ts";
-import { addConnectOptions, type Print, releasePath } from "./shared.ts";
+import { addConnectOptions, type CommandIo, type Print, releasePath } from "./shared.ts";
 
 interface DiffOptions extends ConnectOptions {
   from?: string;
@@ -77,7 +77,7 @@ const HELP: CommandHelp = {
   },
 };
 
-export function addDiff(program: Command, print: Print, printError: Print): void {
+export function addDiff(program: Command, { print, printError, clock }: CommandIo): void {
   addConnectOptions(completeNames(addCommand(program, "diff", HELP), KINDS))
     .description(
       "Compare two states of a Release, by default the applied Render and the live objects. " +
@@ -119,11 +119,11 @@ export function addDiff(program: Command, print: Print, printError: Print): void
           `Cannot use --${unused} with a ${resource.kind}: select ${isSet ? "a Release" : "releaseset/NAME"}`,
         );
       }
-      if (isSet) return await diffSet(name, options, { print, printError });
+      if (isSet) return await diffSet(name, options, { print, printError, clock });
       if (options.revision !== undefined) options = { ...options, to: options.revision };
       let result: CommandResult;
       try {
-        result = await withConnection(options, (convoy) => diff(convoy, name, options, printError));
+        result = await withConnection(options, clock, (convoy) => diff(convoy, name, options, printError));
       } catch (error) {
         throw new ExitCodeError(2, error);
       }
@@ -286,6 +286,7 @@ async function diffSides(
     const renderLocalSide = async (dir: string): Promise<Side> => {
       const { objects, lookedUpSecrets, notes, action } = await renderFolder(dir, release, {
         convoy: client,
+        clock: convoy.clock,
         cluster,
         load: (renderRef) => ignoreNotFound(readRender(client, release, renderRef)),
         valuesDir: options.valuesDir,
@@ -297,7 +298,7 @@ async function diffSides(
       ? await readStoredSide(client, release, from === "live" ? to : from)
       : await renderLocalSide(options.folder);
     if (isLive) {
-      const direct = await compareWithCluster(client, cluster!, release, other, { format, isDrift, isInventoryOnly });
+      const direct = await compareWithCluster(convoy, cluster!, release, other, { format, isDrift, isInventoryOnly });
       return hub.result && hub.result.unknown < direct.unknown ? hub.result : direct;
     }
     const stored = await readStoredSide(client, release, from);
@@ -306,7 +307,7 @@ async function diffSides(
     if (!isDeployedRender(release, stored.renderRef!) || isSame) {
       return compareSides(release, stored, other, format, base);
     }
-    const now = Date.now();
+    const now = convoy.clock.now();
     const notes = explainChanges(stored.objects, other.objects, { release, ignoreRules: cluster?.ignoreRules, now });
     // The inventory matters only until the first rollout has succeeded.
     const inventory = release.status?.history?.at(-1)?.result === "Succeeded"

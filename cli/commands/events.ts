@@ -6,7 +6,7 @@ import { addCommand, type CommandHelp } from "../common/help.ts";
 import { type Format, formatRows, FORMATS, parseFormat, serialize, UsageError } from "../common/output.ts";
 import { resolveResource } from "../common/resolve.ts";
 import { completeNames } from "../common/targets.ts";
-import { addConnectOptions, type Print } from "./shared.ts";
+import { addConnectOptions, type CommandIo } from "./shared.ts";
 
 interface Event extends KubeObject {
   type?: string;
@@ -34,7 +34,7 @@ const HELP: CommandHelp = {
   },
 };
 
-export function addEvents(program: Command, print: Print): void {
+export function addEvents(program: Command, { print, clock }: CommandIo): void {
   addConnectOptions(completeNames(addCommand(program, "events", HELP)))
     .description("List the events of a namespace or of one object, oldest first.")
     .argument("[name]", "name of a Release, or KIND/NAME such as releaseset/web")
@@ -43,7 +43,7 @@ export function addEvents(program: Command, print: Print): void {
     .option("-w, --watch", "keep running and print new events as they occur")
     .action(async (target: string | undefined, options: EventsOptions) => {
       const format = parseFormat(options.output);
-      await withConnection(options, async ({ client, namespace }) => {
+      await withConnection(options, clock, async ({ client, namespace }) => {
         const [name, kind, ...rest] = target?.split("/").reverse() ?? [];
         if (name === "" || kind === "" || rest.length > 0) {
           throw new UsageError(`Cannot select "${target}". Use NAME or KIND/NAME`);

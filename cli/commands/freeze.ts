@@ -47,22 +47,25 @@ export function checkFreezeFlags(selection: Selection, options: FreezeOptions): 
 }
 
 /** Returns the value for `spec.freeze`. @throws UsageError */
-export function parseFreeze({ reason, until, for: duration }: FreezeOptions): { reason: string; expiresAt: string } {
+export function parseFreeze(
+  { reason, until, for: duration }: FreezeOptions,
+  now: number,
+): { reason: string; expiresAt: string } {
   if (!reason?.trim()) throw new UsageError("Cannot freeze without a reason: pass --reason");
   if ((until === undefined) === (duration === undefined)) {
     throw new UsageError("Cannot freeze without one end time: pass either --for or --until");
   }
-  const end = until === undefined ? Date.parse(parseExpiry("freeze", duration).expiresAt!) : parseEnd(until);
+  const end = until === undefined ? Date.parse(parseExpiry("freeze", duration, now).expiresAt!) : parseEnd(until, now);
   return { reason, expiresAt: new Date(Math.ceil(end / 1000) * 1000).toISOString().replace(".000Z", "Z") };
 }
 
-function parseEnd(text: string): number {
+function parseEnd(text: string, now: number): number {
   const date = TIME_WITH_ZONE.exec(text)?.[1];
   const end = Date.parse(text);
   // Date.parse accepts February 30.
   if (!date || Number.isNaN(end) || !new Date(date).toISOString().startsWith(date)) {
     throw new UsageError(`Invalid --until "${text}": use a time with its zone, such as 2026-01-31T08:00:00+01:00`);
   }
-  if (end <= Date.now()) throw new UsageError(`Invalid --until "${text}": it must be in the future`);
+  if (end <= now) throw new UsageError(`Invalid --until "${text}": it must be in the future`);
   return end;
 }

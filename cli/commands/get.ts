@@ -1,7 +1,7 @@
 import type { Command } from "commander";
-import { addConnectOptions, type Print } from "./shared.ts";
+import { addConnectOptions, type CommandIo, type Print } from "./shared.ts";
 import { GROUP, shortenRevisions } from "../../shared/api/mod.ts";
-import { sleep, systemClock } from "../../shared/base/runtime/mod.ts";
+import { type Clock, sleep } from "../../shared/base/runtime/mod.ts";
 import {
   collectionPath,
   keyOf,
@@ -27,6 +27,7 @@ export interface GetOptions extends ConnectOptions {
 
 interface GetContext {
   client: KubeClient;
+  clock: Clock;
   resource: Resource;
   scope: { namespace?: string };
   format: Format;
@@ -49,7 +50,7 @@ const HELP: CommandHelp = {
   },
 };
 
-export function addGet(program: Command, print: Print, printError: Print): void {
+export function addGet(program: Command, io: CommandIo): void {
   addGetOptions(addCommand(program, "get", HELP))
     .description("List the objects of a resource, or show one object.")
     .argument(
@@ -58,9 +59,7 @@ export function addGet(program: Command, print: Print, printError: Print): void 
       "releases",
     )
     .argument("[name...]", "names of the objects to show (default: all objects)")
-    .action((target: string, names: string[], options: GetOptions) =>
-      runGet([target, ...names], options, print, printError)
-    );
+    .action((target: string, names: string[], options: GetOptions) => runGet([target, ...names], options, io));
 }
 
 export function addGetOptions(command: Command): Command {
@@ -74,17 +73,21 @@ export function addGetOptions(command: Command): Command {
 }
 
 /** @param args a resource followed by names, or arguments of the form KIND/NAME */
-export async function runGet(args: string[], options: GetOptions, print: Print, printError: Print): Promise<void> {
+export async function runGet(
+  args: string[],
+  options: GetOptions,
+  { print, printError, clock }: CommandIo,
+): Promise<void> {
   const format = parseFormat(options.output);
   let warnings: string[] = [];
   const onWarnings = (latest: string[]) => {
     for (const text of latest) if (!warnings.includes(text)) printError(`warning: ${text}`);
     warnings = latest;
   };
-  await withConnection({ ...options, onWarnings }, async ({ client, namespace }) => {
+  await withConnection({ ...options, onWarnings }, clock, async ({ client, namespace }) => {
     const requests = (await resolveArguments(client, args)).map(({ resource, names }) => {
       const scope = resource.namespaced && !options.allNamespaces ? { namespace } : {};
-      return { client, resource, scope, format, options, print, names };
+      return { client, clock, resource, scope, format, options, print, names };
     });
     const ctx = requests[0]!;
     const { resource, scope, names: [name] } = ctx;
@@ -191,7 +194,7 @@ async function followWarnings(
   const { client, resource, scope, format } = ctx;
   for (let shown = getWarnings(); !signal.aborted;) {
     try {
-      await sleep(systemClock, WARNING_POLL_MS, signal);
+      await sleep(ctx.clock, WARNING_POLL_MS, signal);
       await (name
         ? client.get(resource, { ...scope, name }, { signal })
         : client.list(resource, { ...scope, limit: 1, signal }));

@@ -17,7 +17,7 @@ import { addCommand, type CommandHelp } from "../common/help.ts";
 import { readObjectFiles } from "../local/object_files.ts";
 import { formatTable, parseFormat, serialize, UsageError } from "../common/output.ts";
 import { readHealthRules } from "../local/rule_files.ts";
-import type { Print } from "./shared.ts";
+import type { CommandIo } from "./shared.ts";
 
 interface HealthOptions {
   filename: string[];
@@ -33,7 +33,7 @@ const HELP: CommandHelp = {
   },
 };
 
-export function addHealth(program: Command, print: Print): void {
+export function addHealth(program: Command, { print, clock }: CommandIo): void {
   addCommand(program, "health", HELP)
     .description("Assess the health of the objects in a file, without a server. Exits with 0 whatever their health is.")
     .requiredOption("-f, --filename <file>", "YAML or JSON file with objects, or - for stdin (repeatable)", collect)
@@ -46,7 +46,7 @@ export function addHealth(program: Command, print: Print): void {
       }
       const items = await readObjectFiles(filename);
       const objects = items.map(({ value }) => value);
-      const ctx = { ...deriveContext(objects), now: Date.now(), rules: await readHealthRules(rules) };
+      const ctx = { ...deriveContext(objects), now: clock.now(), rules: await readHealthRules(rules) };
       const results = items.map(({ value, location }): Assessment & { unverified?: boolean } => {
         if (!isObject(value) || !getString(value, "apiVersion") || !getString(value, "kind")) {
           return { state: "Unknown", message: `${location}: not a Kubernetes object; it needs apiVersion and kind` };

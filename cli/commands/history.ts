@@ -45,7 +45,7 @@ export function addHistory(program: Command, io: CommandIo): void {
         const gap = describeHistoryGap(object);
         if (gap) io.printError(`warning: ${isSet ? "releaseset" : "release"} "${object.metadata.name}": ${gap}`);
       };
-      await withConnection(options, async (api) => {
+      await withConnection(options, io.clock, async (api) => {
         if (isSet) return io.print(await formatSetHistory(api, selection, options, format, warnAboutGap));
         const releases = selection.named.length === 0 ? await listSelected<Release>(api, selection) : await Promise.all(
           selection.named.map(({ name }) => api.client.get<Release>(RELEASES, { namespace: api.namespace, name })),

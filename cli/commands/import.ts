@@ -55,16 +55,16 @@ export function addImport(program: Command, io: CommandIo): void {
   }
 }
 
-async function runImport(tool: Tool, options: CommandOptions, { print, printError }: CommandIo): Promise<void> {
+async function runImport(tool: Tool, options: CommandOptions, { print, printError, clock }: CommandIo): Promise<void> {
   if (options.namespace !== undefined && !/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(options.namespace)) {
     throw new UsageError(`Cannot use the namespace "${options.namespace}": use lowercase letters, digits and "-"`);
   }
   let engines: Engines | undefined;
-  const validator = new Validator();
+  const validator = new Validator(clock);
   try {
     const input = options.filename.length > 0
       ? await readFiles(options.filename, () => engines ??= createEngines({ workers: 1 }))
-      : await readCluster(tool, options);
+      : await readCluster(tool, options, clock);
     const importer = new Importer(input, options, validator);
     const { report } = importer;
     for (const message of input.errors) report.addUnreadable(message);

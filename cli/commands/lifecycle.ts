@@ -135,7 +135,7 @@ async function runAction(action: Action, args: string[], options: Options, io: C
   if (options.for !== undefined) {
     throw new UsageError('Cannot use --for to roll back a Release: use "convoy pin --revision previous --for"');
   }
-  await withConnection(options, (api) =>
+  await withConnection(options, io.clock, (api) =>
     runTargetAction<Release>(api, selection, {
       format,
       io,

@@ -22,7 +22,7 @@ import { isAccessError, type TargetOptions } from "../target/connection.ts";
 import { LiveObjects } from "../target/live_objects.ts";
 import { addTargetOptions } from "../target/options.ts";
 import { checkSelector, completeNames } from "../common/targets.ts";
-import { addConnectOptions, createNameParser, type Print } from "./shared.ts";
+import { addConnectOptions, type CommandIo, createNameParser, type Print } from "./shared.ts";
 
 interface LogsOptions extends ConnectOptions, TargetOptions {
   hooks?: boolean;
@@ -50,7 +50,7 @@ const HELP: CommandHelp = {
   },
 };
 
-export function addLogs(program: Command, print: Print, printError: Print): void {
+export function addLogs(program: Command, { print, printError, clock }: CommandIo): void {
   addTargetOptions(addConnectOptions(completeNames(addCommand(program, "logs", HELP))))
     .description(
       "Print container logs from a Release's target cluster. By default these are the logs of its failed or running " +
@@ -76,7 +76,7 @@ export function addLogs(program: Command, print: Print, printError: Print): void
       checkSelector(selector);
       const query = buildQuery(options);
       const maxPods = parseInteger("--max-pods", options.maxPods, 1);
-      await withWarnedConnection(options, async (api) => {
+      await withWarnedConnection(options, clock, async (api) => {
         const details = await readReleaseDetails(api, name);
         const { release } = details;
         let owners = object || selector && !options.hooks

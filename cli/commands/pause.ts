@@ -86,8 +86,8 @@ async function runPause(args: string[], options: Options, io: CommandIo): Promis
   const format = parseFormat(options.output, FORMATS);
   const selection = parseSelection(args, options, KINDS);
   checkFreezeFlags(selection, options);
-  const freeze = options.freeze ? parseFreeze(options) : undefined;
-  await withConnection(options, (connection) =>
+  const freeze = options.freeze ? parseFreeze(options, io.clock.now()) : undefined;
+  await withConnection(options, io.clock, (connection) =>
     runTargetAction<Pausable>(connection, selection, {
       format,
       io,
@@ -112,8 +112,8 @@ async function runUnpause(args: string[], options: Options, io: CommandIo): Prom
   const { freeze: endsFreeze, dryRun, wait } = options;
   const wasFrozen = new Set<string>();
   const findFreeze = (object: Pausable | undefined): ReturnType<typeof readFreeze> =>
-    readFreeze(object as api.Cluster | undefined, Date.now());
-  await withConnection(options, (connection) =>
+    readFreeze(object as api.Cluster | undefined, io.clock.now());
+  await withConnection(options, io.clock, (connection) =>
     runTargetAction<Pausable>(connection, selection, {
       format,
       io,

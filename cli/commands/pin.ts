@@ -93,7 +93,7 @@ export function addPin(program: Command, io: CommandIo): void {
         }
         return await pinSets(selection, options, io);
       }
-      const expiresAt = parseExpiry("pin", options.for);
+      const expiresAt = parseExpiry("pin", options.for, io.clock.now());
       await updateReleases(selection, options, io, async (client, path) => {
         const release = await client.raw<Release>({ method: "GET", path });
         const { renderRef, revision, valuesRevision, images } = findPinTarget(release, options.revision ?? render);
@@ -140,7 +140,7 @@ async function updateReleases(
   outcome: string,
 ): Promise<void> {
   const format = parseFormat(options.output, FORMATS);
-  await withConnection(options, (api) =>
+  await withConnection(options, io.clock, (api) =>
     runTargetAction(api, selection, {
       format,
       io,

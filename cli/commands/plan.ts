@@ -11,6 +11,7 @@ import { awaitReport } from "../plan/await_report.ts";
 import { type ChangeOptions, createPlan } from "../plan/create_plan.ts";
 import { parseTimeout } from "../wait/poll.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
+import { startTimeout } from "../common/timeout.ts";
 
 const FORMATS = ["text", "markdown", "json", "yaml"] as const;
 const KINDS = [GIT_REPOSITORIES, PLANS];
@@ -73,7 +74,7 @@ export function addPlan(program: Command, io: CommandIo): void {
 async function printPlan(
   argument: string | undefined,
   options: PlanOptions,
-  { print, printError }: CommandIo,
+  { print, printError, clock }: CommandIo,
 ): Promise<ServedPlanReport> {
   if (argument !== undefined && /^[./]/.test(argument)) {
     throw new UsageError(`Cannot use "${argument}" as the name of a GitRepository: pass a folder with -f`);
@@ -81,9 +82,10 @@ async function printPlan(
   const target = argument === undefined ? undefined : parseName(argument, KINDS);
   const existing = target?.resource === PLANS ? target.name : undefined;
   checkFlags(options, existing);
-  const limit = { timeoutMs: parseTimeout(options.timeout), startedAt: performance.now() };
-  const signal = AbortSignal.timeout(limit.timeoutMs);
-  const report = await withConnection(options, async (api) => {
+  const limit = { timeoutMs: parseTimeout(options.timeout), startedAt: clock.monotonic() };
+  using timeout = startTimeout(clock, limit.timeoutMs);
+  const { signal } = timeout;
+  const report = await withConnection(options, clock, async (api) => {
     if (existing) return await awaitReport(api, existing, limit);
     const { metadata } = await createPlan(api, target?.name, { ...options, signal, printError }).catch((error) => {
       throw signal.aborted ? new Error(`Cannot create the Plan within ${limit.timeoutMs / 1000} s`) : error;

@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { API_VERSION, GIT_REPOSITORIES, type Plan, PLANS } from "../../shared/api/mod.ts";
 import type { PlannedRelease } from "../../shared/api/plan/mod.ts";
+import { systemClock } from "../../shared/base/runtime/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { buildPlan, finishPlan } from "../../tests/support/apiserver/plans.ts";
 import { withTempDir } from "../../tests/support/apiserver/server.ts";
@@ -250,6 +251,8 @@ test("completes GitRepositories and Plans", async ({ client, kubeconfig }) => {
   await client.create(PLANS, buildPlan("earlier"));
   const program = createProgram({ print() {}, printError() {}, version: { convoy: "", deno: "", platform: "" } });
   for (const [word, value] of [["", "apps"], ["plan/", "plan/earlier"]] as const) {
-    assert.deepEqual((await complete(program, ["plan", "--kubeconfig", kubeconfig, word])).candidates, [{ value }]);
+    assert.deepEqual((await complete(program, ["plan", "--kubeconfig", kubeconfig, word], systemClock)).candidates, [{
+      value,
+    }]);
   }
 });

@@ -1,5 +1,6 @@
 import { relative, resolve } from "node:path";
 import { type Command, Option } from "commander";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { describeReadError, readTextFile } from "../../shared/base/text/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
 import {
@@ -24,7 +25,7 @@ import { parseFormat, serializeManifests, UsageError } from "../common/output.ts
 import { completeNames } from "../common/targets.ts";
 import { readVariables } from "../local/variables.ts";
 import { checkRenderedObjects } from "../validate/rendered_objects.ts";
-import { KUBECONFIG_HELP, type Print, releasePath } from "./shared.ts";
+import { type CommandIo, KUBECONFIG_HELP, releasePath } from "./shared.ts";
 import { collect } from "../common/flags.ts";
 
 const TYPES = { helm: "Helm", kustomize: "Kustomize", manifests: "Manifests" } as const;
@@ -59,7 +60,7 @@ const HELP: CommandHelp = {
   },
 };
 
-export function addRender(program: Command, print: Print, printError: Print): void {
+export function addRender(program: Command, { print, printError, clock }: CommandIo): void {
   const collectList = (text: string, before: string[]) => [...before, ...text.split(",").map((t) => t.trim())];
   completeNames(addCommand(program, "render", HELP))
     .description(
@@ -113,8 +114,8 @@ export function addRender(program: Command, print: Print, printError: Print): vo
       const format = parseFormat(options.output, ["yaml", "json"]);
       const isFolder = !dir.startsWith(RELEASE_PREFIX) && new DiskFiles().isFolder(resolve(dir).slice(1));
       const { objects, notes, hooks } = isFolder
-        ? await renderDirectory(dir, options)
-        : await fetchStoredRender(dir, options);
+        ? await renderDirectory(dir, options, clock)
+        : await fetchStoredRender(dir, options, clock);
       for (const note of notes) printError(`warning: ${describeProblem(relativize(note))}`);
       for (const hook of hooks) printError(`note: ${describeProblem(relativize(hook))}`);
       print(serializeManifests(objects, format));
@@ -131,12 +132,12 @@ interface RenderOutput {
   hooks: readonly RenderProblem[];
 }
 
-async function fetchStoredRender(argument: string, options: RenderOptions): Promise<RenderOutput> {
+async function fetchStoredRender(argument: string, options: RenderOptions, clock: Clock): Promise<RenderOutput> {
   const name = argument.startsWith(RELEASE_PREFIX) ? argument.slice(RELEASE_PREFIX.length) : argument;
   if (/[/\\]|^\.*$/.test(name)) {
     throw new UsageError(`Cannot render "${argument}": there is no such folder at ${resolve(argument)}`);
   }
-  const { client, namespace } = await connect(options).catch((error) => {
+  const { client, namespace } = await connect(options, clock).catch((error) => {
     if (!(error instanceof UsageError)) throw error;
     throw new UsageError(
       `Cannot render "${argument}": there is no such folder, and a Release of that name cannot be read: ${error.message}`,
@@ -153,7 +154,7 @@ async function fetchStoredRender(argument: string, options: RenderOptions): Prom
   }
 }
 
-async function renderDirectory(dir: string, options: RenderOptions): Promise<RenderOutput> {
+async function renderDirectory(dir: string, options: RenderOptions, clock: Clock): Promise<RenderOutput> {
   const files = new DiskFiles();
   const folder = resolve(dir).slice(1);
   const values = await Promise.all(options.values.map(async (name) => ({ name, text: await readValuesFile(name) })));
@@ -175,7 +176,8 @@ async function renderDirectory(dir: string, options: RenderOptions): Promise<Ren
       files,
       folder,
       { type, include, exclude },
-      () => findRegistries(options),
+      () => findRegistries(options, clock),
+      clock,
     );
     const job = await prepareRender(
       chart.files,
@@ -208,7 +210,7 @@ async function renderDirectory(dir: string, options: RenderOptions): Promise<Ren
     const unwrap = (located: readonly LocatedObject[]) => located.map((p) => p.object);
     return {
       objects: [...(job.type === "Helm" ? applyOrder(unwrap(objects)) : unwrap(objects)), ...unwrap(hooks)],
-      notes: [...notes, ...await checkRenderedObjects([...objects, ...hooks], mayHaveSecrets)],
+      notes: [...notes, ...await checkRenderedObjects([...objects, ...hooks], mayHaveSecrets, clock)],
       hooks: [...objects, ...hooks].flatMap(({ object, file, line }): RenderProblem[] => {
         const description = describeHook(object);
         return description
@@ -227,9 +229,12 @@ async function renderDirectory(dir: string, options: RenderOptions): Promise<Ren
 }
 
 /** Rendering a directory needs no server, so HelmRegistries are read only from one that the user selected. */
-async function findRegistries({ namespace: _, ...options }: RenderOptions): Promise<Registries | undefined> {
+async function findRegistries(
+  { namespace: _, ...options }: RenderOptions,
+  clock: Clock,
+): Promise<Registries | undefined> {
   if (!options.kubeconfig && !options.context) return undefined;
-  const { client, namespace } = await connect(options);
+  const { client, namespace } = await connect(options, clock);
   try {
     return { ...await readRegistries(client, namespace), close: client.close };
   } catch (error) {

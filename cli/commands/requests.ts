@@ -5,9 +5,9 @@ import { UsageError } from "../common/output.ts";
 import type { CommandIo } from "./shared.ts";
 
 /** Returns the `expiresAt` field for the value of `--for`. @throws UsageError */
-export function parseExpiry(verb: string, duration: string | undefined): { expiresAt?: string } {
+export function parseExpiry(verb: string, duration: string | undefined, now: number): { expiresAt?: string } {
   if (duration === undefined) return {};
-  const expiry = new Date(Date.now() + (parseDuration(duration) || NaN));
+  const expiry = new Date(now + (parseDuration(duration) || NaN));
   if (!Number.isNaN(expiry.getTime())) return { expiresAt: expiry.toISOString() };
   throw new UsageError(`Cannot ${verb} for "${duration}": --for takes a duration such as 30m or 2h`);
 }
@@ -34,9 +34,9 @@ export function warnIfInactive(
 }
 
 /** Warns that the cluster will not run the pinned Render as it is. */
-export function warnIfMutated(release: Release, { printError }: CommandIo): void {
+export function warnIfMutated(release: Release, { printError, clock }: CommandIo): void {
   const { name } = release.metadata;
-  const names = activeMutations(release, Date.now()).map((mutation) => mutation.name);
+  const names = activeMutations(release, clock.now()).map((mutation) => mutation.name);
   if (names.length === 0) return;
   const subject = names.length === 1
     ? `mutation ${names[0]} still applies`

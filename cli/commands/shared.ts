@@ -1,6 +1,7 @@
 /** Flags and helpers shared by several commands. @module */
 import { type Command, Option } from "commander";
 import { RELEASES, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { Confirm } from "../common/confirm.ts";
 import { findKind, parseName } from "../common/targets.ts";
 
@@ -12,6 +13,7 @@ export interface CommandIo {
   printError: Print;
   /** Set only if a person is at a terminal. */
   confirm?: Confirm | undefined;
+  clock: Clock;
 }
 
 export const KUBECONFIG_HELP =

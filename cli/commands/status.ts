@@ -14,7 +14,7 @@ import { parseFormat, serialize, UsageError } from "../common/output.ts";
 import { buildPipeline, formatPipeline } from "../explain/set_pipeline.ts";
 import { addTargetArguments, parseSelection, type SelectOptions } from "../common/targets.ts";
 import { readSourceState } from "../wait/source_state.ts";
-import { addConnectOptions, type Print } from "./shared.ts";
+import { addConnectOptions, type CommandIo } from "./shared.ts";
 
 interface StatusOptions extends ConnectOptions, SelectOptions {
   output: string;
@@ -36,7 +36,7 @@ const HELP: CommandHelp = {
   },
 };
 
-export function addStatus(program: Command, print: Print, printError: Print): void {
+export function addStatus(program: Command, { print, printError, clock }: CommandIo): void {
   addTargetArguments(addConnectOptions(addCommand(program, "status", HELP)), KINDS)
     .description(
       "Without a name, list the Releases, ReleaseSets, Clusters, sources and Notifications that need attention, " +
@@ -63,7 +63,7 @@ export function addStatus(program: Command, print: Print, printError: Print): vo
       }
       const isData = format === "json" || format === "yaml";
       if (isData && named.length > 1) throw new UsageError(`Cannot print several reports as ${format}: pass one name`);
-      await withWarnedConnection(options, async (api) => {
+      await withWarnedConnection(options, clock, async (api) => {
         const flag = (namespace: string): string =>
           options.namespace || namespace !== api.namespace ? ` -n ${namespace}` : "";
         for (const [index, selected] of (named.length > 0 ? named : [undefined]).entries()) {
@@ -88,7 +88,7 @@ export function addStatus(program: Command, print: Print, printError: Print): vo
             );
             const set = releaseSet &&
               await api.client.get<ReleaseSet>(RELEASE_SETS, { namespace: api.namespace, name: releaseSet });
-            const pipeline = set ? buildPipeline(set, flag, Date.now()) : undefined;
+            const pipeline = set ? buildPipeline(set, flag, clock.now()) : undefined;
             if (isData) {
               print(serialize({ ...report, ...pipeline && { pipeline } }, format));
               continue;

@@ -88,7 +88,7 @@ export function addSync(program: Command, io: CommandIo): void {
       }
       const sources = new Map<string, SourceState | undefined>();
       const fetchesNewest = options.fetch && revision === undefined && !options.confirmPrune;
-      await withConnection(options, (api) => {
+      await withConnection(options, io.clock, (api) => {
         const members = new MemberFetcher(api.client);
         return runTargetAction<Release>(api, selection, {
           format,

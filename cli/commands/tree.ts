@@ -14,7 +14,7 @@ import { isAccessError, type TargetOptions } from "../target/connection.ts";
 import { LiveObjects } from "../target/live_objects.ts";
 import { addTargetOptions } from "../target/options.ts";
 import { completeNames, parseName } from "../common/targets.ts";
-import { addConnectOptions, type Print } from "./shared.ts";
+import { addConnectOptions, type CommandIo } from "./shared.ts";
 
 interface TreeOptions extends ConnectOptions, TargetOptions {
   pods: boolean;
@@ -31,7 +31,7 @@ const HELP: CommandHelp = {
   },
 };
 
-export function addTree(program: Command, print: Print, printError: Print): void {
+export function addTree(program: Command, { print, printError, clock }: CommandIo): void {
   addTargetOptions(addConnectOptions(completeNames(addCommand(program, "tree", HELP), RELEASES_OR_SETS)))
     .description(
       "Show a Release's hooks and objects in the order of a rollout, with their health and drift. " +
@@ -44,7 +44,7 @@ export function addTree(program: Command, print: Print, printError: Print): void
     .action(async (argument: string, options: TreeOptions) => {
       const { resource, name } = parseName(argument, RELEASES_OR_SETS);
       const format = parseFormat(options.output, ["table", "json", "yaml"]);
-      await withWarnedConnection(options, async (api) => {
+      await withWarnedConnection(options, clock, async (api) => {
         if (resource !== RELEASES) {
           const tree = await readSetTree(api, name);
           return print(format === "table" ? formatSetTree(tree) : serialize(tree, format));

@@ -7,7 +7,7 @@ import { hasReason } from "../../shared/kube/client/mod.ts";
 import { type ConnectOptions, withConnection } from "../common/connect.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { UsageError } from "../common/output.ts";
-import { addConnectOptions, type Print } from "./shared.ts";
+import { addConnectOptions, type CommandIo } from "./shared.ts";
 
 const HELP: CommandHelp = {
   group: "inspect",
@@ -18,7 +18,7 @@ const HELP: CommandHelp = {
   },
 };
 
-export function addUi(program: Command, print: Print): void {
+export function addUi(program: Command, { print, clock }: CommandIo): void {
   addConnectOptions(addCommand(program, "ui", HELP))
     .description("Serve the web UI on 127.0.0.1 with the permissions of your kubeconfig, and print a link to it.")
     .option("--port <n>", "port to listen on; 0 selects a free port", "0")
@@ -27,7 +27,7 @@ export function addUi(program: Command, print: Print): void {
       if (!/^\d+$/.test(options.port) || port > 65535) {
         throw new UsageError(`Cannot use "${options.port}": --port takes a number from 0 to 65535`);
       }
-      await withConnection(options, async ({ client, transport, namespace }) => {
+      await withConnection(options, clock, async ({ client, transport, namespace }) => {
         // Reports an unusable kubeconfig in the terminal, where a credential plugin can also prompt.
         await client.list(RELEASES, { namespace, limit: 1 }).catch((error) => {
           if (!hasReason(error, "Forbidden")) throw error;

@@ -62,7 +62,7 @@ export async function waitForUnpause(client: KubeClient, requested: Pausable, op
 /** Waits for every Release on the Cluster, so that one failure does not hide the others. @throws Error */
 async function waitForCluster(client: KubeClient, cluster: Cluster, options: WaitOptions): Promise<void> {
   const { name } = cluster.metadata;
-  const freeze = readFreeze(cluster, Date.now());
+  const freeze = readFreeze(cluster, options.clock.now());
   const hold = cluster.spec.suspend ? `Cluster ${name} is still paused` : freeze && describeFreeze(name, freeze);
   if (hold) throw new Error(`The request is stored, but nothing is rolled out: ${hold}`);
   const failures: string[] = [];
@@ -115,7 +115,9 @@ function evaluateClusterHold(release: Release): Progress<Release> | undefined {
 export async function printUnpausePreview(api: ApiConnection, planned: Pausable, io: CommandIo): Promise<void> {
   if (planned.kind === "Notification") return;
   if (planned.kind === "Release") return await printRequestPreview(api, planned as Release, io);
-  if (planned.kind === "ReleaseSet") return io.print(describePendingSteps(planned as ReleaseSet).join("\n"));
+  if (planned.kind === "ReleaseSet") {
+    return io.print(describePendingSteps(planned as ReleaseSet, io.clock.now()).join("\n"));
+  }
   const users = await findUsers(api.client, planned);
   if (planned.kind !== "Cluster") {
     return io.print(`A new revision would be deployed by: ${formatUsers(users) || "no Release"}`);
@@ -124,7 +126,9 @@ export async function printUnpausePreview(api: ApiConnection, planned: Pausable,
     const pending = describePending(release);
     if (pending) io.print(`Release ${keyOf(release)}: ${pending}`);
   }
-  for (const set of users.sets) io.print([`ReleaseSet ${keyOf(set)}:`, ...describePendingSteps(set)].join("\n"));
+  for (const set of users.sets) {
+    io.print([`ReleaseSet ${keyOf(set)}:`, ...describePendingSteps(set, io.clock.now())].join("\n"));
+  }
 }
 
 function describePending(release: Release): string | undefined {

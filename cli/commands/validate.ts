@@ -5,7 +5,7 @@ import { collect } from "../common/flags.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { ExitCodeError, parseFormat, serialize, UsageError } from "../common/output.ts";
 import { type Finding, validateFiles, type ValidationReport } from "../validate/validate_files.ts";
-import type { Print } from "./shared.ts";
+import type { CommandIo } from "./shared.ts";
 
 const HELP: CommandHelp = {
   group: "inspect",
@@ -22,7 +22,7 @@ interface ValidateOptions {
   output: string;
 }
 
-export function addValidate(program: Command, print: Print): void {
+export function addValidate(program: Command, { print, clock }: CommandIo): void {
   addCommand(program, "validate", HELP)
     .description(
       "Check Convoy's objects in YAML and JSON files with the API server's rules, without a connection. " +
@@ -36,7 +36,7 @@ export function addValidate(program: Command, print: Print): void {
       const format = parseFormat(options.output, ["table", "json", "yaml"]);
       const paths = [...options.filename, ...args];
       if (paths.length === 0) throw new UsageError("Cannot validate: pass a file, a folder, or - for standard input");
-      const report = await validateFiles(paths, options.exclude);
+      const report = await validateFiles(paths, options.exclude, clock);
       const valid = report.checked > 0 && report.errors.length === 0;
       print(format === "table" ? formatReport(report) : serialize({ valid, ...report }, format));
       if (report.errors.length > 0) throw new ExitCodeError(1);

@@ -51,6 +51,7 @@ export function addWait(program: Command, io: CommandIo): void {
       const { revision } = options;
       await withConnection(
         options,
+        io.clock,
         (api) =>
           runTargetAction<Release>(api, selection, {
             format,

@@ -1,6 +1,7 @@
 /** Finds the kubeconfig and connects client commands to Convoy's API server. @module */
 import { join } from "node:path";
 import { GROUP, requireConvoyApi } from "../../shared/api/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import {
   createKubeClient,
   hasReason,
@@ -12,8 +13,9 @@ import {
   StatusError,
   type Transport,
 } from "../../shared/kube/client/mod.ts";
-import { kubectlKubeconfigFiles, loadKubeconfig } from "./kubeconfig.ts";
+import { kubectlKubeconfigFiles, type LoadedKubeconfig, loadKubeconfig } from "./kubeconfig.ts";
 import { UsageError } from "./output.ts";
+import { startTimeout } from "./timeout.ts";
 
 export interface ConnectOptions {
   kubeconfig?: string;
@@ -28,6 +30,7 @@ export interface ApiConnection {
   client: KubeClient;
   /** The connection that the client uses. */
   transport: Transport;
+  clock: Clock;
   namespace: string;
   /** The kubeconfig's settings. */
   context: ReturnType<typeof parseKubeconfig>;
@@ -40,9 +43,10 @@ const TEXT_TIMEOUT_MS = 60_000;
 /** Runs `action` with a connection to Convoy's API server, and then closes the connection. */
 export async function withConnection<T>(
   options: ConnectOptions,
+  clock: Clock,
   action: (api: ApiConnection) => Promise<T>,
 ): Promise<T> {
-  const api = await connect(options);
+  const api = await connect(options, clock);
   try {
     return await action(api);
   } catch (error) {
@@ -56,13 +60,13 @@ export async function withConnection<T>(
 }
 
 /** @throws UsageError if no kubeconfig can be found or read */
-export async function connect(options: ConnectOptions): Promise<ApiConnection> {
+export async function connect(options: ConnectOptions, clock: Clock): Promise<ApiConnection> {
   const kubeconfig = {
     ...await loadKubeconfig(await findKubeconfigFiles(options.kubeconfig)),
     ...(options.context ? { context: options.context } : {}),
   };
   const config = parseKubeconfig(kubeconfig.text, kubeconfig);
-  const server = requireConvoyApi(kubeconfigTransport(kubeconfig.text, kubeconfig));
+  const server = requireConvoyApi(kubeconfigTransport(kubeconfig.text, { ...kubeconfig, clock }));
   const transport: Transport = {
     ...server,
     close: () => server.close(),
@@ -73,23 +77,26 @@ export async function connect(options: ConnectOptions): Promise<ApiConnection> {
     },
   };
   return {
-    client: createKubeClient(transport, { userAgent: "convoy-cli" }),
+    client: createKubeClient(transport, { userAgent: "convoy-cli", clock }),
     transport,
+    clock,
     namespace: options.namespace ?? config.namespace ?? "default",
     context: config,
     async text(path) {
       const headers = { accept: "text/plain", "user-agent": "convoy-cli" };
-      const response = await transport.request({
-        method: "GET",
-        path,
-        headers,
-        signal: AbortSignal.timeout(TEXT_TIMEOUT_MS),
-      });
+      using timeout = startTimeout(clock, TEXT_TIMEOUT_MS);
+      const response = await transport.request({ method: "GET", path, headers, signal: timeout.signal });
       const text = await response.text();
       if (response.status !== 200) throw parseErrorResponse(response.status, text, `GET ${path.split("?")[0]}`);
       return text;
     },
   };
+}
+
+/** Returns a client for a cluster in the user's kubeconfig. The caller must close it. */
+export function createClient(kubeconfig: LoadedKubeconfig, clock: Clock): KubeClient {
+  const transport = kubeconfigTransport(kubeconfig.text, { ...kubeconfig, clock });
+  return createKubeClient(transport, { userAgent: "convoy-cli", clock });
 }
 
 /** Returns the kubeconfig files for Convoy's API server. @throws UsageError if there are none */

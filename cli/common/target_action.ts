@@ -1,4 +1,5 @@
 /** Runs a command's action on each selected object and reports the results. @module */
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { KubeObject } from "../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "./connect.ts";
 import { formatError } from "./format_error.ts";
@@ -18,7 +19,8 @@ export interface TargetAction<T extends KubeObject> {
 }
 
 export interface WaitContext {
-  /** A time from `performance.now()`. */
+  clock: Clock;
+  /** A time from `clock.monotonic()`. */
   startedAt: number;
   /** Prints to standard error. If several objects are selected, it names the object. */
   report(text: string): void;
@@ -56,10 +58,10 @@ export async function runTargetAction<T extends KubeObject>(
       (error) => fail(title, error),
     );
   }
-  const startedAt = performance.now();
+  const startedAt = api.clock.monotonic();
   for (const [title, requested] of pending) {
     const report = (text: string) => io.printError(isSingle ? text : `${title}: ${text}`);
-    await action.wait!(requested, { startedAt, report }).then(
+    await action.wait!(requested, { clock: api.clock, startedAt, report }).then(
       (result) => succeed(title, result),
       (error) => fail(title, error),
     );

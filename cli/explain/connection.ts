@@ -1,3 +1,4 @@
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { type ApiConnection, type ConnectOptions, withConnection } from "../common/connect.ts";
 
 /** An API connection that retains the warnings of its last response, which report stale results. */
@@ -7,9 +8,10 @@ export interface WarnedConnection extends ApiConnection {
 
 export function withWarnedConnection<T>(
   options: ConnectOptions,
+  clock: Clock,
   action: (api: WarnedConnection) => Promise<T>,
 ): Promise<T> {
   let warnings: string[] = [];
   const onWarnings = (latest: string[]): void => void (warnings = latest);
-  return withConnection({ ...options, onWarnings }, (api) => action({ ...api, getWarnings: () => warnings }));
+  return withConnection({ ...options, onWarnings }, clock, (api) => action({ ...api, getWarnings: () => warnings }));
 }

@@ -147,8 +147,8 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
   }
   if (releaseSet) {
     const set = await api.client.get<ReleaseSet>(RELEASE_SETS, { namespace: api.namespace, name: releaseSet });
-    inspectReleaseSet(set).forEach((finding) => add(set, finding));
-  } else await check(RELEASE_SETS, inspectReleaseSet);
+    inspectReleaseSet(set, api.clock.now()).forEach((finding) => add(set, finding));
+  } else await check<ReleaseSet>(RELEASE_SETS, (set) => inspectReleaseSet(set, api.clock.now()));
   if (releaseSet || selector) return fleet;
   await check(CLUSTERS, inspectCluster);
   for (const resource of [GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES]) await check(resource, inspectSource);
@@ -219,9 +219,9 @@ function requireFalse({ status }: Reporter, ...types: string[]): Finding[] {
     .map(({ reason, message }) => ({ state: "Waiting", reason, message }));
 }
 
-function inspectReleaseSet(set: ReleaseSet): Finding[] {
+function inspectReleaseSet(set: ReleaseSet, now: number): Finding[] {
   const { name } = set.metadata;
-  const [suggested] = suggestSetCommands(set, Date.now());
+  const [suggested] = suggestSetCommands(set, now);
   const next = suggested?.command ?? `convoy status releaseset/${name}`;
   // No Release reports these, because the set cannot write it.
   const unbuilt = (set.status?.problems ?? []).filter(({ reason }) =>

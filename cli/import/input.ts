@@ -3,12 +3,10 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { SECRETS } from "../../shared/api/mod.ts";
 import { isObject, type JsonObject } from "../../shared/base/json/mod.ts";
-import { systemClock } from "../../shared/base/runtime/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import {
   apiVersionOf,
-  createKubeClient,
   createRestMapper,
-  kubeconfigTransport,
   type ListOptions,
   parseApiVersion,
   StatusError,
@@ -22,6 +20,7 @@ import { formatError } from "../common/format_error.ts";
 import { UsageError } from "../common/output.ts";
 import { Checkout, describePath, type InputObject } from "./checkout.ts";
 import type { UnreadableFile } from "./unreadable.ts";
+import { createClient } from "../common/connect.ts";
 
 /** A kustomization may omit these fields. */
 const KUSTOMIZATION_TYPE = { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization" };
@@ -136,12 +135,13 @@ export async function readCluster(
     listSecrets?(objects: readonly JsonObject[]): { namespace: string; name: string }[];
   },
   options: { kubeconfig?: string; context?: string },
+  clock: Clock,
 ): Promise<Input> {
   const files = options.kubeconfig ? [options.kubeconfig] : kubectlKubeconfigFiles();
   if (files.length === 0) throw new UsageError("Cannot find anything to import: pass -f DIR or --kubeconfig FILE");
   const kubeconfig = { ...await loadKubeconfig(files), ...(options.context && { context: options.context }) };
-  const client = createKubeClient(kubeconfigTransport(kubeconfig.text, kubeconfig), { userAgent: "convoy-cli" });
-  const mapper = createRestMapper(client, { clock: systemClock });
+  const client = createClient(kubeconfig, clock);
+  const mapper = createRestMapper(client, { clock });
   const objects: InputObject[] = [];
   const errors: string[] = [];
   try {

@@ -15,7 +15,7 @@ import {
   type Release,
   RELEASES,
 } from "../../shared/api/mod.ts";
-import { systemClock } from "../../shared/base/runtime/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { type ArtifactRef, DiskArtifactStore, type NewEntry } from "../../shared/render/artifact/mod.ts";
 import {
@@ -31,6 +31,7 @@ import {
   type RemoteSettings,
   type SourceFiles,
 } from "../../shared/render/pipeline/mod.ts";
+import { startTimeout } from "../common/timeout.ts";
 
 /** What the source controller knows when it fetches a dependency. */
 export interface Registries {
@@ -76,6 +77,7 @@ export async function addMissingDependencies(
   folder: string,
   render: RemoteSettings,
   findRegistries: () => Promise<Registries | undefined>,
+  clock: Clock,
 ): Promise<CompleteChart> {
   const settings = getRemoteSettings(render);
   const isChart = (settings.type === "Auto" || settings.type === "Helm") && files.file(`${folder}/Chart.yaml`);
@@ -95,8 +97,8 @@ export async function addMissingDependencies(
     client: registries?.client as KubeClient,
     artifacts,
     workDir,
-    indexes: new ChartIndexes(systemClock),
-    githubApps: new GitHubApps(systemClock),
+    indexes: new ChartIndexes(clock),
+    githubApps: new GitHubApps(clock),
     events: { event() {} },
     allowFile: true,
   };
@@ -116,7 +118,8 @@ export async function addMissingDependencies(
     const isRestricted = items !== undefined && (!dependency.type || repositories !== undefined);
     const origin = findOrigin(dependency, sources, { ...deps, isRestricted });
     const version = await findSelected(dependency);
-    const signal = AbortSignal.timeout(origin.timeoutMs);
+    using timeout = startTimeout(clock, origin.timeoutMs);
+    const { signal } = timeout;
     let session;
     try {
       session = await origin.open([dependency], signal);

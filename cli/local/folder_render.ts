@@ -19,7 +19,7 @@ import {
   resolveRender,
   TargetReader,
 } from "../../shared/render/pipeline/mod.ts";
-import { systemClock } from "../../shared/base/runtime/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { addMissingDependencies, readReleaseRegistries } from "./chart_dependencies.ts";
 import { DiskFiles } from "./disk_files.ts";
 import type { LiveCluster } from "../target/live_cluster.ts";
@@ -28,6 +28,7 @@ import { ClusterAccessError } from "../target/connection.ts";
 
 interface FolderContext {
   convoy: KubeClient;
+  clock: Clock;
   /** The target cluster, or undefined if the CLI cannot access it. */
   cluster: LiveCluster | undefined;
   load(renderRef: string): Promise<RenderContent | undefined>;
@@ -44,7 +45,7 @@ interface FolderContext {
 export async function renderFolder(
   dir: string,
   release: Release,
-  { convoy, cluster, load, valuesDir }: FolderContext,
+  { convoy, clock, cluster, load, valuesDir }: FolderContext,
 ): Promise<ResolvedRender> {
   const files = new DiskFiles();
   const folder = resolve(dir).slice(1);
@@ -74,14 +75,14 @@ export async function renderFolder(
     ? selectImages(release, ({ registry }) => imageRegistries.get(registry))
     : undefined;
   if (images && !Array.isArray(images)) throw new Error(`Cannot render "${dir}": ${images.message}`);
-  const inputs = await new ValuesReader(convoy, systemClock).read(release, true, connect);
+  const inputs = await new ValuesReader(convoy, clock).read(release, true, connect);
   const reader = new TargetReader(release, connect);
   const engines = createEngines({ workers: 1 });
   try {
     const capabilities = async () => await cluster?.capabilities() ?? {};
     const context = { ...getRenderDefaults(release), ...inputs, capabilities, valuesRepository, images };
     const registries = () => readReleaseRegistries(convoy, release);
-    await using chart = await addMissingDependencies(files, folder, release.spec.render, registries);
+    await using chart = await addMissingDependencies(files, folder, release.spec.render, registries, clock);
     const { git, oci } = release.spec.source;
     const root = cleanPath((git ?? oci)?.path ?? ".");
     const job = await prepareRender(

@@ -12,12 +12,12 @@ const NOT_STARTED =
 
 /** @throws Error if the Plan does not finish in time */
 export function awaitReport(
-  { client, namespace }: ApiConnection,
+  { client, namespace, clock }: ApiConnection,
   name: string,
   options: Pick<PollOptions, "timeoutMs" | "startedAt">,
 ): Promise<ServedPlanReport> {
   const path = `${collectionPath(PLANS, namespace)}/${encodeURIComponent(name)}/diff`;
-  const startDeadline = performance.now() + START_TIMEOUT_MS;
+  const startDeadline = clock.monotonic() + START_TIMEOUT_MS;
   return poll<ServedPlanReport>(async (signal) => {
     try {
       return { done: await client.raw<ServedPlanReport>({ method: "GET", path, signal }) };
@@ -26,11 +26,12 @@ export function awaitReport(
       if (cause?.reason !== PLAN_UNFINISHED) throw error;
       if (cause.message) return { pending: cause.message };
     }
-    return performance.now() < startDeadline
+    return clock.monotonic() < startDeadline
       ? { pending: NOT_STARTED }
       : { failed: `Plan "${name}" did not start: ${NOT_STARTED}` };
   }, {
     ...options,
+    clock,
     timeoutMessage: `Plan "${name}" did not finish`,
     timeoutNote: `To keep waiting, run "convoy plan plan/${name} -n ${namespace}"`,
   });

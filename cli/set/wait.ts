@@ -121,7 +121,7 @@ function waitForPass(
       tracker = new RevisionTracker(found.done, isInRevision ? revision : undefined);
     }
     const { revision: id } = tracker.revision;
-    let progress = tracker.evaluate(set, step, Date.now());
+    let progress = tracker.evaluate(set, step, options.clock.now());
     // If the Releases follow a source themselves, this failure can be that of an earlier commit, so they decide.
     const isFinished = getRevision(set, id)?.finishedAt !== undefined && !set.status?.sources?.length;
     if ("failed" in progress && isFinished && getRolloutCondition(set)?.status === "False") {

@@ -5,6 +5,7 @@
  * @module
  */
 import type { Release } from "../../shared/api/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { KubeClient, KubeObject } from "../../shared/kube/client/mod.ts";
 import type { EntryKey } from "../../shared/status/inventory/mod.ts";
 import type { Progress } from "../wait/poll.ts";
@@ -16,7 +17,7 @@ export interface Adapter {
    * Lists the tool's objects on one cluster, or none if it is not installed there. The core calls it for each selected
    * Release's target cluster, or for the cluster in `--tool-context`.
    */
-  read(client: KubeClient): Promise<Deployer[]>;
+  read(client: KubeClient, clock: Clock): Promise<Deployer[]>;
 }
 
 /** An object of the other tool that deploys an application, such as an Application or a Kustomization. */
@@ -46,6 +47,7 @@ export interface Deployer {
 }
 
 export interface SwitchContext {
+  clock: Clock;
   /** The Releases that replace the Deployer, each with the objects that it observes or manages. */
   releases: { release: Release; objects: EntryKey[] }[];
   /** Titles of all Deployers of this cluster that the command acts on, including this one. */

@@ -68,7 +68,7 @@ async function runSwitch(args: string[], options: Options, io: CommandIo): Promi
   const selection = parseSelection(args, options);
   const timeoutMs = parseTimeout(options.timeout);
   const action = options.back ? "Back" : options.finish ? "Finish" : "Switch";
-  await withConnection(options, async (api) => {
+  await withConnection(options, io.clock, async (api) => {
     using sites = new Sites(api, options);
     const plan = await createPlan(api, sites, await readReleases(api, selection), action, options.reason);
     if (!options.dryRun) io.printError(formatPlan(plan));

@@ -31,7 +31,7 @@ export async function findDifference(api: ApiConnection, release: Release): Prom
   const hub = await compareThroughHub(api.client, releasePath(namespace, name), { from: "live", to, ...options });
   const result = hub.result?.unknown === 0 ? hub.result : await tryOnCluster(api, release, async (cluster, signal) => {
     const side = await readStoredSide(api.client, release, to);
-    return await compareWithCluster(api.client, cluster, release, side, { ...options, signal });
+    return await compareWithCluster(api, cluster, release, side, { ...options, signal });
   });
   if (typeof result === "string" || result.unknown > 0) {
     return `${title} cannot be compared with its cluster: ${

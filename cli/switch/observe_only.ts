@@ -10,12 +10,13 @@ import { listAll } from "../common/list_all.ts";
 import { findParent } from "../common/parent.ts";
 import { rereadRelease } from "../wait/poll.ts";
 import type { Part, Step } from "./adapter.ts";
+import type { ApiConnection } from "../common/connect.ts";
 
 type Override = NonNullable<ReleaseSet["spec"]["overrides"]>[number];
 
 /** Plans the change. If it must be made in Git, the result has only `gitChanges`. */
 export async function planObserveOnly(
-  hub: KubeClient,
+  { client: hub, clock }: ApiConnection,
   release: Release,
   observeOnly: boolean,
   reason: string | undefined,
@@ -40,8 +41,8 @@ export async function planObserveOnly(
     const command = `convoy ${set.spec.suspend ? "unpause" : "unpin"} releaseset/${set.metadata.name}`;
     return { blockers: [`${title} would not update Release ${keyOf(release)}. Run "${command}".`] };
   }
-  const opening = set && !hasValue ? nextOpening(set.spec.strategy.windows ?? [], Date.now()) : undefined;
-  if (opening && opening > Date.now()) {
+  const opening = set && !hasValue ? nextOpening(set.spec.strategy.windows ?? [], clock.now()) : undefined;
+  if (opening && opening > clock.now()) {
     return {
       blockers: [
         `${title} cannot update Release ${keyOf(release)} before its next window opens at ${rfc3339(opening)}.`,

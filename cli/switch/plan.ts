@@ -64,6 +64,7 @@ export async function createPlan(
     const planTool: Planning["planTool"] = (method) =>
       merge(action === "Back" ? unit.deployers.toReversed() : unit.deployers, ({ deployer, site, members }) => {
         const context: SwitchContext = {
+          clock: api.clock,
           releases: members,
           selected: new Set(all.filter((other) => other.site === site).map((other) => other.deployer.title)),
           connectToTarget: () => sites.connectToTarget(members[0]!.release),
@@ -102,7 +103,7 @@ async function planSwitch({ api, reason, unit, planTool }: Planning): Promise<Un
 
 async function planBack({ api, reason, unit, planTool }: Planning): Promise<UnitPlan> {
   const tool = await planTool("planResume");
-  const convoy = await merge(unit.members, ({ release }) => planHandBack(api.client, release, reason));
+  const convoy = await merge(unit.members, ({ release }) => planHandBack(api, release, reason));
   const steps = [...convoy.steps, ...tool.steps].map((step) => ({ ...step, leavesGap: true }));
   return { ...await merge([convoy, tool], async (part) => part), steps: [...tool.checks, ...steps], commits: [] };
 }

@@ -52,6 +52,7 @@ async function runStep(step: Step, timeoutMs: number, io: CommandIo): Promise<vo
       return { pending: error.message };
     });
   await poll(check, {
+    clock: io.clock,
     timeoutMs,
     timeoutMessage: `The step "${step.description}" did not finish`,
     onProgress: io.confirm && ((message) => io.printError(`waiting: ${message}`)),

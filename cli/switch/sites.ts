@@ -10,6 +10,7 @@ import {
   type Secret,
   SECRETS,
 } from "../../shared/api/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { hasReason, type KubeClient, parseKubeconfig } from "../../shared/kube/client/mod.ts";
 import { deriveClusterName } from "../cluster/context.ts";
 import type { ApiConnection } from "../common/connect.ts";
@@ -84,7 +85,7 @@ export class Sites implements Disposable {
         if (!(error instanceof ClusterAccessError)) throw error;
         throw new Error(`${error.message}. Pass the cluster that runs Argo CD or Flux with --tool-context`);
       });
-      return await readSite(client, undefined);
+      return await readSite(client, undefined, this.api.clock);
     }
     if (this.#explicit) return this.#explicit;
     const client = await this.#connect(release, {
@@ -93,7 +94,7 @@ export class Sites implements Disposable {
       ...toolKubeconfig && { targetKubeconfig: toolKubeconfig },
     });
     const { metadata } = await client.get(NAMESPACES, { name: "kube-system" });
-    return this.#explicit = await readSite(client, metadata.uid);
+    return this.#explicit = await readSite(client, metadata.uid, this.api.clock);
   }
 
   /** Returns the Cluster's address, unless the user may not read its Secret. */
@@ -110,10 +111,10 @@ export class Sites implements Disposable {
   }
 }
 
-async function readSite(client: KubeClient, id: string | undefined): Promise<Site> {
+async function readSite(client: KubeClient, id: string | undefined, clock: Clock): Promise<Site> {
   const site: Site = { client, id, deployers: [] };
   for (const adapter of ADAPTERS) {
-    const deployers = await adapter.read(client).catch((error) => {
+    const deployers = await adapter.read(client, clock).catch((error) => {
       if (!hasReason(error, "Forbidden")) throw error;
       throw new Error(
         `Cannot read ${adapter.title}'s objects: ${error.message}. Pass other credentials with --tool-context`,

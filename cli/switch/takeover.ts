@@ -29,7 +29,7 @@ import type { Member } from "./units.ts";
 /** `checks` run after the other tool has stopped. `gitChanges` are due after those, and not before the switch. */
 export async function planTakeover(api: ApiConnection, member: Member, reason: string | undefined): Promise<Part> {
   const { release } = member;
-  const change = await planObserveOnly(api.client, release, false, reason);
+  const change = await planObserveOnly(api, release, false, reason);
   if (hasTakenOver(release)) return change;
   const rollout = awaitRollout(api, release, reason);
   if (!isObserving(release)) return { ...change, steps: [...change.steps ?? [], rollout] };
@@ -37,23 +37,23 @@ export async function planTakeover(api: ApiConnection, member: Member, reason: s
   return {
     ...change,
     blockers: blockers.length > 0 ? blockers : change.blockers ?? [],
-    notes: [...change.notes ?? [], ...await Array.fromAsync(listEffects(api.client, member))],
+    notes: [...change.notes ?? [], ...await Array.fromAsync(listEffects(api.client, member, api.clock.now()))],
     checks: [compareAgain(api, release)],
     steps: change.gitChanges ? [] : [...change.steps ?? [], rollout],
   };
 }
 
-export async function planHandBack(hub: KubeClient, release: Release, reason: string | undefined): Promise<Part> {
+export async function planHandBack(api: ApiConnection, release: Release, reason: string | undefined): Promise<Part> {
   const hasStopped = (current: Release): boolean =>
     current.spec.observeOnly === true && current.status?.observedSince !== undefined &&
     readReleaseState(current).conditions.Applied.current !== undefined;
-  const change = await planObserveOnly(hub, release, true, reason);
+  const change = await planObserveOnly(api, release, true, reason);
   const blockers = [...change.blockers ?? [], ...listLostInputs(release)];
   if (hasStopped(release)) return { ...change, blockers };
   const verify: Step = {
     description: `Wait until Release ${keyOf(release)} has stopped writing`,
     advance: async (signal) =>
-      hasStopped(await rereadRelease(hub, release, signal))
+      hasStopped(await rereadRelease(api.client, release, signal))
         ? { done: true }
         : { pending: "the controller has not reconciled the current spec" },
   };
@@ -93,7 +93,7 @@ async function* findBlockers(api: ApiConnection, { release, inventory }: Member)
   const { metadata: { namespace = "", name }, spec } = release;
   const title = `Release ${keyOf(release)}`;
   const cluster = await api.client.get<Cluster>(CLUSTERS, getClusterRef(release));
-  const freeze = readFreeze(cluster, Date.now());
+  const freeze = readFreeze(cluster, api.clock.now());
   if (freeze) yield `${describeFreeze(cluster.metadata.name, freeze)}. Switch when the freeze has ended.`;
   if (spec.suspend) return yield `${title} is paused. Run "convoy unpause ${name}".`;
   if ((spec.desiredState ?? "Running") !== "Running") {
@@ -125,12 +125,12 @@ function isProgressing({ status }: Release): boolean {
   return status?.history?.at(-1)?.result === "Progressing";
 }
 
-async function* listEffects(hub: KubeClient, { release, inventory }: Member): AsyncIterable<string> {
+async function* listEffects(hub: KubeClient, { release, inventory }: Member, now: number): AsyncIterable<string> {
   const renderRef = release.status?.next?.renderRef;
   if (!renderRef) return;
   const title = `Release ${keyOf(release)}`;
   const { objects } = await readRender(hub, release, renderRef);
-  const hooks = previewHooks(release, inventory, objects, { renderRef }, Date.now())
+  const hooks = previewHooks(release, inventory, objects, { renderRef }, now)
     .filter(({ phase }) => phase !== "OnFailure")
     .map(({ phase, kind, name }) => `${kind} ${name} (${phase})`);
   yield `The takeover by ${title} runs ${hooks.length > 0 ? `these hooks: ${hooks.join(", ")}` : "no hooks"}.`;

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import type { Release } from "../../shared/api/mod.ts";
-import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { planHandBack } from "./takeover.ts";
+import type { ApiConnection } from "../common/connect.ts";
 
 const image = (tag: string) => ({ images: { web: `registry.example.com/web:${tag}@sha256:${"0".repeat(64)}` } });
 
 async function listBlockers(spec: object, tags: string[]): Promise<string> {
   const status = { source: image(tags.at(-1)!), history: tags.map(image), observedSince: "2026-01-01T00:00:00Z" };
   const release = { metadata: { namespace: "default", name: "web" }, spec: { observeOnly: true, ...spec }, status };
-  return (await planHandBack({} as KubeClient, release as unknown as Release, undefined)).blockers?.join() ?? "";
+  return (await planHandBack({} as ApiConnection, release as unknown as Release, undefined)).blockers?.join() ?? "";
 }
 
 Deno.test("the way back refuses to undo a followed image, also if the Release observes already", async () => {

@@ -1,9 +1,8 @@
 /** Connects the CLI to a Release's target cluster. @module */
 import { API_SERVICES, type Cluster, CLUSTERS, getClusterRef, type Release } from "../../shared/api/mod.ts";
-import { silentLogger, systemClock } from "../../shared/base/runtime/mod.ts";
+import { silentLogger } from "../../shared/base/runtime/mod.ts";
 import { connectToCluster, TargetError } from "../../shared/cluster/target/mod.ts";
 import {
-  createKubeClient,
   ignoreNotFound,
   type KubeClient,
   KubeconfigError,
@@ -12,7 +11,7 @@ import {
   TransportError,
 } from "../../shared/kube/client/mod.ts";
 import { findTargetContext } from "../cluster/context.ts";
-import type { ApiConnection } from "../common/connect.ts";
+import { type ApiConnection, createClient } from "../common/connect.ts";
 import { loadKubeconfig } from "../common/kubeconfig.ts";
 
 export class ClusterAccessError extends Error {
@@ -45,8 +44,7 @@ export async function connectToTarget(
   }
   const config =
     await (targetContext ? findTargetContext(targetContext, options) : loadKubeconfig([targetKubeconfig!]));
-  const transport = kubeconfigTransport(config.text, config);
-  const client = createKubeClient(transport, { userAgent: "convoy-cli" });
+  const client = createClient(config, api.clock);
   return await withClusterAccess(release, () => probe({ client, close: client.close }));
 }
 
@@ -65,10 +63,10 @@ export async function connectAsCluster(
   }
   const { client } = await connectToCluster(cluster, undefined, {
     client: api.client,
-    clock: systemClock,
+    clock: api.clock,
     logger: silentLogger,
     // The kubeconfig is untrusted, so it must not run programs or read files on the user's machine.
-    connect: (text, label) => kubeconfigTransport(text, { label, allowExec: false }),
+    connect: (text, label) => kubeconfigTransport(text, { label, allowExec: false, clock: api.clock }),
     connectInCluster() {
       throw new KubeconfigError("spec.inCluster credentials are available only inside the cluster");
     },

@@ -14,7 +14,7 @@ import {
   type Release,
 } from "../../shared/api/mod.ts";
 import { createRestMapper, hasReason, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { systemClock } from "../../shared/base/runtime/mod.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import { confineClient, requireGrant, routeClient, type Target } from "../../shared/cluster/target/mod.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { connectAsCluster, withClusterAccess } from "./connection.ts";
@@ -36,22 +36,22 @@ export function connectToLiveCluster(
 ): Promise<LiveCluster> {
   return withClusterAccess(release, async () => {
     // Objects in the hub are compared with the user's own permissions.
-    if (isHubOnly(release)) return { ...createTarget(release, convoy.client), close() {} };
+    if (isHubOnly(release)) return { ...createTarget(release, convoy.clock, convoy.client), close() {} };
     const cluster = await convoy.client.get<Cluster>(CLUSTERS, getClusterRef(release));
     const grant = await readGrant(convoy.client, release, cluster);
     const { client, close } = await connectAsCluster(convoy, cluster, signal);
     signal?.addEventListener("abort", close);
     const hub = release.spec.hub ? convoy.client : undefined;
-    const target = { ...createTarget(release, client, hub), ignoreRules: cluster.spec.drift?.ignore };
+    const target = { ...createTarget(release, convoy.clock, client, hub), ignoreRules: cluster.spec.drift?.ignore };
     if (!grant) return { ...target, close };
     const confined = confineClient(client, release, () => grant);
     return { ...target, client: hub ? routeClient(confined, hub) : confined, grant, unconfined: target, close };
   });
 }
 
-function createTarget(release: Release, client: KubeClient, hub?: KubeClient): Target {
-  const mapper = createRestMapper(client, { clock: systemClock });
-  const hubMapper = hub ? createRestMapper(hub, { clock: systemClock }) : mapper;
+function createTarget(release: Release, clock: Clock, client: KubeClient, hub?: KubeClient): Target {
+  const mapper = createRestMapper(client, { clock });
+  const hubMapper = hub ? createRestMapper(hub, { clock }) : mapper;
   const rejectWatch = (): never => {
     throw new TypeError("The CLI does not watch target clusters");
   };

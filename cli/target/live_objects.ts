@@ -1,7 +1,6 @@
 /** Reads a Release's Pods and logs through the hub, or from the target cluster if the hub cannot serve them. @module */
 import type { LiveTree, LogQuery } from "../../shared/api/live/mod.ts";
 import { type Release, type ReleaseInventory, RELEASES } from "../../shared/api/mod.ts";
-import { systemClock } from "../../shared/base/runtime/mod.ts";
 import { openLog, readTree } from "../../shared/cluster/inspect/mod.ts";
 import { collectionPath, createRestMapper, hasReason } from "../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "../common/connect.ts";
@@ -37,8 +36,12 @@ export class LiveObjects implements Disposable {
   async readTree(inventory: ReleaseInventory | undefined, labelSelector?: string): Promise<LiveTree> {
     const readDirectly = async (): Promise<LiveTree> => {
       const { client } = await this.#connect();
-      const { resourceFor } = createRestMapper(client, { clock: systemClock });
-      return await readTree({ client, resourceFor }, this.release, inventory, { labelSelector, trustsNames: true });
+      const { resourceFor } = createRestMapper(client, { clock: this.api.clock });
+      return await readTree({ client, resourceFor }, this.release, inventory, {
+        labelSelector,
+        trustsNames: true,
+        now: this.api.clock.now(),
+      });
     };
     if (!this.#usesHub) return await readDirectly();
     const { namespace, name } = this.#key;
@@ -71,7 +74,7 @@ export class LiveObjects implements Disposable {
         }),
       );
     try {
-      return await (query.follow ? resumeLog(open, query, systemClock) : open(query));
+      return await (query.follow ? resumeLog(open, query, this.api.clock) : open(query));
     } catch (error) {
       // The cluster itself has rejected the request, for example because the container has not started.
       if (hasReason(error, "BadRequest")) throw error;

@@ -1,3 +1,4 @@
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import type { LocatedObject, RenderProblem } from "../../shared/render/pipeline/mod.ts";
 import { describeObject, isMeantForConvoy } from "./object_type.ts";
@@ -10,6 +11,7 @@ import { Validator } from "./validator.ts";
 export async function checkRenderedObjects(
   objects: readonly LocatedObject[],
   mayHaveSecrets: boolean,
+  clock: Clock,
 ): Promise<RenderProblem[]> {
   const problems: RenderProblem[] = [];
   let validator: Validator | undefined;
@@ -17,7 +19,7 @@ export async function checkRenderedObjects(
     for (const { file, line, object: rendered } of objects) {
       const object = rendered as unknown as JsonObject;
       if (!isMeantForConvoy(object)) continue;
-      for (const { field, message, isUnknown } of await (validator ??= new Validator()).listProblems(object)) {
+      for (const { field, message, isUnknown } of await (validator ??= new Validator(clock)).listProblems(object)) {
         const cause = mayHaveSecrets && !isUnknown ? 'pass the output to "convoy validate -" for the cause' : message;
         const parts = [`${describeObject(object)} is invalid`, field, cause];
         problems.push({ file, line, column: 0, message: parts.filter(Boolean).join(": ") });

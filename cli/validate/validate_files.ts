@@ -1,6 +1,7 @@
 /** Validates the Convoy objects in files and folders. @module */
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { createEngines, type Engines, MissingRemoteError, RenderError } from "../../shared/render/pipeline/mod.ts";
 import { findChart, type InputFile, listFiles, mayDefineConvoyObjects, readInputFile } from "./input_files.ts";
@@ -27,10 +28,14 @@ export interface ValidationReport {
 }
 
 /** @throws UsageError if a path does not exist */
-export async function validateFiles(paths: readonly string[], excluded: readonly string[]): Promise<ValidationReport> {
+export async function validateFiles(
+  paths: readonly string[],
+  excluded: readonly string[],
+  clock: Clock,
+): Promise<ValidationReport> {
   const files = listFiles(paths, excluded);
   const named = new Set(paths).intersection(new Set(files));
-  await using run = new ValidationRun();
+  await using run = new ValidationRun(clock);
   for (const kustomization of findKustomizations(files, [...named])) await run.build(kustomization);
   for (const path of files) await run.checkFile(path, named.has(path));
   return run.finish();
@@ -52,12 +57,16 @@ class ValidationRun {
     errors: [],
     notChecked: [],
   };
-  readonly #validator = new Validator();
+  readonly #validator: Validator;
   readonly #buildErrors: BuildError[] = [];
   readonly #patches = new Set<string>();
   /** The inputs of the kustomizations that were built. Their objects may be incomplete as they are written. */
   readonly #built = new Set<string>();
   #engines: Engines | undefined;
+
+  constructor(clock: Clock) {
+    this.#validator = new Validator(clock);
+  }
 
   async build(kustomization: Kustomization): Promise<void> {
     const { path, inputs, patches, isComponent } = kustomization;

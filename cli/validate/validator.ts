@@ -3,7 +3,7 @@ import { openAdmission } from "../../apiserver/convoy/mod.ts";
 import { servedKinds } from "../../apiserver/mod.ts";
 import { MemoryStorage } from "../../apiserver/storage/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
-import { silentLogger, systemClock } from "../../shared/base/runtime/mod.ts";
+import { type Clock, silentLogger } from "../../shared/base/runtime/mod.ts";
 import { getString } from "../../shared/cluster/health/mod.ts";
 import { createKubeClient, type KubeClient, StatusError } from "../../shared/kube/client/mod.ts";
 import { checkType, type FieldProblem } from "./object_type.ts";
@@ -22,6 +22,8 @@ const METADATA_TYPE = /cannot unmarshal (\w+) into Go struct field ObjectMeta\.(
 export class Validator {
   readonly #kinds = servedKinds();
   #server: Promise<Server> | undefined;
+
+  constructor(private readonly clock: Clock) {}
 
   /** Returns the API server's error, or undefined if it accepts the object. */
   async findError(object: JsonObject, namespace: string): Promise<string | undefined> {
@@ -80,18 +82,21 @@ export class Validator {
   }
 
   async #start(): Promise<Server> {
-    const storage = new MemoryStorage();
-    const admission = await openAdmission({ storage, clock: systemClock, logger: silentLogger });
+    const storage = new MemoryStorage({ clock: this.clock });
+    const admission = await openAdmission({ storage, clock: this.clock, logger: silentLogger });
     const handler = createApiHandler({
       kinds: this.#kinds,
       storage,
+      clock: this.clock,
       // The admission of a Plan is about its requester and its GitRepository, which are not known here.
       admit: (object, old, request) => request.kind === "Plan" ? undefined : admission.admit(object, old, request),
       explainUnknown: admission.explainUnknown,
       checkNamespaces: false,
       workers: false,
     });
-    const client = createKubeClient(inProcessTransport(handler, { name: "convoy-validate", groups: [] }));
+    const client = createKubeClient(inProcessTransport(handler, { name: "convoy-validate", groups: [] }), {
+      clock: this.clock,
+    });
     return { client, handler, admission };
   }
 }

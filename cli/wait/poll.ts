@@ -1,8 +1,10 @@
 /** The polling loop of `convoy wait` and of every `--wait` flag. @module */
 import { parseDuration, type Release, RELEASES } from "../../shared/api/mod.ts";
+import { type Clock, sleep, systemClock } from "../../shared/base/runtime/mod.ts";
 import { hasReason, type KubeClient, StatusError, TransportError } from "../../shared/kube/client/mod.ts";
 import { UsageError } from "../common/output.ts";
 import type { WaitContext } from "../common/target_action.ts";
+import { startTimeout } from "../common/timeout.ts";
 
 const POLL_MS = 250;
 /** The time limit of the single check that runs after a shared time limit has passed. */
@@ -20,12 +22,13 @@ const LASTING_CHECKS = 12;
 export type Progress<T> = { done: T } | { failed: string } | { pending: string; failsIfLasting?: string };
 
 export interface PollOptions {
+  clock: Clock;
   timeoutMs: number;
   /** Start of the timeout error, such as `Release "web" was not synced`. */
   timeoutMessage: string;
   /** A sentence that ends the timeout error. */
   timeoutNote?: string;
-  /** When the time limit began, from `performance.now()`. The first check runs even if the limit has passed. */
+  /** When the time limit began, from `clock.monotonic()`. The first check runs even if the limit has passed. */
   startedAt?: number;
   /** Called whenever the reason for waiting changes. */
   onProgress?: ((message: string) => void) | undefined;
@@ -42,10 +45,13 @@ export function parseTimeout(text: string): number {
 
 /** Repeats `check` until it reports `done`, tolerating API server outages. @throws Error on failure or timeout */
 export async function poll<T>(check: (signal: AbortSignal) => Promise<Progress<T>>, options: PollOptions): Promise<T> {
-  const elapsed = options.startedAt === undefined ? 0 : Math.floor(performance.now() - options.startedAt);
+  // deno-lint-ignore convoy/no-global-time
+  const { clock = systemClock } = options;
+  const elapsed = options.startedAt === undefined ? 0 : Math.floor(clock.monotonic() - options.startedAt);
   const remaining = options.timeoutMs - elapsed;
   const isLate = elapsed > 0 && remaining < POLL_MS;
-  const signal = AbortSignal.timeout(isLate ? LAST_CHECK_MS : remaining);
+  using timeout = startTimeout(clock, isLate ? LAST_CHECK_MS : remaining);
+  const { signal } = timeout;
   let pending = "the API server did not respond";
   let lastingChecks = 0;
   while (!signal.aborted) {
@@ -61,7 +67,7 @@ export async function poll<T>(check: (signal: AbortSignal) => Promise<Progress<T
     if (progress.pending !== pending) options.onProgress?.(progress.pending);
     pending = progress.pending;
     if (isLate) break;
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await sleep(clock, POLL_MS);
   }
   const note = options.timeoutNote ? `. ${options.timeoutNote}` : "";
   throw new Error(`${options.timeoutMessage} within ${options.timeoutMs / 1000} s: ${pending}${note}`);

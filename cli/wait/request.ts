@@ -19,12 +19,17 @@ export function waitForRequest(
     ...options,
     isSynced: true,
     timeoutMessage: `Release "${requested.metadata.name}" has stored the request, but was not rolled out`,
-    evaluateFirst: (current) => evaluateRequest(requested, current, field),
+    evaluateFirst: (current) => evaluateRequest(requested, current, field, options.clock.now()),
   });
 }
 
 /** Returns undefined if the rollout of the desired revision decides the result. */
-function evaluateRequest(requested: Release, current: Release, field: RequestField): Progress<Release> | undefined {
+function evaluateRequest(
+  requested: Release,
+  current: Release,
+  field: RequestField,
+  now: number,
+): Progress<Release> | undefined {
   const { metadata: { name, generation }, spec, status = {} } = current;
   if (!equalJson(spec[field], requested.spec[field])) {
     return { failed: `The request for release "${name}" was replaced: spec.${field} has changed` };
@@ -33,7 +38,7 @@ function evaluateRequest(requested: Release, current: Release, field: RequestFie
   if (!applied) return undefined;
   const isExpired = field === "pin" ? spec.pin && !status.pin : field === "mutations" &&
     spec.mutations?.some(({ expiresAt = "" }) =>
-      hasExpired(current, { expiresAt }, Date.now()) &&
+      hasExpired(current, { expiresAt }, now) &&
       Date.parse(expiresAt) > Date.parse(requested.status?.reconciledAt ?? "")
     );
   if (isExpired) return { failed: `The request for release "${name}" has expired: see spec.${field}` };

@@ -70,13 +70,13 @@ export function addMutate(program: Command, io: CommandIo): void {
     )
     .option("--clear [name]", "remove the named mutation, or all mutations if no name is given")
     .action(async (args: string[], options: Options) => {
-      const createBody = await parseRequest(options);
+      const createBody = await parseRequest(options, io.clock.now());
       const format = parseFormat(options.output, ["name", "json", "yaml"]);
       const selection = parseSelection(args, options);
       const { clear, dryRun } = options;
       const removed = clear === true ? "has no mutations" : `no longer has the mutation ${clear}`;
       const outcome = clear === undefined ? "has new mutations" : removed;
-      await withConnection(options, (api) =>
+      await withConnection(options, io.clock, (api) =>
         runTargetAction(api, selection, {
           format,
           io,
@@ -91,7 +91,7 @@ export function addMutate(program: Command, io: CommandIo): void {
     });
 }
 
-async function parseRequest(options: Options): Promise<CreateBody> {
+async function parseRequest(options: Options, now: number): Promise<CreateBody> {
   const { filename, image, clear, workload, reason } = options;
   if ([filename, image, clear].filter((value) => value !== undefined).length !== 1) {
     throw new UsageError("Cannot change mutations: pass exactly one of --filename, --image and --clear");
@@ -103,7 +103,7 @@ async function parseRequest(options: Options): Promise<CreateBody> {
     return () => body;
   }
   const requests = image.map(parseImageRequest);
-  const details = { ...(reason && { reason }), ...parseExpiry("mutate", options.for) };
+  const details = { ...(reason && { reason }), ...parseExpiry("mutate", options.for, now) };
   return (render) => {
     if (render instanceof Error) throw render;
     const mutations = createImageMutations(render.objects, requests, workload);
@@ -183,7 +183,7 @@ async function preview(
   io: CommandIo,
   warn: (text: string) => void,
 ): Promise<void> {
-  const now = Date.now();
+  const now = io.clock.now();
   const { objects, mutations } = applyOverridesToAll(render.objects, planned, now);
   for (const { name, message } of mutations) if (message) warn(`mutation ${name}: ${message}`);
   let result = await previewOnCluster(api, planned, render, limitMs);

@@ -21,6 +21,7 @@ import type { RenderContent, RolloutAction } from "../../../shared/render/pipeli
 import { compareLive } from "../../../shared/rollout/mod.ts";
 import { releasePath } from "../shared.ts";
 import { serialize } from "../../common/output.ts";
+import type { ApiConnection } from "../../common/connect.ts";
 
 export type DiffFormat = "text" | "json" | "yaml";
 
@@ -74,7 +75,7 @@ interface LiveOptions {
 
 /** @throws Error if the rollout would not start, TransportError if the cluster becomes unreachable */
 export async function compareWithCluster(
-  client: KubeClient,
+  { client, clock }: ApiConnection,
   target: Target,
   release: Release,
   side: Side,
@@ -92,7 +93,7 @@ export async function compareWithCluster(
     loadRender,
     isDrift,
     isInventoryOnly,
-    now: Date.now(),
+    now: clock.now(),
     signal,
   };
   const { live, desired, unknown, secrets, addedFields, notes, hooks, warning } = await compareLive(

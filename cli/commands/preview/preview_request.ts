@@ -31,7 +31,7 @@ export function previewOnCluster(
   limitMs?: number,
 ): Promise<DiffResult | string> {
   const compare = (cluster: LiveCluster, signal: AbortSignal): Promise<DiffResult> =>
-    compareWithCluster(api.client, cluster, release, side, { format: "text", signal });
+    compareWithCluster(api, cluster, release, side, { format: "text", signal });
   return tryOnCluster(api, release, compare, limitMs);
 }
 
@@ -45,7 +45,7 @@ export async function tryOnCluster<T extends object | undefined>(
   const abort = new AbortController();
   const { promise: timeout, resolve } = Promise.withResolvers<string>();
   const late = `Cluster ${release.spec.cluster.name} did not respond in time`;
-  const timer = limitMs === undefined ? undefined : setTimeout(() => resolve(late), limitMs);
+  const cancelTimer = limitMs === undefined ? undefined : api.clock.after(limitMs, () => resolve(late));
   const run = async (): Promise<T> => {
     const { signal } = abort;
     const cluster = await connectToLiveCluster(api, release, signal);
@@ -62,7 +62,7 @@ export async function tryOnCluster<T extends object | undefined>(
     if (types.some((type) => error instanceof type)) return (error as Error).message;
     throw error;
   } finally {
-    clearTimeout(timer);
+    cancelTimer?.();
     abort.abort();
   }
 }
@@ -71,7 +71,7 @@ export async function tryOnCluster<T extends object | undefined>(
 export async function printRequestPreview(api: ApiConnection, release: Release, io: CommandIo): Promise<void> {
   const { namespace = "", name } = release.metadata;
   const warn = (text: string): void => io.printError(`warning: release "${name}": ${text}`);
-  const to = selectPlannedRender(release, warn);
+  const to = selectPlannedRender(release, warn, api.clock.now());
   if (to === undefined) return warn("nothing has been rendered yet, so there is no preview");
   const side = await readStoredSide(api.client, release, to).catch((error) => {
     if (error instanceof StatusError && error.code === 403) return error.message;
@@ -87,7 +87,7 @@ export async function printRequestPreview(api: ApiConnection, release: Release, 
   const query = new URLSearchParams({
     from: activeRender(release.status) ? "latest" : "none",
     to,
-    ...activePin(release, Date.now()) && { pin: "true" },
+    ...activePin(release, api.clock.now()) && { pin: "true" },
   });
   const text = await api.text(`${path}/diff?${query}`);
   const { message } = hub.error ? addHubError(new Error(result), hub.error) : { message: result };
@@ -96,13 +96,13 @@ export async function printRequestPreview(api: ApiConnection, release: Release, 
 }
 
 /** The hub previews the stored Release, so the request must not change how the Render `to` is rolled out. */
-async function canHubPreview({ client }: ApiConnection, planned: Release, to: string): Promise<boolean> {
+async function canHubPreview({ client, clock }: ApiConnection, planned: Release, to: string): Promise<boolean> {
   const { namespace = "", name, annotations } = planned.metadata;
   const stored = await client.get<Release>(RELEASES, { namespace, name }).catch((error) => {
     if (!hasReason(error, "Forbidden")) throw error;
   });
   if (!stored) return false;
-  const now = Date.now();
+  const now = clock.now();
   // A pin makes the rollout of the pending Render a rollback, which has other hooks.
   const pinsNext = activePin(planned, now) !== undefined && to === planned.status?.next?.renderRef;
   return !pinsNext && overridesKey(stored, now) === overridesKey(planned, now) &&
@@ -110,9 +110,9 @@ async function canHubPreview({ client }: ApiConnection, planned: Release, to: st
 }
 
 /** Returns the Render that the Release would deploy, and warns about a newer one that would keep waiting. */
-function selectPlannedRender(release: Release, warn: (text: string) => void): string | undefined {
+function selectPlannedRender(release: Release, warn: (text: string) => void, now: number): string | undefined {
   const { spec, status } = release;
-  const pin = activePin(release, Date.now());
+  const pin = activePin(release, now);
   if (pin) return pin.renderRef ?? status?.renders?.findLast(({ revision }) => revision === pin.revision)?.renderRef;
   const active = activeRender(status)?.renderRef;
   const applied = readReleaseState(release).conditions.Applied.stored;

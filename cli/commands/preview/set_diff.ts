@@ -30,8 +30,8 @@ interface Options extends ConnectOptions {
 const MAX_SUMMARIZED = 10;
 
 /** Implements `convoy diff releaseset/NAME`. @throws ExitCodeError 1 for changes, and 2 if the diff is not complete */
-export async function diffSet(name: string, options: Options, { print, printError }: CommandIo): Promise<void> {
-  const { set, diff } = await withConnection(options, async (api) => {
+export async function diffSet(name: string, options: Options, { print, printError, clock }: CommandIo): Promise<void> {
+  const { set, diff } = await withConnection(options, clock, async (api) => {
     const set = await api.client.get<ReleaseSet>(RELEASE_SETS, { namespace: api.namespace, name });
     return { set, diff: await readSetDiff(api, set, resolveOptions(set, options)) };
   }).catch((error) => {

@@ -6,13 +6,13 @@ import { describeRevision, describeStep, listActivePins, listSteps } from "../..
  * Returns one line for each step that has changes to deploy, or else a line that says so.
  * @param retries whether the request retries a revision that has failed
  */
-export function describePendingSteps(set: ReleaseSet, retries = false): string[] {
+export function describePendingSteps(set: ReleaseSet, now: number, retries = false): string[] {
   const newest = set.status?.revision;
   const lines = listSteps(set).flatMap(({ step, pending, failedRevision, checks, state }) => {
     const title = `  ${describeStep(set, step)}`;
     const hasFailed = newest !== undefined &&
       (failedRevision === newest || checks?.some(({ state, revision }) => state === "Failed" && revision === newest));
-    const isPinned = listActivePins(set, Date.now()).some((pin) => pin.step === step);
+    const isPinned = listActivePins(set, now).some((pin) => pin.step === step);
     if (hasFailed && retries && !isPinned) return `${title} tries ${describeRevision(set, newest)} again`;
     if (!pending) return [];
     const { revision, updates, installs, removals } = pending;

@@ -48,12 +48,12 @@ interface PinTarget {
 const MAX_NAMES = 5;
 
 export function pinSets(selection: Selection, options: PinOptions, io: CommandIo): Promise<void> {
-  const expiry = parseExpiry("pin", options.for);
+  const expiry = parseExpiry("pin", options.for, io.clock.now());
   return runSetRequest(selection, options, io, async (set, context) => {
     requirePinnable(set);
     const step = resolveStep(set, options);
     const targets = options.revision === undefined
-      ? listCurrentRevisions(set, step)
+      ? listCurrentRevisions(set, step, io.clock.now())
       : [{ step, revision: await fetchRevision(set, options.revision, options, context) }];
     const result = await storePins(set, targets, { ...options, ...expiry }, context);
     if (options.revision !== undefined) {
@@ -67,12 +67,12 @@ export function pinSets(selection: Selection, options: PinOptions, io: CommandIo
 }
 
 export function rollBackSets(selection: Selection, options: PinOptions, io: CommandIo): Promise<void> {
-  const expiry = parseExpiry("roll back", options.for);
+  const expiry = parseExpiry("roll back", options.for, io.clock.now());
   return runSetRequest(selection, options, io, async (set, context) => {
     requirePinnable(set);
     const step = resolveStep(set, options);
     const subject = `${step ? `${describeStep(set, step)} of ` : ""}${formatSet(set)}`;
-    const target = findRollbackTarget(set, step, Date.now());
+    const target = findRollbackTarget(set, step, io.clock.now());
     if (set.spec.strategy.commits === "Follow") {
       throw new Error(
         `Cannot roll back ${subject}: with spec.strategy.commits: Follow, its revisions contain no commits. Revert the ` +
@@ -130,8 +130,8 @@ function requirePinnable(set: ReleaseSet): void {
 }
 
 /** Holds each step at the revision that it has. */
-function listCurrentRevisions(set: ReleaseSet, step: number | undefined): PinTarget[] {
-  const pins = listActivePins(set, Date.now());
+function listCurrentRevisions(set: ReleaseSet, step: number | undefined, now: number): PinTarget[] {
+  const pins = listActivePins(set, now);
   const steps = step ? [step] : Array.from({ length: getFinalStep(set) }, (_, i) => i + 1);
   const targets = steps.map((step) => {
     const revision = pins.find((pin) => pin.step === step)?.revision ?? listSteps(set)[step - 1]?.revision;
@@ -149,7 +149,7 @@ async function fetchRevision(
   set: ReleaseSet,
   text: string,
   { dryRun }: PinOptions,
-  { client, timeoutMs, report }: SetRequestContext,
+  { api, client, timeoutMs, report }: SetRequestContext,
 ): Promise<string> {
   const known = findOnlyRevision(set, text);
   if (known) return known;
@@ -161,6 +161,7 @@ async function fetchRevision(
   }
   report(`fetching, because the ReleaseSet has not seen ${text}`);
   const fetched = await waitForSetSync(client, await requestSetSync(client, set.metadata, { retry: false }), {
+    clock: api.clock,
     timeoutMs,
   });
   const found = findOnlyRevision(fetched, text);
@@ -201,7 +202,7 @@ async function storePins(
     wait: async (options) => ({
       set: await poll(async (signal) => {
         const current = await rereadSet(client, set, signal);
-        const progress = evaluatePins(current, pins);
+        const progress = evaluatePins(current, pins, options.clock.now());
         const hold = "pending" in progress && !checkStatus(current) &&
           await findHold(client, current, pins, held, signal);
         return hold ? { ...progress, failsIfLasting: `${formatSet(set)} has stored the pin, but ${hold}` } : progress;
@@ -235,8 +236,8 @@ function describeConsequences(set: ReleaseSet, { step, revision, expiresAt }: St
   return [...warnings, `warning: ${title} goes back to the older revision ${older} ${expiry}${exception}`];
 }
 
-function evaluatePins(set: ReleaseSet, pins: readonly StepPin[]): Progress<ReleaseSet> {
-  const active = listActivePins(set, Date.now());
+function evaluatePins(set: ReleaseSet, pins: readonly StepPin[], now: number): Progress<ReleaseSet> {
+  const active = listActivePins(set, now);
   if (!pins.every((pin) => active.some((other) => equalJson(pin, other)))) {
     return { failed: `The pin of ${formatSet(set)} has expired or was replaced: see spec.pins` };
   }

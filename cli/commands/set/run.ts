@@ -40,7 +40,7 @@ export async function runSetRequest(
   const format = parseFormat(options.output, ["name", "json", "yaml"]);
   const timeoutMs = parseTimeout(options.timeout);
   const results = new Map<string, SetRequestResult & { waited?: string }>();
-  await withConnection(options, (api) =>
+  await withConnection(options, io.clock, (api) =>
     runTargetAction<ReleaseSet>(api, selection, {
       format,
       io,

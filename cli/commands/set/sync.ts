@@ -59,7 +59,7 @@ export function syncSets(selection: Selection, options: SetOptions & { fetch: bo
         await waitForSet(client, await waitForSetSync(client, set, context), { ...context, step }),
       describe: (title, waited) =>
         options.dryRun
-          ? [`${title} would be synced (dry run)`, ...describePendingSteps(set, true)].join("\n")
+          ? [`${title} would be synced (dry run)`, ...describePendingSteps(set, io.clock.now(), true)].join("\n")
           : `${title} ${waited ?? "will be synced"}`,
     };
   });
@@ -67,12 +67,12 @@ export function syncSets(selection: Selection, options: SetOptions & { fetch: bo
 
 export async function syncRepositories(selection: Selection, options: SetOptions, io: CommandIo): Promise<void> {
   const format = parseFormat(options.output, ["name", "json", "yaml"]);
-  await withConnection(options, (api) =>
+  await withConnection(options, io.clock, (api) =>
     runTargetAction<GitRepository>(api, selection, {
       format,
       io,
       async request(target) {
-        const request = `${new Date().toISOString()} ${crypto.randomUUID().slice(0, 8)}`;
+        const request = `${new Date(io.clock.now()).toISOString()} ${crypto.randomUUID().slice(0, 8)}`;
         const annotations = { [SYNC_REQUESTED_AT]: request, [FETCH_REQUESTED_AT]: request };
         return requireUnpaused(await sendPatch<GitRepository>(api.client, target, { annotations }, options));
       },
@@ -137,7 +137,7 @@ export class MemberFetcher {
       if (set.spec.items?.pullRequests) return checkEnvironmentUpdate(set, current) ?? { done: current };
       if (hasSourcesOf(set, current, tracker.revision)) return { done: current };
       const { annotations = {} } = current.metadata;
-      const progress = tracker.evaluate(set, findReleaseStep(set, current), Date.now());
+      const progress = tracker.evaluate(set, findReleaseStep(set, current), options.clock.now());
       if ("failed" in progress) return { failed: `${progress.failed}. ${NO_FETCH}` };
       if ("pending" in progress) {
         const revision = describeRevision(set, tracker.revision.revision);

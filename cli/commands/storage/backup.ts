@@ -1,8 +1,8 @@
 import type { Command } from "commander";
 import { BackupChecksum, backupHeader, getKeyName, writeBackupFile } from "../../../apiserver/backup/mod.ts";
-import { escapeControls, rfc3339, systemClock } from "../../../shared/base/runtime/mod.ts";
+import { type Clock, escapeControls, rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { addEndpointFlags, type BackupEndpoint, type EndpointFlags, withEndpoint } from "./backup_endpoint.ts";
-import type { Print } from "../shared.ts";
+import type { CommandIo } from "../shared.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 
 interface Report {
@@ -19,15 +19,15 @@ const HELP: CommandHelp = {
   },
 };
 
-export function addBackup(program: Command, print: Print, printError: Print): void {
+export function addBackup(program: Command, { print, printError, clock }: CommandIo): void {
   const command = addCommand(program, "backup", HELP)
     .description("Write a consistent snapshot of a running API server's objects to a file.")
     .argument("<file>", "file to write, or - for standard output")
     .option("--plaintext", "decrypt objects that are encrypted at rest, so that a restore needs no key");
   addEndpointFlags(command).action(async (file: string, flags: EndpointFlags & { plaintext?: boolean }) => {
     const report: Report = { objects: 0, keyNames: new Set(), hostObjects: new Set() };
-    await withEndpoint("back up", flags, async (endpoint) => {
-      const chunks = streamBackup(endpoint, flags.plaintext, report);
+    await withEndpoint("back up", flags, clock, async (endpoint) => {
+      const chunks = streamBackup(endpoint, flags.plaintext, report, clock);
       if (file !== "-") return await writeBackupFile(file, chunks);
       await ReadableStream.from(chunks).pipeThrough(new TextEncoderStream())
         .pipeTo(Deno.stdout.writable, { preventClose: true, preventAbort: true });
@@ -43,12 +43,13 @@ async function* streamBackup(
   endpoint: BackupEndpoint,
   plaintext: boolean | undefined,
   report: Report,
+  clock: Clock,
 ): AsyncIterable<string> {
   const checksum = new BackupChecksum();
   const toLine = (value: object) => checksum.add(escapeControls(JSON.stringify(value)));
   let page = await endpoint.backup({ plaintext });
   const { revision, aggregated } = page;
-  yield toLine(backupHeader({ createdAt: rfc3339(systemClock.now()), revision, aggregated }));
+  yield toLine(backupHeader({ createdAt: rfc3339(clock.now()), revision, aggregated }));
   for (;;) {
     report.objects += page.records.length;
     for (const name of page.records.map(getKeyName)) if (name) report.keyNames.add(name);

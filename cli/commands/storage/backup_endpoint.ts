@@ -12,7 +12,7 @@ import {
 } from "../../../apiserver/backup/mod.ts";
 import { AGGREGATED_KEY, loadEncryptionFile, openStorage, type ValueCodec } from "../../../apiserver/storage/mod.ts";
 import { API_VERSION } from "../../../shared/api/mod.ts";
-import { silentLogger } from "../../../shared/base/runtime/mod.ts";
+import { type Clock, silentLogger } from "../../../shared/base/runtime/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { type KubeClient, StatusError } from "../../../shared/kube/client/mod.ts";
 import { type ConnectOptions, withConnection } from "../../common/connect.ts";
@@ -55,11 +55,12 @@ export function loadCodec({ encryptionProviderConfig: file }: EndpointFlags): Va
 export async function withEndpoint<T>(
   verb: "back up" | "restore",
   flags: EndpointFlags,
+  clock: Clock,
   action: (endpoint: BackupEndpoint) => Promise<T>,
 ): Promise<T> {
   const url = flags.storage ?? (flags.dataDir === undefined ? undefined : `sqlite:${join(flags.dataDir, "convoy.db")}`);
   const etcd = completeEtcdOptions(flags, url ?? "");
-  if (url === undefined) return await withConnection(flags, ({ client }) => action(toApiEndpoint(client)));
+  if (url === undefined) return await withConnection(flags, clock, ({ client }) => action(toApiEndpoint(client)));
   const file = /^sqlite:(?!:memory:)(.+)/.exec(url)?.[1];
   const codec = loadCodec(flags);
   if (!file && !url.startsWith("etcd:")) {

@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import {
   type BackupRecord,
   decodeRecord,
@@ -10,7 +11,7 @@ import {
 import { hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { formatKeys } from "./backup.ts";
 import { addEndpointFlags, type EndpointFlags, loadCodec, withEndpoint } from "./backup_endpoint.ts";
-import type { Print } from "../shared.ts";
+import type { CommandIo, Print } from "../shared.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 
 interface Flags extends EndpointFlags {
@@ -28,7 +29,7 @@ const HELP: CommandHelp = {
   },
 };
 
-export function addRestore(program: Command, print: Print, printError: Print): void {
+export function addRestore(program: Command, { print, printError, clock }: CommandIo): void {
   const command = addCommand(program, "restore", HELP)
     .description("Restore a backup into a running API server or a data directory. If it is interrupted, run it again.")
     .argument("<file>", "file that convoy backup wrote, or - for standard input")
@@ -37,12 +38,12 @@ export function addRestore(program: Command, print: Print, printError: Print): v
     .option("--ignore-missing", "restore even if referenced Secrets or ConfigMaps of the host cluster are missing")
     .option("--dry-run", "run all checks without restoring any object");
   addEndpointFlags(command).action(async (file: string, flags: Flags) => {
-    if (file !== "-") return print(await restore(file, file, flags, printError));
+    if (file !== "-") return print(await restore(file, file, flags, printError, clock));
     // The backup is read more than once, because it is verified before the first write.
     const copy = await Deno.makeTempFile({ prefix: "convoy-restore-" });
     try {
       await Deno.writeFile(copy, Deno.stdin.readable, { mode: 0o600 });
-      print(await restore(copy, "on standard input", flags, printError));
+      print(await restore(copy, "on standard input", flags, printError, clock));
     } finally {
       await Deno.remove(copy);
     }
@@ -50,7 +51,7 @@ export function addRestore(program: Command, print: Print, printError: Print): v
 }
 
 /** Returns the message to print. */
-async function restore(path: string, name: string, flags: Flags, printError: Print): Promise<string> {
+async function restore(path: string, name: string, flags: Flags, printError: Print, clock: Clock): Promise<string> {
   const { overwrite, plaintext } = flags;
   const codec = loadCodec(flags);
   const isDirect = (flags.storage ?? flags.dataDir) !== undefined;
@@ -61,7 +62,7 @@ async function restore(path: string, name: string, flags: Flags, printError: Pri
   const backup = await readBackupFile(path, name, async (records) => records.forEach(decrypt));
   const { sha256: id, revision, aggregated } = backup;
   const contents = `${backup.objects} objects from ${backup.createdAt}`;
-  return await withEndpoint("restore", flags, async (endpoint) => {
+  return await withEndpoint("restore", flags, clock, async (endpoint) => {
     const missing = await findMissing(endpoint.client, backup.hostObjects, printError);
     requireHostObjects(missing, flags);
     const send = (step: RestoreRequest["step"], records: BackupRecord[] = []) =>
@@ -74,7 +75,7 @@ async function restore(path: string, name: string, flags: Flags, printError: Pri
         plaintext,
         missing,
         records: records.map(decrypt),
-      });
+      }, clock);
     const sendAll = async (step: "check" | "write") => {
       const { sha256 } = await readBackupFile(path, name, (records) => send(step, records));
       if (sha256 !== id) throw new Error(`Cannot restore: the backup ${name} was replaced while it was being read`);

@@ -16,5 +16,5 @@ export function addStorage(program: Command, io: CommandIo): void {
   const storage = addCommand(program, "storage", HELP)
     .description("Check or migrate a store while no API server is using it.");
   addStorageCheck(storage, io.print);
-  addStorageMigrate(storage, io.print, io.printError);
+  addStorageMigrate(storage, io);
 }

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { servedKinds } from "../../../apiserver/mod.ts";
-import { silentLogger } from "../../../shared/base/runtime/mod.ts";
+import { type Clock, silentLogger } from "../../../shared/base/runtime/mod.ts";
 import {
   type Closable,
   createSqliteTarget,
@@ -25,7 +25,7 @@ import {
 } from "../../run/etcd_options.ts";
 import { addCommand, type CommandHelp } from "../../common/help.ts";
 import { parseFormat, serialize, UsageError } from "../../common/output.ts";
-import type { Print } from "../shared.ts";
+import type { CommandIo, Print } from "../shared.ts";
 import { requireStoreFile } from "./storage_check.ts";
 
 interface Flags extends EtcdFlags {
@@ -46,7 +46,7 @@ const HELP: CommandHelp = {
 };
 
 /** Registers `convoy storage migrate`. It exits with 0 after a verified copy, 1 on failure and 2 on a usage error. */
-export function addStorageMigrate(parent: Command, print: Print, printError: Print): void {
+export function addStorageMigrate(parent: Command, { print, printError, clock }: CommandIo): void {
   const command = addCommand(parent, "migrate", HELP)
     .description(
       "Copy a store from SQLite to etcd or the reverse, leaving the source unchanged. Stop all API servers first. If the migration is interrupted, run it again.",
@@ -68,9 +68,9 @@ export function addStorageMigrate(parent: Command, print: Print, printError: Pri
     const codec = flags.encryptionProviderConfig
       ? loadEncryptionFile(flags.encryptionProviderConfig, silentLogger).codec
       : undefined;
-    const startedAt = performance.now();
-    const report = await migrate(migration, codec, createProgressPrinter(printError));
-    const seconds = Number(((performance.now() - startedAt) / 1000).toFixed(1));
+    const startedAt = clock.monotonic();
+    const report = await migrate(migration, codec, createProgressPrinter(printError, clock));
+    const seconds = Number(((clock.monotonic() - startedAt) / 1000).toFixed(1));
     const summary = { from: flags.from, to: flags.to, ...report, seconds };
     print(format === "table" ? formatReport(summary) : serialize(summary, format));
   });
@@ -149,7 +149,7 @@ function writeOptionsByKey(): (key: string) => WriteOptions {
 }
 
 /** Returns a callback that prints each phase, and its progress every few seconds, to standard error. */
-function createProgressPrinter(printError: Print): MigrationProgressCallback {
+function createProgressPrinter(printError: Print, clock: Clock): MigrationProgressCallback {
   const labels = {
     read: "reading the source",
     clear: "emptying the target",
@@ -161,7 +161,7 @@ function createProgressPrinter(printError: Print): MigrationProgressCallback {
   let startedAt = 0;
   let last = 0;
   return (currentPhase, done, total) => {
-    const at = performance.now();
+    const at = clock.monotonic();
     if (currentPhase !== phase) {
       printError(`${labels[currentPhase]} …`);
       [phase, startedAt, last] = [currentPhase, at, at];

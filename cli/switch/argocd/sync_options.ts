@@ -1,7 +1,7 @@
 /** Finds the settings with which a sync would lose data. After a takeover, self-heal applies every object again. @module */
 import { CONFIG_MAPS, type ConfigMap } from "../../../shared/api/mod.ts";
 import { formatNames, formatObjectRef } from "../../../shared/base/format/mod.ts";
-import { forEachLimit, systemClock } from "../../../shared/base/runtime/mod.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { createRestMapper, hasReason, ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { listAll } from "../../common/list_all.ts";
 import type { SwitchContext } from "../adapter.ts";
@@ -64,7 +64,7 @@ async function mayIgnoreSecrets(client: KubeClient, { metadata, status }: Applic
 /** Jobs and Pods are left out, because these options are the usual way to run them again. */
 async function listRecreated(inherited: readonly string[], context: SwitchContext): Promise<string[]> {
   const client = await context.connectToTarget();
-  const mapper = createRestMapper(client, { clock: systemClock });
+  const mapper = createRestMapper(client, { clock: context.clock });
   const keys = context.releases.flatMap(({ objects }) => objects).filter(({ kind }) =>
     kind !== "Job" && kind !== "Pod"
   );

@@ -1,6 +1,6 @@
 /** Reads and patches objects on one cluster. @module */
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { systemClock } from "../../../shared/base/runtime/mod.ts";
+import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import { createRestMapper, type KubeClient, type RestMapper } from "../../../shared/kube/client/mod.ts";
 import type { FluxNode, FluxObject } from "./objects.ts";
 
@@ -12,8 +12,8 @@ export type Address = Pick<FluxNode, "title" | "resource" | "object">;
 export class Connection {
   readonly mapper: RestMapper;
 
-  constructor(readonly client: KubeClient) {
-    this.mapper = createRestMapper(client, { clock: systemClock });
+  constructor(readonly client: KubeClient, readonly clock: Clock) {
+    this.mapper = createRestMapper(client, { clock });
   }
 
   get({ resource, object }: Address, signal: AbortSignal): Promise<FluxObject> {

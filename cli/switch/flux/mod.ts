@@ -1,4 +1,5 @@
 /** Stops, resumes and removes Flux's Kustomizations and HelmReleases for `convoy switch`. @module */
+import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 import { listAll } from "../../common/list_all.ts";
 import { createName } from "../../import/names.ts";
@@ -13,8 +14,8 @@ import { planStop } from "./stop.ts";
 
 export const flux: Adapter = { title: "Flux", read };
 
-async function read(client: KubeClient): Promise<Deployer[]> {
-  const connection = new Connection(client);
+async function read(client: KubeClient, clock: Clock): Promise<Deployer[]> {
+  const connection = new Connection(client, clock);
   const graph = new FluxGraph(await readNodes(connection));
   return graph.nodes.map((node) => {
     const { kubeConfig } = node.object.spec;

@@ -50,7 +50,7 @@ export function requestReconcile(flux: Connection, address: Address, options: Re
     }
     const change = options.change?.(live) ?? {};
     if (typeof change === "string") return { failed: change };
-    const token = `${new Date().toISOString()}/${crypto.randomUUID().slice(0, 8)}`;
+    const token = `${new Date(flux.clock.now()).toISOString()}/${crypto.randomUUID().slice(0, 8)}`;
     const metadata = {
       ...options.change && { resourceVersion },
       annotations: { ...change.annotations, [REQUESTED_AT]: token, ...options.force && { [FORCE_AT]: token } },

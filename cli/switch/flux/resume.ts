@@ -29,7 +29,7 @@ export async function planResume(
 ): Promise<Part> {
   const { title, object } = node;
   if (!isSwitched(node) && !object.spec.suspend) return {};
-  const target = new Connection(await context.connectToTarget());
+  const target = new Connection(await context.connectToTarget(), context.clock);
   const parents = graph.parents(node).filter((parent) =>
     isKustomization(parent) && (!parent.object.spec.suspend || context.selected.has(parent.title))
   );

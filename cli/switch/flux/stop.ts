@@ -75,7 +75,7 @@ function withdrawKeepMarkers({ title }: FluxNode, context: SwitchContext): Step 
   return {
     description: `Remove any keep markers that --back left on the objects of ${title}`,
     async advance(signal) {
-      const target = new Connection(await context.connectToTarget());
+      const target = new Connection(await context.connectToTarget(), context.clock);
       await setKeepMarker(target, context.releases.flatMap(({ objects }) => objects), undefined, signal);
       return { done: true };
     },
