@@ -54,7 +54,7 @@ export function addEvents(program: Command, { print, clock }: CommandIo): void {
           ...(name ? { fieldSelector: `involvedObject.kind=${involvedKind},involvedObject.name=${name}` } : {}),
         };
         const list = await client.list<Event>(EVENTS, query);
-        list.items.sort((a, b) => getLastSeen(a).localeCompare(getLastSeen(b)));
+        list.items.sort((a, b) => getLastSeen(a).localeCompare(getLastSeen(b), "en"));
         if (list.items.length > 0 || !options.watch) print(formatEvents(list.items, format, options, list));
         if (!options.watch) return;
         const events = await client.watch<Event>(EVENTS, { ...query, resourceVersion: list.metadata.resourceVersion });

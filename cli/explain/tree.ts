@@ -51,7 +51,7 @@ export function buildTree({ release, objects, hooks }: ReleaseDetails, workloads
       objects: hooks.filter((hook) => hook.phase === phase)
         .map((hook) => ({ ...entryKey(hook), status: hook.state, message: hook.message, children: children(hook) })),
     })).filter((stage) => stage.objects.length > 0);
-  const sorted = objects.toSorted((a, b) => a.wave - b.wave || entryId(a).localeCompare(entryId(b)));
+  const sorted = objects.toSorted((a, b) => a.wave - b.wave || entryId(a).localeCompare(entryId(b), "en"));
   const waves = [...Map.groupBy(sorted, (object) => object.wave)].map(([wave, members]) => ({
     title: `Wave ${wave}`,
     objects: members.map(({ health, sync, message, ...key }) => {
