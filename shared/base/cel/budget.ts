@@ -1,9 +1,10 @@
 /** The cost budget of CEL evaluations. One unit is about one evaluated node, one list item or eight characters. @module */
 import type { RE2JS } from "re2js";
+import { type CpuTime, cpuTimeBetween, readCpuTime } from "../runtime/mod.ts";
 
-/** Guards against operations that are slower than their cost suggests. A whole budget normally takes a tenth of it. */
+/** Limits the CPU time of operations that are slower than their cost suggests. A budget normally takes a tenth of it. */
 const TIME_LIMIT_MS = 2000;
-/** Cheap evaluations never read the clock, so a paused process cannot fail them. */
+/** Cheap evaluations never read the CPU time, which takes several system calls. */
 const CLOCK_INTERVAL = 20_000;
 
 /** An evaluation was stopped. The message states the limit, and never contains evaluated data. */
@@ -16,7 +17,7 @@ export class CostBudget {
   readonly patterns: Map<string, RE2JS> = new Map();
   #spent = 0;
   #nextCheck: number;
-  #deadline: number | undefined;
+  #startedAt: CpuTime | undefined;
 
   constructor(readonly limit: number) {
     this.#nextCheck = Math.min(limit, CLOCK_INTERVAL);
@@ -32,7 +33,8 @@ export class CostBudget {
     if (this.#spent > this.limit) {
       throw new CostLimitError(`it exceeds the cost limit of ${this.limit.toLocaleString("en-US")}`);
     }
-    if (performance.now() > (this.#deadline ??= performance.now() + TIME_LIMIT_MS)) {
+    const now = readCpuTime();
+    if (cpuTimeBetween(this.#startedAt ??= now, now) > TIME_LIMIT_MS) {
       this.#spent = Infinity;
       throw new CostLimitError(`it exceeds the time limit of ${TIME_LIMIT_MS / 1000}s`);
     }

@@ -14,3 +14,4 @@ export { limitEntries } from "./limit_entries.ts";
 export { trimSurrounding, trimTrailing } from "./trim.ts";
 export { guardHttp2Sessions } from "./http2_guard.ts";
 export { getScriptUrl, IS_BUNDLED, listAssets, readAsset } from "./assets.ts";
+export { type CpuTime, cpuTimeBetween, readCpuTime } from "./cpu_time.ts";

@@ -115,7 +115,7 @@ export interface JsonnetJob {
 }
 
 export interface EngineLimits {
-  /** The timeout in milliseconds, excluding time spent waiting for a worker. @default 30_000 */
+  /** The limit on the engine's CPU time, in milliseconds. @default 30_000 */
   timeoutMs?: number;
   signal?: AbortSignal | undefined;
   /** The namespace for which the job runs. Namespaces take turns at the workers. */

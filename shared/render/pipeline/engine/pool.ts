@@ -2,9 +2,10 @@
  * A pool of reusable engine workers. A worker that hangs, crashes or grows too large is replaced, and an idle one ends.
  * @module
  */
+import { Worker } from "node:worker_threads";
 import { EngineFailure } from "./failure.ts";
 import type { FromWorker, ToWorker } from "./worker.ts";
-import { type Clock, Semaphore } from "../../../base/runtime/mod.ts";
+import { type Clock, cpuTimeBetween, readCpuTime, Semaphore } from "../../../base/runtime/mod.ts";
 
 interface PoolOptions {
   program: URL;
@@ -25,7 +26,7 @@ interface PoolOptions {
   outputBytes: number;
   /** Whether another worker shortens a queue of small jobs. If not, it only keeps a long job from blocking the others. */
   hasSpareCores: boolean;
-  /** Times idle workers and waiting jobs. */
+  /** Times idle workers, waiting jobs and the checks of CPU time. */
   clock: Clock;
 }
 
@@ -34,19 +35,21 @@ export const IDLE_MS = 30_000;
 /** A job waits this long for a busy worker before it starts another. One worker suffices for a burst of small jobs. */
 export const EXTRA_WORKER_MS = 2_000;
 
+/** The shortest time between two checks of a job's CPU time. */
+const MIN_CHECK_MS = 100;
+
 /**
- * Makes Go collect garbage less often until the heap nears a soft limit. Rendering 300 objects takes 40% less time
- * than with the defaults, and uses 68 MiB instead of 30 MiB. Without the limit it uses 350 MiB, which WebAssembly
- * never releases.
+ * Go cannot preempt a goroutine in WebAssembly, so a concurrent collection can stay unfinished while a job allocates
+ * hundreds of MiB. Each collection therefore stops the job. The soft limit makes Go collect before it reaches 512 MiB.
  */
-const LARGE_JOB_GC = { GOGC: "200", GOMEMLIMIT: "64MiB" };
+const LARGE_JOB_GC = { GODEBUG: "gcstoptheworld=1", GOGC: "200", GOMEMLIMIT: "480MiB" };
 /** Used until the pool gets a job above {@link SMALL_JOB_BYTES}. Small jobs are as fast with it, and need 15 MiB less. */
 const SMALL_JOB_GC = { ...LARGE_JOB_GC, GOGC: "100" };
 const SMALL_JOB_BYTES = 16 * 1024;
 
 interface PoolJob {
   job: Uint8Array;
-  /** The timeout in milliseconds, excluding time spent waiting for a worker. */
+  /** The limit on the worker's CPU time, in milliseconds. */
   timeoutMs: number;
   signal?: AbortSignal | undefined;
   tenant?: string | undefined;
@@ -181,7 +184,7 @@ export class EnginePool {
     const module = await this.#module;
     const memory = await this.options.memory();
     if (this.#closed) throw closedError();
-    const worker = new EngineWorker(this.options.program, this.#environment);
+    const worker = new EngineWorker(this.options.program, this.#environment, this.options.clock);
     this.#all.add(worker);
     try {
       await worker.start(module, memory);
@@ -206,21 +209,20 @@ function closedError(): EngineFailure {
 
 class EngineWorker {
   readonly #worker: Worker;
-  readonly #ended = new Uint8Array(new SharedArrayBuffer(1));
   #fail: (error: Error) => void = () => {};
   #resolve: (response: FromWorker) => void = () => {};
 
-  constructor(program: URL, readonly environment: Record<string, string>) {
-    this.#worker = new Worker(program, { type: "module", name: "convoy-engine" });
-    this.#worker.onmessage = ({ data }: MessageEvent<FromWorker>) => this.#resolve(data);
-    this.#worker.onerror = (event) => {
-      event.preventDefault();
-      this.#fail(new EngineFailure("Crashed", `the engine crashed (${event.message})`));
-    };
+  constructor(program: URL, readonly environment: Record<string, string>, private readonly clock: Clock) {
+    // Unlike a Web Worker, this kind reports its CPU time and can be interrupted.
+    this.#worker = new Worker(program, { name: "convoy-engine" });
+    this.#worker.on("message", (response: FromWorker) => this.#resolve(response));
+    this.#worker.on("error", (error: Error) => {
+      this.#fail(new EngineFailure("Crashed", `the engine crashed (${error.message})`));
+    });
   }
 
   async start(module: WebAssembly.Module, memory: Uint8Array<ArrayBuffer>): Promise<void> {
-    await this.#send({ module, memory, environment: this.environment, ended: this.#ended }, [memory.buffer]);
+    await this.#send({ module, memory, environment: this.environment }, [memory.buffer]);
   }
 
   async run(
@@ -229,29 +231,46 @@ class EngineWorker {
     maxMemoryBytes: number,
   ): Promise<{ output: Uint8Array; memoryBytes: number } | undefined> {
     signal?.throwIfAborted();
-    const timer = setTimeout(() => {
-      this.#fail(new EngineFailure("TimedOut", `the render timed out after ${timeoutMs / 1000}s`));
-    }, timeoutMs);
+    const cancelLimit = this.#limitCpuTime(timeoutMs);
     const stop = () => this.#fail(signal!.reason);
     signal?.addEventListener("abort", stop);
     try {
-      const response = await this.#send({ job, maxOutputBytes, maxMemoryBytes, timeoutMs });
+      const response = await this.#send({ job, maxOutputBytes, maxMemoryBytes });
       if ("needsMemory" in response) return undefined;
       if ("output" in response) return response;
       throw new EngineFailure("TooLarge", `the render output exceeds ${maxOutputBytes / 2 ** 20} MiB`);
     } finally {
-      clearTimeout(timer);
+      cancelLimit();
       signal?.removeEventListener("abort", stop);
     }
   }
 
+  /** Fails the job once the worker has computed for `limitMs`. Returns a function that cancels the limit. */
+  #limitCpuTime(limitMs: number): () => void {
+    // A reading fails only if the worker has ended, which has already failed the job.
+    const read = () => this.#worker.cpuUsage().then(readCpuTime, () => undefined);
+    const started = read();
+    let isCanceled = false;
+    const check = async (): Promise<void> => {
+      const [start, now] = await Promise.all([started, read()]);
+      if (isCanceled || !start || !now) return;
+      const remainingMs = limitMs - cpuTimeBetween(start, now);
+      if (remainingMs > 0) cancelTimer = this.clock.after(Math.max(remainingMs, MIN_CHECK_MS), check);
+      else this.#fail(new EngineFailure("TimedOut", `the render timed out after ${limitMs / 1000}s of CPU time`));
+    };
+    let cancelTimer = this.clock.after(limitMs, check);
+    return () => {
+      isCanceled = true;
+      cancelTimer();
+    };
+  }
+
   end(): void {
-    Atomics.store(this.#ended, 0, 1);
     this.#worker.terminate();
     this.#fail(closedError());
   }
 
-  async #send(message: ToWorker, transfer: Transferable[] = []): Promise<FromWorker> {
+  async #send(message: ToWorker, transfer: ArrayBuffer[] = []): Promise<FromWorker> {
     const response = await new Promise<FromWorker>((resolve, reject) => {
       this.#resolve = resolve;
       this.#fail = reject;

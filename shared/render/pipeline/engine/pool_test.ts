@@ -3,10 +3,11 @@ import { FakeClock } from "../../../../tests/support/base/fake_clock.ts";
 import { EnginePool, EXTRA_WORKER_MS, IDLE_MS } from "./pool.ts";
 
 /** Stands in for the engines. It returns each job, except that it never finishes an empty one. */
-const PROGRAM = `onmessage = ({ data: { module, job } }) => {
-  if (module) postMessage({ ready: true });
-  else if (job.length > 0) postMessage({ output: job, memoryBytes: 0 });
-};`;
+const PROGRAM = `import { parentPort } from "node:worker_threads";
+parentPort.on("message", ({ module, job }) => {
+  if (module) parentPort.postMessage({ ready: true });
+  else if (job.length > 0) parentPort.postMessage({ output: job, memoryBytes: 0 });
+});`;
 
 function createPool(hasSpareCores = false) {
   const clock = new FakeClock();
@@ -93,4 +94,15 @@ Deno.test("closing the pool fails a job that waits for a busy worker", async () 
   pool.close();
   assert.deepEqual((await results).map((r) => r.status === "rejected" && r.reason.kind), ["Closed", "Closed"]);
   assert.deepEqual([pool.size, clock.pending], [0, 0]);
+});
+
+Deno.test("a job does not time out while its worker gets no CPU", async () => {
+  using context = createPool();
+  const { pool, clock, run } = context;
+  await run([1]);
+  const ended = assert.rejects(run([]), { kind: "Closed" });
+  for (let minutes = 0; minutes < 10; minutes++) await clock.advance(60_000);
+  assert.deepEqual([pool.size, clock.pending], [1, 1], "the job still runs, and its limit is still checked");
+  pool.close();
+  await ended;
 });

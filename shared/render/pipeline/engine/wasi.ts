@@ -7,6 +7,7 @@
 const SUCCESS = 0;
 const EBADF = 8;
 const ENOSYS = 52;
+const REALTIME = 0;
 /** The number of characters of standard error to retain from each end. A crash names its cause before a long stack trace. */
 const MAX_STDERR_LENGTH = 8192;
 
@@ -20,6 +21,11 @@ export class Wasi {
   #memory: WebAssembly.Memory | undefined;
   /** The total sleep time in nanoseconds. Sleeping advances the clock instead of blocking. */
   #slept = 0n;
+  /**
+   * The monotonic clock advances by a nanosecond per reading. Go paces its garbage collector by that clock, so with real
+   * time the memory of a job would depend on the machine's speed and load.
+   */
+  #readings = 0n;
   // One of the linked libraries reads the program name.
   readonly #arguments = encodeCStrings(["engine"]);
   readonly #environment: Uint8Array[];
@@ -94,8 +100,8 @@ export class Wasi {
 
   #time(clock: number, to: number): number {
     this.onClock();
-    const ms = clock === 0 ? Date.now() : performance.now();
-    this.#view.setBigUint64(to, BigInt(Math.round(ms * 1e6)) + this.#slept, true);
+    const ns = clock === REALTIME ? BigInt(Math.round(Date.now() * 1e6)) : ++this.#readings;
+    this.#view.setBigUint64(to, ns + this.#slept, true);
     return SUCCESS;
   }
 

@@ -17,12 +17,12 @@ const nest = (list) => ("{{ range " + list + " }}").repeat(8) + "{{ end }}".repe
 for (const [template, getLimits] of [
   [nest("until 5000"), () => ({ timeoutMs: 3_600_000, signal: AbortSignal.timeout(500) })],
   // This loop allocates nothing, so the engine never calls its host.
-  ["{{ $list := until 200 }}" + nest("$list"), () => ({ timeoutMs: 1_000 })],
+  ["{{ $list := until 200 }}" + nest("$list"), () => ({ timeoutMs: 300 })],
 ]) {
   await render("a: " + template.length);
   assert.equal(countThreads(), 1);
   await assert.rejects(render(template, getLimits()), /time/);
-  await eventually(() => assert.equal(countThreads(), 0, template) ?? true, { timeout: 30_000 });
+  await eventually(() => assert.equal(countThreads(), 0, template) ?? true);
 }
 engines.close();`;
 
