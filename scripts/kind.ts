@@ -1,0 +1,148 @@
+/** `deno task test:kind`: runs the suites that need a cluster on kind. @module */
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { Option } from "commander";
+import { findProgram, run } from "../tests/support/node/run.ts";
+import { createCommand } from "./command.ts";
+import { ROOT } from "./repository.ts";
+
+interface Options {
+  cluster?: string;
+  image?: string;
+  config?: string;
+  logs?: string;
+  suite?: string;
+}
+
+export interface Suite {
+  /** Finds or installs the suite's programs. */
+  prepare(): Promise<void>;
+  command: string[];
+}
+
+const task = (name: string): string[] => [Deno.execPath(), "task", "--config", join(ROOT, "deno.json"), name];
+
+/** The imports are dynamic, so that a missing kind is reported before the suites' modules are loaded. */
+const SUITES: Record<string, Suite> = {
+  kube: {
+    async prepare() {
+      (await import("../tests/support/node/busybox_image.ts")).requireImageTools();
+      await (await import("../tests/support/programs/install.ts")).installPrograms("kube-supplied");
+    },
+    command: task("test:kube"),
+  },
+  e2e: {
+    prepare: async () => (await import("../tests/external/e2e/setup.ts")).prepareScenarios(),
+    command: task("test:e2e"),
+  },
+};
+
+/** Runs the task and returns its exit code. It changes this process's environment and working directory. */
+export async function main(args: string[], suites: Record<string, Suite> = SUITES): Promise<number> {
+  const options = createCommand(
+    "test:kind",
+    "Create a one-node kind cluster, run test:kube and test:e2e on it, and delete it. Your kubeconfig is not used. " +
+      "CONVOY_IMAGE_ARCHIVE names an archive of Convoy's image to test instead of building one.",
+  )
+    .addOption(
+      new Option(
+        "--cluster <NAME>",
+        "existing kind cluster to use and keep; objects that anyone creates on it during the run may be deleted",
+      ).conflicts(["image", "config"]),
+    )
+    .option("--image <IMAGE>", "node image for `kind create cluster`")
+    .option("--config <FILE>", "configuration for `kind create cluster`")
+    .option("--logs <DIR>", "directory that receives the cluster's logs at the end")
+    .addOption(new Option("--suite <NAME>", "only suite to run").choices(Object.keys(suites)))
+    .parse(args, { from: "user" }).opts<Options>();
+  const selected = options.suite ? { [options.suite]: suites[options.suite]! } : suites;
+  // Relative paths start where the user ran the task.
+  Deno.chdir(Deno.env.get("INIT_CWD") ?? ".");
+  const archive = Deno.env.get("CONVOY_IMAGE_ARCHIVE");
+  if (archive) Deno.env.set("CONVOY_IMAGE_ARCHIVE", resolve(archive));
+  try {
+    await checkRequirements(options);
+    for (const suite of Object.values(selected)) await suite.prepare();
+    return await runOnCluster(options, selected);
+  } catch (error) {
+    console.error(`Cannot test on kind: ${(error as Error).message}`);
+    return 1;
+  }
+}
+
+async function checkRequirements({ cluster, config }: Options): Promise<void> {
+  const provider = Deno.env.get("KIND_EXPERIMENTAL_PROVIDER");
+  const archive = Deno.env.get("CONVOY_IMAGE_ARCHIVE");
+  const problems = [
+    !findProgram("kind") && "kind is not on the PATH. Install it from https://kind.sigs.k8s.io",
+    provider && !findProgram(provider) &&
+    `KIND_EXPERIMENTAL_PROVIDER selects ${provider}, which is not on the PATH. Install it, or unset the variable`,
+    !provider && !["docker", "podman", "nerdctl", "finch"].some(findProgram) &&
+    "kind needs a container engine, but none is on the PATH. Install docker, podman or nerdctl",
+    config && config !== "-" && !existsSync(config) && `--config names ${config}, which does not exist`,
+    archive && !existsSync(archive) && `CONVOY_IMAGE_ARCHIVE names ${archive}, which does not exist`,
+  ].filter(Boolean);
+  if (problems.length > 0) throw new Error(problems.join("\n"));
+  const clusters = await run("kind", ["get", "clusters"]).catch((error: Error) => {
+    throw new Error(`${error.message.trim()}\nCheck that the container engine is running and that you may use it`);
+  });
+  if (cluster !== undefined && !clusters.split("\n").filter(Boolean).includes(cluster)) {
+    throw new Error(`kind has no cluster "${cluster}". Its clusters: ${clusters.replaceAll("\n", ", ") || "none"}`);
+  }
+}
+
+async function runOnCluster(options: Options, suites: Record<string, Suite>): Promise<number> {
+  // With a unique name, the deletion cannot affect another cluster.
+  const name = options.cluster ?? `convoy-${crypto.randomUUID().slice(0, 8)}`;
+  const kind = (...args: string[]): string[] => ["kind", ...args, "--name", name];
+  const interruption = new AbortController();
+  const { signal } = interruption;
+  for (const each of ["SIGINT", "SIGTERM", "SIGHUP"] as const) Deno.addSignalListener(each, () => interruption.abort());
+  const dir = await Deno.makeTempDir({ prefix: "convoy-kind-" });
+  // kind writes to this file instead of the user's, and the suites read it.
+  Deno.env.set("KUBECONFIG", join(dir, "kubeconfig"));
+  Deno.env.delete("CONVOY_LOAD_IMAGE");
+  const failures: string[] = [];
+  async function attempt(command: string[], signal?: AbortSignal, label = command.join(" ")): Promise<boolean> {
+    const success = await runCommand(command, signal);
+    if (!success && !signal?.aborted) failures.push(label);
+    return success;
+  }
+  try {
+    const flags = (["image", "config"] as const).flatMap((flag) => options[flag] ? [`--${flag}`, options[flag]] : []);
+    // --retain keeps a node that fails to start, so that its logs can be exported.
+    const create = kind("create", "cluster", "--wait", "5m", "--retain", ...flags);
+    if (await attempt(options.cluster ? kind("export", "kubeconfig") : create, signal)) {
+      const nodes = (await run("kind", ["get", "nodes", "--name", name])).split("\n");
+      if (nodes.length > 1) throw new Error(`the suites need a cluster with one node, but ${name} has ${nodes.length}`);
+      for (const [suite, { command }] of Object.entries(suites)) await attempt(command, signal, `test:${suite}`);
+    }
+  } finally {
+    // Incomplete logs do not fail the run.
+    if (options.logs) await runCommand(kind("export", "logs", options.logs));
+    if (!options.cluster) await attempt(kind("delete", "cluster"));
+    await Deno.remove(dir, { recursive: true });
+  }
+  for (const failure of failures) console.error(`Failed: ${failure}`);
+  if (signal.aborted) return 130;
+  if (failures.length > 0) return 1;
+  console.log(`Passed on kind: ${Object.keys(suites).map((suite) => `test:${suite}`).join(", ")}`);
+  return 0;
+}
+
+/** Runs a command in its own process group, which only `signal` ends. A second Ctrl-C thus cannot stop the deletion. */
+async function runCommand([program, ...args]: string[], signal?: AbortSignal): Promise<boolean> {
+  if (signal?.aborted) return false;
+  const child = new Deno.Command(program!, { args, detached: true }).spawn();
+  const stop = (): void => {
+    try {
+      Deno.kill(-child.pid, "SIGTERM");
+    } catch { /* The processes have already exited. */ }
+  };
+  signal?.addEventListener("abort", stop);
+  const { success } = await child.status;
+  signal?.removeEventListener("abort", stop);
+  return success;
+}
+
+if (import.meta.main) Deno.exit(await main(Deno.args));
