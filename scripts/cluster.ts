@@ -16,7 +16,8 @@ Usage: deno task cluster COMMAND [--dir DIR]
 
   --dir DIR    directory for the control plane's data and logs (default: ${defaultDir()})
 
-The binaries are built with Go on first use, which takes several minutes.
+On first use, Kubernetes is installed with micromamba, and etcd and kwok are built with Go, which takes several minutes.
+Without micromamba, or with CONVOY_KUBERNETES=newest, Kubernetes is built too.
 Exit codes: 0 success, 1 error, 2 invalid usage, 3 not running, 4 broken (run "up" to recreate it).`;
 
 /** Runs one command and returns its exit code. */

@@ -50,7 +50,7 @@ Deno.test({
   sanitizeResources: false,
   sanitizeExit: false,
   async fn(t) {
-    const archive = Deno.env.get("CONVOY_IMAGE_ARCHIVE") ?? buildImage();
+    const archive = Deno.env.get("CONVOY_IMAGE_ARCHIVE") || buildImage();
     const groups: Scenarios[] = Deno.env.get("KUBECONFIG") ? [Object.assign({}, ...GROUPS)] : GROUPS;
     // Every group must finish, so that its node is removed.
     const results = await Promise.allSettled([

@@ -6,19 +6,24 @@ import { Application } from "./application.ts";
 import { Installation } from "./installation.ts";
 import { testTakeover } from "./takeover.ts";
 import type { Tools } from "./tools.ts";
+import { hasDefaultStorage, hasDns } from "./cluster_defaults.ts";
 
 export async function testStandalone(t: Deno.TestContext, tools: Tools): Promise<void> {
   const { cluster } = tools;
   await using convoy = await Installation.prepare(t, cluster, "hub", "e2e-standalone");
 
-  await convoy.step("the chart installs without an APIService", async () => {
-    // The local node has no cluster DNS. Kubernetes allocates the lowest Service addresses last.
+  const [dns, storage] = await Promise.all([hasDns(cluster), hasDefaultStorage(cluster)]);
+  const choices = `${dns ? "cluster DNS" : "a fixed address"} and ${storage ? "a provisioned" : "no"} volume`;
+
+  await convoy.step(`the chart installs without an APIService, with ${choices}`, async () => {
+    // Kubernetes allocates the lowest Service addresses last.
     const firstIP = await cluster.kubectl("-n default get service kubernetes -o jsonpath={.spec.clusterIP}");
     await convoy.helm("install", {
       mode: "standalone",
-      persistence: { enabled: false },
-      apiserver: { service: { clusterIP: firstIP.replace(/1$/, "9") } },
+      ...!storage && { persistence: { enabled: false } },
+      ...!dns && { apiserver: { service: { clusterIP: firstIP.replace(/1$/, "9") } } },
     });
+    assert.equal(await convoy.kubectl("get pvc -o jsonpath={..phase}"), storage ? "Bound" : "");
     assert.doesNotMatch(await cluster.kubectl("get apiservices -o name"), /convoy/);
   });
 

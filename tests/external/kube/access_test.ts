@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { startApiServer } from "../../../apiserver/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { startControlPlane } from "./control_plane.ts";
+import { ownControlPlane } from "./suite.ts";
 
 interface Reply {
   code: number;
@@ -77,7 +78,7 @@ const binding = (kind: string, to: string, name = "b", subjects: unknown[] = [{ 
 });
 const SECRETS = [{ verbs: ["get", "list"], apiGroups: [""], resources: ["secrets", "configmaps"] }];
 
-Deno.test("access: denials, RBAC validation, escalation checks, reviews and TokenRequests match kube-apiserver", async () => {
+ownControlPlane.test("access: denials, RBAC validation, escalation checks, reviews and TokenRequests match kube-apiserver", async () => {
   const folder = await Deno.makeTempDir({ prefix: "convoy-access-" });
   const reference = await startControlPlane({ controllers: false });
   try {

@@ -5,7 +5,7 @@ import { MISTAKES, SAMPLES } from "../../support/builtin/sample_manifests.ts";
 import { type JsonObject, parseJson, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { kubeconfigFileTransport, kubeconfigTransport, type Transport } from "../../../shared/kube/client/mod.ts";
 import { startSimClusters } from "../../../apiserver/simcluster/mod.ts";
-import { realCluster } from "./suite.ts";
+import { ownControlPlane, realCluster } from "./suite.ts";
 
 /** The accepted differences from kube-apiserver. `verb` limits an entry to "apply" or "post". */
 const ACCEPTED: readonly { verb?: string; kind: string; name?: string; reason: string }[] = [
@@ -53,7 +53,7 @@ function normalizeReply({ code, body }: Reply): unknown {
   return { code, body: JSON.parse(text) };
 }
 
-Deno.test("builtinKinds: dry runs return the same objects, field owners and errors as kube-apiserver", async () => {
+ownControlPlane.test("builtinKinds: dry runs return the same objects, field owners and errors as kube-apiserver", async () => {
   await using real = await realCluster();
   const sim = await startSimClusters({ names: ["sim"] });
   const reference = await kubeconfigFileTransport(real.kubeconfig);

@@ -6,6 +6,7 @@ import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { CONFIG_MAPS, NS, startSystem, targetResource } from "../../harness/system.ts";
 import { startControlPlane } from "./control_plane.ts";
+import { ownControlPlane } from "./suite.ts";
 
 const CRDS = targetResource(
   "apiextensions.k8s.io",
@@ -33,7 +34,7 @@ function widgetDefinition(served: string) {
   };
 }
 
-Deno.test("errors of kube-apiserver", async (t) => {
+ownControlPlane.test("errors of kube-apiserver", async (t) => {
   await using stack = new AsyncDisposableStack();
   const plane = stack.adopt(await startControlPlane({ controllers: false }), (plane) => plane.stop());
   const client = stack.adopt(createKubeClient(await kubeconfigFileTransport(plane.kubeconfig)), (c) => c.close());

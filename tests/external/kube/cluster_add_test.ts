@@ -19,6 +19,7 @@ import { CONFIG_MAPS, NS, startSystem } from "../../harness/system.ts";
 import { createKubectl, expectOk } from "../../support/apiserver/kubectl.ts";
 import { kubectl as kubectlPath } from "./binaries.ts";
 import { startControlPlane } from "./control_plane.ts";
+import { ownControlPlane } from "./suite.ts";
 
 const CONTEXT = "arn:aws:eks:eu-west-1:123456789012:cluster/Prod";
 
@@ -27,7 +28,7 @@ function expectFailure({ code, out, err }: CommandResult, message: RegExp): void
   assert.match(err, message);
 }
 
-Deno.test("convoy cluster add", async (t) => {
+ownControlPlane.test("convoy cluster add", async (t) => {
   await using stack = new AsyncDisposableStack();
   const plane = stack.adopt(await startControlPlane(), (plane) => plane.stop());
   const target = stack.adopt(createKubeClient(await kubeconfigFileTransport(plane.kubeconfig)), (c) => c.close());

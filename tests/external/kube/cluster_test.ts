@@ -5,6 +5,7 @@ import { createKubeClient, kubeconfigFileTransport } from "../../../shared/kube/
 import { clusterStatus } from "./cluster.ts";
 import { readState } from "./control_plane.ts";
 import { isRunning } from "./processes.ts";
+import { ownControlPlane } from "./suite.ts";
 
 /** Runs `deno task cluster` in a child process. */
 async function runClusterTask(...args: string[]): Promise<{ code: number; out: string; err: string }> {
@@ -14,7 +15,7 @@ async function runClusterTask(...args: string[]): Promise<{ code: number; out: s
   return { code: output.code, out: text(output.stdout), err: text(output.stderr) };
 }
 
-Deno.test("deno task cluster: up is persistent and idempotent and replaces a broken control plane, and down removes it", async () => {
+ownControlPlane.test("deno task cluster: up is persistent and idempotent and replaces a broken control plane, and down removes it", async () => {
   const parent = await Deno.makeTempDir();
   const dir = join(parent, "kept");
   try {

@@ -1,6 +1,6 @@
 /**
  * Installs Convoy's CRDs on kube-apiserver, which shows that their CEL rules are within its cost limits, and checks
- * that both servers reject invalid objects with the same messages. Uses `KUBECONFIG` or starts a control plane.
+ * that both servers reject invalid objects with the same messages.
  */
 import assert from "node:assert/strict";
 import { customResourceDefinitions, kindDefinitions } from "../../../apiserver/convoy/mod.ts";
@@ -11,6 +11,7 @@ import { MemoryStorage } from "../../../apiserver/storage/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { buildInvalidObject, INVALID_CASES, VALID_OBJECTS } from "../../support/apiserver/validation_cases.ts";
 import { startControlPlane } from "./control_plane.ts";
+import { ownControlPlane } from "./suite.ts";
 
 const CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const BASE = "/apis/convoy.kumodo.io/v1alpha1/namespaces/default";
@@ -32,9 +33,8 @@ function parseWarnings(header: string | null | undefined): string[] {
 }
 
 async function withServers(run: (sendToReference: Send, sendToConvoy: Send) => Promise<void>): Promise<void> {
-  const kubeconfig = Deno.env.get("KUBECONFIG");
-  const plane = kubeconfig ? undefined : await startControlPlane({ controllers: false });
-  const transport = await kubeconfigFileTransport(kubeconfig ?? plane!.kubeconfig);
+  const plane = await startControlPlane({ controllers: false });
+  const transport = await kubeconfigFileTransport(plane.kubeconfig);
   const api = createApiHandler({ kinds: kindDefinitions(), storage: new MemoryStorage(), checkNamespaces: false });
   const headers = (type = "application/json") => ({ "content-type": type, accept: "application/json" });
   const sendToReference: Send = async (method, path, body, type) => {
@@ -87,7 +87,7 @@ async function withServers(run: (sendToReference: Send, sendToConvoy: Send) => P
   } finally {
     transport.close();
     await api.close();
-    await plane?.stop();
+    await plane.stop();
   }
 }
 
@@ -100,7 +100,7 @@ function summarize({ code, body, warnings }: Reply): unknown {
   return { code, causes: causes.sort(), warnings };
 }
 
-Deno.test("Convoy's CRDs: kube-apiserver rejects each invalid object with the same errors as Convoy", async () => {
+ownControlPlane.test("Convoy's CRDs: kube-apiserver rejects each invalid object with the same errors as Convoy", async () => {
   await withServers(async (sendToReference, sendToConvoy) => {
     for (const [plural, object] of Object.entries(VALID_OBJECTS)) {
       for (const send of [sendToReference, sendToConvoy]) {

@@ -63,7 +63,7 @@ const autoscaler = (minReplicas: number) =>
   });
 
 Deno.test("drift correction on a real cluster", async (t) => {
-  await using real = await realCluster();
+  await using real = await realCluster({ isDisruptive: true });
   await using system = await startSystem({ clusters: [] });
   const { client } = real;
   const steps: Promise<boolean>[] = [];
@@ -132,7 +132,7 @@ Deno.test("drift correction on a real cluster", async (t) => {
       crd: json(crd(widgets(id))),
       account: "apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: web}\n",
       pod: "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\n" +
-        "spec: {serviceAccountName: web, terminationGracePeriodSeconds: 0, containers: [{name: c, image: i}]}\n",
+        "spec: {serviceAccountName: web, terminationGracePeriodSeconds: 0, containers: [{name: c, image: img:1}]}\n",
       widget: inWave(widget(id), 1),
     }, { createNamespace: undefined });
     await expectRecovery(id, widgets(id), async () => {
@@ -163,11 +163,11 @@ Deno.test("drift correction on a real cluster", async (t) => {
   const web = (id: string, image: string) => deployment("web", { namespace: id, image });
   step("a HorizontalPodAutoscaler controls the replicas until it is removed", async (id) => {
     const replicas = () => read(DEPLOYMENTS, id, "spec", "replicas");
-    await deploy(id, { web: web(id, "a"), hpa: autoscaler(3) });
+    await deploy(id, { web: web(id, "img:1"), hpa: autoscaler(3) });
     await until(async () => await replicas() === 3);
     // The autoscaler has no metrics here, so it would not restore a count above its minimum.
     await scale(DEPLOYMENTS, id, 4, "kube-controller-manager");
-    await deploy(id, { web: web(id, "b"), hpa: autoscaler(1) });
+    await deploy(id, { web: web(id, "img:2"), hpa: autoscaler(1) });
     assert.equal(await replicas(), 4);
     await configure(id, { desiredState: "Suspended" });
     await until(async () => await replicas() === 0);
@@ -251,7 +251,7 @@ Deno.test("drift correction on a real cluster", async (t) => {
 
   step("neither a correction nor a rollout repeats a Job that its TTL removed", async (id) => {
     const job = "apiVersion: batch/v1\nkind: Job\nmetadata: {name: web}\n" +
-      "spec: {ttlSecondsAfterFinished: 2, template: {spec: {restartPolicy: Never, containers: [{name: c, image: i}]}}}\n";
+      "spec: {ttlSecondsAfterFinished: 2, template: {spec: {restartPolicy: Never, containers: [{name: c, image: job:1}]}}}\n";
     const jobs = () => client.list(targetResource("batch", "v1", "jobs", "Job"), { namespace: id });
     await deploy(id, { job, config: configMap("web", { a: "1" }, id) });
     await until(async () => (await jobs()).items.length === 0);

@@ -38,7 +38,7 @@ function workloadSpec(app: string, pod: object = {}, container: object = {}): ob
     selector: { matchLabels: { app } },
     template: {
       metadata: { labels: { app } },
-      spec: { containers: [{ name: "c", image: "i", ...container }], ...pod },
+      spec: { containers: [{ name: "c", image: "img:1", ...container }], ...pod },
     },
   };
 }
@@ -122,7 +122,12 @@ class App {
 
   async provision(claim: string, mode = "ReadWriteOnce"): Promise<void> {
     const claimRef = { namespace: this.name, name: claim };
-    const spec = { accessModes: [mode], capacity: { storage: "5Gi" }, hostPath: { path: "/data" }, claimRef };
+    const spec = {
+      accessModes: [mode],
+      capacity: { storage: "5Gi" },
+      hostPath: { path: "/var/lib/convoy-test" },
+      claimRef,
+    };
     await this.create(core("PersistentVolume", this.name, { spec }));
   }
 
@@ -249,7 +254,9 @@ const SCENARIOS: Record<string, (app: App) => Promise<void>> = {
     assert.ok(await app.get(first));
     await app.replaces(first, second, deployment("web", mount("cfg-2")));
 
-    await app.create(core("Pod", "theirs", { spec: { containers: [{ name: "c", image: "i" }], ...mount("cfg-2") } }));
+    await app.create(
+      core("Pod", "theirs", { spec: { containers: [{ name: "c", image: "img:1" }], ...mount("cfg-2") } }),
+    );
     await app.push(anchor);
     await app.reports("RolloutSucceeded", /^True.*ConfigMap \S+cfg-2.*Pod \S+theirs uses it/);
     assert.ok(await app.get(second));

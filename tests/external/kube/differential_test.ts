@@ -8,6 +8,7 @@ import { readKnownBugs } from "./differential/open_faults.ts";
 import { runSequences, type Totals } from "./differential/run.ts";
 import { getSuite, HOSTILE, PLAIN } from "./differential/suites.ts";
 import { SEED } from "../../support/base/seed.ts";
+import { ownControlPlane } from "./suite.ts";
 
 const LANES = 8;
 const DEFAULT_COUNT = 1000;
@@ -21,7 +22,7 @@ const MODES = [
   { mode: "built-in kinds", suite: "builtin", steps: HOSTILE, sequences: Math.ceil(count / 2) },
 ];
 
-Deno.test("writes: responses to random sequences match kube-apiserver, except for known bugs", async (t) => {
+ownControlPlane.test("writes: responses to random sequences match kube-apiserver, except for known bugs", async (t) => {
   const knownBugs = readKnownBugs();
   const seen = new Set<string>();
   const server = await startReferenceServer(getSuite("custom").kinds, LANES);

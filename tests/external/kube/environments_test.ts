@@ -16,7 +16,7 @@ kind: StatefulSet
 metadata: {name: db}
 spec:
   selector: {matchLabels: {app: db}}
-  template: {metadata: {labels: {app: db}}, spec: {containers: [{name: c, image: db}]}}
+  template: {metadata: {labels: {app: db}}, spec: {containers: [{name: c, image: img:1}]}}
   volumeClaimTemplates: [{metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}]
 ---
 {apiVersion: v1, kind: Service, metadata: {name: db}, spec: {selector: {app: db}, ports: [{port: 80}]}}
@@ -26,7 +26,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata: {name: migrate, annotations: {convoy.kumodo.io/hook: PreApply}}
-spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: db}]}}}
+spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: job:1}]}}}
 `;
 
 Deno.test("the guide's ServiceAccount creates an environment, and deletes it with its claims and hooks", async () => {

@@ -16,7 +16,8 @@ Deno.test("the getting-started guide works as written and prints the documented 
   withTempDir(async (cwd) => {
     await using cluster = await realCluster();
     for (const file of findFiles(/./)) await cp(join(ROOT, file), join(cwd, file));
-    const page = readPage("docs/tutorial/first-release.md");
+    // The suite's image replaces nginx, so that a real kubelet needs no registry.
+    const page = readPage("docs/tutorial/first-release.md").replaceAll("nginx:", "img:");
     const [firstTerminal, ...secondTerminal] = codeBlocks(page, "sh");
     const env = {
       ...process.env,

@@ -13,7 +13,7 @@ import {
   startSystem,
   targetResource,
 } from "../../harness/system.ts";
-import { realCluster } from "./suite.ts";
+import { realCluster, simulatedPods } from "./suite.ts";
 
 const TARGET_NS = "kube-health";
 const PODS = targetResource("", "v1", "pods", "Pod");
@@ -118,14 +118,19 @@ Deno.test("health on a real control plane", async (t) => {
     },
   );
 
-  await t.step("a paused Deployment is Suspended until its only pod crashes, and then Degraded", async () => {
-    await system.untilRolledOut("web");
-    await cluster.client.patch(DEPLOYMENTS, key(), { type: "merge", body: { spec: { paused: true } } });
-    await untilHealthy("web", "True", /1 suspended/);
-    const [pod] = (await cluster.client.list(PODS, { namespace: TARGET_NS })).items;
-    await setStatus(PODS, { conditions: [{ type: "Ready", status: "False" }] }, pod!.metadata.name);
-    await untilHealthy("web", "False", /Deployment/);
-  });
+  // A kubelet would overwrite the status that this step sets.
+  await simulatedPods.step(
+    t,
+    "a paused Deployment is Suspended until its only pod crashes, and then Degraded",
+    async () => {
+      await system.untilRolledOut("web");
+      await cluster.client.patch(DEPLOYMENTS, key(), { type: "merge", body: { spec: { paused: true } } });
+      await untilHealthy("web", "True", /1 suspended/);
+      const [pod] = (await cluster.client.list(PODS, { namespace: TARGET_NS })).items;
+      await setStatus(PODS, { conditions: [{ type: "Ready", status: "False" }] }, pod!.metadata.name);
+      await untilHealthy("web", "False", /Deployment/);
+    },
+  );
 
   await t.step("after a bad template is reverted, the cause names the StatefulSet's Pod to delete", async () => {
     const commit = (podFields: string) =>
@@ -138,7 +143,7 @@ spec:
   selector: {matchLabels: {app: store}}
   template:
     metadata: {labels: {app: store}}
-    spec: {${podFields}containers: [{name: c, image: img}]}
+    spec: {${podFields}containers: [{name: c, image: img:1}]}
 `,
       });
     await commit("");

@@ -1,5 +1,6 @@
 import { CHARTS_DIR } from "../../inputs/mod.ts";
 import { compareWithHelm } from "./helm_differential/mod.ts";
+import { ownControlPlane } from "./suite.ts";
 
-Deno.test("charts behave as they do under Helm, from install or takeover to uninstall", (t) =>
+ownControlPlane.test("charts behave as they do under Helm, from install or takeover to uninstall", (t) =>
   compareWithHelm(t, CHARTS_DIR));

@@ -27,7 +27,7 @@ kind: Job
 metadata: {name: ${name}, namespace: ${TARGET_NS}, annotations: {convoy.kumodo.io/hook: ${phase}}}
 spec:
   ${ttl === undefined ? "backoffLimit: 0" : `ttlSecondsAfterFinished: ${ttl}`}
-  template: {spec: {restartPolicy: Never, containers: [{name: c, image: i}]}}
+  template: {spec: {restartPolicy: Never, containers: [{name: c, image: job:1}]}}
 `;
 
 async function exists(client: KubeClient, resource: Resource, name: string, namespace = TARGET_NS): Promise<boolean> {

@@ -4,11 +4,17 @@ import { PROPAGATION_MS } from "../../../apiserver/keys/rotation.ts";
 import { resolveIdentity, startApiServer, type StartApiServerOptions } from "../../../apiserver/mod.ts";
 import { formatKubeconfig } from "../../../apiserver/startup/kubeconfig.ts";
 import { API_SERVICES, type Secret, SECRETS } from "../../../shared/api/mod.ts";
-import { createKubeClient, kubeconfigTransport, type KubeObject } from "../../../shared/kube/client/mod.ts";
+import {
+  createKubeClient,
+  kubeconfigFileTransport,
+  kubeconfigTransport,
+  type KubeObject,
+} from "../../../shared/kube/client/mod.ts";
 import { connectWith, DAY, pastClock } from "../../support/apiserver/keys.ts";
 import { captureLogger, eventually } from "../../support/base/mod.ts";
 import { startEtcd } from "../../support/storage/etcd.ts";
-import { realCluster } from "./suite.ts";
+import { ownControlPlane } from "./suite.ts";
+import { startControlPlane } from "./control_plane.ts";
 
 const WAIT = { timeout: 30_000, every: 50 };
 const KEYS = { namespace: "default", name: "test-keys" };
@@ -16,14 +22,14 @@ const ISSUED = { ...KEYS, name: "test-admin" };
 const DB = { ...KEYS, name: "db" };
 const API_SERVICE = { name: "v1.keys.example.com" };
 
-Deno.test("API server replicas with a keys Secret", async (t) => {
-  await using real = await realCluster();
+ownControlPlane.test("API server replicas with a keys Secret", async (t) => {
   await using cleanup = new AsyncDisposableStack();
-  const host = real.client;
+  const real = cleanup.adopt(await startControlPlane({ controllers: false }), (plane) => plane.stop());
+  const host = cleanup.adopt(createKubeClient(await kubeconfigFileTransport(real.kubeconfig)), (c) => c.close());
   const clock = pastClock(300);
   const logger = captureLogger();
   cleanup.defer(async () => void await Promise.allSettled([host.delete(SECRETS, KEYS), host.delete(SECRETS, ISSUED)]));
-  const etcd = cleanup.adopt(await startEtcd(), (e) => e.stop());
+  const etcd = cleanup.adopt(await startEtcd({ version: "3.7" }), (e) => e.stop());
   const options: StartApiServerOptions = {
     storage: `etcd:${etcd.url}`,
     hostKubeconfig: real.kubeconfig,

@@ -20,7 +20,7 @@ const hook = (phase: string, namespace: string) =>
   `apiVersion: batch/v1
 kind: Job
 metadata: {name: ${phase.toLowerCase()}, namespace: ${namespace}, annotations: {convoy.kumodo.io/hook: ${phase}}}
-spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: i}]}}}
+spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: job:1}]}}}
 `;
 
 Deno.test("limited credentials on a real control plane", async (t) => {

@@ -1,5 +1,5 @@
 /**
- * Tests the chart and a Release on the oldest and the newest supported Kubernetes. Pods are simulated, so no APIService is
+ * Tests the chart and a Release on the oldest supported and the selected Kubernetes. Pods are simulated, so no APIService is
  * created: kube-apiserver would connect to its Service address.
  */
 import assert from "node:assert/strict";
@@ -13,8 +13,9 @@ import { hasMicromamba } from "../../support/programs/conda.ts";
 import { helmHook, job } from "../../support/release/hooks.ts";
 import { configMap, deployment } from "../../harness/manifests.ts";
 import { CONFIG_MAPS, DEPLOYMENTS, hasCondition, NS, startSystem, targetResource } from "../../harness/system.ts";
-import { kubectl as findKubectl, pinnedProgram } from "./binaries.ts";
+import { kubectl as findKubectl, type KubernetesVersion, kubernetesVersion, pinnedProgram } from "./binaries.ts";
 import { startControlPlane } from "./control_plane.ts";
+import { ownControlPlane } from "./suite.ts";
 
 const PAGE = "docs/operations/platforms.md";
 const JOBS = targetResource("batch", "v1", "jobs", "Job");
@@ -34,7 +35,7 @@ spec:
 
 type Cluster = Awaited<ReturnType<typeof startCluster>>;
 
-async function startCluster(stack: AsyncDisposableStack, version: "oldest" | "newest") {
+async function startCluster(stack: AsyncDisposableStack, version: KubernetesVersion) {
   const { kubeconfig, dir, stop } = await startControlPlane({ version });
   stack.defer(stop);
   const client = createKubeClient(await kubeconfigFileTransport(kubeconfig));
@@ -164,9 +165,13 @@ async function testOpenShift({ kubectl, install, admitPod }: Cluster): Promise<v
 
 const [, oldest, newest] = /supports Kubernetes (1\.\d+) to (1\.\d+)/.exec(readPage(PAGE))!;
 
-for (const [version, documented] of [["oldest", oldest], ["newest", newest]] as const) {
+const [, prebuilt] = /control plane of 1\.\d+ and of (1\.\d+)/.exec(readPage(PAGE))!;
+
+for (const version of new Set(["oldest", kubernetesVersion()] as const)) {
+  const documented = { oldest, prebuilt, newest }[version];
   const ignore = version === "oldest" && !hasMicromamba;
-  Deno.test(`Kubernetes ${documented}${ignore ? " (skipped: needs micromamba)" : ""}`, { ignore }, async (t) => {
+  const name = `Kubernetes ${documented}${ignore ? " (skipped: needs micromamba)" : ""}`;
+  Deno.test(ownControlPlane.options(name, ignore), async (t) => {
     await using stack = new AsyncDisposableStack();
     const cluster = await startCluster(stack, version);
     const { major, minor } = JSON.parse(await cluster.kubectl("get --raw /version"));

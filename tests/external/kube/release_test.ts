@@ -54,7 +54,7 @@ spec: {selector: {app: web}, ports: [{port: 80}]}
   "app/f-job.yaml": `apiVersion: batch/v1
 kind: Job
 metadata: {name: once, namespace: kube-e2e}
-spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: i}]}}}
+spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: job:1}]}}}
 `,
   "app/z-ns.yaml": namespace("kube-e2e"),
 };

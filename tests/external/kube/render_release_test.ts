@@ -1,6 +1,6 @@
 /** Applies charts to a real control plane and checks that a second apply changes nothing. */
 import assert from "node:assert/strict";
-import { cp } from "node:fs/promises";
+import { cp, glob } from "node:fs/promises";
 import { createRestMapper, type KubeClient, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { systemClock } from "../../../shared/base/runtime/mod.ts";
 import { condition, hasCondition, startSystem, type System } from "../../harness/system.ts";
@@ -32,6 +32,10 @@ Deno.test("charts are applied to a real cluster, and applied again without a wri
   await using system = await startSystem({ clusters: [] });
   await system.addCluster("real", real.kubeconfigText);
   await cp(CHARTS_DIR, system.repository.folder, { recursive: true });
+  for await (const file of glob(`${system.repository.folder}/*/templates/*.yaml`)) {
+    const image = file.endsWith("hooks.yaml") ? "job:1" : "img:1";
+    await Deno.writeTextFile(file, (await Deno.readTextFile(file)).replace(/image: (".*"|.*)/g, `image: ${image}`));
+  }
   await system.repository.commit({});
   await system.addRepository();
   for (const [name, render] of Object.entries(RENDER_SETTINGS)) {

@@ -9,10 +9,11 @@ import { configMap } from "../../harness/manifests.ts";
 import { hasCondition, NS, startSystem } from "../../harness/system.ts";
 import { kubectl } from "./binaries.ts";
 import { startControlPlane } from "./control_plane.ts";
+import { ownControlPlane } from "./suite.ts";
 
 const FLOW_CONTROL = "/apis/flowcontrol.apiserver.k8s.io/v1";
 
-Deno.test("Releases roll out through a priority level with one seat and no queue", async () => {
+ownControlPlane.test("Releases roll out through a priority level with one seat and no queue", async () => {
   await using stack = new AsyncDisposableStack();
   const apiServerFlags = ["--max-requests-inflight=100", "--max-mutating-requests-inflight=100"];
   const plane = stack.adopt(await startControlPlane({ controllers: false, apiServerFlags }), (plane) => plane.stop());

@@ -14,7 +14,7 @@ import {
   type System,
   targetResource,
 } from "../../harness/system.ts";
-import { realCluster } from "./suite.ts";
+import { findNodeName, realCluster } from "./suite.ts";
 
 const TARGET_NS = "kube-rollout";
 const NODES = targetResource("", "v1", "nodes", "Node", false);
@@ -25,8 +25,12 @@ const TIMEOUT_MS = 180_000;
 
 const inWave = (text: string, wave: number) =>
   text.replace("metadata: {", `metadata: {annotations: {convoy.kumodo.io/wave: "${wave}"}, `);
+/** `podFields` make the Pod unschedulable. Only then is the deadline short, because a real Pod may start slowly. */
 const web = (options: { image?: string; podFields?: string } = {}) =>
-  deployment("web", { namespace: TARGET_NS, ...options }).replace("  replicas: 1\n", "  progressDeadlineSeconds: 10\n")
+  deployment("web", { namespace: TARGET_NS, ...options }).replace(
+    "  replicas: 1\n",
+    `  progressDeadlineSeconds: ${options.podFields ? 10 : 600}\n`,
+  )
     .replace("spec: {containers", `spec: {${options.podFields ?? ""}containers`);
 
 const INITIAL_FILES = {
@@ -50,7 +54,7 @@ volumeBindingMode: WaitForFirstConsumer
 apiVersion: v1
 kind: PersistentVolume
 metadata: {name: kube-rollout, annotations: {convoy.kumodo.io/wave: "-3"}}
-spec: {storageClassName: kube-rollout, capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /tmp/none}}
+spec: {storageClassName: kube-rollout, capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /var/lib/convoy-test}}
 `,
   // The claim is not bound until a pod in the next wave uses it.
   "app/claim.yaml": `apiVersion: v1
@@ -66,7 +70,7 @@ spec: {max: 1}
 apiVersion: batch/v1
 kind: Job
 metadata: {name: migrate, namespace: ${TARGET_NS}}
-spec: {ttlSecondsAfterFinished: 0, template: {spec: {restartPolicy: Never, containers: [{name: c, image: i}]}}}
+spec: {ttlSecondsAfterFinished: 0, template: {spec: {restartPolicy: Never, containers: [{name: c, image: job:1}]}}}
 `.replaceAll("metadata: {", `metadata: {annotations: {convoy.kumodo.io/wave: "-1"}, `),
   "app/db.yaml": `apiVersion: apps/v1
 kind: StatefulSet
@@ -77,7 +81,7 @@ spec:
   template:
     metadata: {labels: {app: db}}
     spec:
-      containers: [{name: c, image: i, volumeMounts: [{name: data, mountPath: /data}]}]
+      containers: [{name: c, image: img:1, volumeMounts: [{name: data, mountPath: /data}]}]
       volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]
 `,
   "app/web.yaml": web(),
@@ -117,9 +121,14 @@ async function listPodUids(client: KubeClient, app: string): Promise<string[]> {
 }
 
 Deno.test("rollouts, pins, mutations and lifecycle actions on a real control plane", async (t) => {
-  await using real = await realCluster();
+  await using real = await realCluster({ isDisruptive: true });
   await using system = await startSystem({ clusters: [] });
   const { client } = real;
+  const name = await findNodeName(client);
+  const labelNode = (value: string | null) =>
+    client.patch(NODES, { name }, { type: "merge", body: { metadata: { labels: { "kube-rollout": value } } } });
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(async () => void await labelNode(null));
   const get = (resource: Resource, name: string) => client.get<Unstructured>(resource, { namespace: TARGET_NS, name });
   const replicas = async () => ((await get(DEPLOYMENTS, "web")).spec as { replicas?: number }).replicas;
   const readLastWaveData = async () => (await get(CONFIG_MAPS, "after")).data as { n: string };
@@ -160,7 +169,7 @@ Deno.test("rollouts, pins, mutations and lifecycle actions on a real control pla
       const { status } = await waitForRollout(stuck, "Failed");
       assert.match(status!.history!.at(-1)!.message!, /Deployment kube-rollout\/web .*ProgressDeadlineExceeded/);
       assert.deepEqual(await readLastWaveData(), { n: "1" });
-      const good = await system.repository.commit({ "app/web.yaml": web({ image: "i:3" }) });
+      const good = await system.repository.commit({ "app/web.yaml": web({ image: "img:3" }) });
       const done = await waitForRollout(good, "Succeeded");
       assert.deepEqual(results(done), ["Succeeded", "Failed", "Succeeded"]);
       assert.deepEqual(await readLastWaveData(), { n: "2" });
@@ -184,10 +193,7 @@ Deno.test("rollouts, pins, mutations and lifecycle actions on a real control pla
     });
     const progressing = await system.until("app", (r) => results(r).length === 5, "the rollout to start", TIMEOUT_MS);
     assert.equal(results(progressing).at(-1), "Progressing");
-    await client.patch(NODES, { name: "node-0" }, {
-      type: "merge",
-      body: { metadata: { labels: { "kube-rollout": "here" } } },
-    });
+    await labelNode("here");
     await waitForRollout(fix, "Succeeded");
   });
 
@@ -283,10 +289,7 @@ Deno.test("rollouts, pins, mutations and lifecycle actions on a real control pla
   );
 
   await t.step("a failing workload is healthy once suspended, and Retire deletes it", async () => {
-    await client.patch(NODES, { name: "node-0" }, {
-      type: "merge",
-      body: { metadata: { labels: { "kube-rollout": null } } },
-    });
+    await labelNode(null);
     await waitForRollout(
       await system.repository.commit({ "app/web.yaml": web({ podFields: "nodeSelector: {kube-rollout: none}, " }) }),
       "Failed",

@@ -202,7 +202,7 @@ metadata: {name: ${job}, namespace: ${name}}
 spec:
   template:
     ${metadata}
-    spec: {restartPolicy: Never, containers: [{name: run, image: run:1, ${resources}}]}
+    spec: {restartPolicy: Never, containers: [{name: run, image: job:1, ${resources}}]}
 `;
     const applied = [
       job("new", "metadata: {}", "resources: {}"),

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { startRealPlatform } from "../../harness/platform/real.ts";
 import { runScript, runSeed } from "../../random/whole/run.ts";
 import { formatScript, parseScript } from "../../random/whole/script.ts";
-import { realCluster } from "./suite.ts";
+import { realCluster, simulatedPods } from "./suite.ts";
 
 /** Every source and every renderer. */
 const APPS = parseScript(`
@@ -14,7 +14,7 @@ const APPS = parseScript(`
   app e helm set
 `);
 
-Deno.test("a random sequence of actions and faults passes all checks on a real control plane", async () => {
+simulatedPods.test("a random sequence of actions and faults passes all checks on a real control plane", async () => {
   await using real = await realCluster();
   const { failure, script } = await runSeed(Number(Deno.env.get("CONVOY_SEED") ?? 1), {
     startPlatform: () => startRealPlatform(real),
@@ -24,7 +24,7 @@ Deno.test("a random sequence of actions and faults passes all checks on a real c
   assert.equal(failure, undefined, `${failure?.rule}: ${failure?.message}\n${formatScript(script)}`);
 });
 
-Deno.test("a merge does exactly what its plan says on a real control plane", async () => {
+simulatedPods.test("a merge does exactly what its plan says on a real control plane", async () => {
   await using real = await realCluster();
   const script = parseScript("app p kustomize hook; wait p; plan p:own p:lib p:extra");
   const { failure, counts } = await runScript(script, { startPlatform: () => startRealPlatform(real) });

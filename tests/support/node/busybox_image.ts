@@ -3,15 +3,29 @@ import { spawnSync } from "node:child_process";
 import { dirname, join } from "node:path";
 import { findProgram, run } from "./run.ts";
 
-/**
- * Writes the archive of an image that contains BusyBox and sleeps by default.
- * @param programs Additional programs to install in /bin with their libraries, as paths by name.
- */
-export async function buildBusyboxImage(
-  image: string,
-  archive: string,
-  programs: Record<string, string> = {},
-): Promise<void> {
+interface ImageOptions {
+  /** Additional programs to install in /bin with their libraries, as paths by name. */
+  programs?: Record<string, string>;
+  /** Additional names of the image. */
+  aliases?: string[];
+  /** @default a command that sleeps */
+  command?: string[];
+}
+
+export function listMissingImageTools(): string[] {
+  return ["busybox", "umoci", "skopeo"].filter((name) => !findProgram(name));
+}
+
+/** @throws Error if this machine cannot build the images. */
+export function requireImageTools(): void {
+  const missing = listMissingImageTools().join(", ");
+  if (missing) throw new Error(`Cannot build test images without ${missing}. Install busybox-static, umoci and skopeo`);
+}
+
+/** Writes the archive of an image that contains BusyBox. */
+export async function buildBusyboxImage(image: string, archive: string, options: ImageOptions = {}): Promise<void> {
+  const { programs = {}, aliases = [], command = ["/bin/sleep", "999999999"] } = options;
+  requireImageTools();
   const work = await Deno.makeTempDir({ prefix: "convoy-image-" });
   const root = join(work, "root");
   const layout = join(work, "layout");
@@ -32,8 +46,9 @@ export async function buildBusyboxImage(
     await run("umoci", ["init", "--layout", layout]);
     await run("umoci", ["new", "--image", tagged]);
     await run("umoci", ["insert", "--rootless", "--image", tagged, root, "/"]);
-    await run("umoci", ["config", "--image", tagged, "--config.cmd=/bin/sleep", "--config.cmd=999999999"]);
-    await run("skopeo", ["copy", "--quiet", `oci:${tagged}`, `docker-archive:${archive}:${image}`]);
+    await run("umoci", ["config", "--image", tagged, ...command.map((word) => `--config.cmd=${word}`)]);
+    const tags = aliases.map((alias) => `--additional-tag=${alias}`);
+    await run("skopeo", ["copy", "--quiet", ...tags, `oci:${tagged}`, `docker-archive:${archive}:${image}`]);
   } finally {
     await Deno.remove(work, { recursive: true });
   }

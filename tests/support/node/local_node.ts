@@ -67,13 +67,16 @@ export async function startLocalNode(): Promise<TestNode> {
   };
 }
 
-/** Writes the certificates and kubeconfigs, and returns the administrator's token. */
+/** Writes the certificates and kubeconfigs, and returns the token of Kubernetes' own components. */
 async function writeCredentials(dir: string, forwardedPort: number): Promise<string> {
   const token = crypto.randomUUID();
   const authority = await createTestCa();
   const server = await authority.server("127.0.0.1", NODE_ADDRESS, "10.96.0.1");
   const proxy = await authority.client("aggregator");
-  const kubeconfig = (port: number): string =>
+  // As on kind, the administrator has a client certificate and is not in system:masters.
+  const users = await createTestCa();
+  const { cert, key } = await users.client("administrator");
+  const kubeconfig = (port: number, user: object): string =>
     JSON.stringify({
       apiVersion: "v1",
       kind: "Config",
@@ -81,18 +84,19 @@ async function writeCredentials(dir: string, forwardedPort: number): Promise<str
         name: "node",
         cluster: { server: `https://127.0.0.1:${port}`, "certificate-authority-data": btoa(authority.ca) },
       }],
-      users: [{ name: "admin", user: { token } }],
+      users: [{ name: "admin", user }],
       contexts: [{ name: "node", context: { cluster: "node", user: "admin" } }],
       "current-context": "node",
     });
   const files = {
     "ca.crt": authority.ca,
+    "users.crt": users.ca,
     "server.crt": server.cert,
     "server.key": server.key,
     "proxy.crt": proxy.cert,
     "proxy.key": proxy.key,
-    "internal.kubeconfig": kubeconfig(6443),
-    kubeconfig: kubeconfig(forwardedPort),
+    "internal.kubeconfig": kubeconfig(6443, { token }),
+    kubeconfig: kubeconfig(forwardedPort, { "client-certificate-data": btoa(cert), "client-key-data": btoa(key) }),
   };
   for (const [name, text] of Object.entries(files)) await Deno.writeTextFile(join(dir, name), text, { mode: 0o600 });
   return token;

@@ -58,7 +58,7 @@ start_control_plane() {
   echo "$token,admin,1,system:masters" >tokens
   etcd --data-dir=/run/etcd &>etcd.log &
   kube-apiserver --etcd-servers=http://127.0.0.1:2379 --advertise-address="$address" --authorization-mode=RBAC \
-    --tls-cert-file=server.crt --tls-private-key-file=server.key --token-auth-file=tokens \
+    --tls-cert-file=server.crt --tls-private-key-file=server.key --token-auth-file=tokens --client-ca-file=users.crt \
     --service-account-issuer=https://kubernetes.default.svc \
     --service-account-key-file=server.crt --service-account-signing-key-file=server.key \
     --service-cluster-ip-range=10.96.0.0/24 --kubelet-preferred-address-types=InternalIP \
@@ -68,7 +68,7 @@ start_control_plane() {
     --proxy-client-cert-file=proxy.crt --proxy-client-key-file=proxy.key &>apiserver.log &
   retry kubectl get --raw /readyz
   kube-controller-manager --kubeconfig="$KUBECONFIG" --root-ca-file=ca.crt --leader-elect=false --secure-port=0 \
-    &>controller-manager.log &
+    --service-account-private-key-file=server.key &>controller-manager.log &
   # If the scheduler misses the binding of a pod's volume, it would by default retry only after five minutes.
   kube-scheduler --kubeconfig="$KUBECONFIG" --leader-elect=false --secure-port=0 \
     --pod-max-in-unschedulable-pods-duration=10s &>scheduler.log &
@@ -101,6 +101,7 @@ export KUBECONFIG=$PWD/internal.kubeconfig HOME=$PWD
 isolate
 start_containerd
 start_control_plane
+kubectl create clusterrolebinding administrator --clusterrole=cluster-admin --user=administrator >/dev/null
 start_kubelet
 retry kubectl wait node/node --for=condition=Ready --timeout=5s
 retry kubectl get serviceaccount default

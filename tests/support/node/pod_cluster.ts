@@ -1,9 +1,10 @@
 /** A disposable one-node cluster that runs real pods: the one in KUBECONFIG, or else a local node. @module */
 import { join } from "node:path";
 import { createKubeClient, type KubeClient, kubeconfigFileTransport } from "../../../shared/kube/client/mod.ts";
-import { buildBusyboxImage } from "./busybox_image.ts";
+import { buildBusyboxImage, listMissingImageTools } from "./busybox_image.ts";
 import { localNodeSkipReason, startLocalNode, type TestNode } from "./local_node.ts";
-import { findProgram, kubernetesProgram, run } from "./run.ts";
+import { kubernetesProgram, run } from "./run.ts";
+import { trackLeftovers } from "../cluster/leftovers.ts";
 
 /** The fields of a Pod that tests read. */
 export interface Pod {
@@ -14,25 +15,33 @@ export interface Pod {
 /** Returns why tests with real pods must be skipped. They never are if KUBECONFIG selects a cluster. */
 export function podClusterSkipReason(): string | undefined {
   if (Deno.env.get("KUBECONFIG")) return undefined;
-  const missing = ["busybox", "umoci", "skopeo"].filter((name) => !findProgram(name));
+  const missing = listMissingImageTools();
   return localNodeSkipReason() ?? (missing.length > 0 ? `test images need ${missing.join(", ")}` : undefined);
 }
 
 export class PodCluster implements AsyncDisposable {
   /** @param dir A temporary directory that is removed with the cluster. */
-  private constructor(readonly node: TestNode, readonly client: KubeClient, readonly dir: string) {}
+  private constructor(
+    readonly node: TestNode,
+    readonly client: KubeClient,
+    readonly dir: string,
+    private readonly cleanup: AsyncDisposableStack,
+  ) {}
 
   static async start(): Promise<PodCluster> {
     const kubeconfig = Deno.env.get("KUBECONFIG");
-    const node = kubeconfig ? await useExistingNode(kubeconfig) : await startLocalNode();
+    await using cleanup = new AsyncDisposableStack();
+    const node = cleanup.use(kubeconfig ? await useExistingNode(kubeconfig) : await startLocalNode());
     const client = createKubeClient(await kubeconfigFileTransport(node.kubeconfig), { requestTimeoutMs: 10_000 });
-    return new PodCluster(node, client, await Deno.makeTempDir({ prefix: "convoy-pods-" }));
+    cleanup.defer(() => client.close());
+    if (kubeconfig) cleanup.use(await trackLeftovers(client));
+    const dir = await Deno.makeTempDir({ prefix: "convoy-pods-" });
+    cleanup.defer(() => Deno.remove(dir, { recursive: true }));
+    return new PodCluster(node, client, dir, cleanup.move());
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.client.close();
-    await this.node[Symbol.asyncDispose]();
-    await Deno.remove(this.dir, { recursive: true });
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.cleanup.disposeAsync();
   }
 
   /** Runs kubectl. A string is split at spaces. */
@@ -48,7 +57,7 @@ export class PodCluster implements AsyncDisposable {
   /** Builds and loads an image with BusyBox and `programs`. */
   async loadBusyboxImage(image: string, programs: Record<string, string> = {}): Promise<void> {
     const archive = join(this.dir, `${crypto.randomUUID()}.tar`);
-    await buildBusyboxImage(image, archive, programs);
+    await buildBusyboxImage(image, archive, { programs });
     await this.node.loadImage(archive);
   }
 
@@ -75,13 +84,14 @@ export class PodCluster implements AsyncDisposable {
   }
 }
 
-async function useExistingNode(kubeconfig: string): Promise<TestNode> {
+/** @throws Error unless the cluster is known to be disposable and to accept images. */
+export async function useExistingNode(kubeconfig: string): Promise<TestNode> {
   const context = await run(await kubernetesProgram("kubectl"), ["config", "current-context"]);
   const kindName = /^kind-(.+)/.exec(context)?.[1];
   const loader = Deno.env.get("CONVOY_LOAD_IMAGE") ?? (kindName && `kind load image-archive --name ${kindName}`);
   if (!loader) {
     throw new Error(
-      `Cannot load images: the context ${context} is not a kind cluster. Unset KUBECONFIG to use a local node. ` +
+      `Cannot load images: the context ${context} is not a kind cluster. Unset KUBECONFIG to use a local cluster. ` +
         "If the cluster is disposable, set CONVOY_LOAD_IMAGE to a command that loads an image archive into it",
     );
   }

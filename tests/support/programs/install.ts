@@ -5,11 +5,13 @@
  * @module
  */
 import { controlPlaneProgram, goProgram, pinnedProgram } from "../../external/kube/binaries.ts";
-import { condaBin } from "./conda.ts";
+import { condaBin, hasMicromamba } from "./conda.ts";
 
 type Installer = () => Promise<unknown>;
 
-const conda = (...names: Parameters<typeof condaBin>[0][]): Installer[] => names.map((name) => () => condaBin(name));
+/** Without micromamba, the tests of these programs are skipped by name. */
+const conda = (...names: Parameters<typeof condaBin>[0][]): Installer[] =>
+  hasMicromamba ? names.map((name) => () => condaBin(name)) : [];
 const go = (...names: Parameters<typeof goProgram>[0][]): Installer[] => names.map((name) => () => goProgram(name));
 const CLIENTS: Installer[] = (["kubectl", "helm", "kustomize"] as const).map((name) => () => pinnedProgram(name));
 const CONTROL_PLANE: Installer[] = [() => controlPlaneProgram("kube-apiserver"), ...go("etcd", "kwok")];
@@ -19,8 +21,10 @@ const INSTALLERS = {
   dist: conda("node", "actionlint"),
   e2e: conda("node", "prometheus"),
   ui: conda("traefik"),
+  // The kube suite on a supplied cluster, such as kind.
+  "kube-supplied": [...CLIENTS, ...conda("node", "gitea")],
   faults: go("etcd"),
-  kube: [...CLIENTS, ...conda("node", "oldestKubernetes"), ...CONTROL_PLANE],
+  kube: [...CLIENTS, ...conda("node", "gitea", "oldestKubernetes"), ...CONTROL_PLANE],
   services: [
     ...conda("node", "prometheus", "sops", "age", "gitea", "traefik", "cosign", "vault"),
     ...CLIENTS,

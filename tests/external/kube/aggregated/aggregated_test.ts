@@ -28,6 +28,7 @@ import { testLive } from "./live.ts";
 import { testNamespaceLock } from "./namespace_lock.ts";
 import { testSharedUi } from "./shared_ui.ts";
 import { testSwitch } from "./switch.ts";
+import { ownControlPlane } from "../suite.ts";
 
 const deleteHook = (name: string, namespace: string) =>
   annotated(configMap(name, {}, namespace), helmHook("pre-delete"));
@@ -67,7 +68,7 @@ async function deploy({ create, exists, client, plane, repository }: Host, names
   });
 }
 
-Deno.test("aggregated mode", async (t) => {
+ownControlPlane.test("aggregated mode", async (t) => {
   await using stack = new AsyncDisposableStack();
   const host = await startHost(stack);
   const { client, kubectl, create, exists } = host;

@@ -7,7 +7,7 @@ import { testRealKinds } from "./kinds.ts";
 import { testReleases } from "./releases.ts";
 
 let real: RealCluster;
-Deno.test.beforeAll(async () => void (real = await realCluster()));
+Deno.test.beforeAll(async () => void (real = await realCluster({ isDisruptive: true })));
 Deno.test.afterAll(() => real[Symbol.asyncDispose]());
 runTestsOn(() =>
   Promise.resolve({

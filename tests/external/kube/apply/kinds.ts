@@ -6,6 +6,7 @@ import { type JsonObject, stringifyJson } from "../../../../shared/base/json/mod
 import { StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { eventually } from "../../../support/base/mod.ts";
 import { kubectl } from "../binaries.ts";
+import { findNodeName } from "../suite.ts";
 
 const ENABLED = { annotations: { "convoy.kumodo.io/recreate": "Enabled" } };
 const getLiveSpec = async (t: TestTarget, manifest: Unstructured) =>
@@ -76,19 +77,22 @@ export function testRealKinds(kubeconfig: () => string): void {
     await using t = await TestTarget.start();
     const service = (spec: object, metadata: object = {}) =>
       object("v1", "Service", "api", { spec: { selector: { app: "api" }, ports: [{ port: 80 }], ...spec } }, metadata);
+    // Kubernetes allocates the lowest Service addresses last.
+    const first = await getLiveSpec(t, object("v1", "Service", "kubernetes", {}, { namespace: "default" }));
+    const fixedIP = String(first.clusterIP).replace(/1$/, "13");
     const ports = [{ port: 80, nodePort: 31999 }];
     await t.apply(service({ ports, type: "NodePort" }));
     assert.match(
-      await getErrorMessage(t.apply(service({ ports, type: "NodePort", clusterIP: "10.0.0.99" }))),
+      await getErrorMessage(t.apply(service({ ports, type: "NodePort", clusterIP: fixedIP }))),
       /annotate its manifest/,
     );
-    const outcome = await t.apply(service({ ports, type: "NodePort", clusterIP: "10.0.0.99" }, ENABLED));
+    const outcome = await t.apply(service({ ports, type: "NodePort", clusterIP: fixedIP }, ENABLED));
     assert.ok(outcome.kind === "created" && outcome.recreated);
     const { clusterIP, ports: [port] } = await getLiveSpec(t, service({})) as unknown as {
       clusterIP: string;
       ports: [JsonObject];
     };
-    assert.deepEqual([clusterIP, port.nodePort], ["10.0.0.99", 31999]);
+    assert.deepEqual([clusterIP, port.nodePort], [fixedIP, 31999]);
   });
 
   Deno.test("a claim in use is recreated only with Convoy's annotation, and its blocking finalizer is reported", async () => {
@@ -101,8 +105,8 @@ export function testRealKinds(kubeconfig: () => string): void {
     const pod = object("v1", "Pod", "p", {
       spec: {
         // A claim is in use once its Pod has a node.
-        nodeName: "node-0",
-        containers: [{ name: "c", image: "i" }],
+        nodeName: await findNodeName(t.client),
+        containers: [{ name: "c", image: "img:1" }],
         volumes: [{ name: "v", persistentVolumeClaim: { claimName: "d" } }],
       },
     });
@@ -142,9 +146,9 @@ export function testRealKinds(kubeconfig: () => string): void {
       on: "the quota is active",
       timeout: 20_000,
     });
-    await t.apply(job("a"));
-    await eventually(() => t.apply(job("b")), { on: "the new Job", timeout: 20_000 });
-    assert.match(stringifyJson(await getLiveSpec(t, job(""))), /"image":"b"/);
+    await t.apply(job("job:1"));
+    await eventually(() => t.apply(job("job:2")), { on: "the new Job", timeout: 20_000 });
+    assert.match(stringifyJson(await getLiveSpec(t, job(""))), /"image":"job:2"/);
   });
 
   Deno.test("an object can be applied after the API version in its managedFields was removed", async () => {
@@ -196,7 +200,7 @@ export function testRealKinds(kubeconfig: () => string): void {
     await t.edit(namespace, { metadata: { labels: { "pod-security.kubernetes.io/warn": "restricted" } } });
     // Retry, because admission reads namespaces from a cache.
     const warning = await eventually(async () => {
-      const outcome = await t.apply(deployment(`img:${crypto.randomUUID()}`), release());
+      const outcome = await t.apply(deployment(`img:${crypto.randomUUID()}`, { replicas: 0 }), release());
       return "warnings" in outcome ? outcome.warnings?.[0] : undefined;
     }, { on: "a warning", timeout: 20_000 });
     assert.match(warning, /would violate PodSecurity "restricted:latest"/);

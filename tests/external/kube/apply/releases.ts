@@ -116,7 +116,7 @@ spec: {group: ${group}, version: v1, groupPriorityMinimum: 100, versionPriority:
       "app/hook.yaml": `apiVersion: batch/v1
 kind: Job
 metadata: {name: init, annotations: {convoy.kumodo.io/hook: PreApply}}
-spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: i}]}}}
+spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: job:1}]}}}
 `,
       "other/ns.yaml": namespace(name),
     }, specWith({ a: "1" }));

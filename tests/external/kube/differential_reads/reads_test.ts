@@ -3,8 +3,9 @@ import { Comparison } from "./compare.ts";
 import { createObjects } from "./objects.ts";
 import { ServerPair } from "./pair.ts";
 import { readCases } from "./read_cases.ts";
+import { ownControlPlane } from "../suite.ts";
 
-Deno.test("reads: every response matches kube-apiserver", async (t) => {
+ownControlPlane.test("reads: every response matches kube-apiserver", async (t) => {
   const pair = await ServerPair.start();
   try {
     await createObjects(pair);

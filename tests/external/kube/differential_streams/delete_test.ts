@@ -4,6 +4,7 @@ import { diffValues } from "../differential_reads/compare.ts";
 import { GADGETS } from "../differential_reads/gadget.ts";
 import { type ServerClient, ServerPair, type TestRequest } from "../differential_reads/pair.ts";
 import { buildManifest, CONFIGMAPS, normalize, RELEASES, VersionRanks } from "./history.ts";
+import { ownControlPlane } from "../suite.ts";
 
 const NAMES = ["a", "b", "c", "d", "e"];
 
@@ -159,7 +160,7 @@ function buildCases(base: string, short: boolean): TestRequest[] {
   return cases;
 }
 
-Deno.test("delete and deletecollection: responses and remaining objects match kube-apiserver", async (t) => {
+ownControlPlane.test("delete and deletecollection: responses and remaining objects match kube-apiserver", async (t) => {
   const pair = await ServerPair.start();
   try {
     await pair.write({

@@ -5,6 +5,7 @@ import { omitComputedColumns } from "../differential_reads/allowed.ts";
 import { diffValues } from "../differential_reads/compare.ts";
 import { type ServerClient, ServerPair } from "../differential_reads/pair.ts";
 import { buildWrites, CONFIGMAPS, normalize, normalizeEvent, RELEASES, replayWrites, VersionRanks } from "./history.ts";
+import { ownControlPlane } from "../suite.ts";
 
 const TABLE = { accept: "application/json;as=Table;v=v1;g=meta.k8s.io,application/json" };
 const PARTIAL = { accept: "application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io,application/json" };
@@ -202,7 +203,7 @@ function buildStartCases(): Case[] {
   return cases;
 }
 
-Deno.test("watch: streams match kube-apiserver for every resourceVersion, selector and response format", async (t) => {
+ownControlPlane.test("watch: streams match kube-apiserver for every resourceVersion, selector and response format", async (t) => {
   const pair = await ServerPair.start();
   try {
     await pair.write({

@@ -101,21 +101,21 @@ const scenarios: Record<string, (s: Scenario) => Promise<void>> = {
       const spec = { template: { spec: { restartPolicy: "Never", containers: [{ name: "c", image }] } } };
       return manifest("Job", "import", { apiVersion: "batch/v1", spec }, { annotations });
     };
-    await s.install([job("img:1"), manifest("ConfigMap", "old")], { createNamespace: {}, maxPrune: 0 });
+    await s.install([job("job:1"), manifest("ConfigMap", "old")], { createNamespace: {}, maxPrune: 0 });
     const convoy = (command: string) => runConvoy(s.system.ready.kubeconfig!, command, s.id);
     await convoy("pause");
-    await s.commit([job("img:2"), manifest("ConfigMap", "bad", { data: { "no spaces": "" } })]);
+    await s.commit([job("job:2"), manifest("ConfigMap", "bad", { data: { "no spaces": "" } })]);
     await s.system.until(s.id, (release) => release.status?.next !== undefined, "the pending Render");
     const { code, out } = await s.diff("--from", "live", "--to", "next", "-o", "json");
     const { objects, notes }: ReleaseDiff = JSON.parse(out);
     assert.deepEqual([code, objects.map(({ name, change, fields }) => [name, change, fields])], [2, [
-      ["import", "Changed", [{ path: `${CONTAINER}/image`, from: "img:1", to: "img:2" }]],
+      ["import", "Changed", [{ path: `${CONTAINER}/image`, from: "job:1", to: "job:2" }]],
       ["old", "Removed", undefined],
       ["bad", "Unknown", undefined],
     ]]);
     assert.match(notes!.map(({ message }) => message).join("\n"), /recreated.*\n.*--confirm-prune/);
     await convoy("unpause");
-    await settle(async () => assert.match(await s.kubectl("get job import -o wide"), /img:2/));
+    await settle(async () => assert.match(await s.kubectl("get job import -o wide"), /job:2/));
     assert.match(await s.kubectl("get configmap -o name"), /^(?![^]*bad)[^]*old/);
   },
   async "settled objects of many kinds have no drift, and one changed field of each is found"(s) {
@@ -153,7 +153,7 @@ const scenarios: Record<string, (s: Scenario) => Promise<void>> = {
     await s.kubectl("annotate deploy/web injected=1 --field-manager=operator");
     await s.kubectl("set env deploy/web BY_HAND=hunter2");
     await s.kubectl("patch deploy/web", {
-      spec: { template: { spec: { containers: [{ name: "debug-shell", image: "sh" }] } } },
+      spec: { template: { spec: { containers: [{ name: "debug-shell", image: "img:1" }] } } },
     });
     const added = [`${CONTAINER}/env[name=BY_HAND]`, "/spec/template/spec/containers[name=debug-shell]"];
     await settle(async () => assert.deepEqual((await s.entries())[0]!.drift!.added, added));
@@ -289,7 +289,7 @@ const scenarios: Record<string, (s: Scenario) => Promise<void>> = {
 };
 
 Deno.test("drift on a real cluster", async (t) => {
-  await using real = await realCluster();
+  await using real = await realCluster({ isDisruptive: true });
   await using system = await startSystem({ clusters: [] });
   await system.repository.commit({ "README.md": "" });
   await system.addRepository();

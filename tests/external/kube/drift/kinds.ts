@@ -12,11 +12,12 @@ export interface DriftCase {
 export function workload(
   app: string,
   pod: object = {},
+  image = "img:1",
 ): { selector: object; template: { metadata: object; spec: object } } {
   // The server normalizes the quantities and drops the empty value, so only a dry run can find these in sync.
-  const resources = { limits: { cpu: "0.01", memory: "1024Ki" } };
+  const resources = { requests: { cpu: "0.01" }, limits: { cpu: "0.5", memory: "65536Ki" } };
   const env = [{ name: "EMPTY", value: "" }];
-  const containers = [{ name: "c", image: "img:1", ports: [{ containerPort: 80 }], resources, env }];
+  const containers = [{ name: "c", image, ports: [{ containerPort: 80 }], resources, env }];
   return {
     selector: { matchLabels: { app } },
     template: { metadata: { labels: { app } }, spec: { containers, ...pod } },
@@ -39,7 +40,7 @@ export function driftCases(id: string): DriftCase[] {
     roleRef: { apiGroup: "rbac.authorization.k8s.io", kind, name: id },
     subjects: subjects("a"),
   });
-  const job = { template: workload("job", { restartPolicy: "Never" }).template, activeDeadlineSeconds: 600 };
+  const job = { template: workload("job", { restartPolicy: "Never" }, "job:1").template, activeDeadlineSeconds: 600 };
   const volume = { accessModes: ["ReadWriteOnce"], storageClassName: id };
   const claim = { ...volume, resources: { requests: { storage: "1024Mi" } } };
   // Without rules, the webhook is never called.

@@ -2,7 +2,7 @@
  * Runs the same sequences with Helm and with Convoy and compares the results after every step.
  *
  * Each tool has a control plane of its own, so both use the same names, also for cluster-scoped objects.
- * `KUBECONFIG` is ignored, because the comparison needs the audit logs.
+ * A supplied cluster cannot be used, because the comparison needs the audit logs.
  *
  * @module
  */

@@ -6,10 +6,11 @@ import { createSigningKey, serveRefresh, signToken, startIssuer } from "../../..
 import { condaBin, hasMicromamba } from "../../../support/programs/conda.ts";
 import { startControlPlane } from "../control_plane.ts";
 import { askConvoy, askKubectl, buildKubeconfig } from "./clients.ts";
+import { ownControlPlane } from "../suite.ts";
 
-Deno.test("kubectl and Convoy use each other's refreshed OIDC tokens (needs micromamba)", {
-  ignore: !hasMicromamba,
-}, async () => {
+const NAME = "kubectl and Convoy use each other's refreshed OIDC tokens (needs micromamba)";
+
+Deno.test(ownControlPlane.options(NAME, !hasMicromamba), async () => {
   await using cleanup = new AsyncDisposableStack();
   const dir = cleanup.adopt(await Deno.makeTempDir(), (dir) => Deno.remove(dir, { recursive: true }));
   const issuer = cleanup.use(await startIssuer());

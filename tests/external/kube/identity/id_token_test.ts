@@ -16,6 +16,7 @@ import {
 } from "../../../support/base/oidc_issuer.ts";
 import { startControlPlane } from "../control_plane.ts";
 import type { UserInfo } from "./clients.ts";
+import { ownControlPlane } from "../suite.ts";
 
 /** The servers that accept a token. If only one does, the difference is documented. */
 type Accepted = "both" | "neither" | "kube-apiserver" | "Convoy";
@@ -158,7 +159,7 @@ async function startFixedProxy(port: number): Promise<{ url: string } & Disposab
   return { url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, [Symbol.dispose]: () => proxy.close() };
 }
 
-Deno.test("Convoy accepts the ID tokens that kube-apiserver accepts, as the same user, and rejects the others", async () => {
+ownControlPlane.test("Convoy accepts the ID tokens that kube-apiserver accepts, as the same user, and rejects the others", async () => {
   await using cleanup = new AsyncDisposableStack();
   const server = cleanup.use(await startIssuer("accounts.google.com"));
   const proxy = cleanup.use(await startFixedProxy(server.port));

@@ -5,6 +5,7 @@ import { pinnedProgram } from "../binaries.ts";
 import { startControlPlane } from "../control_plane.ts";
 import { askConvoy, askKubectl, buildKubeconfig } from "./clients.ts";
 import { CA, type CertificateOptions, HAS_OPENSSL, issue, type Issued, run } from "./openssl.ts";
+import { ownControlPlane } from "../suite.ts";
 
 type Case = [name: string, kubeconfig: string];
 
@@ -293,8 +294,10 @@ users:
 }
 
 Deno.test({
-  name: "Convoy accepts the kubeconfigs, certificates and keys that kubectl accepts (needs openssl)",
-  ignore: !HAS_OPENSSL,
+  ...ownControlPlane.options(
+    "Convoy accepts the kubeconfigs, certificates and keys that kubectl accepts (needs openssl)",
+    !HAS_OPENSSL,
+  ),
   async fn() {
     await using cleanup = new AsyncDisposableStack();
     const dir = cleanup.adopt(await Deno.makeTempDir(), (dir) => Deno.remove(dir, { recursive: true }));

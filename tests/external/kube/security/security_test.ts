@@ -9,6 +9,7 @@ import { GRANT_RULES } from "./grant_rules.ts";
 import { HUB_RULES } from "./hub_rules.ts";
 import { WRITE_RULES } from "./write_rules.ts";
 import { World } from "./world.ts";
+import { ownControlPlane } from "../suite.ts";
 
 /** Returns the header and the rows of the table whose first column has this title. */
 function readTable(title: string): string[][] {
@@ -24,7 +25,7 @@ Deno.test("every row of the security tables has a check", () => {
   assert.deepEqual(readTable("Rule").slice(1).map(([rule]) => rule), Object.keys(RULES));
 });
 
-Deno.test("who can do what", async (t) => {
+ownControlPlane.test("who can do what", async (t) => {
   await using stack = new AsyncDisposableStack();
   const host = await startHost(stack);
   // The roles that the chart adds to the host's view, edit and admin.
