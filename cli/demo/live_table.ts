@@ -23,7 +23,7 @@ export function allConditionsTrue(release: Release): boolean {
 
 /** Formats a table that fits 80 columns. It shows reasons, because messages can have any length. */
 export function formatReleaseTable(releases: Iterable<Release>): string {
-  const rows = [...releases].sort((a, b) => a.metadata.name.localeCompare(b.metadata.name)).map((r) => [
+  const rows = [...releases].sort((a, b) => a.metadata.name.localeCompare(b.metadata.name, "en")).map((r) => [
     r.metadata.name,
     ...CONDITION_TYPES.map((type) => getConditionStatus(r, type) || "-"),
     findProblem(r)?.reason ?? "",

@@ -96,8 +96,8 @@ function listTracked(inventory: ReleaseInventory | undefined): EntryKey[] {
 }
 
 function newestFirst(a: LabeledObject, b: LabeledObject): number {
-  return (b.object.metadata.creationTimestamp ?? "").localeCompare(a.object.metadata.creationTimestamp ?? "") ||
-    entryId(toKey(a)).localeCompare(entryId(toKey(b)));
+  return (b.object.metadata.creationTimestamp ?? "").localeCompare(a.object.metadata.creationTimestamp ?? "", "en") ||
+    entryId(toKey(a)).localeCompare(entryId(toKey(b)), "en");
 }
 
 function toKey({ resource: { group, kind }, object: { metadata: { namespace = "", name } } }: LabeledObject): EntryKey {

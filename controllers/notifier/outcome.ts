@@ -68,7 +68,9 @@ function scheduleRetry(last: Retry | undefined, { reason }: NotificationFailure,
 }
 
 function findPostFailure({ pullRequests = [] }: NotificationStatus): NotificationFailure | undefined {
-  const [post] = pullRequests.filter(({ retry }) => retry).sort((a, b) => getPostKey(a).localeCompare(getPostKey(b)));
+  const [post] = pullRequests.filter(({ retry }) => retry).sort((a, b) =>
+    getPostKey(a).localeCompare(getPostKey(b), "en")
+  );
   if (!post) return undefined;
   const subject = `the ${post.type === "Comment" ? "comment" : "status"} of pull request ${post.number}`;
   return new NotificationFailure("PullRequestFailed", `Cannot post ${subject}. ${post.retry!.message}`);

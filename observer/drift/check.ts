@@ -176,7 +176,7 @@ function findIrreversiblePaths(error: StatusError, live: Unstructured, desired: 
 /** Returns the field managers that caused the drift, each with the time of its latest change, latest first. */
 function summarizeAuthors(authors: readonly ManagedFieldsEntry[], live: Unstructured): StoredDrift["changedBy"] {
   return authors.map((entry) => ({ manager: entry.manager!, time: getManagedFieldsTime(live, entry) ?? "" }))
-    .sort((a, b) => b.time.localeCompare(a.time) || a.manager.localeCompare(b.manager))
+    .sort((a, b) => b.time.localeCompare(a.time, "en") || a.manager.localeCompare(b.manager, "en"))
     .filter(({ manager }, index, all) => all.findIndex((other) => other.manager === manager) === index)
     .slice(0, MAX_AUTHORS).map(({ manager, time }) => time ? { manager, time } : { manager });
 }

@@ -151,7 +151,7 @@ export class CauseFinder {
     const fieldSelector = `involvedObject.uid=${metadata.uid}`;
     const list = await this.#list(EVENTS, { fieldSelector }).catch(ignoreUnreadable);
     const order = (event: LiveObject): string => getString(event, "lastTimestamp") + event.metadata.name;
-    return list?.items.toSorted((a, b) => order(b).localeCompare(order(a))) ?? [];
+    return list?.items.toSorted((a, b) => order(b).localeCompare(order(a), "en")) ?? [];
   }
 
   #list(resource: Resource, options: ListOptions): Promise<KubeList<LiveObject>> {
@@ -169,7 +169,7 @@ function selectSuspects(owner: LiveObject, pods: readonly LiveObject[]): LiveObj
   const unready = pods.filter((pod) =>
     getString(pod, "status", "phase") !== "Succeeded" &&
     (isFailingJob(owner) || isRetrying(pod) || !matchCondition(pod, "Ready", "True") && !pod.metadata.deletionTimestamp)
-  ).sort((a, b) => created(b).localeCompare(created(a)));
+  ).sort((a, b) => created(b).localeCompare(created(a), "en"));
   // Prefer Pods that have not failed, because an evicted Pod remains after it has been replaced.
   const active = unready.filter((pod) => owner.kind === "Job" || getString(pod, "status", "phase") !== "Failed");
   const newest = active.find((pod) => revision(pod) === getString(owner, "status", "updateRevision")) ?? active[0];

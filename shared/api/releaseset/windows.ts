@@ -4,7 +4,8 @@ import { durationMs, type ReleaseSetSpec } from "../mod.ts";
 
 type Window = NonNullable<ReleaseSetSpec["strategy"]["windows"]>[number];
 
-function parseSchedule({ schedule, timeZone }: Pick<Window, "schedule" | "timeZone">): Cron {
+/** A window that the API server has not defaulted must not fall back to the time zone of this machine. */
+function parseSchedule({ schedule, timeZone = "Etc/UTC" }: Pick<Window, "schedule" | "timeZone">): Cron {
   return new Cron(schedule, { timezone: timeZone, paused: true, mode: "5-part" });
 }
 

@@ -55,5 +55,5 @@ export async function listByNamespace(
     const error = await list(namespace);
     if (error) unreadable.push({ group, kind, namespace, message: error.message });
   });
-  return unreadable.sort((a, b) => a.namespace.localeCompare(b.namespace));
+  return unreadable.sort((a, b) => a.namespace.localeCompare(b.namespace, "en"));
 }

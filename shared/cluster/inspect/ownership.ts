@@ -65,7 +65,7 @@ export function mayOwnPods({ group, kind, namespace }: LiveKey): boolean {
 
 /** Returns the hooks and inventory entries by their `entryId`. */
 export function listRoots(inventory: ReleaseInventory | undefined): Map<string, Root> {
-  const hooks = recordedHooks(inventory).toSorted((a, b) => (a.run ?? "").localeCompare(b.run ?? ""))
+  const hooks = recordedHooks(inventory).toSorted((a, b) => (a.run ?? "").localeCompare(b.run ?? "", "en"))
     .map((hook): Root => ({ ...hookObject(hook), renderRef: hook.renderRef, isHook: true }));
   const entries = [...managedEntries(inventory), ...monitoredEntries(inventory)]
     .map((entry): Root => ({ ...entryKey(entry), version: entry.version, renderRef: toRenderName(entry.renderRef) }));

@@ -107,7 +107,7 @@ export async function readTree(
     if (node) visit(node, 0);
   }
   const { namespace = "", name } = release.metadata;
-  unreadable.sort((a, b) => a.kind.localeCompare(b.kind));
+  unreadable.sort((a, b) => a.kind.localeCompare(b.kind, "en"));
   return { apiVersion: API_VERSION, kind: "ReleaseObjects", metadata: { namespace, name }, objects, unreadable };
 }
 
@@ -117,5 +117,5 @@ function mayContain(root: Root, { kind }: Resource): boolean {
 }
 
 function newestFirst(a: LiveNode, b: LiveNode): number {
-  return (b.createdAt ?? "").localeCompare(a.createdAt ?? "") || a.name.localeCompare(b.name);
+  return (b.createdAt ?? "").localeCompare(a.createdAt ?? "", "en") || a.name.localeCompare(b.name, "en");
 }

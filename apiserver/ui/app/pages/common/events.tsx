@@ -41,7 +41,7 @@ export function Events({ kind, namespace, name }: ObjectKey & { kind: string }):
             stacked
             label="Events"
             columns={COLUMNS}
-            rows={events.toSorted((a, b) => timeOf(a).localeCompare(timeOf(b))).reverse()}
+            rows={events.toSorted((a, b) => timeOf(a).localeCompare(timeOf(b), "en")).reverse()}
             rowKey={(event) => event.metadata.name}
           />
         )}

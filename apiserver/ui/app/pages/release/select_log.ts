@@ -12,7 +12,7 @@ function rankFailure({ health, cause, status, restarts }: LiveNode): number {
 /** Returns the newest of the worst Pods of a failing owner, and otherwise the newest Pod. */
 export function selectPod(pods: LiveNode[], isFailing: boolean): LiveNode | undefined {
   const rank = (pod: LiveNode) => isFailing ? rankFailure(pod) : Math.min(1, rankFailure(pod));
-  return pods.toSorted((a, b) => rank(b) - rank(a) || (b.createdAt ?? "").localeCompare(a.createdAt ?? ""))[0];
+  return pods.toSorted((a, b) => rank(b) - rank(a) || (b.createdAt ?? "").localeCompare(a.createdAt ?? "", "en"))[0];
 }
 
 export function selectContainer(

@@ -67,7 +67,7 @@ export function buildTree({ entries, hooks }: Inventory, objects: LiveNode[] = [
     if (!nodes.has(id)) nodes.set(id, { id, key, children: [], severity: 0 });
     return nodes.get(id)!;
   }
-  for (const hook of hooks.toSorted((a, b) => (a.startedAt ?? "").localeCompare(b.startedAt ?? ""))) {
+  for (const hook of hooks.toSorted((a, b) => (a.startedAt ?? "").localeCompare(b.startedAt ?? "", "en"))) {
     Object.assign(add(hookKey(hook)), { hook, severity: isHookFailing(hook) ? 5 : 0 });
   }
   for (const entry of entries) Object.assign(add(entry), { entry, severity: severity(entry) });
