@@ -26,6 +26,8 @@ import { formatConvoyCommand, quoteForShell } from "../common/self.ts";
 import type { Print } from "./shared.ts";
 
 const NAMESPACE = "default";
+/** The longest time that the table of Releases waits for the sync of a resumed demo. */
+const TABLE_DELAY_MS = 10_000;
 
 interface DemoFlags {
   once?: boolean;
@@ -54,7 +56,7 @@ export function addDemo(program: Command, print: Print): void {
       join(".convoy", "demo"),
     )
     .option("--listen <host:port>", "listen address of the API server; port 0 selects a free port", "127.0.0.1:0")
-    .option("--timeout <seconds>", "time in seconds to wait for all Releases to become ready", "120")
+    .option("--timeout <seconds>", "time in seconds to wait for all Releases to become ready", "600")
     .option("--log-level <level>", "log level: error, info or debug", "error")
     .action(async (flags: DemoFlags) => {
       const seconds = Number(flags.timeout);
@@ -107,7 +109,8 @@ async function runDemo(flags: DemoFlags, timeoutMs: number, print: Print): Promi
       );
       const objects = bindDemoObjects(manifests, { repositoryUrl: pathToFileURL(repository).href, kubeconfigs });
       await applyDemoObjects(running.admin!, objects);
-      await revertDrift(running.admin!);
+      const waitForRevert = await revertDrift(running.admin!);
+      await waitForRevert(TABLE_DELAY_MS);
       const releases = new Set(objects.filter((x) => x.kind === "Release").map((x) => x.metadata.name));
       await showUntilReady(running.admin!, NAMESPACE, releases, {
         terminal: canRedraw(releases.size),
@@ -118,6 +121,8 @@ async function runDemo(flags: DemoFlags, timeoutMs: number, print: Print): Promi
       print(`\nAll ${releases.size} Releases are Applied, InSync, Healthy and rolled out after ${seconds} s.`);
       if (flags.once) return;
       await createDemoBranch(repository);
+      // A sync that is still pending would undo the new drift.
+      await waitForRevert(timeoutMs);
       await createProblems(running.admin!, kubeconfigs);
       await printHintsAndWait(running, print, {
         repository: relativeIfInside(repository),

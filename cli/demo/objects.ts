@@ -19,6 +19,14 @@ export const FAILING_PATH = "apps/search";
 export const PROMOTED_PATH = "apps/checkout";
 
 export const AUTHOR = ["-c", "user.name=Convoy demo", "-c", "user.email=demo@convoy.invalid"];
+const GIT_VARIABLES = { GIT_CONFIG_GLOBAL: "/dev/null", GIT_CONFIG_NOSYSTEM: "1", GIT_ATTR_NOSYSTEM: "1" };
+/** The repository can have its own settings and hooks. Maintenance would go on writing after a command has ended. */
+const GIT_SETTINGS = [
+  "init.templateDir=",
+  "core.hooksPath=/dev/null",
+  "commit.gpgSign=false",
+  "maintenance.auto=false",
+];
 const RESOURCES = [NAMESPACES, SECRETS, CLUSTERS, GIT_REPOSITORIES, GRANTS, RELEASES, RELEASE_SETS];
 
 export interface DemoObject {
@@ -105,12 +113,20 @@ export function bindDemoObjects(
   return [...secrets, ...bound].sort((a, b) => rank(a) - rank(b));
 }
 
+/** Runs git without the user's configuration, ignore files, hooks and variables. */
 export async function git(cwd: string, ...args: string[]): Promise<string> {
-  const { success, stdout, stderr } = await new Deno.Command("git", { args, cwd }).output().catch((error) => {
+  const command = new Deno.Command("git", {
+    args: [...GIT_SETTINGS.flatMap((setting) => ["-c", setting]), ...args],
+    cwd,
+    clearEnv: true,
+    env: { PATH: Deno.env.get("PATH") ?? "/usr/local/bin:/usr/bin:/bin", ...GIT_VARIABLES },
+  });
+  const { success, stdout, stderr } = await Promise.try(() => command.output()).catch((error) => {
     throw new Error(`Cannot write the demo repository: failed to run git: ${error.message}`);
   });
   if (!success) {
-    throw new Error(`Cannot write the demo repository: git ${args[0]}: ${new TextDecoder().decode(stderr).trim()}`);
+    const name = args.find((arg) => /^[a-z][a-z-]*$/.test(arg));
+    throw new Error(`Cannot write the demo repository: git ${name}: ${new TextDecoder().decode(stderr).trim()}`);
   }
   return new TextDecoder().decode(stdout);
 }

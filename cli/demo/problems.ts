@@ -9,6 +9,7 @@ import {
 } from "../../shared/kube/client/mod.ts";
 import { FAILING_PATH } from "./objects.ts";
 import { waitForRollout } from "../wait/rollout.ts";
+import { systemClock } from "../../shared/base/runtime/mod.ts";
 
 export const DRIFTED = "north-web";
 export const FAILING = "west-search";
@@ -38,16 +39,18 @@ export async function createProblems(client: KubeClient, kubeconfigs: ReadonlyMa
     .finally(() => north.close());
 }
 
-/** Undoes the drift of an earlier run, which would keep this one from becoming ready. */
-export async function revertDrift(client: KubeClient): Promise<void> {
-  const key = { namespace: NAMESPACE, name: DRIFTED };
-  if (!(await client.get<Release>(RELEASES, key)).status?.history?.some((row) => row.result === "Succeeded")) return;
+/**
+ * Undoes the drift of an earlier run, which would keep this one from becoming ready.
+ * @returns a function that waits until the sync has ended, for at most the given time
+ */
+export async function revertDrift(client: KubeClient): Promise<(timeoutMs: number) => Promise<void>> {
+  const { status } = await client.get<Release>(RELEASES, { namespace: NAMESPACE, name: DRIFTED });
+  const path = `${collectionPath(RELEASES, NAMESPACE)}/${DRIFTED}/sync`;
   // The table of Releases reports any failure.
-  await client.raw<Release>({
-    method: "POST",
-    path: `${collectionPath(RELEASES, NAMESPACE)}/${DRIFTED}/sync`,
-    body: { fetch: false },
-  })
-    .then((requested) => waitForRollout(client, requested, { timeoutMs: 10_000, timeoutMessage: "" }))
-    .catch(() => {});
+  const requested = status?.history?.some((row) => row.result === "Succeeded") &&
+    await client.raw<Release>({ method: "POST", path, body: { fetch: false } }).catch(() => undefined);
+  return async (timeoutMs) => {
+    if (!requested) return;
+    await waitForRollout(client, requested, { clock: systemClock, timeoutMs, timeoutMessage: "" }).catch(() => {});
+  };
 }

@@ -7,6 +7,7 @@ import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { applyDemoObjects, commitFile, hasCommit, PROMOTED_PATH, readManifests } from "./objects.ts";
 import { formatConvoyCommand } from "../common/self.ts";
 import { poll } from "../wait/poll.ts";
+import { systemClock } from "../../shared/base/runtime/mod.ts";
 
 const SET = { namespace: "payments", name: "checkout" };
 const MANIFEST = join(PROMOTED_PATH, "deployment.yaml");
@@ -36,7 +37,11 @@ export async function preparePromotion(client: KubeClient, options: PromotionOpt
       options.signal.throwIfAborted();
       const set = await client.get<ReleaseSet>(RELEASE_SETS, SET, { signal });
       return isDone(set) ? { done: set } : { pending: getRollout(set).message };
-    }, { timeoutMs, timeoutMessage: `ReleaseSet ${SET.namespace}/${SET.name} did not reach production` });
+    }, {
+      clock: systemClock,
+      timeoutMs,
+      timeoutMessage: `ReleaseSet ${SET.namespace}/${SET.name} did not reach production`,
+    });
   }
 
   await applyDemoObjects(client, readManifests("examples/release-set/checkout.yaml"));
