@@ -97,8 +97,8 @@ export function webPageFailure(reason: FailureReason, host: string): SourceFailu
  * @param proxy The proxy that is configured for the remote.
  */
 export function classifyGitError(stderr: string, host: string, retryAfterMs?: number, proxy?: URL): SourceFailure {
-  // Depending on its version, curl names the proxy in place of the remote or after "via".
-  const [, direct, via] = /Failed to connect to (\S+) port \d+(?: via (\S+))?/.exec(stderr) ?? [];
+  // Depending on its version, curl names the proxy in place of the remote, after "via" or after "over proxy".
+  const [, direct, via] = /Failed to connect to (\S+)(?: port |:)\d+(?: (?:via|over proxy) (\S+))?/.exec(stderr) ?? [];
   if (proxy && (via ?? direct)?.toLowerCase() === proxy.hostname.replace(/^\[|\]$/g, "")) {
     const hint = `check its address in the proxy variables or http.proxy, or add ${host} to NO_PROXY`;
     return new SourceFailure("HostUnreachable", `Cannot fetch: the proxy ${proxy.host} cannot be reached; ${hint}`);
