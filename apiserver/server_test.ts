@@ -6,6 +6,7 @@ import { createMetrics } from "../shared/base/runtime/mod.ts";
 import { FakeClock } from "../tests/support/base/fake_clock.ts";
 import { startApiServer } from "./start.ts";
 import { release, withServer, withTempDir } from "../tests/support/apiserver/server.ts";
+import { sendRequest } from "../shared/base/net/mod.ts";
 
 type Obj = KubeObject & { spec?: Record<string, unknown>; status?: Record<string, unknown> };
 
@@ -336,17 +337,8 @@ Deno.test("static tokens are accepted only when they are in the token file", () 
   withTempDir(async (folder) => {
     await Deno.writeTextFile(`${folder}/tokens.csv`, `s3cret,ann,1,"convoy:view"`);
     const get = async (server: { url: string; caPem: string }, token: string, path: string) => {
-      const client = Deno.createHttpClient({ caCerts: [server.caPem] });
-      try {
-        const response = await fetch(server.url + path, {
-          client,
-          headers: token ? { authorization: `Bearer ${token}` } : {},
-        });
-        await response.text();
-        return response.status;
-      } finally {
-        client.close();
-      }
+      const headers: Record<string, string> = token ? { authorization: `Bearer ${token}` } : {};
+      return (await sendRequest(server.url + path, { ca: server.caPem, onlyCa: true, headers })).status;
     };
     const releases = "/apis/convoy.kumodo.io/v1alpha1/releases";
     await withServer({ tokenFile: `${folder}/tokens.csv` }, async (server) => {

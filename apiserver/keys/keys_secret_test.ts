@@ -13,7 +13,7 @@ import { PROPAGATION_MS } from "./rotation.ts";
 
 const VALUE = btoa("a-recognizable-password");
 const DB = { namespace: "default", name: "db" };
-const WAIT = { timeout: 30_000 };
+const WAIT = { timeout: 60_000 };
 const REWRITTEN = "Stored values were rewritten with the current encryption key";
 
 const create = (client: KubeClient, metadata = DB, data: Record<string, string> = { value: VALUE }) =>

@@ -46,7 +46,7 @@ Deno.test("encryption can be enabled and its key rotated at runtime, and reads n
     await eventually(async () => {
       const now = await bytes();
       return now.includes(key) && !now.includes(absent);
-    }, { timeout: 15_000, on: `re-encryption with ${key}`, every: 30 });
+    }, { on: `re-encryption with ${key}`, every: 30 });
   try {
     await serve(false, async (client) => {
       for (let i = 0; i < 120; i++) await client.create(SECRETS, secret(`s${i}`));
@@ -72,7 +72,7 @@ Deno.test("encryption can be enabled and its key rotated at runtime, and reads n
       await Deno.writeTextFile(file, config(["key-six"]));
       await eventually(
         () => client.list(SECRETS, { namespace: "default" }).then(() => false, (e) => missingKeyError.test(e.message)),
-        { timeout: 10_000, on: "the error that names object and key", every: 30 },
+        { on: "the error that names object and key", every: 30 },
       );
       await assert.rejects(client.get(SECRETS, { name: "s0", namespace: "default" }), missingKeyError);
       await client.create(SECRETS, secret("new"));

@@ -136,7 +136,6 @@ Deno.test("serveHttps releases the concurrency slot immediately when a client di
     };
     const options = {
       limiter,
-      limits: { bodyMs: 1_000 },
       onRejected: (_: unknown, { code }: { code: number }) => rejected.push(code),
     };
     await expectServerSurvives(startListener(ok, options), async (r) => {

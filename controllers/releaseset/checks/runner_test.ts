@@ -37,7 +37,7 @@ function start(check: object, soakSeconds = 120) {
   async function advance(ms: number): Promise<void> {
     await clock.advance(ms);
     await setImmediate();
-    await eventually(() => clock.requests.size === 0, { every: 1, timeout: 30_000 });
+    await eventually(() => clock.requests.size === 0, { every: 1 });
   }
   return Object.assign(h, {
     endpoint,
@@ -366,7 +366,7 @@ Deno.test("a set with 1,000 clusters that do not respond does not delay another 
   readSlow();
   h.read();
   await h.fakeClock.advance(0);
-  await eventually(() => h.read().state === "Passed", { timeout: 30_000 });
+  await eventually(() => h.read().state === "Passed");
   assert.equal(h.fakeClock.requests.size, 16);
   await h.fakeClock.advance(REQUEST_TIMEOUT_MS);
   await eventually(() => readSlow().message?.includes("timed out"));

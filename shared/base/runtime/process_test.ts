@@ -3,6 +3,7 @@ import { EventEmitter } from "node:events";
 import { captureLogger } from "../../../tests/support/base/mod.ts";
 import { createMetrics, parseListenAddress, serveHealth, stopOnSignals } from "./mod.ts";
 import { FakeClock } from "../../../tests/support/base/fake_clock.ts";
+import { sendRequest } from "../net/mod.ts";
 
 Deno.test("createMetrics() reuses metrics by name and exports them in the Prometheus text format", async () => {
   const metrics = createMetrics();
@@ -35,8 +36,8 @@ Deno.test("serveHealth() serves metrics, liveness and readiness", async () => {
     unhealthy: () => broken,
   });
   const get = async (path: string, method = "GET") => {
-    const response = await fetch(`http://${server.address}${path}`, { method });
-    return `${response.status} ${(await response.text()).trim()}`;
+    const response = await sendRequest(`http://${server.address}${path}`, { method });
+    return `${response.status} ${response.text.trim()}`;
   };
   try {
     assert.equal(await get("/healthz"), "200 ok");

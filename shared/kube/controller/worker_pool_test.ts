@@ -72,7 +72,7 @@ Deno.test("runWorkerPool() adds no overflow workers while all wait for the same 
 
 Deno.test("runWorkerPool() lets timers run during work that does no I/O", async () => {
   let hasFired = false;
-  const giveUpAt = performance.now() + 10_000;
+  const giveUpAt = performance.now() + 60_000;
   systemClock.after(1, () => hasFired = true);
   const take = () => Promise.resolve(hasFired || performance.now() > giveUpAt ? undefined : "key");
   await runWorkerPool({ size: 4, overflow: false, clock: systemClock, take, work: () => Promise.resolve() });

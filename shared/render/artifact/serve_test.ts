@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { putDirectory } from "../../../tests/support/render/directory.ts";
 import { listArtifact } from "../pipeline/mod.ts";
 import { ArtifactError, artifactPath, createArtifactHandler, DiskArtifactStore } from "./mod.ts";
+import { type RequestOptions, sendRequest } from "../../base/net/mod.ts";
 
 async function withStore(run: (fixture: { dir: string; digest: string; store: DiskArtifactStore }) => Promise<void>) {
   const dir = await mkdtemp(join(tmpdir(), "convoy-serve-"));
@@ -59,11 +60,7 @@ Deno.test("a store downloads a missing artifact once for concurrent readers", ()
 Deno.test("the artifact endpoint requires GET, the access key and a known digest, and ignores other paths", () =>
   withStore(async ({ store, digest }) => {
     await withArtifactServer(store, async (base) => {
-      const status = async (path: string, init: RequestInit = {}) => {
-        const response = await fetch(base + path, init);
-        await response.body?.cancel();
-        return response.status;
-      };
+      const status = async (path: string, options?: RequestOptions) => (await sendRequest(base + path, options)).status;
       const headers = { authorization: "Bearer key1" };
       assert.equal(await status(artifactPath(digest)), 401);
       assert.equal(await status(artifactPath(digest), { headers: { authorization: "Bearer key2" } }), 401);

@@ -174,9 +174,10 @@ for (const kind of ["h2", "h1", "http"] as const) {
     const abort = new AbortController();
     const server = await serve(kind, (request, response) => {
       response.writeHead(200, { "content-type": "application/json", "content-length": "100" });
-      response.write('{"half":');
-      if (request.method === "DELETE") abort.abort(new Error("enough"));
-      else setTimeout(() => server[Symbol.asyncDispose](), 10);
+      response.write('{"half":', () => {
+        if (request.method === "DELETE") abort.abort(new Error("enough"));
+        else setTimeout(() => server[Symbol.asyncDispose](), 10);
+      });
     });
     const client = createKubeClient(connect(server.url));
     await assert.rejects(client.raw({ method: "DELETE", path: "/x", signal: abort.signal }), /enough/);
