@@ -1,11 +1,12 @@
 /** Serves an API handler over TLS with HTTP/1.1 and HTTP/2, and authenticates each request. @module */
-import { createSecureServer, type Http2SecureServer } from "node:http2";
+import { createSecureServer } from "node:http2";
 import { failure, StatusError } from "../../shared/kube/client/mod.ts";
 import {
   type Clock,
   guardHttp2Sessions,
   type Logger,
   silentLogger,
+  startListening,
   systemClock,
 } from "../../shared/base/runtime/mod.ts";
 import {
@@ -95,7 +96,7 @@ export async function serveHttps(options: HttpsOptions): Promise<HttpsServer> {
     pipeline.clock,
     pipeline.limits.bodyMs,
   );
-  const port = await listen(server, hostname, options.port ?? 0);
+  const { port } = await startListening(server, hostname, options.port ?? 0);
   server.on("error", (error) => pipeline.logger.error("The API server's listening socket failed", error));
   const host = hostname.includes(":") ? `[${hostname}]` : hostname;
   return {
@@ -129,18 +130,6 @@ function protocolLimits(maxConcurrentStreams: number) {
     streamResetBurst: 3_000,
     streamResetRate: 300,
   };
-}
-
-function listen(server: Http2SecureServer, hostname: string, port: number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const onError = (error: Error) =>
-      reject(new Error(`Cannot listen on ${hostname}:${port}: ${error.message}`, { cause: error }));
-    server.once("error", onError);
-    server.listen(port, hostname, () => {
-      server.off("error", onError);
-      resolve((server.address() as { port: number }).port);
-    });
-  });
 }
 
 /** Authenticates and admits each request, passes it to the handler and writes the response. */

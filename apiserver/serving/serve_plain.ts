@@ -1,9 +1,9 @@
 /** Serves an API handler over plain HTTP/1.1, for a proxy that terminates TLS. @module */
-import { once } from "node:events";
 import { createServer } from "node:http";
-import type { AddressInfo, Socket } from "node:net";
+import type { Socket } from "node:net";
 import type { HttpsOptions } from "./options.ts";
 import { RequestPipeline } from "./serve.ts";
+import { startListening } from "../../shared/base/runtime/mod.ts";
 
 export interface PlainServer {
   port: number;
@@ -35,9 +35,7 @@ export async function servePlainHttp(options: Omit<HttpsOptions, "server" | "cli
     sockets.add(socket);
     socket.on("close", () => sockets.delete(socket));
   });
-  await once(server.listen(port, hostname), "listening").catch((cause) => {
-    throw new Error(`Cannot listen on ${hostname}:${port}: ${cause.message}`, { cause });
-  });
+  const bound = await startListening(server, hostname, port);
   server.on("error", (error) => pipeline.logger.error("The web UI's listening socket failed", error));
   async function waitAtMost(promise: Promise<unknown>, ms: number): Promise<void> {
     const timeout = Promise.withResolvers<void>();
@@ -45,7 +43,7 @@ export async function servePlainHttp(options: Omit<HttpsOptions, "server" | "cli
     await Promise.race([promise, timeout.promise]).finally(cancel);
   }
   return {
-    port: (server.address() as AddressInfo).port,
+    port: bound.port,
     async close() {
       pipeline.stop();
       const closed = new Promise((resolve) => server.close(resolve));

@@ -11,6 +11,7 @@ import {
 import { parseRequest } from "../generic/mod.ts";
 import { isCrossSite } from "./cross_site.ts";
 import { isUiPath, SECURITY_HEADERS, serveStaticFile } from "./static_files.ts";
+import { serveLoopback } from "./serve_loopback.ts";
 
 export interface LoopbackUiOptions {
   /** Connection to the API server. The caller closes it. */
@@ -93,19 +94,12 @@ export function startLoopbackUi({ transport, port = 0, namespace }: LoopbackUiOp
     const status = toStatus(error);
     return Response.json(status, { status: status.code, headers: SECURITY_HEADERS });
   };
-  let server: Deno.HttpServer<Deno.NetAddr>;
-  try {
-    server = Deno.serve({ hostname: "127.0.0.1", port, onListen() {}, onError }, handle);
-  } catch (cause) {
-    throw new Error(`Cannot listen on 127.0.0.1:${port}: ${(cause as Error).message}; choose another --port`, {
-      cause,
-    });
-  }
+  const server = serveLoopback(port, handle, onError);
   return {
-    url: `http://127.0.0.1:${server.addr.port}/ui/#token=${token}`,
+    url: `http://127.0.0.1:${server.port}/ui/#token=${token}`,
     async close() {
       stop.abort();
-      await server.shutdown();
+      await server.close();
     },
   };
 }

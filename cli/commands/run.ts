@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander";
-import { createLogger, stopOnSignals } from "../../shared/base/runtime/mod.ts";
+import { createLogger, logFileShortages, stopOnSignals } from "../../shared/base/runtime/mod.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { startProcess } from "../run/process.ts";
 import { addAccessFlags } from "../run/access_options.ts";
@@ -137,6 +137,7 @@ export function addRun(program: Command, print: Print): void {
       const options = completeRunOptions(flags);
       const logger = createLogger({ format: options.logFormat, level: options.logLevel });
       const stop = stopOnSignals({ logger, timeoutMs: options.shutdownDelayMs + 10_000 });
+      logFileShortages(logger);
       try {
         const running = await startProcess(options, { logger, signal: stop.signal });
         print(JSON.stringify(running.ready));

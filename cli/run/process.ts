@@ -2,9 +2,13 @@
 import { createKubeClient, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { type Environment, findCertFileProblem } from "../../shared/base/net/mod.ts";
 import {
+  canOpenFiles,
   type Clock,
   createMetrics,
+  findImportProblem,
   type Logger,
+  OUT_OF_FILES,
+  raiseOpenFileLimit,
   serveHealth,
   sleep,
   systemClock,
@@ -51,6 +55,7 @@ export async function startProcess(
     env?: Environment;
   },
 ): Promise<RunningProcess> {
+  raiseOpenFileLimit();
   const warning = findCertFileProblem(env);
   if (warning) logger.info("The CA certificates in SSL_CERT_FILE are not trusted", { warning });
   await Deno.mkdir(options.dataDir, { recursive: true, mode: 0o700 }).catch((cause) => {
@@ -87,6 +92,7 @@ export async function startProcess(
         listen: options.metricsListen,
         metrics: ctx.metrics,
         notReady,
+        unhealthy: () => [canOpenFiles() ? [] : OUT_OF_FILES, findImportProblem() ?? []].flat(),
         handlers: [(request, response) => loops?.serveArtifact(request, response) ?? Promise.resolve(false)],
       });
       cleanups.push(() => health.close());

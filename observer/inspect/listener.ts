@@ -1,9 +1,9 @@
 /** Serves the requests of API servers in other processes, over HTTP/2 with mutual TLS. @module */
 import { once } from "node:events";
 import { createSecureServer, type IncomingHttpHeaders, type ServerHttp2Stream } from "node:http2";
-import type { AddressInfo, Socket } from "node:net";
+import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { guardHttp2Sessions, type Logger, parseListenAddress } from "../../shared/base/runtime/mod.ts";
+import { guardHttp2Sessions, type Logger, parseListenAddress, startListening } from "../../shared/base/runtime/mod.ts";
 import { failure, StatusError } from "../../shared/kube/client/mod.ts";
 import { type InspectKeys, type Inspector, parseInspectPath } from "../../shared/role/mod.ts";
 
@@ -49,10 +49,10 @@ export async function startListener(
     );
   });
   const { host, port } = parseListenAddress(listen);
-  await once(server.listen(port, host), "listening");
+  const bound = await startListening(server, host, port);
   server.on("error", (error) => logger.error("The listening socket failed", error));
   return {
-    port: (server.address() as AddressInfo).port,
+    port: bound.port,
     async close() {
       const closed = new Promise((resolve) => server.close(resolve));
       for (const socket of sockets) socket.destroy();

@@ -8,6 +8,7 @@ import { isObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
 import { readSecret, SecretValues, SourceFailure } from "../common/mod.ts";
 import { parseDocuments, YamlError } from "../../../shared/base/yaml/mod.ts";
+import { importLazily } from "../../../shared/base/runtime/mod.ts";
 
 /** Maximum size of a provenance file, in bytes. */
 export const MAX_PROVENANCE = 2 ** 20;
@@ -36,7 +37,7 @@ export async function openKeyring(
   const secret = await readSecret(client, { namespace, name: secretRef.name }, "spec.verify.secretRef", signal);
   const values = new SecretValues(secret);
   // Load openpgp on demand because it is large and rarely needed.
-  const pgp = await import("openpgp");
+  const pgp = await importLazily(() => import("openpgp"));
   const verificationKeys: Awaited<ReturnType<typeof pgp.readKeys>> = [];
   for (const name of values.keys()) {
     const text = values.get(name)!;

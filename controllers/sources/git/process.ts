@@ -7,6 +7,7 @@ import type { Readable, Writable } from "node:stream";
 import { type Environment, formatByteLimit } from "../../../shared/base/net/mod.ts";
 import { diskFullFailure, SourceFailure } from "../common/mod.ts";
 import { readFileSync } from "node:fs";
+import { OUT_OF_FILES } from "../../../shared/base/runtime/mod.ts";
 
 export interface GitOptions {
   cwd: string;
@@ -57,6 +58,11 @@ function start(program: string, args: readonly string[], options: GitOptions, tr
     detached: true,
     stdio: ["pipe", "pipe", "pipe", ...(trace ? ["pipe" as const] : [])],
   }) as Child;
+  // Without file descriptors, the child has no streams and emits an error that would end this process.
+  if (!child.stdin) {
+    child.once("error", () => {});
+    throw new SourceFailure("FetchFailed", `Cannot fetch: ${program} cannot be started, because ${OUT_OF_FILES}`);
+  }
   const kill = () => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");

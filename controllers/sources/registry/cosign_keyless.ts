@@ -7,6 +7,7 @@ import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { type SecretValues, SourceFailure } from "../common/mod.ts";
 import { type Bundle, readJson, SIGNATURE, type TrustPolicy } from "./cosign.ts";
+import { importLazily } from "../../../shared/base/runtime/mod.ts";
 
 /** A trusted signer, as identified by the signing certificate. */
 export interface Identity {
@@ -31,9 +32,9 @@ export async function trustIdentities(values: SecretValues, identities: readonly
   if (text === undefined) throw values.missing(ROOT);
   // Load the Sigstore libraries on demand because they are large and rarely needed.
   const [{ toSignedEntity, toTrustMaterial, Verifier }, { bundleFromJSON }, { TrustedRoot }] = await Promise.all([
-    import("@sigstore/verify"),
-    import("@sigstore/bundle"),
-    import("@sigstore/protobuf-specs"),
+    importLazily(() => import("@sigstore/verify")),
+    importLazily(() => import("@sigstore/bundle")),
+    importLazily(() => import("@sigstore/protobuf-specs")),
   ]);
   let verifier: InstanceType<typeof Verifier>;
   try {

@@ -3,6 +3,7 @@ import type { Buffer } from "node:buffer";
 import { once } from "node:events";
 import net from "node:net";
 import { type ConnectOptions, openSocket } from "./connect.ts";
+import { startListening } from "../runtime/mod.ts";
 
 export interface PolicyProxy {
   /** The proxy's URL. It contains the password, which keeps other local programs out. */
@@ -43,10 +44,10 @@ export async function startPolicyProxy(getOptions: (destination: URL) => Connect
   }
 
   const listener = net.createServer({ noDelay: true }, (client) => serve(track(client)).catch(() => client.destroy()));
-  await once(listener.listen(0, "127.0.0.1"), "listening");
+  const { port } = await startListening(listener, "127.0.0.1", 0);
   listener.on("error", () => {});
   return {
-    url: `socks5h://convoy:${password}@127.0.0.1:${(listener.address() as net.AddressInfo).port}`,
+    url: `socks5h://convoy:${password}@127.0.0.1:${port}`,
     takeFailure() {
       const taken = failure;
       failure = undefined;

@@ -5,6 +5,7 @@ import { delimiter, join } from "node:path";
 import process from "node:process";
 import tls from "node:tls";
 import type { Environment } from "./proxy.ts";
+import { isOutOfFiles } from "../runtime/mod.ts";
 
 /** Like Go, Convoy reads these directories unless SSL_CERT_DIR is set. */
 const DEFAULT_DIRECTORIES = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
@@ -64,7 +65,9 @@ function readFiles(files: Paths, directories: Paths): string[] {
 function orEmpty(read: () => string[]): string[] {
   try {
     return read();
-  } catch {
+  } catch (error) {
+    // The incomplete bundle would be cached.
+    if (isOutOfFiles(error)) throw error;
     return [];
   }
 }

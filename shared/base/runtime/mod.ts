@@ -15,3 +15,6 @@ export { trimSurrounding, trimTrailing } from "./trim.ts";
 export { guardHttp2Sessions } from "./http2_guard.ts";
 export { getScriptUrl, IS_BUNDLED, listAssets, readAsset } from "./assets.ts";
 export { type CpuTime, cpuTimeBetween, readCpuTime } from "./cpu_time.ts";
+export { canOpenFiles, isOutOfFiles, logFileShortages, OUT_OF_FILES, raiseOpenFileLimit } from "./open_files.ts";
+export { startListening } from "./start_listening.ts";
+export { findImportProblem, importLazily } from "./import_lazily.ts";

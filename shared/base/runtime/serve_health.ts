@@ -1,7 +1,7 @@
 /** Serves `/metrics`, `/healthz` and `/readyz` over plain HTTP. @module */
 import http, { type IncomingMessage, type ServerResponse } from "node:http";
-import type { AddressInfo } from "node:net";
 import type { Metrics } from "./metrics.ts";
+import { startListening } from "./start_listening.ts";
 
 interface HealthServerOptions {
   /** The listen address as `HOST:PORT`. Port 0 selects a free port. An IPv6 host must be in brackets. */
@@ -45,14 +45,7 @@ export async function serveHealth(options: HealthServerOptions): Promise<HealthS
       respond(500, "internal error\n");
     }
   });
-  await new Promise<void>((resolve, reject) => {
-    server.once(
-      "error",
-      (error) => reject(new Error(`Cannot listen on ${options.listen}: ${error.message}`, { cause: error })),
-    );
-    server.listen(port, host, resolve);
-  });
-  const bound = server.address() as AddressInfo;
+  const bound = await startListening(server, host, port);
   return {
     address: `${bound.family === "IPv6" ? `[${bound.address}]` : bound.address}:${bound.port}`,
     close: () =>

@@ -1,6 +1,7 @@
 /** Decrypts SOPS data keys with age identities. @module */
 import { SopsError } from "./error.ts";
 import type { SopsMetadata } from "./metadata.ts";
+import { importLazily } from "../../base/runtime/mod.ts";
 
 /** Recipients are truncated in messages, because post-quantum ones are about 2,000 characters long. */
 const MAX_RECIPIENT_LENGTH = 70;
@@ -24,7 +25,7 @@ export class AgeIdentities {
 
   /** Decrypts a file's data key. Returns undefined if no identity matches. @throws SopsError */
   async tryDecrypt({ age }: SopsMetadata): Promise<Uint8Array | undefined> {
-    const { armor, Decrypter } = await import("age-encryption");
+    const { armor, Decrypter } = await importLazily(() => import("age-encryption"));
     const recipients = await (this.#recipients ??= this.#deriveRecipients());
     for (const { recipient, enc } of age) {
       const identity = recipients.get(recipient);
@@ -45,7 +46,7 @@ export class AgeIdentities {
   }
 
   async #deriveRecipients(): Promise<Map<string, string>> {
-    const { identityToRecipient } = await import("age-encryption");
+    const { identityToRecipient } = await importLazily(() => import("age-encryption"));
     return new Map(
       await Promise.all(
         this.#identities.map(async (identity) => {

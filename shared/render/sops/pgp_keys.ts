@@ -2,6 +2,7 @@
 import type { PrivateKey } from "openpgp";
 import { SopsError } from "./error.ts";
 import type { SopsMetadata } from "./metadata.ts";
+import { importLazily } from "../../base/runtime/mod.ts";
 
 const BEGIN = "-----BEGIN PGP PRIVATE KEY BLOCK-----";
 /** A data key has 32 bytes, so a larger message is corrupt. */
@@ -17,7 +18,7 @@ export class PgpKeys {
   async tryDecrypt({ pgp: recipients }: SopsMetadata): Promise<Uint8Array | undefined> {
     if (recipients.length === 0 || Object.keys(this.texts).length === 0) return undefined;
     // Load openpgp on demand because it is large and rarely needed.
-    const pgp = await import("openpgp");
+    const pgp = await importLazily(() => import("openpgp"));
     const { keys } = await (this.#parsed ??= this.#parse());
     let problem: string | undefined;
     for (const { fingerprint, enc } of recipients) {
@@ -51,7 +52,7 @@ export class PgpKeys {
   }
 
   async #parse() {
-    const pgp = await import("openpgp");
+    const pgp = await importLazily(() => import("openpgp"));
     const keys = [];
     const invalid = [];
     for (const [name, text] of Object.entries(this.texts)) {

@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { LRUCache } from "lru-cache";
 import { canonicalJson, isObject, parseJson, stringifyJson } from "../../base/json/mod.ts";
 import { type PluginAllowlist, type Program, ProgramError, runProgram } from "../../base/programs/mod.ts";
-import { type Clock, limitEntries, type Logger, Semaphore } from "../../base/runtime/mod.ts";
+import { type Clock, importLazily, limitEntries, type Logger, Semaphore } from "../../base/runtime/mod.ts";
 import { CREDENTIALS, readCredentials } from "./credentials.ts";
 import { KeyServiceError } from "./error.ts";
 import { AgeIdentities } from "./identities.ts";
@@ -90,7 +90,7 @@ export class SopsProgram {
     namespace: string,
     signal: AbortSignal,
   ): Promise<Uint8Array> {
-    const { generateIdentity, identityToRecipient } = await import("age-encryption");
+    const { generateIdentity, identityToRecipient } = await importLazily(() => import("age-encryption"));
     const { clock, logger } = this.deps;
     const timeout = new AbortController();
     using cleanup = new DisposableStack();

@@ -5,7 +5,14 @@
 import { Worker } from "node:worker_threads";
 import { EngineFailure } from "./failure.ts";
 import type { FromWorker, ToWorker } from "./worker.ts";
-import { type Clock, cpuTimeBetween, readCpuTime, Semaphore } from "../../../base/runtime/mod.ts";
+import {
+  canOpenFiles,
+  type Clock,
+  cpuTimeBetween,
+  OUT_OF_FILES,
+  readCpuTime,
+  Semaphore,
+} from "../../../base/runtime/mod.ts";
 
 interface PoolOptions {
   program: URL;
@@ -35,6 +42,8 @@ export const IDLE_MS = 30_000;
 /** A job waits this long for a busy worker before it starts another. One worker suffices for a burst of small jobs. */
 export const EXTRA_WORKER_MS = 2_000;
 
+/** The file descriptors that a new worker needs, with a margin for those that others open while it starts. */
+const WORKER_FILES = 16;
 /** The shortest time between two checks of a job's CPU time. */
 const MIN_CHECK_MS = 100;
 
@@ -184,6 +193,8 @@ export class EnginePool {
     const module = await this.#module;
     const memory = await this.options.memory();
     if (this.#closed) throw closedError();
+    // Deno aborts the process if it cannot create the event loop of a worker.
+    if (!canOpenFiles(WORKER_FILES)) throw new Error(`Cannot start a render engine: ${OUT_OF_FILES}`);
     const worker = new EngineWorker(this.options.program, this.#environment, this.options.clock);
     this.#all.add(worker);
     try {
@@ -222,7 +233,8 @@ class EngineWorker {
   }
 
   async start(module: WebAssembly.Module, memory: Uint8Array<ArrayBuffer>): Promise<void> {
-    await this.#send({ module, memory, environment: this.environment }, [memory.buffer]);
+    const { buffer, byteOffset, length } = memory;
+    await this.#send({ module, memory: { buffer, byteOffset, length }, environment: this.environment }, [buffer]);
   }
 
   async run(
@@ -235,9 +247,10 @@ class EngineWorker {
     const stop = () => this.#fail(signal!.reason);
     signal?.addEventListener("abort", stop);
     try {
-      const response = await this.#send({ job, maxOutputBytes, maxMemoryBytes });
+      const { buffer } = new Uint8Array(job);
+      const response = await this.#send({ job: buffer, maxOutputBytes, maxMemoryBytes }, [buffer]);
       if ("needsMemory" in response) return undefined;
-      if ("output" in response) return response;
+      if ("output" in response) return { ...response, output: new Uint8Array(response.output) };
       throw new EngineFailure("TooLarge", `the render output exceeds ${maxOutputBytes / 2 ** 20} MiB`);
     } finally {
       cancelLimit();

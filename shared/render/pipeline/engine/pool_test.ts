@@ -4,9 +4,10 @@ import { EnginePool, EXTRA_WORKER_MS, IDLE_MS } from "./pool.ts";
 
 /** Stands in for the engines. It returns each job, except that it never finishes an empty one. */
 const PROGRAM = `import { parentPort } from "node:worker_threads";
-parentPort.on("message", ({ module, job }) => {
+parentPort.on("message", ({ module, memory, job }) => {
+  if (ArrayBuffer.isView(memory ?? job)) throw new Error("a typed array takes seconds to receive");
   if (module) parentPort.postMessage({ ready: true });
-  else if (job.length > 0) parentPort.postMessage({ output: job, memoryBytes: 0 });
+  else if (job.byteLength > 0) parentPort.postMessage({ output: job, memoryBytes: 0 });
 });`;
 
 function createPool(hasSpareCores = false) {

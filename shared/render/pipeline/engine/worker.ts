@@ -1,6 +1,8 @@
 /**
  * The worker script, which receives the compiled module and then runs one job at a time. It has few imports,
  * because `deno task build` embeds it as a separate script.
+ *
+ * Messages carry ArrayBuffers. Deno searches each message for ports, and would visit every byte of a typed array.
  * @module
  */
 import { parentPort } from "node:worker_threads";
@@ -8,19 +10,19 @@ import { Wasi } from "./wasi.ts";
 
 interface Setup {
   module: WebAssembly.Module;
-  memory: Uint8Array<ArrayBuffer>;
+  memory: { buffer: ArrayBuffer; byteOffset: number; length: number };
   environment: Record<string, string>;
 }
 
 /** A message to a worker. The first carries the module and its initial memory, and the rest carry jobs. */
 export type ToWorker =
   | Setup
-  | { job: Uint8Array; maxOutputBytes: number; maxMemoryBytes: number };
+  | { job: ArrayBuffer; maxOutputBytes: number; maxMemoryBytes: number };
 
 /** A worker's response to one message. After `crashed` or `needsMemory`, the worker must be discarded. */
 export type FromWorker =
   | { ready: true }
-  | { output: Uint8Array; memoryBytes: number }
+  | { output: ArrayBuffer; memoryBytes: number }
   | { tooLarge: number }
   | { needsMemory: true }
   | { crashed: string };
@@ -61,7 +63,7 @@ async function start({ module, memory, environment }: Setup): Promise<void> {
   wasi = new Wasi(environment, checkMemory);
   const instance = await WebAssembly.instantiate(module, wasi.imports(module));
   program = instance.exports as unknown as Program;
-  new Uint8Array(program.memory.buffer).set(memory);
+  new Uint8Array(program.memory.buffer).set(new Uint8Array(memory.buffer, memory.byteOffset, memory.length));
   // Detaching frees the buffer without waiting for a garbage collection.
   memory.buffer.transfer(0);
   wasi.attach(program.memory);
@@ -77,8 +79,8 @@ function run(job: Uint8Array, maxOutputBytes: number): void {
   const result = BigInt.asUintN(64, program.run());
   const size = Number(result & 0xffffffffn);
   if (size > maxOutputBytes) return port.postMessage({ tooLarge: size });
-  const output = new Uint8Array(program.memory.buffer, Number(result >> 32n), size).slice();
-  port.postMessage({ output, memoryBytes: program.memory.buffer.byteLength }, [output.buffer]);
+  const output = new Uint8Array(program.memory.buffer, Number(result >> 32n), size).slice().buffer;
+  port.postMessage({ output, memoryBytes: program.memory.buffer.byteLength }, [output]);
 }
 
 port.on("message", async (data) => {
@@ -86,7 +88,7 @@ port.on("message", async (data) => {
     if ("module" in data) await start(data);
     else {
       maxMemoryBytes = data.maxMemoryBytes;
-      run(data.job, data.maxOutputBytes);
+      run(new Uint8Array(data.job), data.maxOutputBytes);
     }
   } catch (error) {
     if (error instanceof NeedsMemory) return port.postMessage({ needsMemory: true });

@@ -18,6 +18,7 @@ for (const [template, getLimits] of [
   [nest("until 5000"), () => ({ timeoutMs: 3_600_000, signal: AbortSignal.timeout(500) })],
   // This loop allocates nothing, so the engine never calls its host.
   ["{{ $list := until 200 }}" + nest("$list"), () => ({ timeoutMs: 300 })],
+  ["{{ $all := until 200 }}" + nest("$all"), () => ({ timeoutMs: 3_600_000, signal: AbortSignal.timeout(500) })],
 ]) {
   await render("a: " + template.length);
   assert.equal(countThreads(), 1);

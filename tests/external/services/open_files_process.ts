@@ -1,0 +1,96 @@
+/** A process with every kind of listener. It runs the steps that the test sends, and prints their results. @module */
+import { closeSync, openSync } from "node:fs";
+import { connect } from "node:net";
+import process from "node:process";
+import { createInterface } from "node:readline";
+import { startLoopbackUi } from "../../../apiserver/ui/mod.ts";
+import { startProcess } from "../../../cli/run/process.ts";
+import { completeRunOptions } from "../../../cli/run/run_options.ts";
+import { runGit } from "../../../controllers/sources/git/process.ts";
+import { startListener } from "../../../observer/inspect/listener.ts";
+import { startPolicyProxy, systemRoots } from "../../../shared/base/net/mod.ts";
+import { importLazily, logFileShortages, silentLogger, stopOnSignals } from "../../../shared/base/runtime/mod.ts";
+import { kubeconfigFileTransport } from "../../../shared/kube/client/mod.ts";
+import { createEngines } from "../../../shared/render/pipeline/engine/mod.ts";
+import type { InspectKeys } from "../../../shared/role/mod.ts";
+import { createSelfSignedServer } from "../../support/base/certs.ts";
+
+const [dataDir = "", uiPort = "", testPort = ""] = Deno.args;
+const logger = silentLogger;
+const { signal } = stopOnSignals({ logger });
+const files: number[] = [];
+
+/** Sets the limits as a compiled binary can inherit them. Deno itself has already raised the soft limit. */
+function lowerLimits(): void {
+  const [library, resource] = Deno.build.os === "linux" ? ["libc.so.6", 7] : ["/usr/lib/libSystem.B.dylib", 8];
+  const { setrlimit } = Deno.dlopen(library, { setrlimit: { parameters: ["i32", "buffer"], result: "i32" } }).symbols;
+  if (setrlimit(resource, BigUint64Array.of(128n, 512n)) !== 0) throw new Error("Cannot lower the limits");
+}
+
+async function listen(): Promise<Record<string, number>> {
+  const options = completeRunOptions({
+    role: ["apiserver", "simcluster"],
+    listen: "127.0.0.1:0",
+    uiListen: `127.0.0.1:${uiPort}`,
+    metricsListen: "127.0.0.1:0",
+    issue: [],
+    dataDir,
+    simclusters: "1",
+    resync: "600",
+    logFormat: "text",
+    logLevel: "error",
+  });
+  const { ready } = await startProcess(options, { logger, signal });
+  const { cert, key } = await createSelfSignedServer("127.0.0.1");
+  const keys = { "ca.crt": cert, "server.crt": cert, "server.key": key } as InspectKeys;
+  const findPort = (text: string): number => Number(/127\.0\.0\.1:(\d+)/.exec(text)![1]);
+  return {
+    api: findPort(ready.url!),
+    metrics: findPort(ready.metrics!),
+    ui: Number(uiPort),
+    simcluster: findPort(await Deno.readTextFile(Object.values(ready.simclusters!)[0]!)),
+    inspect: (await startListener("127.0.0.1:0", keys, () => Promise.reject(new Error("unused")), logger)).port,
+    proxy: findPort((await startPolicyProxy(() => ({}))).url),
+    loopbackUi: findPort(startLoopbackUi({ transport: await kubeconfigFileTransport(ready.kubeconfig!) }).url),
+  };
+}
+
+/** Returns the highest descriptor. */
+function exhaust(): number {
+  try {
+    while (true) files.push(openSync("/dev/null", "r"));
+  } catch {
+    return Math.max(...files);
+  }
+}
+
+async function importModule(name: string, beforeImport: () => void = () => {}): Promise<string> {
+  const module = await importLazily(() => {
+    beforeImport();
+    return import(`${dataDir}/${name}.js`);
+  });
+  return module.default;
+}
+
+const steps = {
+  listen,
+  exhaust,
+  freeOne: () => closeSync(files.pop()!),
+  freeAll: () => files.splice(0).forEach((file) => closeSync(file)),
+  log: () => new Promise((resolve) => logFileShortages({ ...logger, info() {}, error: resolve })),
+  git: async () =>
+    String((await runGit(["version"], { cwd: dataDir, config: "/dev/null", protocols: "", signal })).stdout),
+  roots: () => systemRoots({ SSL_CERT_DIR: dataDir }),
+  import: () => importModule("first"),
+  importWhileExhausting: () => importModule("second", exhaust),
+  render: () => createEngines().kustomize({ files: [], path: "." }),
+};
+export type Step = keyof typeof steps;
+
+for (const name of ["first", "second"]) Deno.writeTextFileSync(`${dataDir}/${name}.js`, 'export default "imported";');
+lowerLimits();
+// Each read of the standard input would take a descriptor.
+for await (const step of createInterface({ input: connect(Number(testPort), "127.0.0.1") })) {
+  console.log(JSON.stringify(await Promise.try<unknown, []>(steps[step as Step]).catch(String) ?? null));
+}
+process.exit();
