@@ -9,7 +9,6 @@ import { controlPlaneProgram, goProgram, kubectl } from "../external/kube/binari
 import { eventually } from "../support/base/mod.ts";
 import { run, SEARCH_PATH } from "../support/node/run.ts";
 import { runConvoy } from "../harness/run_convoy.ts";
-import { cachedBundle } from "./harness/bundle.ts";
 import { type Guide, startGuide } from "./harness/guide.ts";
 import {
   createNetwork,
@@ -24,6 +23,7 @@ import {
 import { testOutages } from "./tunnel/outage.ts";
 import { TunnelPod } from "./tunnel/pod.ts";
 import { startHub, startTarget, type TargetSite, WAIT } from "./tunnel/sites.ts";
+import { bundledConvoy } from "../support/programs/convoy.ts";
 
 const NAME = "guide: reach a cluster behind a firewall";
 const dir = Deno.env.get("CONVOY_TUNNEL_TEST_DIR");
@@ -37,7 +37,7 @@ Deno.test(missing ? `${NAME} (needs ${missing})` : NAME, { ignore: missing !== u
     goProgram("etcd"),
     goProgram("kwok"),
     kubectl(),
-    cachedBundle(),
+    bundledConvoy(),
   ]);
   const temporary = await Deno.makeTempDir({ prefix: "convoy-tunnel-" });
   const { success, stdout, stderr } = await new Deno.Command("unshare", {

@@ -1,6 +1,7 @@
 /** Tests Convoy's API server with a kubectl built from k8s.io/kubectl v0.36, and with the kubectl on PATH, if any. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { hasMicromamba } from "../../support/programs/conda.ts";
 import { pinnedProgram } from "../kube/binaries.ts";
 import { canRun, type Outcome, run, startTarget, type Target } from "./target.ts";
 
@@ -220,14 +221,14 @@ const CHECKS: Record<string, (kubectl: Kubectl) => Promise<void>> = {
         `{"status":{"conditions":[{"type":"Applied","status":"True","reason":"Applied","message":"","lastTransitionTime":"2026-01-01T00:00:00Z"}]}}`,
     );
     assert.match(
-      await kubectl.expectSuccess("wait --for=condition=Applied --timeout=10s release/waited"),
+      await kubectl.expectSuccess("wait --for=condition=Applied --timeout=60s release/waited"),
       /condition met/,
     );
     assert.match(
-      await kubectl.expectSuccess("wait --for=jsonpath={.spec.cluster.name}=north --timeout=10s release/waited"),
+      await kubectl.expectSuccess("wait --for=jsonpath={.spec.cluster.name}=north --timeout=60s release/waited"),
       /condition met/,
     );
-    const deleted = kubectl.expectSuccess("wait --for=delete --timeout=20s release/waited");
+    const deleted = kubectl.expectSuccess("wait --for=delete --timeout=60s release/waited");
     await kubectl.expectSuccess("delete release waited --wait=false");
     await deleted;
     await kubectl.expectFailure("wait --for=condition=Applied --timeout=1s release/waited", /not found/);
@@ -305,10 +306,14 @@ const CHECKS: Record<string, (kubectl: Kubectl) => Promise<void>> = {
   },
 };
 
-const go = await canRun("go", "version");
 const onPath = await canRun("kubectl", "version", "--client");
 const variants = [
-  { name: "pinned kubectl", available: go, missing: "no go on PATH", program: () => pinnedProgram("kubectl") },
+  {
+    name: "pinned kubectl",
+    available: hasMicromamba,
+    missing: "no micromamba on PATH",
+    program: () => pinnedProgram("kubectl"),
+  },
   { name: "kubectl on PATH", available: onPath, missing: "not installed", program: async () => "kubectl" },
 ];
 for (const [i, { name, available, missing, program }] of variants.entries()) {

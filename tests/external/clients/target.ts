@@ -5,10 +5,10 @@
  * @module
  */
 import { join } from "node:path";
-import { convoyCommand } from "../../../cli/common/self.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { pinnedProgram } from "../kube/binaries.ts";
 import { startControlPlane } from "../kube/control_plane.ts";
+import { bundledConvoy } from "../../support/programs/convoy.ts";
 
 /** A server for the clients of one test file. */
 export interface Target {
@@ -60,7 +60,7 @@ export async function startTarget(flags: string[] = []): Promise<Target> {
   if (Deno.env.get("CONVOY_CLIENTS_JUDGE") === "1") return await startReferenceServer();
   const dir = await Deno.makeTempDir({ prefix: "convoy-clients-" });
   const [kubeconfig, view] = [join(dir, "kubeconfig"), join(dir, "view")];
-  const [program, ...args] = convoyCommand();
+  const [program, ...args] = await bundledConvoy();
   const child = new Deno.Command(program!, {
     args: [
       ...args,
@@ -101,7 +101,7 @@ export async function startTarget(flags: string[] = []): Promise<Target> {
 
 async function startReferenceServer(): Promise<Target> {
   const plane = await startControlPlane();
-  const [program, ...args] = convoyCommand();
+  const [program, ...args] = await bundledConvoy();
   const crds = await run(program!, [...args, "api", "crds"], {});
   const kubectl = await pinnedProgram("kubectl");
   const env = { KUBECONFIG: plane.kubeconfig, HOME: plane.dir };

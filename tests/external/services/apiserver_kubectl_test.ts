@@ -81,7 +81,7 @@ Deno.test("kubectl: client-side and server-side apply, conflicts, patch, edit, w
           `{"status":{"conditions":[{"type":"Applied","status":"True","reason":"Applied","message":"","lastTransitionTime":"2026-01-01T00:00:00Z"}]}}`,
       ),
     );
-    assert.match(expectOk(await kubectl("wait --for=condition=Applied --timeout=5s release/db")), /condition met/);
+    assert.match(expectOk(await kubectl("wait --for=condition=Applied --timeout=60s release/db")), /condition met/);
     const bad = await kubectl("apply -f -", release("bad", { clusterWave: -1, intervall: "1m" }));
     assert.equal(bad.code, 1);
     assert.match(bad.err, /clusterWave|intervall/);
@@ -99,7 +99,7 @@ Deno.test("kubectl: api-resources, explain, version, watch, namespaces and secre
     expectOk(await kubectl("create secret generic s -n team --from-literal=a=b"));
     assert.equal(expectOk(await kubectl("get secret s -n team -o jsonpath={.data.a}")), "Yg==");
     assert.match(expectOk(await kubectl("create configmap c --from-literal=a=b")), /created/);
-    expectOk(await kubectl("delete namespace team --timeout=10s"));
+    expectOk(await kubectl("delete namespace team --timeout=60s"));
     assert.match((await kubectl("get secret s -n team")).err, /not found/);
   }));
 

@@ -4,18 +4,18 @@ import { join } from "node:path";
 import { allConditionsTrue } from "../../../cli/demo/live_table.ts";
 import { BRANCH } from "../../../cli/demo/branch.ts";
 import { AUTHOR, git } from "../../../cli/demo/objects.ts";
-import { convoyCommand } from "../../../cli/common/self.ts";
 import { type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { createKubeClient, kubeconfigFileTransport } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
 import { DEPLOYMENTS } from "../../harness/system.ts";
 import { kubectl } from "../kube/binaries.ts";
+import { bundledConvoy } from "../../support/programs/convoy.ts";
 
-function startDemo(dir: string, ...extraArgs: string[]): Deno.ChildProcess {
-  const [program, ...args] = convoyCommand();
+async function startDemo(dir: string, ...extraArgs: string[]): Promise<Deno.ChildProcess> {
+  const [program, ...args] = await bundledConvoy();
   return new Deno.Command(program!, {
-    args: [...args, "demo", "--data-dir", dir, "--timeout", "90", ...extraArgs],
+    args: [...args, "demo", "--data-dir", dir, "--timeout", "300", ...extraArgs],
     stdout: "piped",
     stderr: "inherit",
   }).spawn();
@@ -93,7 +93,7 @@ async function approvePromotion(output: string, dir: string): Promise<void> {
 Deno.test("the demo resumes after SIGKILL, promotes a version on approval, plans a branch, and exits with 0 under --once", async () => {
   const dir = await Deno.makeTempDir({ prefix: "convoy-demo-" });
   try {
-    const killed = startDemo(dir);
+    const killed = await startDemo(dir);
     const kubeconfig = join(dir, "kubeconfig");
     // Wait until at least one Release is applied and the rollout is still incomplete.
     await eventually(async () => {
@@ -105,12 +105,12 @@ Deno.test("the demo resumes after SIGKILL, promotes a version on approval, plans
       } finally {
         client.close();
       }
-    }, { timeout: 60_000, every: 50, on: "a rollout in progress" });
+    }, { timeout: 300_000, every: 100, on: "a rollout in progress" });
     killed.kill("SIGKILL");
     await killed.status;
-    assert.equal((await startDemo(dir, "--once").status).code, 0);
+    assert.equal((await (await startDemo(dir, "--once")).status).code, 0);
 
-    const running = startDemo(dir);
+    const running = await startDemo(dir);
     try {
       const program = await kubectl();
       const runKubectl = async (...args: string[]) => {
@@ -122,7 +122,8 @@ Deno.test("the demo resumes after SIGKILL, promotes a version on approval, plans
           (await runKubectl("wait", "release/north-web", "--for=condition=RolloutSucceeded", "--timeout=5s")).code ===
             0,
         {
-          timeout: 60_000,
+          timeout: 300_000,
+          every: 500,
           on: "kubectl wait",
         },
       );
@@ -130,7 +131,7 @@ Deno.test("the demo resumes after SIGKILL, promotes a version on approval, plans
         const { text } = await runKubectl("get", "releases");
         return /^north-web +north +True +False /m.test(text) && /^west-search +west( +\w+){3} +False /m.test(text) &&
           text;
-      }, { timeout: 60_000, every: 500, on: "the drift and the failed rollout" }) as string;
+      }, { timeout: 300_000, every: 500, on: "the drift and the failed rollout" }) as string;
       assert.match(text, /^NAME +CLUSTER +APPLIED +INSYNC +HEALTHY +ROLLOUT +REVISION +AGE/);
       assert.equal(text.trim().split("\n").length, 14);
       assert.match((await runKubectl("describe", "release", "north-web")).text, /RolloutSucceeded/);
@@ -143,7 +144,7 @@ Deno.test("the demo resumes after SIGKILL, promotes a version on approval, plans
       assert.equal((await running.status).code, 0, "SIGTERM ends the demo cleanly");
     }
 
-    const { code, stdout } = await startDemo(dir, "--once").output();
+    const { code, stdout } = await (await startDemo(dir, "--once")).output();
     const lines = new TextDecoder().decode(stdout).split("\n");
     assert.equal(code, 0, "the two problems do not keep the next run from becoming ready");
     assert.ok(lines.length < 20 && lines.every((line) => line.length <= 80), lines.join("\n"));

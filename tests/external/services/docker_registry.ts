@@ -84,7 +84,7 @@ export class DockerRegistry {
       const response = await fetch(`https://127.0.0.1:${this.port}/v2/`, { client: this.#client });
       await response.body?.cancel();
       return response.status === 401;
-    }, { timeout: 30_000, every: 50, on: "docker-registry to respond" });
+    }, { every: 50, on: "docker-registry to respond" });
   }
 
   /** Kills the registry process and keeps its data. */

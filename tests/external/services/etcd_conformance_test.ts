@@ -1,4 +1,4 @@
-/** Runs the storage conformance suite against etcd 3.4 and 3.6. @module */
+/** Runs the storage conformance suite against etcd 3.4 and 3.7. @module */
 import { storageConformance } from "../../support/storage/conformance.ts";
 import { EtcdStorage } from "../../../apiserver/storage/etcd/mod.ts";
 import { type Etcd, ETCD_VERSIONS, startEtcd } from "../../support/storage/etcd.ts";

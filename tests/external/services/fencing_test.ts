@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { ServerRequest, ServerResponse } from "../../../apiserver/generic/mod.ts";
-import { convoyCommand } from "../../../cli/common/self.ts";
 import { BUCKETS, clusterBucket, parseBuckets, SYSTEM_NAMESPACE } from "../../../shared/api/mod.ts";
 import { ignoreNotFound, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { findRoleHolder, type Lease, LEASES } from "../../../shared/kube/controller/mod.ts";
@@ -12,6 +11,7 @@ import { TcpProxy } from "../../support/base/tcp_proxy.ts";
 import { startEtcd } from "../../support/storage/etcd.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { condition, CONFIG_MAPS, NS, startSystem } from "../../harness/system.ts";
+import { bundledConvoy } from "../../support/programs/convoy.ts";
 
 /** The names and versions of the ConfigMaps of each Release. */
 type Revision = Record<string, Record<string, string>>;
@@ -31,7 +31,7 @@ async function startFleet(cleanup: AsyncDisposableStack, first: Revision) {
   const replicas = await Promise.all(["a", "b"].map(async (name) => {
     const proxy = cleanup.adopt(await TcpProxy.start(Number(new URL(url!).port)), (started) => started.close());
     const file = join(system.dir, `${name}.kubeconfig`);
-    const [program, ...args] = convoyCommand();
+    const [program, ...args] = await bundledConvoy();
     await Deno.writeTextFile(
       file,
       (await Deno.readTextFile(kubeconfig!)).replace(url!, `https://127.0.0.1:${proxy.port}`),

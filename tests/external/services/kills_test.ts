@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { startApiServer } from "../../../apiserver/mod.ts";
 import { allConditionsTrue } from "../../../cli/demo/live_table.ts";
-import { convoyCommand } from "../../../cli/common/self.ts";
 import { API_VERSION, CLUSTERS, GIT_REPOSITORIES, type Release, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import {
   createKubeClient,
@@ -23,13 +22,14 @@ import { startSimClusters } from "../../../apiserver/simcluster/mod.ts";
 import { configMap, deployment, namespace } from "../../harness/manifests.ts";
 import { TestRepository } from "../../support/sources/repository.ts";
 import { CONFIG_MAPS, DEPLOYMENTS, NS } from "../../harness/system.ts";
+import { bundledConvoy } from "../../support/programs/convoy.ts";
 
 /**
  * A controller process that is killed after a fixed number of writes, alternately before and after the write is
  * applied.
  */
 class CrashingProcess {
-  readonly #args: string[];
+  readonly #command: string[];
   #child: Deno.ChildProcess | undefined;
   #writes = 0;
   #stopped = false;
@@ -37,15 +37,15 @@ class CrashingProcess {
   /** Enables the kills. The test disables them for its own writes. */
   armed = false;
 
-  constructor(kubeconfig: string, dataDir: string, private readonly every: number) {
+  constructor(convoy: string[], kubeconfig: string, dataDir: string, private readonly every: number) {
     const roles = "cluster,gitrepository,release,drift,health";
-    this.#args = ["run", "--role", roles, "--kubeconfig", kubeconfig, "--data-dir", dataDir];
-    this.#args.push("--allow-file-repositories", "--metrics-listen", "none", "--log-level", "error");
+    this.#command = [...convoy, "run", "--role", roles, "--kubeconfig", kubeconfig, "--data-dir", dataDir];
+    this.#command.push("--allow-file-repositories", "--metrics-listen", "none", "--log-level", "error");
   }
 
   start(): void {
-    const [program, ...args] = convoyCommand();
-    this.#child = new Deno.Command(program!, { args: [...args, ...this.#args], stdout: "null", stderr: "null" })
+    const [program, ...args] = this.#command;
+    this.#child = new Deno.Command(program!, { args, stdout: "null", stderr: "null" })
       .spawn();
   }
 
@@ -128,7 +128,7 @@ Deno.test("rollout, pruning and deletion complete although the controller proces
     const getUid = async (resource: Resource, name: string) =>
       (await target.get<KubeObject>(resource, { namespace: "apps", name })).metadata.uid;
 
-    controller = new CrashingProcess(kubeconfig, join(dir, "data"), 11);
+    controller = new CrashingProcess(await bundledConvoy(), kubeconfig, join(dir, "data"), 11);
     controller.start();
     controller.armed = true;
     await waitForRollout(await repository.head());

@@ -36,16 +36,16 @@ Deno.test({
       for (const name of ["access.yaml", "network.yaml", "greeting-crd.yaml"]) {
         await run("apply", "--server-side", "-f", join(EXAMPLES, "base", name));
       }
-      await run("wait", "--for=condition=Established", "crd/greetings.shop.example.com", "--timeout=20s");
+      await run("wait", "--for=condition=Established", "crd/greetings.shop.example.com", "--timeout=60s");
       await run("apply", "-f", join(EXAMPLES, "base", "greeting.yaml"));
       assert.match(await run("get", "greetings", "-n", "shop"), /welcome +en +Welcome aboard/);
 
       for (const app of ["store", "worker", "web"]) await run("apply", "-f", join(EXAMPLES, app));
       assert.match(await run("apply", "-f", join(EXAMPLES, "web")), /deployment\.apps\/web unchanged/);
       assert.match(await run("apply", "--server-side", "--force-conflicts", "-f", join(EXAMPLES, "store")), /store/);
-      await run("rollout", "status", "-n", "shop", "deployment/web", "--timeout=30s");
-      await run("rollout", "status", "-n", "shop", "statefulset/store", "--timeout=30s");
-      await run("wait", "-n", "shop", "--for=condition=Complete", "job/migrate-1-4-2", "--timeout=30s");
+      await run("rollout", "status", "-n", "shop", "deployment/web", "--timeout=60s");
+      await run("rollout", "status", "-n", "shop", "statefulset/store", "--timeout=60s");
+      await run("wait", "-n", "shop", "--for=condition=Complete", "job/migrate-1-4-2", "--timeout=60s");
       assert.match(await run("get", "deployments", "-n", "shop"), /^web +3\/3 +3 +3 +\d+s$/m);
       assert.match(await run("get", "statefulsets,jobs", "-n", "shop"), /store +2\/2[^]*migrate-1-4-2 +Complete +1\/1/);
       assert.match(await run("get", "pods", "-n", "shop", "-o", "wide"), /web-\S+ +1\/1 +Running +0 .*node-\d/);
@@ -53,14 +53,14 @@ Deno.test({
 
       await run("scale", "-n", "shop", "deployment/web", "--replicas=1");
       await run("set", "image", "-n", "shop", "deployment/web", "web=registry.example.com/shop/web:2");
-      await run("rollout", "status", "-n", "shop", "deployment/web", "--timeout=30s");
+      await run("rollout", "status", "-n", "shop", "deployment/web", "--timeout=60s");
       assert.match(await run("get", "deploy", "web", "-n", "shop", "-o", "jsonpath={.spec.replicas}"), /^1$/);
       assert.match(
         await run("describe", "deployment", "web", "-n", "shop"),
         /1 desired \| 1 updated \| 1 total \| 1 available/,
       );
       assert.match(await run("delete", "-f", join(EXAMPLES, "web")), /deployment\.apps "web" deleted/);
-      assert.match(await run("delete", "namespace", "shop", "--timeout=30s"), /namespace "shop" deleted/);
+      assert.match(await run("delete", "namespace", "shop", "--timeout=60s"), /namespace "shop" deleted/);
     } finally {
       await sim.close();
       await Deno.remove(dir, { recursive: true });

@@ -1,10 +1,11 @@
 /** Tests confirmation prompts and completion in real shells, on a pseudo-terminal that tmux provides. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { convoyCommand, quoteForShell } from "../../../cli/common/self.ts";
+import { quoteForShell } from "../../../cli/common/self.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { startSystem, type System } from "../../harness/system.ts";
+import { bundledConvoy } from "../../support/programs/convoy.ts";
 
 const SHELLS = {
   bash: ["bash --norc", ". /usr/share/bash-completion/bash_completion; . <(convoy completion bash)"],
@@ -15,9 +16,7 @@ const SHELLS = {
 /** Starts a shell in a tmux server of its own, with `convoy` on the PATH. */
 async function openTerminal({ dir, ready }: System, shell: string) {
   const home = await Deno.makeTempDir({ dir });
-  const launcher = `#!/bin/sh\nHOME=${quoteForShell(Deno.env.get("HOME")!)} exec ${
-    convoyCommand().map(quoteForShell).join(" ")
-  } "$@"\n`;
+  const launcher = `#!/bin/sh\nexec ${(await bundledConvoy()).map(quoteForShell).join(" ")} "$@"\n`;
   await Deno.writeTextFile(join(home, "convoy"), launcher, { mode: 0o755 });
   const kubeconfig = await Deno.realPath(ready.kubeconfig!);
   const env = { PATH: `${home}:${Deno.env.get("PATH")}`, HOME: home, CONVOY_KUBECONFIG: kubeconfig, CI: "", TMUX: "" };
@@ -39,7 +38,7 @@ async function openTerminal({ dir, ready }: System, shell: string) {
         const screen = await tmux("capture-pane", "-p");
         assert.match(screen, expected);
         return screen;
-      }, { timeout: 30_000, every: 100, on: `${shell}: ${keys}` });
+      }, { every: 100, on: `${shell}: ${keys}` });
     },
     [Symbol.asyncDispose]: async () => void await tmux("kill-session"),
   };

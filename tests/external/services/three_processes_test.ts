@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { ROOT } from "../../../scripts/repository.ts";
 import { allConditionsTrue } from "../../../cli/demo/live_table.ts";
-import { convoyCommand } from "../../../cli/common/self.ts";
 import { API_VERSION, CLUSTERS, GIT_REPOSITORIES, type Release, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import { LEASES } from "../../../shared/kube/controller/mod.ts";
 import {
@@ -22,6 +21,7 @@ import { configMap, deployment, namespace } from "../../harness/manifests.ts";
 import { freePort } from "../../support/base/ports.ts";
 import { TestRepository } from "../../support/sources/repository.ts";
 import { CONFIG_MAPS, DEPLOYMENTS, NS } from "../../harness/system.ts";
+import { bundledConvoy } from "../../support/programs/convoy.ts";
 
 /** Runs `convoy up` and tracks its processes by parsing its output. */
 class Layout {
@@ -29,8 +29,7 @@ class Layout {
   readonly #child: Deno.ChildProcess;
   readonly #read: Promise<void>;
   readonly ready = new Set<string>();
-  constructor(dir: string, port: number) {
-    const [program, ...args] = convoyCommand();
+  constructor([program, ...args]: string[], dir: string, port: number) {
     this.#child = new Deno.Command(program!, {
       args: [
         ...args,
@@ -93,7 +92,7 @@ Deno.test("the three-process deployment completes rollouts with no missing or st
   const sim = await startSimClusters({ names: ["c1", "c2"], clock: systemClock, delays: { ready: 300 } });
   const repository = await TestRepository.create(dir);
   const git = await startGitHttp(dir);
-  const layout = new Layout(join(dir, "data"), await freePort());
+  const layout = new Layout(await bundledConvoy(), join(dir, "data"), await freePort());
   let client: KubeClient | undefined;
   try {
     await layout.untilReady(...ALL);
@@ -173,7 +172,7 @@ Deno.test("the three-process deployment completes rollouts with no missing or st
           });
           assert.deepEqual(items.map((m) => `${m.metadata.name}=${m.data.version}`).sort(), expected);
           return true;
-        }, { timeout: 20_000, on: `just the objects of version ${version} on ${cluster.name}` });
+        }, { on: `just the objects of version ${version} on ${cluster.name}` });
         const deployments = await live.list<KubeObject>(DEPLOYMENTS, { namespace: "apps" });
         assert.equal(deployments.items.length, 8);
         live.close();

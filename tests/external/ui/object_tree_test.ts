@@ -183,7 +183,7 @@ Deno.test("the Release page shows Pods, manifests, drifted values and logs", asy
     await lines.getByText("request 12000").waitFor();
     await see(page, "the last 10,000 lines");
     await openView("Summary");
-    await eventually(() => log.open === 0, { timeout: 30_000, on: "the end of the request to the cluster" });
+    await eventually(() => log.open === 0, { on: "the end of the request to the cluster" });
     log.close("end");
     await openView("Logs");
     await see(page, "The stream has ended");

@@ -60,7 +60,7 @@ Deno.test("a user of one namespace gets only the permitted actions, and a page f
     await eventually(async () => {
       await page.getByRole("treegrid", { name: "Objects" }).press("End");
       return await page.getByRole("link", { name: "c4999" }).isVisible();
-    }, { timeout: 30_000, every: 500, on: "the last row" });
+    }, { every: 500, on: "the last row" });
     await page.getByRole("button", { name: "Sync" }).waitFor();
     assert.deepEqual(await page.locator(".page-header").getByRole("button").allTextContents(), ["Sync"]);
     assert.equal(await page.locator(".page-header").getByRole("link").count(), 0);

@@ -3,15 +3,14 @@ import assert from "node:assert/strict";
 import { appendFile, mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type SimCluster, type SimClusters, startSimClusters } from "../../../apiserver/simcluster/mod.ts";
-import { bundleCommand } from "../../../cli/common/self.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import type { KubeObject, Resource } from "../../../shared/kube/client/mod.ts";
 import { kubectl } from "../../external/kube/binaries.ts";
 import { type FencedBlock, fencedBlocks, readPage } from "../../support/docs/markdown.ts";
 import { startSystem, type System, type SystemOptions } from "../../harness/system.ts";
-import { cachedBundle } from "./bundle.ts";
 import { containsOutput } from "./output.ts";
 import { quote, Shell } from "./shell.ts";
+import { bundledConvoy } from "../../support/programs/convoy.ts";
 
 /** The URL that stands for the test repository. */
 export const REPOSITORY_URL = "https://git.example.com/team/apps.git";
@@ -50,12 +49,12 @@ export async function startGuideFromText(name: string, markdown: string, options
   for (const { language, line } of blocks) {
     assert.ok(LANGUAGES.includes(language), `${name}:${line}: the language must be one of ${LANGUAGES.join(", ")}`);
   }
-  const bundle = await cachedBundle();
+  const convoy = await bundledConvoy();
   const system = options.system ?? await startSystem(options);
   const unregistered = options.unregistered &&
     await startSimClusters({ names: options.unregistered, delays: { ready: 20, job: 20, ...options.delays } });
   const guide = new Guide(name, blocks, system, unregistered);
-  await guide.prepare(bundle);
+  await guide.prepare(convoy);
   return guide;
 }
 
@@ -92,11 +91,9 @@ export class Guide {
   }
 
   /** Creates the home directory with its programs and kubeconfigs. `startGuide` calls it. */
-  async prepare(bundle: string): Promise<void> {
+  async prepare(convoy: string[]): Promise<void> {
     for (const dir of ["bin", ".kube", "apps"]) await mkdir(join(this.home, dir), { recursive: true });
-    // All tests share V8's code cache, which Deno stores in DENO_DIR.
-    const cache = `DENO_DIR=${join(dirname(bundle), "deno")}`;
-    await this.addProgram("convoy", "env", cache, "DENO_NO_UPDATE_CHECK=1", ...bundleCommand(bundle));
+    await this.addProgram("convoy", ...convoy);
     const program = await kubectl();
     if (program !== "kubectl") await this.addProgram("kubectl", program);
     await writeFile(join(this.home, ".gitconfig"), "[user]\nname = Ada\nemail = ada@example.com\n");

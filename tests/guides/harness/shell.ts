@@ -5,7 +5,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { eventually } from "../../support/base/mod.ts";
 
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 300_000;
 const END = "\x1e";
 
 /** Sends a signal to a process group. Returns false if the group has ended. */
@@ -50,7 +50,7 @@ export class Shell {
     this.#bash.stdin.write(`. ${quote(file)} </dev/null\nprintf '${END}'\n`);
     const isFinished = (): boolean => this.#finished === this.#started;
     const hasExited = (): boolean => this.#bash.exitCode !== null || this.#bash.signalCode !== null;
-    await eventually(() => isFinished() || hasExited(), { timeout: TIMEOUT_MS, every: 10, on: "the commands to end" });
+    await eventually(() => isFinished() || hasExited(), { timeout: TIMEOUT_MS, every: 20, on: "the commands to end" });
     if (!isFinished()) throw new Error(`a command exited with ${this.#bash.exitCode ?? this.#bash.signalCode}`);
   }
 

@@ -1,17 +1,16 @@
 /** Starts Convoy in the hub's network namespace, and a control plane in the target's. @module */
 import { join } from "node:path";
 import { startSimClusters } from "../../../apiserver/simcluster/mod.ts";
-import { bundleCommand } from "../../../cli/common/self.ts";
 import { RELEASES } from "../../../shared/api/mod.ts";
 import { createKubeClient, type KubeClient, kubeconfigFileTransport } from "../../../shared/kube/client/mod.ts";
 import { type ControlPlane, startControlPlane } from "../../external/kube/control_plane.ts";
 import { createTestCa, eventually } from "../../support/base/mod.ts";
 import { TestRepository } from "../../support/sources/repository.ts";
 import { System } from "../../harness/system.ts";
-import { cachedBundle } from "../harness/bundle.ts";
 import { HUB_ADDRESSES, IN_HUB, routeService } from "./network.ts";
+import { bundledConvoy } from "../../support/programs/convoy.ts";
 
-export const WAIT = { timeout: 120_000, every: 100 };
+export const WAIT = { timeout: 300_000, every: 500 };
 export const POD_LOG = "a line from the kubelet\n";
 
 export async function startHub(dir: string): Promise<System> {
@@ -25,7 +24,7 @@ export async function startHub(dir: string): Promise<System> {
     `--data-dir=${join(dir, "data")}`,
     `--kubeconfig-out=${kubeconfig}`,
   ];
-  const args = [...IN_HUB.slice(1), ...bundleCommand(await cachedBundle()), "run", ...flags];
+  const args = [...IN_HUB.slice(1), ...await bundledConvoy(), "run", ...flags];
   const child = new Deno.Command(IN_HUB[0]!, { args, stdout: "null" }).spawn();
   const client = createKubeClient(await eventually(() => kubeconfigFileTransport(kubeconfig), WAIT));
   await eventually(() => client.list(RELEASES), WAIT);

@@ -1,13 +1,12 @@
 /**
- * Runs a real etcd on loopback for tests. Version 3.7 is built from tests/external/kube/etcd, 3.6 comes from the reference
- * control plane, and 3.4 from Debian.
+ * Runs a real etcd on loopback for tests. Versions 3.7 and 3.6 are built with Go, and 3.4 comes from Debian.
  * @module
  */
 import { join } from "node:path";
 import { cacheDir, goProgram } from "../../external/kube/binaries.ts";
 import { freePort } from "../base/ports.ts";
 
-/** The newest and the oldest supported version. Tests that name no version use 3.6. */
+/** The newest and the oldest supported version. Tests that name no version use 3.7. */
 export const ETCD_VERSIONS = ["3.7", "3.4"] as const;
 export type EtcdVersion = typeof ETCD_VERSIONS[number] | "3.6";
 
@@ -38,7 +37,7 @@ export interface Etcd {
 /**
  * Returns the path of the etcd binary, building or downloading it if needed.
  */
-async function findEtcdBinary(version: EtcdVersion): Promise<string> {
+export async function findEtcdBinary(version: EtcdVersion): Promise<string> {
   if (version === "3.7") return await goProgram("etcd");
   if (version === "3.6") return await goProgram("etcd-3.6");
   // Test files run in parallel processes, and concurrent runs of `apt-get update` fail.
@@ -81,7 +80,7 @@ export async function startEtcd(options: EtcdOptions = {}): Promise<Etcd> {
 
 /** Starts the members of one cluster. */
 export async function startEtcdCluster(count: number, options: EtcdOptions = {}): Promise<Etcd[]> {
-  const program = await findEtcdBinary(options.version ?? "3.6");
+  const program = await findEtcdBinary(options.version ?? "3.7");
   const peers: string[] = [];
   for (let n = 0; n < count; n++) peers.push(`http://127.0.0.1:${await freePort()}`);
   const members = await Promise.all(peers.map((_, n) => createMember(program, n, peers, options)));

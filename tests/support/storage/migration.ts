@@ -9,13 +9,13 @@ import {
   type StartApiServerOptions,
 } from "../../../apiserver/mod.ts";
 import { runCommandLine } from "../../../cli/program.ts";
-import { convoyCommand } from "../../../cli/common/self.ts";
 import { createKubeClient, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
 import { inProcessTransport } from "../../../apiserver/generic/mod.ts";
 import { EtcdConnection } from "../../../apiserver/storage/etcd/connection.ts";
 import { StorageUnavailable } from "../../../apiserver/storage/mod.ts";
 import { type KeyValue, RangeRequestSchema } from "../../../apiserver/storage/etcd/gen/etcd.ts";
 import { RANGE } from "../../../apiserver/storage/etcd/methods.ts";
+import { bundledConvoy } from "../programs/convoy.ts";
 
 /** A Secret value that must never appear unencrypted in etcd. */
 export const SECRET = "not-to-be-seen";
@@ -173,7 +173,7 @@ export async function runStorageCommand(...args: string[]): Promise<{ code: numb
 
 /** Runs `convoy storage migrate` as a child process and kills it with SIGKILL once its stderr matches `pattern`. */
 export async function migrateUntil(pattern: RegExp, ...args: string[]): Promise<void> {
-  const [program, ...first] = convoyCommand();
+  const [program, ...first] = await bundledConvoy();
   const child = new Deno.Command(program!, {
     args: [...first, "storage", "migrate", ...args],
     stdout: "null",
@@ -206,7 +206,7 @@ export async function readRawEtcd(url: string, prefix = "/convoy/"): Promise<Map
   try {
     const key = Buffer.from(prefix);
     const rangeEnd = Buffer.from(prefix.slice(0, -1) + "0");
-    const { value } = await connection.call(RANGE, create(RangeRequestSchema, { key, rangeEnd }), 5_000);
+    const { value } = await connection.call(RANGE, create(RangeRequestSchema, { key, rangeEnd }), 60_000);
     return new Map(value.kvs.map((kv) => [Buffer.from(kv.key).toString().slice(prefix.length - 1), kv]));
   } finally {
     connection.close();

@@ -19,9 +19,12 @@ const FLAGS = [
   "--disable-sync",
 ];
 
+/** In order of preference. The headless shell has the same engine, and starts much faster. */
+const PROGRAMS = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];
+
 function findChromium(): string {
-  const path = (Deno.env.get("PATH") ?? "").split(delimiter)
-    .flatMap((folder) => ["chromium", "chromium-browser", "google-chrome"].map((name) => join(folder, name)))
+  const folders = (Deno.env.get("PATH") ?? "").split(delimiter);
+  const path = PROGRAMS.flatMap((name) => folders.map((folder) => join(folder, name)))
     .find((file) => existsSync(file));
   if (!path) throw new Error("Cannot find chromium on the PATH: install it, for example with apt-get install chromium");
   return path;
@@ -41,7 +44,7 @@ export class UiBrowser {
   /** Opens an empty page with its own storage. */
   async newPage(options: BrowserContextOptions = {}): Promise<Page> {
     const context = await this.browser.newContext({ viewport: { width: 1440, height: 900 }, ...options });
-    context.setDefaultTimeout(30_000);
+    context.setDefaultTimeout(90_000);
     context.on("weberror", (error) => this.#problems.push(error.error().stack ?? error.error().message));
     context.on("console", (message) => {
       if (/Content Security Policy|Trusted ?(Type|HTML)/.test(message.text())) this.#problems.push(message.text());

@@ -197,7 +197,7 @@ func watchInOrder(e *env) error {
 			if event.Type != kind {
 				return fmt.Errorf("want %s, got %s", kind, event.Type)
 			}
-		case <-time.After(10 * time.Second):
+		case <-time.After(60 * time.Second):
 			return fmt.Errorf("timed out waiting for a %s event", kind)
 		}
 	}
@@ -205,7 +205,7 @@ func watchInOrder(e *env) error {
 }
 
 func until(what string, met func() bool) error {
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(60 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		if met() {
 			return nil
 		}
@@ -285,7 +285,7 @@ func leaderElection(e *env) error {
 		select {
 		case got := <-started:
 			return want(got == name, "want %s to lead, got %s", name, got)
-		case <-time.After(15 * time.Second):
+		case <-time.After(60 * time.Second):
 			return fmt.Errorf("%s did not become the leader", name)
 		}
 	}

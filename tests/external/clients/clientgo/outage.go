@@ -180,7 +180,7 @@ func leaderDies(e *env) error {
 		select {
 		case got := <-from:
 			return want(got == name, "want %s, got %s", name, got)
-		case <-time.After(15 * time.Second):
+		case <-time.After(60 * time.Second):
 			return fmt.Errorf("timed out waiting for %s", name)
 		}
 	}

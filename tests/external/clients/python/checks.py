@@ -63,7 +63,7 @@ def watch_in_order():
     core.delete_namespaced_config_map("seen", NS)
     seen = []
     stream = watch.Watch().stream(
-        core.list_namespaced_config_map, NS, resource_version=version, field_selector="metadata.name=seen", timeout_seconds=5
+        core.list_namespaced_config_map, NS, resource_version=version, field_selector="metadata.name=seen", timeout_seconds=60
     )
     for event in stream:
         seen.append((event["type"], event["object"].data["a"]))

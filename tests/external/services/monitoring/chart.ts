@@ -24,7 +24,7 @@ export async function runProgram(program: string, ...args: string[]): Promise<st
 export async function renderMonitoring(): Promise<<T>(...kinds: string[]) => (KubeObject & T)[]> {
   const values = ["serviceMonitor", "prometheusRule", "dashboard"]
     .map((name) => `--set=monitoring.${name}.enabled=true,monitoring.${name}.labels.release=prometheus`);
-  const helm = join(await condaBin("node"), "helm");
+  const helm = join(await condaBin("clients"), "helm");
   const text = await runProgram(helm, "template", "convoy", join(ROOT, "deploy/chart"), "--namespace=ops", ...values);
   const objects = parseDocuments(text).map(({ value }) => value as unknown as KubeObject);
   return <T>(...kinds: string[]) => objects.filter((object) => kinds.includes(object?.kind)) as (KubeObject & T)[];
