@@ -1,6 +1,6 @@
 /** The polling loop of `convoy wait` and of every `--wait` flag. @module */
 import { parseDuration, type Release, RELEASES } from "../../shared/api/mod.ts";
-import { type Clock, sleep, systemClock } from "../../shared/base/runtime/mod.ts";
+import { type Clock, sleep } from "../../shared/base/runtime/mod.ts";
 import { hasReason, type KubeClient, StatusError, TransportError } from "../../shared/kube/client/mod.ts";
 import { UsageError } from "../common/output.ts";
 import type { WaitContext } from "../common/target_action.ts";
@@ -45,8 +45,7 @@ export function parseTimeout(text: string): number {
 
 /** Repeats `check` until it reports `done`, tolerating API server outages. @throws Error on failure or timeout */
 export async function poll<T>(check: (signal: AbortSignal) => Promise<Progress<T>>, options: PollOptions): Promise<T> {
-  // deno-lint-ignore convoy/no-global-time
-  const { clock = systemClock } = options;
+  const { clock } = options;
   const elapsed = options.startedAt === undefined ? 0 : Math.floor(clock.monotonic() - options.startedAt);
   const remaining = options.timeoutMs - elapsed;
   const isLate = elapsed > 0 && remaining < POLL_MS;
