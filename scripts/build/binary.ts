@@ -1,8 +1,9 @@
-/** Compiles the bundle into an executable. @module */
-import { rm } from "node:fs/promises";
-import { join } from "node:path";
+/** Compiles the split bundle into an executable. @module */
+import { cp, rm } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { V8_FLAGS } from "../../cli/common/self.ts";
 import { run, smokeTest, withTempDir } from "./run.ts";
+import { SPLIT_BUNDLE } from "./split_bundle.ts";
 
 /** Deno's target for each supported platform. */
 export const TARGETS: Record<string, string> = {
@@ -12,11 +13,18 @@ export const TARGETS: Record<string, string> = {
   "darwin-arm64": "aarch64-apple-darwin",
 };
 
-export class DenortUnavailableError extends Error {}
+/** A binary would load its code cache from the shared temporary folder, whoever owns the file. */
+const FLAGS = ["-A", "--quiet", "--no-check", "--no-config", "--no-code-cache", V8_FLAGS];
 
-/** Writes `binary`, and smoke-tests it if it is for this machine. A failure leaves no file at that path. */
+/** Variables of the build machine whose effects `deno compile` would store in the binary. */
+const EMBEDDED_VARIABLES = /^(OTEL_|NODE_OPTIONS$|DENO_(COMPAT|CONDITIONS|UNSTABLE_|V8_FLAGS))/;
+
+/**
+ * Compiles the split bundle in `dist` into `binary`, and smoke-tests it if it is for this machine. A failure leaves no
+ * file at that path.
+ */
 export async function compileBinary(
-  bundle: string,
+  dist: string,
   binary: string,
   platform: string = Deno.build.target,
 ): Promise<{ tested: boolean }> {
@@ -26,19 +34,8 @@ export async function compileBinary(
   if (!isNative && Deno.env.get("DENORT_BIN")) {
     throw new Error(`Cannot compile for ${platform}: DENORT_BIN replaces the runtime of every target. Unset it.`);
   }
-  // Inside the checkout, deno compile would also embed the project's configuration and npm packages.
   await withTempDir(async (dir) => {
-    const output = join(dir, "convoy");
-    await Deno.copyFile(bundle, join(dir, "convoy.js"));
-    const flags = ["-A", "--no-check", "--no-config", V8_FLAGS, `--target=${target}`, `--output=${output}`];
-    await run([Deno.execPath(), "compile", ...flags, "convoy.js"], dir).catch((cause) => {
-      const url = /^error:[^]*?(https:\S+denort\S+\.zip)/m.exec(cause.message)?.[1];
-      if (!url) throw cause;
-      throw new DenortUnavailableError(
-        `Cannot download denort, the runtime that deno compile needs, from ${url}. Set DENORT_BIN to a copy of it.`,
-        { cause },
-      );
-    });
+    const output = await runDenoCompile(dist, dir, target);
     if (isNative) {
       await smokeTest([output]).catch((cause) => {
         const hint = Deno.env.get("DENORT_BIN") ? " Check that DENORT_BIN is denort, not deno." : "";
@@ -48,4 +45,26 @@ export async function compileBinary(
     await Deno.copyFile(output, binary);
   });
   return { tested: isNative };
+}
+
+/**
+ * Compiles the split bundle in `dist`, and returns the path of the untested executable.
+ * @param work An empty folder outside the checkout, whose configuration and npm packages must not be embedded.
+ */
+export async function runDenoCompile(dist: string, work: string, target: string): Promise<string> {
+  const lib = dirname(SPLIT_BUNDLE);
+  const output = join(work, "convoy");
+  await cp(join(dist, lib), join(work, lib), { recursive: true });
+  const unset = Object.keys(Deno.env.toObject()).flatMap((name) => EMBEDDED_VARIABLES.test(name) ? ["-u", name] : []);
+  const flags = [...FLAGS, `--include=${lib}`, `--target=${target}`, `--output=${output}`];
+  await run(["env", ...unset, Deno.execPath(), "compile", ...flags, SPLIT_BUNDLE], work).catch((cause) => {
+    const url = /error:[^]*?(https:\S+denort\S+\.zip)/.exec(cause.message)?.[1];
+    throw new Error(
+      url
+        ? `Cannot download denort, the runtime that deno compile needs, from ${url}. Set DENORT_BIN to a copy of it.`
+        : `Cannot compile ${SPLIT_BUNDLE}: ${cause.message}`,
+      { cause },
+    );
+  });
+  return output;
 }

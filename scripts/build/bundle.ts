@@ -1,38 +1,65 @@
 /** Builds the bundle: one JavaScript file with Convoy, its dependencies, its assets and their licenses. @module */
+import { readdirSync } from "node:fs";
+import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { stop, transform, type TransformOptions } from "esbuild";
+import { stop } from "esbuild";
 import { bundleUi, UI_ASSET } from "../../apiserver/ui/mod.ts";
 import { bundleCommand } from "../../cli/common/self.ts";
+import manifest from "../../package.json" with { type: "json" };
 import { listAssets, readAsset } from "../../shared/base/runtime/assets.ts";
 import { ENGINES_ASSET, MEMORY_ASSET, WORKER_ASSET } from "../../shared/render/pipeline/engine/load.ts";
 import { ROOT } from "../repository.ts";
 import { findBundledPackages, formatNotices, formatSbom } from "./dependencies.ts";
+import { digestFiles } from "./digest.ts";
 import { run, smokeTest, withTempDir } from "./run.ts";
-import { SPLIT_BUNDLE, writeSplitBundle } from "./split_bundle.ts";
+import { joinModules, sealModule } from "./seal.ts";
+import { escapeUnicode, SPLIT_BUNDLE, writeSplitBundle } from "./split_bundle.ts";
 
 export const DIST: string = join(ROOT, "dist");
 
+/** The `files` of package.json are all that Convoy needs to run from source. */
+const INPUTS = [...manifest.files, "LICENSE", "scripts/build"];
+const OUTPUTS = ["convoy.js", "lib", "convoy.cdx.json", "LICENSE", "NOTICE", "THIRD_PARTY_NOTICES.txt"];
+/** The file that records the digests of a successful build. */
+const STAMP = "build.stamp";
+
 /**
  * Writes convoy.js, the split bundle, their license files and their SBOM to `dir`. Smoke-tests both bundles and returns
- * the path of convoy.js.
+ * the path of convoy.js. The build in `dist` is reused if neither it nor its source has changed.
  */
 export async function buildBundle(dir: string = DIST): Promise<string> {
-  const [linked, worker] = await Promise.all([link("mod.ts"), link(WORKER_ASSET)]);
-  const packages = findBundledPackages(linked + (await bundleUi({ minify: false })).script);
-  const compact = async (code: string, options: TransformOptions): Promise<string> => {
-    // esbuild names modules by their path in Deno's cache, which differs between machines.
-    for (const { folder, name } of packages) code = code.replaceAll(`"${folder}/`, `"${name}/`);
-    // Identifiers are preserved for readable stack traces.
-    const result = await transform(code, { ...options, minifyWhitespace: true, legalComments: "eof" });
-    return escapeUnicode(result.code);
-  };
+  const source = digestFiles(ROOT, INPUTS);
+  const formatStamp = (folder: string): string => `${Deno.version.deno} ${source} ${digestFiles(folder, OUTPUTS)}\n`;
+  if (await Deno.readTextFile(join(DIST, STAMP)).catch(() => "") !== formatStamp(DIST)) {
+    await writeBundles(dir).finally(stop);
+    await Deno.writeTextFile(join(dir, STAMP), formatStamp(dir));
+  } else if (dir !== DIST) {
+    for (const name of OUTPUTS) {
+      await rm(join(dir, name), { recursive: true, force: true });
+      await cp(join(DIST, name), join(dir, name), { recursive: true });
+    }
+  }
+  return join(dir, "convoy.js");
+}
+
+async function writeBundles(dir: string): Promise<void> {
+  const [chunks, workerChunks, ui] = await Promise.all([
+    link("mod.ts"),
+    link(WORKER_ASSET),
+    bundleUi({ minify: false }),
+  ]);
+  const packages = findBundledPackages([...chunks.values(), ui.script].join("\n"));
+  // esbuild names modules by their path in Deno's cache, which differs between machines.
+  const names = new Map(packages.map(({ folder, name }) => [`"${folder}/`, `"${name}/`]));
+  const folders = new RegExp([...names.keys()].map(RegExp.escape).join("|"), "g");
+  for (const [file, code] of chunks) chunks.set(file, code.replace(folders, (folder) => names.get(folder)!));
+  const [code, worker] = await Promise.all([joinModules("mod.js", chunks), joinModules("worker.js", workerChunks)]);
   const assets = new Map(
     [ENGINES_ASSET, MEMORY_ASSET, ...listAssets("examples")].map((path) => [path, readAsset(path)]),
   )
     .set(WORKER_ASSET, new TextEncoder().encode(worker))
     .set(UI_ASSET, new TextEncoder().encode(JSON.stringify(await bundleUi())));
-  const [code] = await Promise.all([compact(linked, { lineLimit: 200 }), writeSplitBundle(dir, assets, compact)])
-    .finally(stop);
+  await writeSplitBundle(dir, assets, chunks);
 
   const licenses = {
     "LICENSE": await Deno.readTextFile(join(ROOT, "LICENSE")),
@@ -48,15 +75,14 @@ export async function buildBundle(dir: string = DIST): Promise<string> {
   for (const [name, text] of Object.entries(licenses)) await Deno.writeTextFile(join(dir, name), text);
   await Deno.writeTextFile(join(dir, "convoy.cdx.json"), formatSbom(packages));
   await Promise.all([bundle, join(dir, SPLIT_BUNDLE)].map((path) => smokeTest(bundleCommand(path))));
-  return bundle;
 }
 
-/** Returns a module with its imports inlined. `deno bundle` runs esbuild with the versions in deno.lock. */
-function link(entry: string): Promise<string> {
+/** Returns the sealed chunks of a program by name. `deno bundle` runs esbuild with the versions in deno.lock. */
+function link(entry: string): Promise<Map<string, string>> {
   return withTempDir(async (dir) => {
-    const output = join(dir, "linked.js");
-    await run([Deno.execPath(), "bundle", "--platform=deno", "--quiet", "-o", output, entry], ROOT);
-    return await Deno.readTextFile(output);
+    const flags = ["--platform=deno", "--quiet", "--code-splitting", "--outdir", dir];
+    await run([Deno.execPath(), "bundle", ...flags, entry], ROOT);
+    return new Map(readdirSync(dir).map((name) => [name, sealModule(Deno.readTextFileSync(join(dir, name)))]));
   });
 }
 
@@ -71,12 +97,4 @@ function listImports(code: string): string {
 
 function formatAsset(path: string, content: Uint8Array): string {
   return `${JSON.stringify(path)}() { return "${content.toBase64()}"; },\n`;
-}
-
-/**
- * Escapes the characters that esbuild leaves in regular expressions and comments. V8 retains the source text, and a
- * single character outside Latin-1 doubles its size.
- */
-function escapeUnicode(code: string): string {
-  return code.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }

@@ -2,18 +2,29 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
+import { VERSION } from "../../../cli/common/version.ts";
 import { run } from "../../../scripts/build/run.ts";
 import { ROOT } from "../../../scripts/repository.ts";
 import { eventually } from "../../support/base/eventually.ts";
 
-/** Returns the path of dist/convoy.js, which is built once for all test files of a process. */
+/** Runs a task once for all test files of a process. They have separate modules, but share the environment. */
+async function runTaskOnce(task: string, flag: string): Promise<void> {
+  const marker = `CONVOY_RAN_${task.toUpperCase()}`;
+  if (!Deno.env.has(marker)) await run([Deno.execPath(), "task", task, flag], ROOT);
+  Deno.env.set(marker, "1");
+}
+
+/** Builds both bundles and returns the path of dist/convoy.js. */
 export async function ensureBundle(): Promise<string> {
-  // Test files have separate modules but share the environment.
-  if (!Deno.env.has("CONVOY_BUNDLE_BUILT")) {
-    await run([Deno.execPath(), "task", "build", "--no-compile"], ROOT);
-    Deno.env.set("CONVOY_BUNDLE_BUILT", "1");
-  }
+  await runTaskOnce("build", "--no-compile");
   return join(ROOT, "dist/convoy.js");
+}
+
+/** Builds the npm package and returns its path. */
+export async function ensurePackage(): Promise<string> {
+  await ensureBundle();
+  await runTaskOnce("package", "--skip-build");
+  return join(ROOT, `dist/convoy-${VERSION}.tgz`);
 }
 
 export interface Program extends AsyncDisposable {

@@ -6,7 +6,7 @@ import { VERSION } from "../../../cli/common/version.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { run, withTempDir } from "../../../scripts/build/run.ts";
 import { ROOT } from "../../../scripts/repository.ts";
-import { ensureBundle, runSteps, startProgram } from "./artifacts.ts";
+import { ensurePackage, runSteps, startProgram } from "./artifacts.ts";
 
 async function npmInstall(cwd: string, ...args: string[]): Promise<void> {
   const command = ["npm", "install", "--prefer-offline", "--no-audit", "--no-update-notifier", ...args];
@@ -33,10 +33,8 @@ Deno.test("npm installs Convoy without warnings", (t) =>
 
     await runSteps(t, {
       "from the package file": async () => {
-        await ensureBundle();
-        await run([Deno.execPath(), "task", "package", "--skip-build"], ROOT);
         const prefix = join(dir, "global");
-        await npmInstall(dir, "--global", `--prefix=${prefix}`, join(ROOT, `dist/convoy-${VERSION}.tgz`));
+        await npmInstall(dir, "--global", `--prefix=${prefix}`, await ensurePackage());
         const start = (...command: string[]) =>
           startProgram(command, project, { PATH: `${prefix}/bin:${tools}`, HOME: dir });
 
@@ -60,6 +58,7 @@ Deno.test("npm installs Convoy without warnings", (t) =>
         // A separate repository includes the uncommitted changes of the checkout.
         const repository = join(dir, "convoy.git");
         await run(["git", "init", "--bare", repository], dir);
+        await run(["git", "config", "core.compression", "0"], repository);
         const git = [
           "git",
           `--git-dir=${repository}`,

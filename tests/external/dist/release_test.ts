@@ -4,15 +4,14 @@ import { VERSION } from "../../../cli/common/version.ts";
 import { run, withTempDir } from "../../../scripts/build/run.ts";
 import { ROOT } from "../../../scripts/repository.ts";
 import { condaBin, hasMicromamba } from "../../support/programs/conda.ts";
-import { ensureBundle } from "./artifacts.ts";
+import { ensurePackage } from "./artifacts.ts";
 
 Deno.test(
   "the chart and manifest of a release use the published image",
   { ignore: !hasMicromamba },
   () =>
     withTempDir(async (dir) => {
-      await ensureBundle();
-      await run([Deno.execPath(), "task", "package", "--skip-build"], ROOT);
+      await ensurePackage();
       const bin = await condaBin("node");
       const image = "registry.test/team/convoy";
       const release = (version: string) =>
