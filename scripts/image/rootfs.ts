@@ -3,12 +3,19 @@ import { copyFileSync, cpSync, existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { V8_FLAGS } from "../../cli/common/self.ts";
 import { SPLIT_BUNDLE } from "../build/split_bundle.ts";
+import { ROOT } from "../repository.ts";
 import { DATA_DIR, ENVIRONMENT, NO_SHELL, PASSWD, USER_ID } from "./config.ts";
 import { DebianTree } from "./debian_tree.ts";
+import { setFileModes } from "./file_modes.ts";
 import { ImageError, runTool } from "./tools.ts";
+
+/** The form of Convoy in the image: Deno with the split bundle, or the binary. */
+export type Contents = "bundle" | "binary";
 
 /** The packages that must be installed on the build machine. */
 export const PACKAGES: string[] = ["ca-certificates", "git", "gpg", "libwrap0", "openssh-client"];
+
+const COMMAND = "/usr/local/bin/convoy";
 
 const PROGRAMS = [
   ...["git", "git-remote-ext", "git-remote-http", "git-remote-https"].map((name) => `/usr/lib/git-core/${name}`),
@@ -20,7 +27,7 @@ const PROGRAMS = [
 const SSHD_FILES = /^usr\/(sbin\/sshd|lib\/openssh\/sshd-\w+)$/;
 
 /** Fills `root` with the build output in `dist` and the programs that Convoy starts. */
-export function assembleRootfs(root: string, dist: string, cache: string): void {
+export function assembleRootfs(root: string, dist: string, cache: string, contents: Contents): void {
   const tree = new DebianTree(root);
   tree.unpack("tini", cache);
   Deno.removeSync(join(root, "usr/bin/tini-static"));
@@ -32,39 +39,49 @@ export function assembleRootfs(root: string, dist: string, cache: string): void 
   tree.copyLibraries([...PROGRAMS, ...tree.unpack("openssh-server", cache, SSHD_FILES)]);
   // The package's documentation folder is a link to the client's.
   Deno.symlinkSync("openssh-client", tree.prepare("/usr/share/doc/openssh-server"));
-  addConvoy(tree, dist);
+  if (contents === "binary") addBinary(tree, join(dist, "convoy"));
+  else addBundle(tree, join(dist, SPLIT_BUNDLE));
+  for (const name of readdirSync(dist).filter((name) => /^(LICENSE|NOTICE|THIRD_PARTY)/.test(name))) {
+    copyFileSync(join(dist, name), tree.prepare(`/usr/share/doc/convoy/${name}`));
+  }
   tree.recordPackages(["ca-certificates"]);
 
   tree.write(ENVIRONMENT.SSL_CERT_FILE!, readPublicCertificates());
   tree.write("/etc/nsswitch.conf", "passwd: files unknown\ngroup: files\nhosts: files dns\n");
   tree.write("/etc/passwd", PASSWD);
   tree.write("/etc/group", `root:x:0:\nconvoy:x:${USER_ID}:\n`);
-  runTool("chmod", ["-R", "u=rwX,go=rX", root]);
+  setFileModes(root);
   for (const path of ["/tmp", DATA_DIR]) runTool("mkdir", ["--mode=1777", tree.prepare(path)]);
 }
 
-/** Installs the binary as `convoy`, or Deno and the split bundle if there is no binary. */
-function addConvoy(tree: DebianTree, dist: string): void {
-  const bundle = join(dist, SPLIT_BUNDLE);
-  const binary = join(dist, "convoy");
+/** Installs the binary if the bundle's tests pass on the installed copy. */
+function addBinary(tree: DebianTree, binary: string): void {
+  if (!existsSync(binary)) throw new ImageError(`${binary} does not exist. Run: deno task build --compile`);
+  const copy = tree.prepare(COMMAND);
+  copyFileSync(binary, copy);
+  const { success, stdout, stderr } = new Deno.Command(Deno.execPath(), {
+    args: ["task", "--quiet", "test:dist", "tests/external/dist/bundle_test.ts"],
+    cwd: ROOT,
+    env: { CONVOY_BINARY: copy },
+  }).outputSync();
+  if (!success) {
+    Deno.removeSync(copy);
+    const output = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes)).join("");
+    throw new ImageError(`${binary} failed the bundle's tests. Fix the failures, or use --contents=bundle\n${output}`);
+  }
+  tree.copyLibraries([copy]);
+}
+
+function addBundle(tree: DebianTree, bundle: string): void {
   if (!existsSync(bundle)) throw new ImageError(`${bundle} does not exist. Run: deno task build`);
-  for (const name of readdirSync(dist).filter((name) => /^(LICENSE|NOTICE|THIRD_PARTY)/.test(name))) {
-    copyFileSync(join(dist, name), tree.prepare(`/usr/share/doc/convoy/${name}`));
-  }
-  const command = tree.prepare("/usr/local/bin/convoy");
-  if (existsSync(binary)) {
-    copyFileSync(binary, command);
-    tree.copyLibraries([binary]);
-    return;
-  }
   copyFileSync(Deno.execPath(), tree.prepare("/usr/local/bin/deno"));
   tree.copyLibraries([Deno.execPath(), tree.copy("/usr/bin/env")]);
   const shebang = `#!/usr/bin/env -S deno run -A --quiet --no-config --ext=js ${V8_FLAGS}\n`;
   cpSync(dirname(bundle), tree.prepare("/usr/lib/convoy"), { recursive: true, filter: (path) => path !== bundle });
   // Deno resolves relative imports from the location of the symlink.
   const script = shebang + Deno.readTextFileSync(bundle).replaceAll('"./', '"/usr/lib/convoy/');
-  Deno.writeTextFileSync(tree.prepare("/usr/lib/convoy/convoy.js"), script, { mode: 0o755 });
-  Deno.symlinkSync("../../lib/convoy/convoy.js", command);
+  Deno.writeTextFileSync(tree.prepare("/usr/lib/convoy/convoy.js"), script);
+  Deno.symlinkSync("../../lib/convoy/convoy.js", tree.prepare(COMMAND));
 }
 
 /** Reads the distribution's CA certificates. /etc/ssl is not used, because it includes locally added ones. */

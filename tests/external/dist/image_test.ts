@@ -19,6 +19,7 @@ import { startDnsServer } from "./dns_server.ts";
 import { testTunnel } from "./tunnel.ts";
 
 const ARCHIVE = join(ROOT, "dist/convoy-image.tar");
+const BINARY = join(ROOT, "dist/convoy");
 const BUILD = [Deno.execPath(), "run", "-A", "scripts/image.ts", "--skip-build"];
 const POLLING = { timeout: 120_000, every: 100 };
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -26,7 +27,11 @@ const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 Deno.test("the container image", { ignore: !canRunImage }, (t) =>
   withTempDir(async (dir) => {
     await ensureBundle();
-    await run(BUILD, ROOT);
+    // The default contents must not depend on whether a binary was compiled.
+    await Deno.writeTextFile(BINARY, "#!/bin/sh\nexit 1\n", { mode: 0o755 });
+    using cleanup = new DisposableStack();
+    cleanup.defer(() => Deno.removeSync(BINARY));
+    await buildWithOtherModes(dir);
     const root = await unpackImage(ARCHIVE, dir);
 
     await t.step("the build enforces the size limit and names a missing tool", async () => {
@@ -36,9 +41,24 @@ Deno.test("the container image", { ignore: !canRunImage }, (t) =>
       await assert.rejects(run(["env", `PATH=${dir}`, ...BUILD], ROOT), /umoci is not on PATH/);
     });
 
+    await t.step("a binary that fails the bundle's tests does not enter an image", async () => {
+      const rootfs = join(dir, "rejected");
+      await assert.rejects(
+        run([...BUILD, "--contents=binary", `--rootfs=${rootfs}`], ROOT),
+        /failed the bundle's tests[^]*the binary works alone.*FAILED/,
+      );
+      assert.ok(!existsSync(join(rootfs, "usr/local/bin/convoy")));
+    });
+
+    await t.step("its file modes do not depend on the build machine", async () => {
+      const others = await run("find . ! -type l ! -perm 644 ! -perm 755 -printf %m:%P\\n".split(" "), root);
+      assert.deepEqual(others.trim().split("\n").sort(), ["1777:tmp", "1777:var/lib/convoy"]);
+      assert.equal(await run("find usr/share -type f ! -perm 644".split(" "), root), "");
+    });
+
     await t.step("it has no shell, package manager or other unlisted program", async () => {
       const programs = await run("find . -type f -perm /111 ! -name *.so* -printf %f\\n".split(" "), root);
-      const convoy = existsSync(join(ROOT, "dist/convoy")) ? ["convoy"] : ["convoy.js", "deno", "env"];
+      const convoy = ["convoy.js", "deno", "env"];
       const tools = ["git", "git-remote-http", "gpg", "ssh", "ssh-keygen", "sshd", "tini", "false"];
       assert.deepEqual(programs.trim().split("\n").sort(), [...convoy, ...tools].sort());
       assert.equal(await run("find . -name sh -o -perm /6000".split(" "), root), "");
@@ -84,6 +104,13 @@ Deno.test("the container image", { ignore: !canRunImage }, (t) =>
 
     await t.step("a server under an arbitrary user ID", (t) => testServer(t, dir));
   }));
+
+/** Builds the image with a strict umask, and with license files of mode 777 as on GitHub's runners. */
+async function buildWithOtherModes(dir: string): Promise<void> {
+  const licenses = "/usr/share/common-licenses";
+  const script = `cp -R ${licenses} "$0"; chmod -R 777 "$0"; mount --bind "$0" ${licenses}; umask 077; exec "$@"`;
+  await run(["unshare", "--mount", "sh", "-ec", script, join(dir, "licenses"), ...BUILD], ROOT);
+}
 
 async function testServer(t: Deno.TestContext, dir: string): Promise<void> {
   await using cleanup = new AsyncDisposableStack();
