@@ -14,10 +14,10 @@ jobs:
   e2e:
     uses: ./.github/workflows/e2e.yaml
 
-  # Each binary is built on its own platform, so that it runs before it is published.
+  # Each binary is built on its own platform, so that the bundle's tests run on it before it is published.
   binary:
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 20
+    timeout-minutes: 40
     strategy:
       matrix:
         include:
@@ -29,11 +29,9 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - uses: denoland/setup-deno@667a34cdef165d8d2b2e98dde39547c9daac7282 # v2.0.4
-        with:
-          deno-version: 2.9.6
+      - uses: ./.github/actions/setup
       - run: deno task build --compile
-      - run: dist/convoy demo --once
+      - run: CONVOY_BINARY=dist/convoy deno task test:dist tests/external/dist/bundle_test.ts
       - name: Archive the binary
         env:
           PLATFORM: ${{ matrix.platform }}
@@ -63,30 +61,29 @@ jobs:
           name: release-files
           path: release
 
+  # Pushes the archives that the end-to-end workflow has tested.
   image:
     needs: [test, e2e, binary, files]
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 20
     permissions:
-      contents: read
       packages: write
     steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
-          persist-credentials: false
-      - uses: docker/setup-qemu-action@06116385d9baf250c9f4dcb4858b16962ea869c3 # v4.1.0
-      - uses: docker/setup-buildx-action@d7f5e7f509e45cec5c76c4d5afdd7de93d0b3df5 # v4.1.0
+          pattern: image-*
+          merge-multiple: true
       - uses: docker/login-action@650006c6eb7dba73a995cc03b0b2d7f5ca915bee # v4.2.0
         with:
           registry: ghcr.io
           username: ${{ github.actor }}
           password: ${{ github.token }}
-      - name: Build and push the image
+      - name: Push the image
         run: |
-          docker buildx build --push --platform linux/amd64,linux/arm64 --sbom=true \
-            --build-arg "VERSION=${GITHUB_REF_NAME#v}" --build-arg "REVISION=$GITHUB_SHA" \
-            --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
-            --tag "ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}" .
+          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
+          skopeo copy --all --preserve-digests oci-archive:image-amd64.tar "docker://$image-amd64"
+          skopeo copy --all --preserve-digests oci-archive:image-arm64.tar "docker://$image-arm64"
+          docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
 
   publish:
     needs: image

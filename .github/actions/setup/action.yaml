@@ -1,15 +1,33 @@
 name: Set up
-description: Installs Deno, micromamba and the packages that the image and the tests need.
+description: Installs Deno, Go, micromamba and, on Linux, the packages in .ci/install.
+inputs:
+  cache:
+    description: Name under which the Go programs that the job builds are cached. Without it, nothing is cached.
+    default: ""
 runs:
   using: composite
   steps:
     - uses: denoland/setup-deno@667a34cdef165d8d2b2e98dde39547c9daac7282 # v2.0.4
       with:
         deno-version: 2.9.6
+    - uses: actions/setup-go@4a3601121dd01d1626a1e23e37211e3254c1c06c # v6.4.0
+      with:
+        go-version: 1.26.x
+        cache: false
     - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
       with:
         init-shell: none
+    - if: runner.os == 'Linux'
+      shell: bash
+      run: sudo .ci/install
+    # The folder is outside the runner's home, because tests also run as root and as other users.
     - shell: bash
       run: |
-        sudo apt-get update
-        sudo apt-get install -y --no-install-recommends busybox-static gpg openssh-client openssh-server skopeo umoci
+        mkdir -p /tmp/convoy-cache
+        echo CONVOY_CACHE=/tmp/convoy-cache >> "$GITHUB_ENV"
+        echo CONVOY_QUICK_BUILD=1 >> "$GITHUB_ENV"
+    - if: inputs.cache != ''
+      uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: /tmp/convoy-cache/*-quick
+        key: go-${{ runner.os }}-${{ runner.arch }}-${{ inputs.cache }}-${{ hashFiles('tests/**/*.go', 'tests/**/go.*') }}

@@ -1,0 +1,27 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  suites:
+    strategy:
+      fail-fast: false
+      matrix:
+        command:
+          - deno task test:whole
+          - deno task test:faults --storage both
+          - deno task test:switch
+          - CONVOY_KUBERNETES=newest deno task test:kube:long
+          - CONVOY_KUBERNETES=newest deno task test:differential
+          - >-
+              helm pull oci://ghcr.io/stefanprodan/charts/podinfo --version 6.9.2 --untar --untardir /tmp/charts &&
+              CONVOY_CORPUS=/tmp/charts deno task test:corpus
+    uses: ./.github/workflows/suite.yaml
+    with:
+      command: ${{ matrix.command }}
