@@ -1,6 +1,7 @@
 /** Tests that three API servers on one etcd behave like a single server. @module */
 import assert from "node:assert/strict";
 import { NAMESPACES, SECRETS } from "../../../shared/api/mod.ts";
+import { sleep, systemClock } from "../../../shared/base/runtime/mod.ts";
 import { type KubeClient, type KubeObject, StatusError, TransportError } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { ETCD_VERSIONS } from "../../support/storage/etcd.ts";
@@ -284,8 +285,11 @@ async function testFailover(servers: ApiServerReplica[]): Promise<void> {
   let stop = false;
   const acknowledged = Array.from({ length: WORKERS }, () => 0);
   let failovers = 0;
+  let isRestarting = false;
   const working = acknowledged.map(async (_, w) => {
     for (let n = 1, at = w; !stop; n++) {
+      // At full speed, the writers would take the CPU from the server that is starting.
+      if (isRestarting) await sleep(systemClock, 200);
       for (;;) {
         try {
           // A retry cannot conflict, because an unacknowledged apply through the killed server had the same manager.
@@ -308,7 +312,9 @@ async function testFailover(servers: ApiServerReplica[]): Promise<void> {
   await servers[1]!.process.kill();
   await waitForWrites(acknowledged.slice(), "all clients to write after the kill");
   assert.ok(failovers > 0, "the clients of the killed server failed over");
+  isRestarting = true;
   assert.ok(await servers[1]!.process.start(), servers[1]!.process.errors);
+  isRestarting = false;
   await waitForWrites(acknowledged.slice(), "all clients to write after the restart");
   stop = true;
   await Promise.all(working);
