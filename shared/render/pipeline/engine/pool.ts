@@ -218,14 +218,17 @@ function closedError(): EngineFailure {
   return new EngineFailure("Closed", "the render engines were shut down");
 }
 
+/** Deno implements this method, but its types lack it. */
+type MeteredWorker = Worker & { cpuUsage(): Promise<NodeJS.CpuUsage> };
+
 class EngineWorker {
-  readonly #worker: Worker;
+  readonly #worker: MeteredWorker;
   #fail: (error: Error) => void = () => {};
   #resolve: (response: FromWorker) => void = () => {};
 
   constructor(program: URL, readonly environment: Record<string, string>, private readonly clock: Clock) {
     // Unlike a Web Worker, this kind reports its CPU time and can be interrupted.
-    this.#worker = new Worker(program, { name: "convoy-engine" });
+    this.#worker = new Worker(program, { name: "convoy-engine" }) as MeteredWorker;
     this.#worker.on("message", (response: FromWorker) => this.#resolve(response));
     this.#worker.on("error", (error: Error) => {
       this.#fail(new EngineFailure("Crashed", `the engine crashed (${error.message})`));

@@ -54,8 +54,9 @@ function checkMemory(): void {
 
 /** Deno's `terminate()` interrupts running code only in a worker that holds a Web Lock. */
 function allowInterruption(): Promise<void> {
+  const { locks } = navigator as unknown as { locks: { request(name: string, hold: () => unknown): Promise<void> } };
   return new Promise((resolve, reject) => {
-    navigator.locks.request(crypto.randomUUID(), () => new Promise(() => resolve())).catch(reject);
+    locks.request(crypto.randomUUID(), () => new Promise(() => resolve())).catch(reject);
   });
 }
 
