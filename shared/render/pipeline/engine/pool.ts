@@ -195,6 +195,7 @@ export class EnginePool {
     if (this.#closed) throw closedError();
     // Deno aborts the process if it cannot create the event loop of a worker.
     if (!canOpenFiles(WORKER_FILES)) throw new Error(`Cannot start a render engine: ${OUT_OF_FILES}`);
+    leaveDeletedDirectory();
     const worker = new EngineWorker(this.options.program, this.#environment, this.options.clock);
     this.#all.add(worker);
     try {
@@ -211,6 +212,15 @@ export class EnginePool {
     worker.end();
     const [resume] = this.#waiting;
     resume?.(undefined);
+  }
+}
+
+/** Deno cannot start a worker after the working directory has been deleted. */
+function leaveDeletedDirectory(): void {
+  try {
+    Deno.cwd();
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) Deno.chdir("/");
   }
 }
 

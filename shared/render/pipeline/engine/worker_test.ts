@@ -5,6 +5,9 @@ const SCRIPT = `
 import assert from "node:assert/strict";
 import { createEngines } from "${import.meta.resolve("./mod.ts")}";
 import { eventually } from "${import.meta.resolve("../../../../tests/support/base/eventually.ts")}";
+// An engine also starts without a working directory.
+Deno.chdir(Deno.makeTempDirSync());
+Deno.removeSync(Deno.cwd());
 const engines = createEngines({});
 const render = (template, limits) => {
   const files = Object.entries({ "Chart.yaml": "{apiVersion: v2, name: a, version: 1.0.0}", "templates/a.yaml": template })
