@@ -61,7 +61,8 @@ export async function serveAndAnnounce(ctx: RoleContext, inspector: Inspector, l
       problem = undefined;
     } catch (error) {
       if (!problem) logger.error("Cannot listen, so live objects and logs are unavailable", error, { listen });
-      problem = `it cannot listen on ${listen}: ${(error as Error).message}; check --inspect-listen`;
+      const { message } = ((error as Error).cause ?? error) as Error;
+      problem = `it cannot listen on ${listen}: ${message}; check --inspect-listen`;
     }
     const address = listener && `${getAdvertisedHost(ctx, listen)}:${listener.port}`;
     let delayMs = RENEW_MS;
