@@ -82,8 +82,18 @@ function link(entry: string): Promise<Map<string, string>> {
   return withTempDir(async (dir) => {
     const flags = ["--platform=deno", "--quiet", "--code-splitting", "--outdir", dir];
     await run([Deno.execPath(), "bundle", ...flags, entry], ROOT);
-    return new Map(readdirSync(dir).map((name) => [name, sealModule(Deno.readTextFileSync(join(dir, name)))]));
+    const chunks = new Map(readdirSync(dir).map((name) => [name, Deno.readTextFileSync(join(dir, name))]));
+    return new Map(chunks.entries().map(([name, code]) => [name, sealModule(restoreNamedExports(code, chunks))]));
   });
+}
+
+/** Makes a dynamic import of a CommonJS package return its named exports. Its chunk has only a default export. */
+function restoreNamedExports(code: string, chunks: ReadonlyMap<string, string>): string {
+  const isCommonJs = (name: string): boolean => /^export default require_[\w$]+\(\);$/m.test(chunks.get(name) ?? "");
+  return code.replace(
+    /\bimport\("\.\/([\w.-]+\.js)"\)/g,
+    (call, name) => isCommonJs(name) ? `${call}.then((chunk) => ({ ...chunk.default, ...chunk }))` : call,
+  );
 }
 
 /**
