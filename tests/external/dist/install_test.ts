@@ -19,10 +19,11 @@ function listRequested(programs: Record<string, string>): Promise<string[]> {
 Deno.test(".ci/install installs what is missing, and keeps Docker's containerd and the runner's Chromium", async () => {
   const debian = await listRequested({ "apt-cache": "echo Version: 1" });
   for (const name of ["zsh", "fish", "tmux", "redis-server"]) assert.ok(debian.includes(name), name);
+  const browsers = ["chromium", "chromium-headless-shell"];
   const omitted = (requested: string[]): string[] => debian.filter((name) => !requested.includes(name)).sort();
-  assert.deepEqual(omitted(await listRequested({ "apt-cache": "" })), ["chromium"], "Ubuntu has only a snap");
+  assert.deepEqual(omitted(await listRequested({ "apt-cache": "" })), browsers, "Ubuntu has only a snap");
   const runner = { "apt-cache": "", chromium: "", containerd: "", runc: "" };
-  assert.deepEqual(omitted(await listRequested(runner)), ["chromium", "containerd", "runc"]);
+  assert.deepEqual(omitted(await listRequested(runner)), [...browsers, "containerd", "runc"]);
   assert.deepEqual(await listRequested({ ...runner, "dpkg-query": "printf installed" }), []);
   await assert.rejects(listRequested({ ...runner, "apt-get": "exit 100" }), /exited with code 100/);
 });
