@@ -4,7 +4,7 @@ import { request } from "node:https";
 import { join } from "node:path";
 import { startApiServer } from "../../../apiserver/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
-import { startControlPlane } from "./control_plane.ts";
+import { startReferencePlane } from "./control_plane.ts";
 import { ownControlPlane } from "./suite.ts";
 
 interface Reply {
@@ -80,7 +80,7 @@ const SECRETS = [{ verbs: ["get", "list"], apiGroups: [""], resources: ["secrets
 
 ownControlPlane.test("access: denials, RBAC validation, escalation checks, reviews and TokenRequests match kube-apiserver", async () => {
   const folder = await Deno.makeTempDir({ prefix: "convoy-access-" });
-  const reference = await startControlPlane({ controllers: false });
+  const reference = await startReferencePlane();
   try {
     await Deno.writeTextFile(join(folder, "tokens"), "our-token,admin,admin,system:masters");
     const convoy = await startApiServer({ tokenFile: join(folder, "tokens") });

@@ -14,27 +14,17 @@ import { condaBin, hasMicromamba } from "../../support/programs/conda.ts";
 export { cacheDir };
 
 const HERE = dirname(fileURLToPath(import.meta.url));
+const VERSION_FLAGS = ["gitVersion=v1.36.3", "gitMajor=1", "gitMinor=36"]
+  .map((value) => `-X k8s.io/component-base/version.${value}`).join(" ");
 const FLAGS: Record<string, string> = {
-  controlplane: ["gitVersion=v1.36.3", "gitMajor=1", "gitMinor=36"].map((v) => `-X k8s.io/component-base/version.${v}`)
-    .join(" "),
-  kubectl: ["gitVersion=v1.36.3", "gitMajor=1", "gitMinor=36"].map((v) => `-X k8s.io/component-base/version.${v}`).join(
-    " ",
-  ),
-  etcd: "",
-  "etcd-3.6": "",
-  kwok: "",
-  loadgen: "",
-  clientgo: "",
-  h2spec: "",
-  smdbench: "",
-  helm: "",
-  kustomize: "",
-  "source-controller": "",
-  "kustomize-controller": "",
+  controlplane: VERSION_FLAGS,
+  "kube-apiserver": VERSION_FLAGS,
+  kubectl: VERSION_FLAGS,
 };
 /** Programs from another module. Their folder only pins the version. */
 const PACKAGES: Record<string, string> = {
   "etcd-3.6": "go.etcd.io/etcd/server/v3",
+  "kube-apiserver": "k8s.io/kubernetes/cmd/kube-apiserver",
   helm: "helm.sh/helm/v4/cmd/helm",
   kustomize: "sigs.k8s.io/kustomize/kustomize/v5",
   "source-controller": "github.com/fluxcd/source-controller",
@@ -43,6 +33,7 @@ const PACKAGES: Record<string, string> = {
 /** Programs that are not built in `tests/external/kube/<name>`. */
 const FOLDERS: Record<string, string> = {
   "etcd-3.6": "controlplane",
+  "kube-apiserver": "controlplane",
   clientgo: "../clients/clientgo",
   h2spec: "../clients/h2spec",
   "source-controller": "flux",
@@ -51,6 +42,7 @@ const FOLDERS: Record<string, string> = {
 
 type Program =
   | "controlplane"
+  | "kube-apiserver"
   | "etcd"
   | "etcd-3.6"
   | "kwok"
@@ -89,7 +81,7 @@ export async function goProgram(name: Program): Promise<string> {
   if (existsSync(path)) return path;
   console.error(`building ${name} (once; minutes when Go's build cache is cold) …`);
   const partial = `${path}.${Deno.pid}`;
-  const flags = [...isQuick ? QUICK_FLAGS : [], "-ldflags", `-s -w ${FLAGS[name]}`];
+  const flags = [...isQuick ? QUICK_FLAGS : [], "-ldflags", `-s -w ${FLAGS[name] ?? ""}`];
   const { code, stderr } = await new Deno.Command("go", {
     args: ["build", ...flags, "-o", partial, PACKAGES[name] ?? "."],
     cwd: source,
@@ -132,6 +124,6 @@ export async function controlPlaneProgram(
   name: "kube-apiserver" | "kube-controller-manager" | "kube-scheduler",
   version: KubernetesVersion = kubernetesVersion(),
 ): Promise<string> {
-  if (version === "newest") return await goProgram("controlplane");
+  if (version === "newest") return await goProgram(name === "kube-apiserver" ? name : "controlplane");
   return join(await condaBin(version === "oldest" ? "oldestKubernetes" : "kubernetes"), name);
 }

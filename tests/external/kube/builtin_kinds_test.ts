@@ -5,7 +5,8 @@ import { MISTAKES, SAMPLES } from "../../support/builtin/sample_manifests.ts";
 import { type JsonObject, parseJson, stringifyJson } from "../../../shared/base/json/mod.ts";
 import { kubeconfigFileTransport, kubeconfigTransport, type Transport } from "../../../shared/kube/client/mod.ts";
 import { startSimClusters } from "../../../apiserver/simcluster/mod.ts";
-import { ownControlPlane, realCluster } from "./suite.ts";
+import { ownControlPlane } from "./suite.ts";
+import { startReferencePlane } from "./control_plane.ts";
 
 /** The accepted differences from kube-apiserver. `verb` limits an entry to "apply" or "post". */
 const ACCEPTED: readonly { verb?: string; kind: string; name?: string; reason: string }[] = [
@@ -54,7 +55,8 @@ function normalizeReply({ code, body }: Reply): unknown {
 }
 
 ownControlPlane.test("builtinKinds: dry runs return the same objects, field owners and errors as kube-apiserver", async () => {
-  await using real = await realCluster();
+  await using stack = new AsyncDisposableStack();
+  const real = stack.adopt(await startReferencePlane(), (plane) => plane.stop());
   const sim = await startSimClusters({ names: ["sim"] });
   const reference = await kubeconfigFileTransport(real.kubeconfig);
   const simulated = kubeconfigTransport(sim.cluster("sim").kubeconfig(), { label: "sim" });

@@ -91,6 +91,7 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
   try {
     await Deno.symlink(await goProgram("etcd"), join(dir, "etcd"));
     for (const name of ["kube-apiserver", "kube-controller-manager", "kube-scheduler"] as const) {
+      if (!controllers && name !== "kube-apiserver") continue;
       await Deno.symlink(await controlPlaneProgram(name, options.version), join(dir, name));
     }
     const [etcdPort, peerPort, port] = await Promise.all([freePort(), freePort(), freePort()]);
@@ -174,6 +175,14 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
     await stop();
     throw error;
   }
+}
+
+/**
+ * Starts the kube-apiserver whose responses Convoy's API server reproduces, without controllers. It is always the newest
+ * version, because older ones word their errors differently.
+ */
+export function startReferencePlane(options: ControlPlaneOptions = {}): Promise<ControlPlane> {
+  return startControlPlane({ version: "newest", controllers: false, ...options });
 }
 
 /** Reads the state file of the control plane in `dir`. Returns undefined if the file does not exist. */

@@ -10,7 +10,7 @@ import { createApiHandler } from "../../../apiserver/generic/mod.ts";
 import { MemoryStorage } from "../../../apiserver/storage/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { buildInvalidObject, INVALID_CASES, VALID_OBJECTS } from "../../support/apiserver/validation_cases.ts";
-import { startControlPlane } from "./control_plane.ts";
+import { startReferencePlane } from "./control_plane.ts";
 import { ownControlPlane } from "./suite.ts";
 
 const CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
@@ -33,7 +33,7 @@ function parseWarnings(header: string | null | undefined): string[] {
 }
 
 async function withServers(run: (sendToReference: Send, sendToConvoy: Send) => Promise<void>): Promise<void> {
-  const plane = await startControlPlane({ controllers: false });
+  const plane = await startReferencePlane();
   const transport = await kubeconfigFileTransport(plane.kubeconfig);
   const api = createApiHandler({ kinds: kindDefinitions(), storage: new MemoryStorage(), checkNamespaces: false });
   const headers = (type = "application/json") => ({ "content-type": type, accept: "application/json" });

@@ -149,9 +149,9 @@ Deno.test(
     const capabilityArgs = ["--kube-version", "v1.29.3", "--api-versions", "demo.example/v1,demo.example/v1/Thing"];
     const valuesArgs = valuesFiles.flatMap((f) => ["-f", f]);
     const chart = join(folder, "probe");
-    const expected = parseObjects(
-      await run("helm", ["template", "web", chart, "-n", "team", ...valuesArgs, ...capabilityArgs]),
-    );
+    const output = await run("helm", ["template", "web", chart, "-n", "team", ...valuesArgs, ...capabilityArgs]);
+    // Helm's source has only the minor version. conda-forge's build adds the rest.
+    const expected = parseObjects(output.replace(/\.\d+\+conda-forge/g, ""));
     const printed: string[] = [];
     const code = await runCommandLine(
       ["render", chart, "--release-name", "web", "-n", "team", ...valuesArgs, ...capabilityArgs, "-o", "json"],

@@ -14,7 +14,11 @@ const conda = (...names: Parameters<typeof condaBin>[0][]): Installer[] =>
   hasMicromamba ? names.map((name) => () => condaBin(name)) : [];
 const go = (...names: Parameters<typeof goProgram>[0][]): Installer[] => names.map((name) => () => goProgram(name));
 const CLIENTS: Installer[] = (["kubectl", "helm", "kustomize"] as const).map((name) => () => pinnedProgram(name));
-const CONTROL_PLANE: Installer[] = [() => controlPlaneProgram("kube-apiserver"), ...go("etcd", "kwok")];
+const CONTROL_PLANE: Installer[] = [
+  () => controlPlaneProgram("kube-apiserver"),
+  () => controlPlaneProgram("kube-scheduler"),
+  ...go("etcd", "kwok"),
+];
 
 /** The suites that need no Go build come first. */
 const INSTALLERS = {
@@ -24,9 +28,9 @@ const INSTALLERS = {
   // The kube suite on a supplied cluster, such as kind.
   "kube-supplied": [...CLIENTS, ...conda("node", "gitea")],
   faults: go("etcd"),
-  kube: [...CLIENTS, ...conda("node", "gitea", "oldestKubernetes"), ...CONTROL_PLANE],
+  kube: [...CLIENTS, ...conda("node", "gitea", "oldestKubernetes"), ...CONTROL_PLANE, ...go("kube-apiserver")],
   services: [
-    ...conda("node", "prometheus", "sops", "age", "gitea", "traefik", "cosign", "vault"),
+    ...conda("prometheus", "sops", "age", "gitea", "traefik", "cosign", "vault"),
     ...CLIENTS,
     ...CONTROL_PLANE,
     ...go("etcd-3.6"),

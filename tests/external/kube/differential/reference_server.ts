@@ -1,6 +1,6 @@
 /** Sets up kube-apiserver as the reference server for the kinds under test. @module */
 import { isObject, type JsonObject, stringifyJson } from "../../../../shared/base/json/mod.ts";
-import { startControlPlane } from "../control_plane.ts";
+import { startReferencePlane } from "../control_plane.ts";
 import type { TestKind } from "./kinds.ts";
 import { httpsTarget, type Target } from "./target.ts";
 
@@ -17,7 +17,7 @@ export interface ReferenceServer {
 /** Starts a reference server, or uses the one in `CONVOY_JUDGE` (`https://127.0.0.1:PORT,TOKEN`). */
 export async function startReferenceServer(kinds: TestKind[], lanes: number): Promise<ReferenceServer> {
   const external = Deno.env.get("CONVOY_JUDGE");
-  const started = external ? undefined : await startControlPlane({ controllers: false, serviceAccounts: true });
+  const started = external ? undefined : await startReferencePlane({ serviceAccounts: true });
   const [url, token] = external ? external.split(",") as [string, string] : [started!.url, started!.token];
   const target = httpsTarget(url, token, Math.max(lanes, 4));
   const close = async () => {

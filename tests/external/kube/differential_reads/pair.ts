@@ -7,7 +7,7 @@ import { type ApiServer, createApiHandler } from "../../../../apiserver/generic/
 import { generateCertificates, type HttpsServer, serveHttps } from "../../../../apiserver/serving/mod.ts";
 import { MemoryStorage } from "../../../../apiserver/storage/mod.ts";
 import { systemClock } from "../../../../shared/base/runtime/mod.ts";
-import { type ControlPlane, startControlPlane } from "../control_plane.ts";
+import { type ControlPlane, startReferencePlane } from "../control_plane.ts";
 import { GADGET, GADGET_CRD } from "./gadget.ts";
 
 /** An HTTP request. `${NAME}` in the path or body expands to the resourceVersion or UID recorded as NAME. */
@@ -134,7 +134,7 @@ export class ServerPair {
   /** Starts both servers and installs the test kinds. */
   static async start(): Promise<ServerPair> {
     // Ignore KUBECONFIG and run without controllers, so that only the test changes objects.
-    const controlPlane = await startControlPlane({ controllers: false });
+    const controlPlane = await startReferencePlane();
     const servedKinds = new Set(["/Namespace", "/Secret", "/ConfigMap", "/Event", "coordination.k8s.io/Lease"]);
     const storage = new MemoryStorage();
     const kinds = [...builtinKinds((k) => servedKinds.has(`${k.group}/${k.kind}`)), ...kindDefinitions(), GADGET];
