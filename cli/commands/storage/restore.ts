@@ -75,7 +75,7 @@ async function restore(path: string, name: string, flags: Flags, printError: Pri
         plaintext,
         missing,
         records: records.map(decrypt),
-      }, clock);
+      });
     const sendAll = async (step: "check" | "write") => {
       const { sha256 } = await readBackupFile(path, name, (records) => send(step, records));
       if (sha256 !== id) throw new Error(`Cannot restore: the backup ${name} was replaced while it was being read`);
