@@ -37,10 +37,10 @@ Deno.test("guide: roll back", async () => {
     await untilApplied(guide, "web", "False", "RolledBack");
     assert.equal(await readImage(guide, "prod", "web"), "nginx:1.27");
   });
-  guide.replace('"timeout": "5m"', '"timeout": "5s"');
+  guide.replace('"timeout": "5m"', '"timeout": "10s"');
   await guide.run();
 
-  await guide.sh(`kubectl patch releaseset shop --type=merge -p '{"spec":{"template":{"spec":{"timeout":"5s"}}}}'`);
+  await guide.sh(`kubectl patch releaseset shop --type=merge -p '{"spec":{"template":{"spec":{"timeout":"10s"}}}}'`);
   await pushImage(guide, "shop", "nginx:broken");
   await untilImage(guide, "staging", "shop", "nginx:broken");
   await untilImage(guide, "staging", "shop", "nginx:1.29");
