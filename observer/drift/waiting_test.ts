@@ -7,7 +7,7 @@ import { driftRole } from "./mod.ts";
 for (const restarts of [false, true]) {
   Deno.test(`drift: a waiting rollout hides no change${restarts ? " made while the observer was down" : ""}`, async () => {
     await using env = await createEnvironment();
-    const start = () => [driftRole, healthRole].forEach((role) => env.start(role));
+    const start = () => env.start(driftRole, healthRole);
     const names = ["edited", "deleted", "applied", "untouched"];
     const config = (name: string, a = "1") => configMap(name, { a });
     await env.createRelease("shop");

@@ -7,50 +7,51 @@ import { type Role, type RoleContext, type RoleOptions, runRoles, ShardCaches } 
 import { createTargets } from "../../shared/cluster/target/mod.ts";
 import { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
 import { ProcessClock } from "./platform/clock.ts";
-import { delayWrites, type WriteDelay } from "../random/crash/delay_writes.ts";
-import type { FaultInjector } from "../random/crash/fault_injector.ts";
 
 export interface ProcessOptions {
   name: string;
   roles: readonly Role[];
   clock: Clock;
   logger: Logger;
-  injector: Pick<FaultInjector, "transport">;
+  /** Wraps each connection. `side` is `hub` or the name of a cluster. */
+  intercept?(inner: Transport, side: string, process: ConvoyProcess): Transport;
+  /** Receives the Events instead of the API server. */
+  events?: RoleContext["events"];
   /** Replaces defaults of the options that the roles receive. */
   roleOptions?: Partial<RoleOptions>;
   artifacts: ArtifactStore;
-  /** The informer resync interval. */
-  resyncMs: number;
+  /** The informer resync interval. @default 10 minutes */
+  resyncMs?: number;
   /** Connects to Convoy's API server. */
   connect(): Transport;
-  connectTarget(kubeconfig: string): Transport;
-  /** Writes that the process treats as complete before sending them. @default none */
-  writeDelay?: WriteDelay;
+  findTarget(kubeconfig: string): { name: string; transport: Transport } | undefined;
   /** Takes part in the leader election in this namespace, optionally as a shard. */
   election?: { namespace: string; isSharded: boolean };
   /** Sends and follows heartbeats in this namespace. */
   heartbeatNamespace?: string;
-  onKilled(): void;
+  onKilled?(): void;
 }
 
 export class ConvoyProcess {
   readonly #abort = new AbortController();
-  readonly #clock: ProcessClock;
+  readonly clock: ProcessClock;
   readonly #transports: Transport[] = [];
   readonly #stop = new AbortController();
   readonly #running: Promise<void>;
+  /** What the roles receive. A test can run further roles with it, which share the caches. */
+  readonly context: RoleContext;
   readonly shard: ShardCaches | undefined;
   readonly metrics = createMetrics({ process: false });
   dead = false;
 
   constructor(private readonly options: ProcessOptions) {
-    const clock = this.#clock = new ProcessClock(options.clock);
-    const { logger, election } = options;
+    const clock = this.clock = new ProcessClock(options.clock);
+    const { logger, election, resyncMs = 600_000 } = options;
     const { metrics } = this;
     const { signal } = this.#abort;
-    const client = createKubeClient(this.#intercept("convoy", options.connect()), { clock });
-    const group = options.roles[0]!.group;
-    const informerOptions = { client, clock, logger, signal, freeze: true, resyncMs: options.resyncMs };
+    const client = createKubeClient(this.#intercept("hub", options.connect()), { clock });
+    const group = options.roles[0]?.group ?? "observer";
+    const informerOptions = { client, clock, logger, signal, freeze: true, resyncMs };
     const informers = createInformerFactory(informerOptions);
     this.shard = election?.isSharded ? new ShardCaches(group, informers, informerOptions) : undefined;
     const targets = createTargets({
@@ -59,10 +60,15 @@ export class ConvoyProcess {
       clock,
       logger,
       signal,
-      connect: (kubeconfig) => this.#intercept("the target", options.connectTarget(kubeconfig)),
+      connect: (kubeconfig) => {
+        const target = options.findTarget(kubeconfig);
+        if (!target) throw new Error("The kubeconfig belongs to no cluster of the test");
+        return this.#intercept(target.name, target.transport);
+      },
     });
-    const events = createEventRecorder({ client, clock, logger, component: `convoy-${group}`, instance: options.name });
-    const context: RoleContext = {
+    const events = options.events ??
+      createEventRecorder({ client, clock, logger, component: `convoy-${group}`, instance: options.name });
+    const context: RoleContext = this.context = {
       client,
       informers,
       targets,
@@ -74,7 +80,7 @@ export class ConvoyProcess {
       signal: AbortSignal.any([signal, this.#stop.signal]),
       options: {
         dataDir: "",
-        resyncMs: options.resyncMs,
+        resyncMs,
         workersPerCluster: 2,
         identity: options.name,
         healthWriteMs: 1000,
@@ -103,7 +109,7 @@ export class ConvoyProcess {
 
   /** Moves only the wall clock of this process. A negative value sets it back. */
   shiftWallClock(ms: number): void {
-    this.#clock.shiftWallClock(ms);
+    this.clock.shiftWallClock(ms);
   }
 
   /** Simulates SIGTERM. */
@@ -116,17 +122,15 @@ export class ConvoyProcess {
   die(): void {
     if (this.dead) return;
     this.dead = true;
-    this.#clock.kill();
+    this.clock.kill();
     // The abort only frees resources in the test process. The roles are already disconnected.
     this.#abort.abort(new DOMException("The process was killed", "AbortError"));
     for (const transport of this.#transports) transport.close();
-    this.options.onKilled();
+    this.options.onKilled?.();
   }
 
   #intercept(side: string, inner: Transport): Transport {
     this.#transports.push(inner);
-    const { injector: tap, name, writeDelay } = this.options;
-    const intercepted = tap.transport(name, side, inner, this);
-    return writeDelay ? delayWrites(intercepted, this.#clock, writeDelay) : intercepted;
+    return this.options.intercept?.(inner, side, this) ?? inner;
   }
 }

@@ -1,5 +1,7 @@
 /** Runs CLI commands in the test's process. @module */
 import { runCommandLine } from "../../cli/program.ts";
+import type { Clock } from "../../shared/base/runtime/mod.ts";
+import { getTestTime } from "../support/base/test_time.ts";
 
 /** The exit code, standard output and standard error of a command. */
 export interface CommandResult {
@@ -8,11 +10,16 @@ export interface CommandResult {
   err: string;
 }
 
-/** Runs `convoy ARGS` against the API server in `kubeconfig`. */
-export async function runConvoy(kubeconfig: string, ...args: string[]): Promise<CommandResult> {
+/** Runs `convoy ARGS` against the API server in `kubeconfig`. Virtual time advances until the command ends. */
+export function runConvoy(kubeconfig: string, ...args: string[]): Promise<CommandResult> {
+  return getTestTime().runToEnd((clock) => runWithClock(clock, [...args, "--kubeconfig", kubeconfig]));
+}
+
+export async function runWithClock(clock: Clock, args: string[]): Promise<CommandResult> {
   const out: string[] = [];
   const err: string[] = [];
-  const code = await runCommandLine([...args, "--kubeconfig", kubeconfig], {
+  const code = await runCommandLine(args, {
+    clock,
     print: (text) => void out.push(text),
     printError: (text) => void err.push(text),
     version: { convoy: "0", deno: "0", platform: "p" },

@@ -15,10 +15,9 @@ import {
 import { ignoreNotFound, type Resource } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { NamespaceLimits } from "../../shared/role/mod.ts";
-import { Installation, PROCESSES } from "./installation.ts";
+import { FullInstallation, PROCESSES } from "./full_installation.ts";
 import type { Platform } from "./platform/platform.ts";
 import { startSimulatedPlatform } from "./platform/simulated.ts";
-import { closeEngines } from "./platform/virtual_time.ts";
 
 const namespace = "default";
 const TIMEOUT_SECONDS = 120;
@@ -44,10 +43,9 @@ export function testFleet(
 ): void {
   Deno.test(name, async () => {
     await using stack = new AsyncDisposableStack();
-    stack.defer(closeEngines);
     const platform = stack.use(await startSimulatedPlatform(["c1", "c2"], false));
     const limits = quotas && NamespaceLimits.parse(JSON.stringify([{ namespaces: ["*"], ...quotas }]));
-    const convoy = stack.use(await Installation.start(platform, undefined, limits));
+    const convoy = stack.use(await FullInstallation.start(platform, undefined, limits));
     const fleet = new SimulatedFleet(platform, convoy, await platform.connectCli(convoy.server));
     await fleet.commit(files);
     for (const [name, { kubeconfig }] of Object.entries(platform.clusters)) {
@@ -65,7 +63,7 @@ export class SimulatedFleet {
 
   constructor(
     readonly platform: Platform,
-    readonly convoy: Installation,
+    readonly convoy: FullInstallation,
     private readonly runCommand: Awaited<ReturnType<Platform["connectCli"]>>,
   ) {}
 

@@ -11,7 +11,7 @@ import {
   SECRETS,
 } from "../../shared/api/mod.ts";
 import { ignoreNotFound, type KubeClient, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
-import { Installation, PROCESSES } from "./installation.ts";
+import { FullInstallation, PROCESSES } from "./full_installation.ts";
 import type { Platform } from "./platform/platform.ts";
 import { startSimulatedPlatform } from "./platform/simulated.ts";
 import { configMap, namespace } from "./manifests.ts";
@@ -27,7 +27,7 @@ export function step(name: string, fields: object = {}): object {
 export class SimulatedSet implements AsyncDisposable {
   private constructor(
     readonly platform: Platform,
-    readonly convoy: Installation,
+    readonly convoy: FullInstallation,
     private readonly cli: (args: readonly string[]) => Promise<CommandResult>,
   ) {}
 
@@ -37,7 +37,7 @@ export class SimulatedSet implements AsyncDisposable {
     source: object = { git: { repository: "apps", path: "web" } },
   ): Promise<SimulatedSet> {
     const platform = await startSimulatedPlatform(["staging", "prod"], true);
-    const convoy = await Installation.start(platform);
+    const convoy = await FullInstallation.start(platform);
     const system = new SimulatedSet(platform, convoy, await platform.connectCli(convoy.server));
     await system.push("1");
     for (const [name, { kubeconfig }] of Object.entries(platform.clusters)) {

@@ -3,48 +3,31 @@
  * on one virtual clock. The test acts as the user and the source controller.
  * @module
  */
-import { servedKinds } from "../../apiserver/mod.ts";
 import { openAdmission } from "../../apiserver/convoy/admission/mod.ts";
 import { clusterRole } from "../../controllers/cluster/mod.ts";
 import { releaseRole } from "../../controllers/release/mod.ts";
 import { driftRole } from "../../observer/drift/mod.ts";
 import { healthRole } from "../../observer/health/mod.ts";
-import {
-  API_VERSION,
-  type Cluster,
-  CLUSTERS,
-  GIT_REPOSITORIES,
-  type GitRepository,
-  NAMESPACES,
-  type Release,
-  RELEASES,
-  SECRETS,
-} from "../../shared/api/mod.ts";
-import {
-  createKubeClient,
-  type KubeClient,
-  type KubeObject,
-  type Resource,
-  type Transport,
-  TransportError,
-} from "../../shared/kube/client/mod.ts";
-import { type ApiHandler, createApiHandler, inProcessTransport, type UserInfo } from "../../apiserver/generic/mod.ts";
+import { API_VERSION, type Cluster, CLUSTERS, type Release, RELEASES } from "../../shared/api/mod.ts";
+import { createKubeClient, type KubeClient, type KubeObject, type Resource } from "../../shared/kube/client/mod.ts";
 import type { Role } from "../../shared/role/mod.ts";
 import { MemoryStorage, type StorageEvent } from "../../apiserver/storage/mod.ts";
 import { parseJson } from "../../shared/base/json/mod.ts";
 import { SimCluster } from "../../apiserver/simcluster/mod.ts";
 import { RESTART_MODE, restartingClient, type StopController } from "./restarts.ts";
-import { FakeArtifacts } from "../rules/environment.ts";
+import { BareHub } from "./bare_hub.ts";
+import type { FakeArtifacts } from "./fake_artifacts.ts";
+import { Installation, type LaunchOptions } from "./installation.ts";
+import { connectSimCluster } from "./platform/sim_cluster.ts";
 import { StoreRecorder } from "./store_recorder.ts";
 import { VirtualClock } from "./platform/clock.ts";
 import { LogRecorder } from "./log_recorder.ts";
-import type { WriteDelay } from "../random/crash/delay_writes.ts";
-import { ConvoyProcess, type ProcessOptions } from "./process.ts";
+import { delayWrites, type WriteDelay } from "../random/crash/delay_writes.ts";
+import type { ConvoyProcess } from "./process.ts";
 import { CONFIG_MAPS, HOLD_FINALIZER, NS, SECRET_VALUE, UNRELATED_OBJECTS } from "../random/crash/objects.ts";
 import { InvariantChecker } from "../random/crash/invariants.ts";
 import { type Fault, FaultInjector } from "../random/crash/fault_injector.ts";
 
-const ADMIN: UserInfo = { name: "user", groups: ["system:masters"] };
 /** The default delay before a killed process restarts. */
 const RESTART_MS = 2_000;
 /** The delay before the simulated controller removes its finalizer. */
@@ -80,23 +63,22 @@ export class Simulation {
   readonly clock = new VirtualClock();
   readonly injector: FaultInjector;
   readonly logs = new LogRecorder();
-  readonly artifacts = new FakeArtifacts();
+  readonly artifacts: FakeArtifacts;
   readonly convoy: StoreRecorder;
   target: StoreRecorder;
   /** The user's client for Convoy's API server. */
   readonly client: KubeClient;
   readonly targetClient: KubeClient;
   readonly invariants = new InvariantChecker(SECRET_VALUE, () => this.injector.phase);
-  readonly #api;
+  readonly #hub: BareHub;
   #admission: Awaited<ReturnType<typeof openAdmission>> | undefined;
   /** The target cluster. */
   cluster: SimCluster;
-  readonly #processes = new Map<string, ConvoyProcess>();
+  readonly #installation: Installation;
   readonly #cleaned = new Set<string>();
   /** The last stored form of each Cluster, without the result of its search for untracked objects. */
   readonly #clusters = new Map<string, string>();
   #scanWrites = 0;
-  #revision = 0;
   #downMs = RESTART_MS;
   #closed = false;
   /** The killed processes that wait for an explicit restart, by name, with the function that restarts each. */
@@ -108,16 +90,19 @@ export class Simulation {
     const phase = () => this.injector.phase;
     this.convoy = new StoreRecorder(new MemoryStorage({ ...HISTORY, clock }), phase);
     this.target = new StoreRecorder(new MemoryStorage({ ...HISTORY, clock }), phase);
-    this.#api = createApiHandler({
-      kinds: servedKinds(),
+    this.#hub = new BareHub({
+      user: "user",
+      stopController: this.#stopManager,
       storage: this.convoy.storage,
       clock,
       ...options.withAdmission && { admit: (...write) => this.#admission!.admit(...write) },
     });
     this.cluster = this.#createCluster();
-    const stop = this.#stopManager;
-    this.client = restartingClient(createKubeClient(inProcessTransport(this.#api, ADMIN), { clock }), stop);
-    this.targetClient = restartingClient(createKubeClient(this.#connectTarget(), { clock }), stop);
+    this.client = this.#hub.client;
+    this.artifacts = this.#hub.artifacts;
+    const c1 = { kubeconfig: "c1", connect: () => connectSimCluster(() => this.cluster) };
+    this.targetClient = restartingClient(createKubeClient(c1.connect(), { clock }), this.#stopManager);
+    this.#installation = new Installation({ clock, clusters: { c1 } }, (name) => this.#hub.connect(name), this.logs);
   }
 
   #createCluster(): SimCluster {
@@ -143,7 +128,7 @@ export class Simulation {
   }
 
   readonly #stopManager: StopController = async () => {
-    if (this.#processes.get("manager")?.dead !== false) return () => {};
+    if (this.#installation.processes.get("manager")?.dead !== false) return () => {};
     this.kill("manager", Infinity);
     return () => {
       this.restartProcess("manager");
@@ -167,19 +152,8 @@ export class Simulation {
       simulation.invariants.onTarget(event);
       simulation.#scheduleFinalizerRemoval(event);
     });
-    await simulation.client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: NS } });
-    await simulation.apply(SECRETS, {
-      apiVersion: "v1",
-      kind: "Secret",
-      metadata: { name: "c1-kubeconfig", namespace: NS },
-      stringData: { kubeconfig: "c1" },
-    });
-    await simulation.apply<Cluster>(CLUSTERS, {
-      apiVersion: API_VERSION,
-      kind: "Cluster",
-      metadata: { name: "c1", namespace: NS },
-      spec: { kubeconfigSecretRef: { name: "c1-kubeconfig" } },
-    });
+    await simulation.#hub.createNamespace();
+    await simulation.#hub.addCluster("c1", "c1");
     for (const object of UNRELATED_OBJECTS) {
       await simulation.targetClient.create(CONFIG_MAPS, object, { fieldManager: "other-manager" });
     }
@@ -190,27 +164,24 @@ export class Simulation {
 
   /** Starts a process with leader election, which is not restarted. Its Lease is never idle, so use {@link runFor} with it. */
   startReplica(kind: "manager" | "observer", isSharded = true, otherRoles: Role[] = []): ConvoyProcess {
-    const name = `${kind}-${this.#processes.size}`;
+    const name = `${kind}-${this.#installation.processes.size}`;
     const roles = [...ROLES[kind]!, ...otherRoles];
     this.#startProcess(name, { roles, election: { namespace: NS, isSharded }, onKilled() {} });
-    return this.#processes.get(name)!;
+    return this.#installation.processes.get(name)!;
   }
 
-  #startProcess(name: string, overrides?: Partial<ProcessOptions>): void {
+  #startProcess(name: string, overrides?: Partial<LaunchOptions>): void {
     if (this.#closed) return;
-    const { clock, injector: tap, artifacts, options } = this;
-    const process = new ConvoyProcess({
-      name,
+    const { clock, injector, artifacts, options } = this;
+    this.#installation.launch(name, {
       roles: ROLES[name]!,
-      clock,
-      injector: tap,
       artifacts,
-      logger: this.logs.logger,
       // A short resync interval forces reconciles while the caches are stale.
       resyncMs: options.fault?.kind === "stale" ? 5_000 : 600_000,
-      connect: () => inProcessTransport(this.#api, { name, groups: ["system:masters"] }),
-      connectTarget: () => this.#connectTarget(),
-      ...(options.writeDelay ? { writeDelay: options.writeDelay } : {}),
+      intercept(inner, side, process) {
+        const transport = injector.transport(name, side === "hub" ? "convoy" : "the target", inner, process);
+        return options.writeDelay ? delayWrites(transport, process.clock, options.writeDelay) : transport;
+      },
       ...(options.withHeartbeats ? { heartbeatNamespace: NS } : {}),
       onKilled: () => {
         if (this.#downMs === Infinity || options.fault?.kind === "away") {
@@ -219,19 +190,18 @@ export class Simulation {
       },
       ...overrides,
     });
-    this.#processes.set(name, process);
   }
 
   /** Kills a process and restarts it after `ms`. */
   kill(name: "manager" | "observer", ms = RESTART_MS): void {
     this.#downMs = ms;
-    this.#processes.get(name)!.die();
+    this.#installation.processes.get(name)!.die();
     this.#downMs = RESTART_MS;
   }
 
   /** Moves the wall clock of a running process. A negative value sets it back. */
   shiftWallClock(name: "manager" | "observer", ms: number): void {
-    this.#processes.get(name)!.shiftWallClock(ms);
+    this.#installation.processes.get(name)!.shiftWallClock(ms);
   }
 
   /** Simulates a controller on the target cluster that removes the test finalizer from terminating objects. */
@@ -266,19 +236,6 @@ export class Simulation {
     for (const [name, start] of [...this.#stopped]) {
       if ((only ?? name) === name && this.#stopped.delete(name)) start();
     }
-  }
-
-  #connectTarget(): Transport {
-    const handle: ApiHandler["handle"] = async (request) => {
-      const as = request.headers["impersonate-user"];
-      const user = as ? { name: as, groups: ["system:authenticated"] } : ADMIN;
-      try {
-        return await this.cluster.handle({ ...request, user });
-      } catch (error) {
-        throw new TransportError(`Cannot reach the target: ${(error as Error).message}`);
-      }
-    };
-    return inProcessTransport({ handle, close: () => Promise.resolve() }, ADMIN);
   }
 
   /** Waits until all components are idle, without advancing the clock. */
@@ -322,30 +279,12 @@ export class Simulation {
 
   /** Applies an object as the user. */
   async apply<T extends KubeObject>(resource: Resource, object: object): Promise<T> {
-    return await this.client.apply<T>(resource, object as KubeObject, { fieldManager: "user", force: true });
+    return await this.#hub.apply<T>(resource, object);
   }
 
-  /** Publishes a new revision in the status of the GitRepository `apps`. */
-  async push(files: Record<string, string>): Promise<void> {
-    const digest = this.artifacts.add(files);
-    const revision = `main@sha1:${String(++this.#revision).padStart(4, "0")}`;
-    const source = await this.apply<GitRepository>(GIT_REPOSITORIES, {
-      apiVersion: API_VERSION,
-      kind: "GitRepository",
-      metadata: { name: "apps", namespace: NS },
-      spec: { url: "https://example.test/apps.git" },
-    });
-    const { generation } = source.metadata;
-    const lastUpdateTime = "2026-01-01T00:00:00Z";
-    const ready = { type: "Ready", status: "True", reason: "Fetched", message: revision };
-    await this.client.update(GIT_REPOSITORIES, {
-      ...source,
-      status: {
-        artifact: { digest, revision, lastUpdateTime },
-        observedGeneration: generation,
-        conditions: [{ ...ready, observedGeneration: generation, lastTransitionTime: lastUpdateTime }],
-      },
-    } as GitRepository, { subresource: "status" });
+  /** Publishes a new revision in the status of a GitRepository. */
+  async push(files: Record<string, string>, name = "apps"): Promise<void> {
+    await this.#hub.push(files, name);
   }
 
   /** Creates or updates the Release `shop`. */
@@ -372,12 +311,10 @@ export class Simulation {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed = true;
-    for (const process of this.#processes.values()) process.die();
-    this.client.close();
+    this.#installation.killAll();
     this.targetClient.close();
-    await this.#api.close();
     await this.#admission?.close();
     await this.cluster.close();
-    await this.convoy.storage.close();
+    await this.#hub[Symbol.asyncDispose]();
   }
 }

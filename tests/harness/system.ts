@@ -1,27 +1,18 @@
 /**
- * Runs all Convoy roles in the test process, with in-memory storage, simulated clusters and a Git repository.
+ * Runs `convoy run --role=all` in the test process, in real time and over sockets, with simulated clusters and a Git
+ * repository. It is for tests of flags, transports and outside programs. Other scenarios use `virtual_system.ts`.
  * @module
  */
 import { join, relative } from "node:path";
 import { startProcess } from "../../cli/run/process.ts";
 import { completeRunOptions, type RunFlags } from "../../cli/run/run_options.ts";
-import {
-  API_VERSION,
-  type Cluster,
-  CLUSTERS,
-  GIT_REPOSITORIES,
-  type GitRepository,
-  type Release,
-  RELEASE_INVENTORIES,
-  type ReleaseInventory,
-  RELEASES,
-  SECRETS,
-} from "../../shared/api/mod.ts";
-import type { Condition, KubeClient, KubeObject, Resource } from "../../shared/kube/client/mod.ts";
+import { API_VERSION, GIT_REPOSITORIES, type GitRepository } from "../../shared/api/mod.ts";
+import type { KubeClient, Resource } from "../../shared/kube/client/mod.ts";
 import { type Clock, type Logger, silentLogger, systemClock } from "../../shared/base/runtime/mod.ts";
 import { eventually } from "../support/base/mod.ts";
 import { type Delays, type SimCluster, type SimClusters, startSimClusters } from "../../apiserver/simcluster/mod.ts";
 import { TestRepository } from "../support/sources/repository.ts";
+import { HubUser, NS } from "./hub_user.ts";
 import { RESTART_MODE, restartingClient, withRestart } from "./restarts.ts";
 
 export interface SystemOptions {
@@ -35,8 +26,9 @@ export interface SystemOptions {
   clock?: Clock;
 }
 
-/** Namespace of Convoy's objects in tests. */
-export const NS = "default";
+export { condition, hasCondition, NS } from "./hub_user.ts";
+
+export const SHORT_DELAYS: Delays = { ready: 20, job: 20, bind: 5, address: 5 };
 
 export const targetResource = (
   group: string,
@@ -63,7 +55,7 @@ export async function startSystem(options: SystemOptions = {}): Promise<System> 
   try {
     sim = await startSimClusters({
       names: options.clusters ?? ["c1"],
-      delays: { ready: 20, job: 20, bind: 5, address: 5, ...options.delays },
+      delays: { ...SHORT_DELAYS, ...options.delays },
       logger,
     });
     const limitsFile = join(dir, "namespace-limits.yaml");
@@ -111,16 +103,17 @@ export async function startSystem(options: SystemOptions = {}): Promise<System> 
   }
 }
 
-export class System {
+export class System extends HubUser {
   readonly #stop: () => Promise<void>;
   constructor(
     readonly dir: string,
-    readonly client: KubeClient,
+    client: KubeClient,
     readonly ready: { url?: string; kubeconfig?: string; metrics?: string },
-    readonly sim: SimClusters,
+    readonly sim: Pick<SimClusters, "cluster" | "clusters">,
     readonly repository: TestRepository,
     stop: () => Promise<void>,
   ) {
+    super(client);
     this.#stop = stop;
     const commit = repository.commit.bind(repository);
     repository.commit = (...args) =>
@@ -150,27 +143,6 @@ export class System {
     return this.sim.cluster(name);
   }
 
-  /** Applies an object as a user. */
-  async apply<T extends KubeObject>(resource: Resource, object: object): Promise<T> {
-    return await this.client.apply<T>(resource, object as KubeObject, { fieldManager: "test", force: true });
-  }
-
-  /** Creates a Cluster and its kubeconfig Secret. */
-  async addCluster(name: string, kubeconfig: string): Promise<Cluster> {
-    await this.apply(SECRETS, {
-      apiVersion: "v1",
-      kind: "Secret",
-      metadata: { name: `${name}-kubeconfig`, namespace: NS },
-      stringData: { kubeconfig },
-    });
-    return await this.apply<Cluster>(CLUSTERS, {
-      apiVersion: API_VERSION,
-      kind: "Cluster",
-      metadata: { name, namespace: NS },
-      spec: { kubeconfigSecretRef: { name: `${name}-kubeconfig` } },
-    });
-  }
-
   /** Applies a GitRepository that points to the test repository. */
   async addRepository(spec: Partial<GitRepository["spec"]> = {}, name = "apps"): Promise<GitRepository> {
     return await this.apply<GitRepository>(GIT_REPOSITORIES, {
@@ -180,64 +152,4 @@ export class System {
       spec: { url: this.repository.url, ref: { branch: "main" }, interval: "1s", ...spec },
     });
   }
-
-  /** Applies a Release for a directory of the test repository. */
-  async addRelease(name: string, options: { cluster?: string; path?: string; spec?: object } = {}): Promise<Release> {
-    return await this.apply<Release>(RELEASES, {
-      apiVersion: API_VERSION,
-      kind: "Release",
-      metadata: { name, namespace: NS },
-      spec: {
-        cluster: { name: options.cluster ?? "c1" },
-        source: { git: { repository: "apps", path: options.path ?? name } },
-        ...options.spec,
-      },
-    });
-  }
-
-  async release(name: string): Promise<Release> {
-    return await this.client.get<Release>(RELEASES, { namespace: NS, name });
-  }
-
-  async inventory(name: string): Promise<ReleaseInventory> {
-    return await this.client.get<ReleaseInventory>(RELEASE_INVENTORIES, { namespace: NS, name });
-  }
-
-  /** Waits until the Release satisfies the predicate. The timeout error includes its conditions. */
-  async until(name: string, predicate: (release: Release) => boolean, on: string, timeout = 60_000): Promise<Release> {
-    let last: Release | undefined;
-    return await eventually(async () => {
-      last = await this.release(name);
-      return predicate(last) ? last : undefined;
-    }, { timeout, every: 20, on: `release ${name}: ${on}` }).catch((error) => {
-      const seen = (last?.status?.conditions ?? []).map((c) => `${c.type}=${c.status} ${c.reason}: ${c.message}`).join(
-        "\n  ",
-      );
-      throw new Error(`${error.message}\n  ${seen}`);
-    });
-  }
-
-  /** Waits until all four conditions are True and the current generation has been observed. */
-  async untilRolledOut(name: string, timeout?: number): Promise<Release> {
-    return await this.until(
-      name,
-      (release) => CONDITION_TYPES.every((s) => hasCondition(release, s, "True")) && isObserved(release),
-      "all four conditions True",
-      timeout,
-    );
-  }
 }
-
-const CONDITION_TYPES = ["Applied", "InSync", "Healthy", "RolloutSucceeded"];
-
-export function condition(release: Release, type: string): Condition | undefined {
-  return release.status?.conditions?.find((c) => c.type === type);
-}
-
-/** Whether a condition has the given status and, if specified, the given reason. */
-export function hasCondition(release: Release, type: string, status: string, reason?: string): boolean {
-  const found = condition(release, type);
-  return found?.status === status && (reason === undefined || found.reason === reason);
-}
-
-const isObserved = (release: Release) => release.status?.observedGeneration === release.metadata.generation;

@@ -18,11 +18,12 @@ import {
 } from "../../shared/status/inventory/mod.ts";
 import { createMetrics } from "../../shared/base/runtime/mod.ts";
 import { createWriterDeps } from "../../shared/status/release/mod.ts";
-import { NS, Server } from "./environment.ts";
+import { NS } from "../harness/hub_user.ts";
+import { BareHub } from "../harness/bare_hub.ts";
 import { getFieldOwners, inventoryOwners } from "./owners.ts";
 import { runs } from "../support/base/long.ts";
 
-const deps = (server: Server) =>
+const deps = (server: BareHub) =>
   createWriterDeps({ client: server.client, metrics: createMetrics({ process: false }) });
 const key = (name: string) => ({ group: "apps", kind: "Deployment", namespace: "t1", name });
 const entry = (name: string, renderRef = "r1", wave = 0): MembershipEntry => ({
@@ -48,7 +49,7 @@ const drifted = (name: string): CheckedEntry => ({
 });
 
 Deno.test("the membership writer and the hooks writer do not clear each other's list", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   const release = await server.addRelease("web");
   const writer = deps(server);
   await membershipWriter.run({ writer, release, entries: [entry("a"), entry("b")] });
@@ -69,7 +70,7 @@ Deno.test("the membership writer and the hooks writer do not clear each other's 
 });
 
 Deno.test("a finished hook stays finished when the health loop writes another hook", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   const release = await server.addRelease("web");
   const controller = deps(server);
   const health = deps(server);
@@ -100,7 +101,7 @@ Deno.test("a finished hook stays finished when the health loop writes another ho
 });
 
 Deno.test("a removed entry is no longer managed, and disappears with the next drift and health writes", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   const release = await server.addRelease("web");
   const controller = deps(server);
   const health = deps(server);
@@ -128,7 +129,7 @@ Deno.test("a removed entry is no longer managed, and disappears with the next dr
 });
 
 Deno.test("a late patch does not recreate a deleted inventory", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   const release = await server.addRelease("web");
   await membershipWriter.run({ writer: deps(server), release, entries: [entry("a")] });
   const cached = await server.inventory("web");
@@ -172,7 +173,7 @@ const op: fc.Arbitrary<Op> = fc.oneof(
 );
 
 Deno.test("no inventory writer loses fields, regardless of write order and cache staleness", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   let run = 0;
   await fc.assert(
     fc.asyncProperty(fc.array(op, { minLength: 1, maxLength: 16 }), async (ops) => {
@@ -267,7 +268,7 @@ Deno.test("no inventory writer loses fields, regardless of write order and cache
 });
 
 Deno.test("inventory entries are identified by group, kind, namespace and name", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   const release = await server.addRelease("web");
   const writer = deps(server);
   const cluster = { group: "", kind: "Namespace", namespace: "", name: "t1", version: "v1", renderRef: "r1", wave: 0 };

@@ -3,10 +3,12 @@ import assert from "node:assert/strict";
 import { healthRole } from "../../observer/health/mod.ts";
 import { managedEntries } from "../../shared/status/inventory/mod.ts";
 import type { KubeObject } from "../../shared/kube/client/mod.ts";
-import { condition, CONFIG_MAPS, configMap, TestEnvironment } from "./environment.ts";
+import { condition } from "../harness/hub_user.ts";
+import { CONFIG_MAPS } from "../../shared/api/mod.ts";
+import { configMap, SelectedRoles } from "../harness/selected_roles.ts";
 
 Deno.test("a Release is rolled out, updated and pruned, and its status reports each step", async () => {
-  await using env = await TestEnvironment.start();
+  await using env = await SelectedRoles.start();
   env.run();
   const first = await env.push({ "web/a.yaml": configMap("a"), "web/b.yaml": configMap("b") });
   await env.server.addRelease("web");

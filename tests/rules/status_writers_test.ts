@@ -11,7 +11,8 @@ import {
   type WriterDeps,
   writeReleaseStatus,
 } from "../../shared/status/release/mod.ts";
-import { condition, NS, Server } from "./environment.ts";
+import { condition, NS } from "../harness/hub_user.ts";
+import { BareHub } from "../harness/bare_hub.ts";
 import { getFieldOwners, statusOwner } from "./owners.ts";
 import { runs } from "../support/base/long.ts";
 
@@ -19,7 +20,7 @@ const NOW = Date.UTC(2026, 0, 1, 12);
 const summary = (healthy: number) => ({ healthy, progressing: 0, degraded: 0, suspended: 0, missing: 0, unknown: 0 });
 const result = (status: "True" | "False" | "Unknown", message = "") => ({ status, reason: "Because", message });
 
-function deps(server: Server): WriterDeps {
+function deps(server: BareHub): WriterDeps {
   return createWriterDeps({ client: server.client, metrics: createMetrics({ process: false }) });
 }
 
@@ -53,7 +54,7 @@ function controllerStatus(base: Release, n: number, optional = true): ReleaseSta
 }
 
 Deno.test("each status field is owned by exactly its designated writer", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   const release = await server.addRelease("web");
   await writeReleaseStatus(deps(server), release, controllerStatus(release, 1), NOW);
   await writeInSync(deps(server), release, result("True"), NOW);
@@ -68,7 +69,7 @@ Deno.test("each status field is owned by exactly its designated writer", async (
 });
 
 Deno.test("a controller with a stale cache does not revert InSync, Healthy or healthSummary", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   const old = await server.addRelease("web");
   await writeInSync(deps(server), old, result("True"), NOW);
   await writeHealth(deps(server), old, result("True"), summary(1), NOW);
@@ -83,7 +84,7 @@ Deno.test("a controller with a stale cache does not revert InSync, Healthy or he
 });
 
 Deno.test("omitting pin, lifecycle and LifecycleSucceeded clears only those fields", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   const writer = deps(server);
   const release = await server.addRelease("web");
   await writeInSync(deps(server), release, result("True"), NOW);
@@ -99,14 +100,14 @@ Deno.test("omitting pin, lifecycle and LifecycleSucceeded clears only those fiel
 });
 
 Deno.test("resolvedRetentionPolicy is always sent", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   const release = await server.addRelease("web");
   await writeReleaseStatus(deps(server), release, { observedGeneration: 1 }, NOW);
   assert.deepEqual((await server.release("web")).status?.resolvedRetentionPolicy, { count: 10 });
 });
 
 Deno.test("an unchanged status is not written, and reconciledAt changes only with a write", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   const writer = deps(server);
   const release = await server.addRelease("web");
   assert.equal(await writeReleaseStatus(writer, release, controllerStatus(release, 1), NOW), "written");
@@ -119,7 +120,7 @@ Deno.test("an unchanged status is not written, and reconciledAt changes only wit
 });
 
 Deno.test("unchanged conditions are not written, and lastTransitionTime changes only with the condition's status", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   const drift = deps(server);
   const health = deps(server);
   let release = await server.addRelease("web");
@@ -153,7 +154,7 @@ const op: fc.Arbitrary<Op> = fc.oneof(
 );
 
 Deno.test("no status writer loses fields, regardless of write order and cache staleness", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   let run = 0;
   await fc.assert(
     fc.asyncProperty(fc.array(op, { minLength: 1, maxLength: 14 }), async (ops) => {

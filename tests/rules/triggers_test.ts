@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import {
   CLUSTERS,
+  CONFIG_MAPS,
   type HealthState,
   type Release,
   RELEASE_INVENTORIES,
@@ -15,16 +16,18 @@ import { createMetrics, silentLogger, systemClock } from "../../shared/base/runt
 import { FakeClock } from "../support/base/fake_clock.ts";
 import { createWriterDeps, writeHealth, writeInSync } from "../../shared/status/release/mod.ts";
 import { eventually } from "../support/base/mod.ts";
-import { condition, CONFIG_MAPS, configMap, NS, Server, TestEnvironment } from "./environment.ts";
+import { condition, NS } from "../harness/hub_user.ts";
+import { configMap, SelectedRoles } from "../harness/selected_roles.ts";
+import { BareHub } from "../harness/bare_hub.ts";
 import { getFieldOwners } from "./owners.ts";
 
 const result = (status: "True" | "False") => ({ status, reason: "Because", message: "" });
 const summary = { healthy: 1, progressing: 0, degraded: 0, suspended: 0, missing: 0, unknown: 0 };
-const deps = (server: Server) =>
+const deps = (server: BareHub) =>
   createWriterDeps({ client: server.client, metrics: createMetrics({ process: false }) });
 
 /** Simulates the health loop by setting every entry to `state` for its current Render. */
-async function assess(server: Server, name: string, state: HealthState): Promise<void> {
+async function assess(server: BareHub, name: string, state: HealthState): Promise<void> {
   const inventory = await server.inventory(name);
   const entries = managedEntries(inventory).map((m) => ({ ...entryKey(m), state, assessedRenderRef: m.renderRef }));
   await healthWriter.run({ writer: deps(server), inventory, entries });
@@ -32,7 +35,7 @@ async function assess(server: Server, name: string, state: HealthState): Promise
 
 /** Starts a controller that counts the reconciles of each Release. */
 async function startCountingController(
-  server: Server,
+  server: BareHub,
   options: { syncAnnotation?: string; resyncMs?: number; clock?: FakeClock } = {},
 ) {
   const abort = new AbortController();
@@ -75,7 +78,7 @@ async function startCountingController(
 }
 
 Deno.test("status writes do not trigger a reconcile", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   const release = await server.addRelease("web");
   await using loop = await startCountingController(server, { syncAnnotation: SYNC_ANNOTATION });
   await eventually(() => loop.count("web") === 1);
@@ -92,7 +95,7 @@ Deno.test("status writes do not trigger a reconcile", async () => {
 });
 
 Deno.test("the sync annotation triggers only the Release controller", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   await server.addRelease("web");
   await using release = await startCountingController(server, { syncAnnotation: SYNC_ANNOTATION });
   await using other = await startCountingController(server);
@@ -121,7 +124,7 @@ Deno.test("the sync annotation triggers only the Release controller", async () =
 });
 
 Deno.test("the periodic resync triggers a reconcile", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   await server.addRelease("web");
   const clock = new FakeClock();
   await using loop = await startCountingController(server, { resyncMs: 60_000, clock });
@@ -131,7 +134,7 @@ Deno.test("the periodic resync triggers a reconcile", async () => {
 });
 
 Deno.test("a delete request increments the generation and triggers a reconcile", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   const release = await server.addRelease("web");
   await server.client.update(RELEASES, { ...release, metadata: { ...release.metadata, finalizers: ["a.example/b"] } });
   await using loop = await startCountingController(server);
@@ -144,7 +147,7 @@ Deno.test("a delete request increments the generation and triggers a reconcile",
 });
 
 Deno.test("the finalizer is added with an Update that leaves the spec unchanged", async () => {
-  await using env = await TestEnvironment.start();
+  await using env = await SelectedRoles.start();
   env.run();
   await env.push({ "web/a.yaml": configMap("a") });
   const created = await env.server.addRelease("web");
@@ -158,7 +161,7 @@ Deno.test("the finalizer is added with an Update that leaves the spec unchanged"
 });
 
 Deno.test("a sync request changes only the annotation", async () => {
-  await using server = await Server.start();
+  await using server = await BareHub.start();
   const before = await server.addRelease("web");
   await server.client.raw({
     method: "POST",
@@ -171,7 +174,7 @@ Deno.test("a sync request changes only the annotation", async () => {
 });
 
 Deno.test("finalizing a Release deletes its objects and its inventory", async () => {
-  await using env = await TestEnvironment.start();
+  await using env = await SelectedRoles.start();
   env.run();
   await env.push({ "web/a.yaml": configMap("a") });
   await env.server.addRelease("web");
@@ -187,11 +190,11 @@ Deno.test("finalizing a Release deletes its objects and its inventory", async ()
 });
 
 Deno.test("a higher cluster wave is enqueued when the lower wave becomes Applied and Healthy", async () => {
-  await using env = await TestEnvironment.start();
+  await using env = await SelectedRoles.start();
   env.run();
   await env.push({ "low/a.yaml": configMap("low"), "high/a.yaml": configMap("high") });
   await env.server.addRelease("low");
-  await env.server.addRelease("high", { clusterWave: 1 });
+  await env.server.addRelease("high", { spec: { clusterWave: 1 } });
   await env.untilApplied("low");
   const waiting = await env.untilApplied(
     "high",
@@ -206,7 +209,7 @@ Deno.test("a higher cluster wave is enqueued when the lower wave becomes Applied
 });
 
 Deno.test("a health change in the inventory enqueues the Release and updates status.waves", async () => {
-  await using env = await TestEnvironment.start();
+  await using env = await SelectedRoles.start();
   env.run();
   await env.push({ "web/a.yaml": configMap("a") });
   await env.server.addRelease("web");
@@ -227,7 +230,7 @@ Deno.test("a health change in the inventory enqueues the Release and updates sta
 });
 
 Deno.test("a reconcile without changes writes nothing and sends nothing to the target cluster", async () => {
-  await using env = await TestEnvironment.start();
+  await using env = await SelectedRoles.start();
   env.run();
   await env.push({ "web/a.yaml": configMap("a"), "web/b.yaml": configMap("b") });
   await env.server.addRelease("web");
@@ -254,7 +257,7 @@ Deno.test("a reconcile without changes writes nothing and sends nothing to the t
 });
 
 Deno.test("the inventory has an owner reference to its Release", async () => {
-  await using env = await TestEnvironment.start();
+  await using env = await SelectedRoles.start();
   env.run();
   await env.push({ "web/a.yaml": configMap("a") });
   const release = await env.server.addRelease("web");

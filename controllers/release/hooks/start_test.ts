@@ -21,7 +21,8 @@ import {
 } from "../../../shared/kube/client/mod.ts";
 import { membershipWriter, recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import { createWriterDeps } from "../../../shared/status/release/mod.ts";
-import { NS, Server } from "../../../tests/rules/environment.ts";
+import { NS } from "../../../tests/harness/hub_user.ts";
+import { BareHub } from "../../../tests/harness/bare_hub.ts";
 import { HookCache } from "../caches/hook_cache.ts";
 import { type HookContext, hookStates } from "./context.ts";
 import { selectHooks } from "../../../shared/rollout/mod.ts";
@@ -54,10 +55,10 @@ class Fixture {
   readonly events: string[] = [];
   /** The number of writes that the latest process has sent. */
   writes = 0;
-  private constructor(readonly server: Server, readonly release: Release) {}
+  private constructor(readonly server: BareHub, readonly release: Release) {}
 
   static async start(): Promise<Fixture> {
-    const server = await Server.start();
+    const server = await BareHub.start();
     const fixture = new Fixture(server, await server.addRelease("web"));
     await fixture.target.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: NS } });
     await membershipWriter.run({ writer: fixture.#writer(server.client), release: fixture.release, entries: [] });

@@ -8,10 +8,10 @@ import {
   CONFIG_MAPS,
   DEPLOYMENTS,
   hasCondition,
-  startSystem,
   type System,
   targetResource,
 } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const JOBS = targetResource("batch", "v1", "jobs", "Job");
 const SECRETS = targetResource("", "v1", "secrets", "Secret");
@@ -33,7 +33,7 @@ const untilEvent = (system: System, event: string) =>
   eventually(async () => (await events(system)).includes(event), { on: `the event ${event}`, timeout: 20_000 });
 
 async function start(files: Record<string, string>, spec: object = {}): Promise<System & { target: KubeClient }> {
-  const system = await startSystem();
+  const system = await startVirtualSystem();
   const target = await system.cluster().client();
   await system.repository.commit({ "app/ns.yaml": namespace(), ...files });
   await system.addRepository();

@@ -14,6 +14,7 @@ import { type KubeObject, StatusError } from "../../../shared/kube/client/mod.ts
 import { eventually } from "../../support/base/mod.ts";
 import { configMap, deployment, namespace } from "../../harness/manifests.ts";
 import { condition, CONFIG_MAPS, hasCondition, NS, startSystem, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const GOOD = { "good/ns.yaml": namespace(), "good/c.yaml": configMap("good", { a: "1" }) };
 
@@ -38,14 +39,14 @@ async function assertIsolatedFailure(system: System, reason: string, message: Re
 }
 
 Deno.test("a Release reports SourceFailed with the name of its missing GitRepository", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await deployValidRelease(system);
   await system.addRelease("bad", { spec: { source: { git: { repository: "nope", path: "x" } } } });
   await assertIsolatedFailure(system, "SourceFailed", /GitRepository.*nope/);
 });
 
 Deno.test("a missing source directory is reported as SourceFailed or RenderFailed with its path", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await deployValidRelease(system);
   await system.addRelease("bad", { path: "no/such/folder" });
   const bad = await system.until("bad", (r) => hasCondition(r, "Applied", "False"), "Applied=False");
@@ -56,7 +57,7 @@ Deno.test("a missing source directory is reported as SourceFailed or RenderFaile
 });
 
 Deno.test("a missing branch is reported on the GitRepository and its Releases", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await deployValidRelease(system);
   await system.addRepository({ ref: { branch: "nope" } }, "other");
   await system.addRelease("bad", { spec: { source: { git: { repository: "other", path: "good" } } } });
@@ -68,7 +69,7 @@ Deno.test("a missing branch is reported on the GitRepository and its Releases", 
 });
 
 Deno.test("a YAML syntax error is reported with file, line and column, and prunes nothing", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await deployValidRelease(system, { "bad/a.yaml": configMap("kept", { a: "1" }) });
   await system.addRelease("bad");
   await system.untilRolledOut("bad");
@@ -82,7 +83,7 @@ Deno.test("a YAML syntax error is reported with file, line and column, and prune
 });
 
 Deno.test("an object of an unknown kind is reported, and the other objects are applied", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await deployValidRelease(system, {
     "bad/a.yaml": "apiVersion: nope.example/v1\nkind: Nope\nmetadata: {name: one, namespace: apps}\n",
     "bad/b.yaml": configMap("valid", { a: "1" }),
@@ -95,7 +96,7 @@ Deno.test("an object of an unknown kind is reported, and the other objects are a
 });
 
 Deno.test("an invalid Release is rejected with 422 and a cause that names the field", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const assertRejected = async (spec: object, field: RegExp) => {
     const error = await system.client.create(RELEASES, {
       apiVersion: API_VERSION,
@@ -130,6 +131,7 @@ for (
   ] as const
 ) {
   Deno.test(`a Secret that ${problem} is reported with its key on the Cluster and its Releases`, async () => {
+    // Only real connections parse their kubeconfig.
     await using system = await startSystem();
     await deployValidRelease(system);
     await system.apply(SECRETS, {
@@ -166,7 +168,7 @@ for (
 }
 
 Deno.test("Releases on an unreachable cluster become Unknown, block no other cluster and recover with the cluster", async () => {
-  await using system = await startSystem({ clusters: ["c1", "c2"] });
+  await using system = await startVirtualSystem({ clusters: ["c1", "c2"] });
   await deployValidRelease(system);
   await system.addRelease("far", { cluster: "c2", path: "good" });
   await system.untilRolledOut("far");
@@ -198,7 +200,7 @@ Deno.test("Releases on an unreachable cluster become Unknown, block no other clu
 });
 
 Deno.test("an empty render reports EmptyRender and prunes nothing unless allowEmpty is set", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await deployValidRelease(system, { "bad/a.yaml": deployment("kept") });
   await system.addRelease("bad");
   await system.untilRolledOut("bad");

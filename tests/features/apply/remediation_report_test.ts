@@ -6,11 +6,12 @@ import { Receiver } from "../../support/notifier/receiver.ts";
 import { helmHook, job } from "../../support/release/hooks.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { hasCondition, NS, startSystem } from "../../harness/system.ts";
+import { hasCondition, NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 Deno.test("a chart that generates values is rolled back once, with its rollback hook, and reported as failed", async () => {
   await using receiver = new Receiver();
-  await using system = await startSystem({ flags: { notificationHosts: receiver.url } });
+  await using system = await startVirtualSystem({ flags: { notificationHosts: receiver.url } });
   const convoy = (line: string) => runConvoy(system.ready.kubeconfig!, ...line.split(" "));
   await system.repository.commit({
     "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",

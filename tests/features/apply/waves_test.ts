@@ -3,15 +3,8 @@ import assert from "node:assert/strict";
 import { type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { hasReason, type KubeObject } from "../../../shared/kube/client/mod.ts";
 import { configMap, deployment, namespace } from "../../harness/manifests.ts";
-import {
-  condition,
-  CONFIG_MAPS,
-  DEPLOYMENTS,
-  hasCondition,
-  NS,
-  startSystem,
-  type System,
-} from "../../harness/system.ts";
+import { condition, CONFIG_MAPS, DEPLOYMENTS, hasCondition, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const inWave = (manifest: string, wave: number, annotation = "convoy.kumodo.io/wave") =>
   manifest.replace("metadata: {", `metadata: {annotations: {${annotation}: "${wave}"}, `);
@@ -27,7 +20,7 @@ async function request(system: System, method: string, subresource: string, body
 }
 
 Deno.test("an unhealthy wave blocks the next wave until a new revision fixes it", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const target = await system.cluster().client();
   const configMapExists = async (name: string) => {
     try {
@@ -67,7 +60,7 @@ Deno.test("an unhealthy wave blocks the next wave until a new revision fixes it"
 });
 
 Deno.test("a pin holds a retained Render despite new commits, and unpinning rolls out the latest commit", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const target = await system.cluster().client();
   const image = async () => {
     const live = await target.get<KubeObject & { spec: { template: { spec: { containers: { image: string }[] } } } }>(
@@ -123,7 +116,7 @@ Deno.test("a pin holds a retained Render despite new commits, and unpinning roll
 });
 
 Deno.test("a spec change that affects no object is reported as applied during a rollout", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const broken = deployment("web", { image: "img:broken" });
   await system.repository.commit({ "web/ns.yaml": namespace(), "web/app.yaml": broken });
   await system.addRepository();

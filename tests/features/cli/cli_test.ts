@@ -4,10 +4,11 @@ import { RELEASES } from "../../../shared/api/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { runConvoy as run } from "../../harness/run_convoy.ts";
 import { configMap, deployment, namespace } from "../../harness/manifests.ts";
-import { CONFIG_MAPS, hasCondition, startSystem } from "../../harness/system.ts";
+import { CONFIG_MAPS, hasCondition } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 Deno.test("get, sync and events support each output format and distinguish success, failure and usage errors", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const commit = await system.repository.commit({
     "web/ns.yaml": namespace(),
     "web/c.yaml": configMap("cfg", { a: "1" }),
@@ -56,7 +57,7 @@ Deno.test("get, sync and events support each output format and distinguish succe
 });
 
 Deno.test("pin, mutate, history and the lifecycle commands act on the Release and report invalid input", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await system.repository.commit({ "web/ns.yaml": namespace(), "web/app.yaml": deployment("web") });
   await system.addRepository();
   await system.addRelease("web");
@@ -98,7 +99,7 @@ Deno.test("pin, mutate, history and the lifecycle commands act on the Release an
 });
 
 Deno.test("sync --wait fails immediately for a suspended or retired Release", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await system.repository.commit({ "web/ns.yaml": namespace(), "web/c.yaml": configMap("cfg", { a: "1" }) });
   await system.addRepository();
   await system.addRelease("web");
@@ -118,7 +119,7 @@ Deno.test("sync --wait fails immediately for a suspended or retired Release", as
 });
 
 Deno.test("sync --confirm-prune unblocks pruning, and is rejected if pruning is not blocked", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await system.repository.commit({ "web/ns.yaml": namespace(), "web/c.yaml": configMap("cfg", { a: "1" }) });
   await system.addRepository();
   await system.addRelease("web", { spec: { maxPrune: 0 } });

@@ -8,12 +8,13 @@ import { FakeRegistry, tarGz } from "../../support/base/mod.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { type CommandResult, runConvoy } from "../../harness/run_convoy.ts";
-import { NS, startSystem } from "../../harness/system.ts";
+import { NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 Deno.test("create release", async (t) => {
   await using charts = await ChartRepository.start();
   await using registry = await FakeRegistry.start();
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const create = (line: string): Promise<CommandResult> =>
     runConvoy(system.ready.kubeconfig!, "create", "release", ...line.split(" "));
   const count = async (resource: Resource): Promise<number> => (await system.client.list(resource)).items.length;

@@ -7,10 +7,12 @@ import { API_VERSION, NOTIFICATIONS, RELEASE_SETS } from "../../../shared/api/mo
 import { eventually } from "../../support/base/mod.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { type CommandResult, runConvoy } from "../../harness/run_convoy.ts";
-import { NS, startSystem } from "../../harness/system.ts";
+import { NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
+import { getTestTime } from "../../support/base/test_time.ts";
 
 Deno.test("CLI guidance", async (t) => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = (line: string): Promise<CommandResult> => runConvoy(system.ready.kubeconfig!, ...line.split(" "));
   const create = (line: string): Promise<CommandResult> => convoy(`create release ${line} --wait --timeout 20`);
   const commit = (version: string): Promise<string> =>
@@ -94,7 +96,7 @@ Deno.test("CLI guidance", async (t) => {
   await t.step("completes --cluster", async () => {
     const program = createProgram({ print() {}, printError() {}, version: { convoy: "", deno: "", platform: "" } });
     const words = ["create", "release", "x", "--kubeconfig", system.ready.kubeconfig!, "--cluster", "c"];
-    assert.deepEqual((await complete(program, words)).candidates, [{ value: "c1" }]);
+    assert.deepEqual((await complete(program, words, getTestTime().clock)).candidates, [{ value: "c1" }]);
   });
 
   await t.step("completes a ReleaseSet and its steps", async () => {
@@ -107,7 +109,8 @@ Deno.test("CLI guidance", async (t) => {
     });
     const program = createProgram({ print() {}, printError() {}, version: { convoy: "", deno: "", platform: "" } });
     const list = async (...words: string[]): Promise<string[]> =>
-      (await complete(program, ["rollback", "--kubeconfig", system.ready.kubeconfig!, ...words])).candidates
+      (await complete(program, ["rollback", "--kubeconfig", system.ready.kubeconfig!, ...words], getTestTime().clock))
+        .candidates
         .map(({ value }) => value);
     assert.deepEqual(await list("releaseset/sh"), ["releaseset/shop"]);
     assert.deepEqual(await list("releaseset/shop", "--step", ""), ["canary", "2", "final"]);

@@ -3,10 +3,11 @@ import assert from "node:assert/strict";
 import { CLUSTERS, GIT_REPOSITORIES, type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
 import { configMap, deployment } from "../../harness/manifests.ts";
-import { hasCondition, NS, startSystem } from "../../harness/system.ts";
+import { hasCondition, NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 Deno.test("commands take KIND/NAME, several names and selectors", async (t) => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = (line: string, ...rest: string[]) => runConvoy(system.ready.kubeconfig!, ...line.split(" "), ...rest);
   const names = ["api", "db", "web"];
   await system.repository.commit(Object.fromEntries(names.map((n) => [`${n}/c.yaml`, configMap(n, {}, "default")])));

@@ -11,7 +11,6 @@ import {
 import { deployment } from "../../harness/manifests.ts";
 import { SET, SimulatedSet, step } from "../../harness/simulated_set.ts";
 import { DEPLOYMENTS } from "../../harness/system.ts";
-import { test } from "../../random/whole/testing.ts";
 
 const OPEN = { steps: [step("staging"), step("prod")] };
 
@@ -58,7 +57,7 @@ async function preview(system: SimulatedSet, line: string, code = 0): Promise<st
   return text;
 }
 
-test("each command for a Release previews its change, waits for it and records its reason", async () => {
+Deno.test("each command for a Release previews its change, waits for it and records its reason", async () => {
   await using system = await start();
   const file = `${system.platform.dir}/patch.json`;
   const mutation = {
@@ -112,7 +111,7 @@ test("each command for a Release previews its change, waits for it and records i
   assert.equal(await system.run("render api --ref previous"), await system.run("render api --revision previous"));
 });
 
-test("the end of a freeze or of a Cluster's pause waits for its Releases, unless another hold remains", async () => {
+Deno.test("the end of a freeze or of a Cluster's pause waits for its Releases, unless another hold remains", async () => {
   await using system = await start();
   await system.run("pause cluster/prod --freeze --for 1h --reason sale");
   await publish(system, "2");
@@ -140,7 +139,7 @@ test("the end of a freeze or of a Cluster's pause waits for its Releases, unless
   assert.deepEqual([await readImage(system), await system.readVersions()], ["api:3", "4 4"]);
 });
 
-test("the commands for a ReleaseSet and its source have the same flags", async () => {
+Deno.test("the commands for a ReleaseSet and its source have the same flags", async () => {
   await using system = await start();
   await system.run("pause releaseset/web");
   await publish(system, "2");
@@ -178,7 +177,7 @@ test("the commands for a ReleaseSet and its source have the same flags", async (
   assert.match(await system.run("history releaseset/web"), /DeletionApproval +admin +closed/);
 });
 
-test("the first commands name the Cluster of another namespace, and do not wait for a Grant", async () => {
+Deno.test("the first commands name the Cluster of another namespace, and do not wait for a Grant", async () => {
   await using system = await start();
   await system.client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: "team" } });
   const create = `create release a -n team --git ${readUrl(system)} --path api`;

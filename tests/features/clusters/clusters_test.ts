@@ -7,9 +7,10 @@ import { eventually } from "../../support/base/mod.ts";
 import { startSimClusters } from "../../../apiserver/simcluster/mod.ts";
 import { configMap, namespace } from "../../harness/manifests.ts";
 import { CONFIG_MAPS, NS, startSystem } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 Deno.test("a Cluster reports its version and ID, and its deletion waits for its Releases", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const { client } = system;
   const key = { namespace: NS, name: "c1" };
   const waitForMessage = (type: string, text: RegExp) =>

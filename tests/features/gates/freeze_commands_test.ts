@@ -5,10 +5,11 @@ import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { CONFIG_MAPS, hasCondition, NS, startSystem } from "../../harness/system.ts";
+import { CONFIG_MAPS, hasCondition, NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 Deno.test("commands fail on a frozen Cluster without an override, and the override is recorded", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   using stack = new DisposableStack();
   const target = stack.adopt(await system.cluster().client(), (client) => client.close());
   const convoy = (...args: string[]) => runConvoy(system.ready.kubeconfig!, ...args);

@@ -4,7 +4,8 @@ import { type Release, RELEASES, RESTORED } from "../../../shared/api/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { configMap, deployment, namespace } from "../../harness/manifests.ts";
 import { type CommandResult, runConvoy } from "../../harness/run_convoy.ts";
-import { condition, DEPLOYMENTS, NS, startSystem, type System } from "../../harness/system.ts";
+import { condition, DEPLOYMENTS, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 type Convoy = (...args: string[]) => Promise<CommandResult>;
 
@@ -49,7 +50,7 @@ const OBSTACLES: Record<string, [Record<string, string>, RegExp]> = {
 
 for (const [obstacle, [files, cause]] of Object.entries(OBSTACLES)) {
   Deno.test(`mutate warns that ${obstacle} blocks the hotfix, and a rollback deploys it`, async () => {
-    await using system = await startSystem({ delays: { job: obstacle.includes("failed") ? 20 : 600_000 } });
+    await using system = await startVirtualSystem({ delays: { job: obstacle.includes("failed") ? 20 : 600_000 } });
     const convoy = await install(system);
     await system.repository.commit({ ...files, "web/web.yaml": web("nginx:2") });
     const isStuck = (r: Release): boolean =>
@@ -71,7 +72,7 @@ for (const [obstacle, [files, cause]] of Object.entries(OBSTACLES)) {
 }
 
 Deno.test("a hotfix of the wave that blocks the rollout is applied without a warning", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = await install(system);
   await system.repository.commit({
     "web/db.yaml": deployment("db", { image: "pg:broken" }),
@@ -84,7 +85,7 @@ Deno.test("a hotfix of the wave that blocks the rollout is applied without a war
 });
 
 Deno.test("mutate and suspend warn while a restored Release is not compared with its cluster", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = await install(system);
   // No informer has reached this revision, so the Release stays unchecked.
   const annotations = { [RESTORED]: JSON.stringify({ revision: 1e9 }) };
@@ -97,7 +98,7 @@ Deno.test("mutate and suspend warn while a restored Release is not compared with
 });
 
 Deno.test("an image hotfix changes nothing after a commit renames its container", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = await install(system);
   await convoy("mutate", "web", "--image", "nginx:hot");
   await system.repository.commit({ "web/web.yaml": web("nginx:2").replace("name: c,", "name: main,") });
@@ -107,7 +108,7 @@ Deno.test("an image hotfix changes nothing after a commit renames its container"
 });
 
 Deno.test("an action that fails or times out names the request that stays stored", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = await install(system);
   await system.repository.commit({ "web/web.yaml": web("nginx:2") });
   await convoy("sync", "web", "--wait");
@@ -126,7 +127,7 @@ Deno.test("an action that fails or times out names the request that stays stored
 });
 
 Deno.test("wait and sync --wait warn about objects that were not pruned", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const claim = `apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {name: data, namespace: apps}
@@ -147,7 +148,7 @@ spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 });
 
 Deno.test("suspend warns that a failed hook keeps workloads running, and a rollback stops them", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = await install(system);
   await system.repository.commit({ "web/hook.yaml": hook(PRE_APPLY, "img:broken"), "web/web.yaml": web("nginx:2") });
   await system.until("web", (r) => condition(r, "Applied")?.reason === "HookFailed", "the hook to fail");

@@ -5,12 +5,13 @@ import { ignoreNotFound, type Unstructured } from "../../../shared/kube/client/m
 import { eventually } from "../../support/base/mod.ts";
 import { configMap, deployment } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { CONFIG_MAPS, hasCondition, NS, startSystem } from "../../harness/system.ts";
+import { CONFIG_MAPS, hasCondition, NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const KEY = { namespace: NS, name: "web" };
 
 async function start(spec: object = {}) {
-  const system = await startSystem();
+  const system = await startVirtualSystem();
   const target = await system.cluster().client();
   const commit = (value: string) => system.repository.commit({ "web/a.yaml": configMap("web", { value }, NS) });
   await system.repository.commit({ "web/b.yaml": deployment("web", { namespace: NS }) });

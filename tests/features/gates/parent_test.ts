@@ -16,6 +16,7 @@ import { eventually } from "../../support/base/mod.ts";
 import { configMap, deployment } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
 import { condition, CONFIG_MAPS, NS, startSystem, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 function child(name: string, wave: number, spec: object = {}): string {
   return JSON.stringify({
@@ -45,7 +46,7 @@ function shop(version: string, { repository = "apps", inConfigMap = false } = {}
 const first = (image: string) => ({ "first/app.yaml": deployment("first", { image, namespace: NS }) });
 
 async function start(files: Record<string, string>): Promise<System> {
-  const system = await startSystem();
+  const system = await startVirtualSystem();
   await system.repository.commit({ ...first("img:1"), "hub/first.yaml": child("first", 0), ...files });
   await system.addRepository();
   await system.addRepository({}, "mirror");

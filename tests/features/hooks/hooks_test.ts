@@ -4,15 +4,8 @@ import { type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { hasReason, type KubeClient, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { configMap, namespace } from "../../harness/manifests.ts";
-import {
-  condition,
-  CONFIG_MAPS,
-  hasCondition,
-  NS,
-  startSystem,
-  type System,
-  targetResource,
-} from "../../harness/system.ts";
+import { condition, CONFIG_MAPS, hasCondition, NS, type System, targetResource } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const JOBS = targetResource("batch", "v1", "jobs", "Job");
 const HOOK = "convoy.kumodo.io/hook";
@@ -93,7 +86,7 @@ async function listHookRecords(system: System, name = "web"): Promise<string[]> 
 }
 
 Deno.test("hooks run once per Render before and after the rollout, and a pin runs the pinned Render's hooks", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   using recorder = await ChangeRecorder.start(system);
   const files = (image: string) => ({
     "web/ns.yaml": namespace(),
@@ -147,7 +140,7 @@ Deno.test("hooks run once per Render before and after the rollout, and a pin run
 });
 
 Deno.test("a failed hook blocks the apply and reports the cause, and a sync reruns only that hook", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   using recorder = await ChangeRecorder.start(system);
   system.cluster().faults.set({ crash: [{ kind: "Job", name: "migrate" }] });
   await system.repository.commit({
@@ -190,7 +183,7 @@ Deno.test("a failed hook blocks the apply and reports the cause, and a sync reru
 });
 
 Deno.test("no object is deleted until the PreDelete hook succeeds", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   using recorder = await ChangeRecorder.start(system);
   await system.repository.commit({
     "web/ns.yaml": namespace(),
@@ -224,7 +217,7 @@ Deno.test("no object is deleted until the PreDelete hook succeeds", async () => 
 });
 
 Deno.test("Retire runs delete hooks, and Resume runs install hooks", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   using recorder = await ChangeRecorder.start(system);
   const hooks = { install: "pre-install", upgrade: "pre-upgrade", backup: "pre-delete" };
   await system.repository.commit({
@@ -254,7 +247,7 @@ Deno.test("Retire runs delete hooks, and Resume runs install hooks", async () =>
 });
 
 Deno.test("a hook that can never run does not block deletion permanently", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   using recorder = await ChangeRecorder.start(system);
   const files = (name: string, hook: string) => ({
     [`${name}/ns.yaml`]: namespace(name),

@@ -15,7 +15,8 @@ import {
   SPEC,
   startWithRelease,
 } from "../../harness/simulated_release.ts";
-import { condition, CONFIG_MAPS, hasCondition, NS, startSystem, targetResource } from "../../harness/system.ts";
+import { condition, CONFIG_MAPS, hasCondition, NS, targetResource } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const JOBS = targetResource("batch", "v1", "jobs", "Job");
 const app = configMap("app", {}, "default");
@@ -172,7 +173,7 @@ Deno.test("a renamed chart or OCI Release waits for its successor's source and r
   };
   await charts.add("web", "1.0.0", templates);
   await oci.pushFiles("web", "v1", { ...templates, "Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n" });
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   using stack = new DisposableStack();
   const target = stack.adopt(await system.cluster().client(), (client) => client.close());
   const sources = [

@@ -6,7 +6,8 @@ import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { application, argoObject, argoSecret, documents, runImport } from "../../support/import/argocd.ts";
 import { configMap } from "../../harness/manifests.ts";
-import { CONFIG_MAPS, DEPLOYMENTS, startSystem, targetResource } from "../../harness/system.ts";
+import { CONFIG_MAPS, DEPLOYMENTS, targetResource } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const CRDS = targetResource(
   "apiextensions.k8s.io",
@@ -27,7 +28,7 @@ spec:
 `;
 
 Deno.test("the Releases for an app of apps deploy what Argo CD would", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const { url, folder } = system.repository;
   const app = (name: string, source: object = {}) =>
     application(name, { repoURL: url, ...source }, {
@@ -86,7 +87,7 @@ Deno.test("the Releases for an app of apps deploy what Argo CD would", async () 
 });
 
 Deno.test("a live cluster is imported without its Secret values", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const client = await system.cluster().client();
   const kubeconfig = join(system.dir, "argocd.kubeconfig");
   await Deno.writeTextFile(kubeconfig, system.cluster().kubeconfig());

@@ -6,7 +6,8 @@ import { eventually } from "../../support/base/mod.ts";
 import { flux, importObjects, importPath } from "../../support/import/flux_objects.ts";
 import { CHART, generate, untilValue } from "../../harness/fixtures/generated_values.ts";
 import { configMap } from "../../harness/manifests.ts";
-import { CONFIG_MAPS, NS, startSystem, type System } from "../../harness/system.ts";
+import { CONFIG_MAPS, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const REMOTE = "https://git.example.com/fleet";
 const sourceRef = { kind: "GitRepository", name: "git", namespace: "flux-system" };
@@ -42,7 +43,7 @@ async function importRepository(system: System): Promise<void> {
 }
 
 Deno.test("after an import, an edit of a generator's values file is deployed", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await system.repository.commit(REPOSITORY);
   await importRepository(system);
   await untilValue(system, "one");
@@ -56,7 +57,7 @@ function findRelease(objects: readonly object[], name: string): Release["spec"] 
 }
 
 Deno.test("after an import, generated names in maps and lists of values follow Git", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const paths = ["spec/values/config/a.b", "spec/values/volumes/configMap/name"];
   await system.repository.commit({
     ...REPOSITORY,
@@ -89,7 +90,7 @@ Deno.test("after an import, generated names in maps and lists of values follow G
 Deno.test("a child Kustomization follows the variables of a generator that SOPS has encrypted", async () => {
   const read = (name: string) =>
     Deno.readTextFile(new URL(`../../../shared/render/sops/testdata/${name}`, import.meta.url));
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await system.apply(SECRETS, {
     apiVersion: "v1",
     kind: "Secret",

@@ -7,7 +7,8 @@ import { eventually } from "../../support/base/mod.ts";
 import { createAs, TOOLS } from "../../support/cluster/other_tools.ts";
 import { configMap, deployment } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { condition, CONFIG_MAPS, DEPLOYMENTS, hasCondition, NS, startSystem } from "../../harness/system.ts";
+import { condition, CONFIG_MAPS, DEPLOYMENTS, hasCondition, NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const OBSERVE = { spec: { observeOnly: true } };
 const settings = (value: string, name = "settings") => configMap(name, { value }, NS);
@@ -20,7 +21,7 @@ const is = (type: string, status: string, reason?: string) => (release: Release)
   hasCondition(release, type, status, reason);
 
 async function start(files: Record<string, string>, deployed: readonly string[]) {
-  const system = await startSystem();
+  const system = await startVirtualSystem();
   const target = await system.cluster().client();
   for (const text of deployed) {
     await createAs(TOOLS["flux-kustomize"], target, parseYaml(text).value as unknown as Unstructured);

@@ -5,7 +5,6 @@ import { AUTOMATED, CASCADE } from "../../support/switch/argocd.ts";
 import { observingSpec, SimulatedArgoCd } from "../../support/switch/simulated_argocd.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { targetResource } from "../../harness/system.ts";
-import { test } from "../../random/whole/testing.ts";
 
 const JOBS = targetResource("batch", "v1", "jobs", "Job");
 const HOOK = `apiVersion: batch/v1
@@ -26,7 +25,7 @@ async function editMap(argo: SimulatedArgoCd, version: string): Promise<void> {
   await argo.cluster.patch(CONFIG_MAPS, { namespace: "apps", name: "api" }, { type: "merge", body });
 }
 
-test("a switch, the way back and the removal continue after an interruption at every write", async () => {
+Deno.test("a switch, the way back and the removal continue after an interruption at every write", async () => {
   await using argo = await start({ syncPolicy: "Manual" });
   const { uid } = (await argo.readMap("api")).metadata;
   argo.onTick = async () => assert.ok((await argo.listWriters("api")).length < 2, "both tools apply");
@@ -73,7 +72,7 @@ test("a switch, the way back and the removal continue after an interruption at e
   assert.equal((await argo.readMap("api")).metadata.uid, uid);
 });
 
-test("the plan names the Releases, hooks and leftover objects of an Application, and changes nothing", async () => {
+Deno.test("the plan names the Releases, hooks and leftover objects of an Application, and changes nothing", async () => {
   await using argo = await SimulatedArgoCd.start();
   await argo.deploy("shop", ["api", "db", "old"]);
   await argo.push({ "api/hook.yaml": HOOK });
@@ -107,7 +106,7 @@ test("the plan names the Releases, hooks and leftover objects of an Application,
   assert.equal(await readHook(), first);
 });
 
-test("status tells which Releases can switch, and a switch refuses the others", async () => {
+Deno.test("status tells which Releases can switch, and a switch refuses the others", async () => {
   await using argo = await start();
   await argo.deploy("db");
   await argo.observe("db");
@@ -125,7 +124,7 @@ test("status tells which Releases can switch, and a switch refuses the others", 
   assert.deepEqual(await argo.listWriters("api"), ["Argo CD"]);
 });
 
-test("a switch refuses a takeover that would be held back or would prune", async () => {
+Deno.test("a switch refuses a takeover that would be held back or would prune", async () => {
   await using argo = await start();
   const assertRefused = async (cause: RegExp): Promise<void> => {
     await argo.system.advance(10);
@@ -150,7 +149,7 @@ test("a switch refuses a takeover that would be held back or would prune", async
   await assertRefused(/would prune ConfigMap apps\/extra/);
 });
 
-test("Convoy takes over only after Argo CD has stopped, and only if the cluster still matches", async () => {
+Deno.test("Convoy takes over only after Argo CD has stopped, and only if the cluster still matches", async () => {
   await using argo = await start();
   argo.isRunning = false;
   assert.match(await argo.run("switch api --yes --timeout 10", 1), /has not refreshed[^]*neither tool updates them/);
@@ -169,7 +168,7 @@ test("Convoy takes over only after Argo CD has stopped, and only if the cluster 
   assert.match(await argo.run("switch api --yes", 1), /unfinished, so neither tool may be updating/);
 });
 
-test("a dependency that waits for its first sync switches before its dependent", async () => {
+Deno.test("a dependency that waits for its first sync switches before its dependent", async () => {
   await using argo = await start({ dependsOn: [{ name: "db" }] });
   await argo.deploy("db");
   await argo.observe("db", { syncPolicy: "Manual" });
@@ -179,7 +178,7 @@ test("a dependency that waits for its first sync switches before its dependent",
   assert.deepEqual(await argo.listWriters("api"), ["Convoy"]);
 });
 
-test("the way back refuses a sync that would replace a generated password or recreate objects", async () => {
+Deno.test("the way back refuses a sync that would replace a generated password or recreate objects", async () => {
   await using argo = await start();
   await argo.patchApplication("api", { spec: { ignoreDifferences: [{ kind: "Secret", jsonPointers: ["/data"] }] } });
   await argo.run("switch api --yes");
@@ -190,7 +189,7 @@ test("the way back refuses a sync that would replace a generated password or rec
   assert.deepEqual(await argo.listWriters("api"), ["Convoy"]);
 });
 
-test("the way back also reads the sync options of objects, and the ignore rules in argocd-cm", async () => {
+Deno.test("the way back also reads the sync options of objects, and the ignore rules in argocd-cm", async () => {
   await using argo = await start();
   await argo.run("switch api --yes");
   const annotations = "annotations: {argocd.argoproj.io/sync-options: 'Force=true, Replace=true'}";
@@ -207,7 +206,7 @@ test("the way back also reads the sync options of objects, and the ignore rules 
   assert.deepEqual(await argo.listWriters("api"), ["Convoy"]);
 });
 
-test("a child does not switch if its parent would stall, and a parent does not return to recreate it", async () => {
+Deno.test("a child does not switch if its parent would stall, and a parent does not return to recreate it", async () => {
   await using argo = await start();
   await argo.deploy("root");
   await argo.observe("root");
@@ -224,7 +223,7 @@ test("a child does not switch if its parent would stall, and a parent does not r
   assert.deepEqual(await argo.listWriters("root"), ["Convoy"]);
 });
 
-test("a Release in Git switches and returns with the commits that the command prints", async () => {
+Deno.test("a Release in Git switches and returns with the commits that the command prints", async () => {
   await using argo = await SimulatedArgoCd.start();
   await argo.deploy("api");
   const commit = (observeOnly: boolean): Promise<void> => {
@@ -254,7 +253,7 @@ test("a Release in Git switches and returns with the commits that the command pr
   assert.deepEqual(await argo.listWriters("api"), ["Argo CD"]);
 });
 
-test("members of a ReleaseSet switch by an override, also from an Argo CD on another cluster", async () => {
+Deno.test("members of a ReleaseSet switch by an override, also from an Argo CD on another cluster", async () => {
   await using argo = await SimulatedArgoCd.start();
   await argo.deploy("api");
   await argo.deploy("remote", ["api"], { name: "staging" });
@@ -279,7 +278,7 @@ test("members of a ReleaseSet switch by an override, also from an Argo CD on ano
   assert.equal(await readWriters(), "Convoy, Argo CD");
 });
 
-test("a set's closed window blocks a switch, and no pending override outlives the opposite direction", async () => {
+Deno.test("a set's closed window blocks a switch, and no pending override outlives the opposite direction", async () => {
   await using argo = await SimulatedArgoCd.start();
   await argo.deploy("api");
   const { cluster: _, ...spec } = observingSpec("api") as { cluster: object };
@@ -312,7 +311,7 @@ test("a set's closed window blocks a switch, and no pending override outlives th
   assert.deepEqual(await argo.listWriters("api", "api-prod"), ["Convoy"]);
 });
 
-test("the way back refuses to undo a pin", async () => {
+Deno.test("the way back refuses to undo a pin", async () => {
   await using argo = await start();
   await argo.run("switch api --yes");
   await argo.run("pin api --wait");

@@ -6,7 +6,8 @@ import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { mergeChange, planChange } from "../../harness/fixtures/plans.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { CONFIG_MAPS, NS, startSystem, type System } from "../../harness/system.ts";
+import { CONFIG_MAPS, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const child = (name: string, source: object): string =>
   JSON.stringify({
@@ -37,7 +38,7 @@ async function readVersions(system: System): Promise<string[]> {
 Deno.test("a plan shows new chart versions in a child Release and in Chart.yaml, but none from a new address", async () => {
   await using charts = await ChartRepository.start();
   await using other = await ChartRepository.start();
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   for (const name of ["db", "cache"]) {
     for (const version of ["1.0.0", "2.0.0"]) {
       await charts.add(name, version, { "templates/a.yaml": configMap(name, { version }, NS) });

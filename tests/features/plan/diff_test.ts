@@ -9,6 +9,7 @@ import { eventually } from "../../support/base/mod.ts";
 import { parseDocuments, parseYaml, toYaml } from "../../../shared/base/yaml/mod.ts";
 import { configMap, deployment, namespace } from "../../harness/manifests.ts";
 import { CONFIG_MAPS, DEPLOYMENTS, hasCondition, NS, startSystem, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const PASSWORD = btoa("correct horse");
 const secret = (password: string) =>
@@ -145,7 +146,7 @@ Deno.test("render prints a Render, and diff compares it with live objects, Rende
 });
 
 Deno.test("a suspended Release reports its pending Render until the commit is rolled out or reverted", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = (...args: string[]) => runConvoy(system.ready.kubeconfig!, ...args);
   await system.repository.commit(WEB);
   await system.addRepository();
@@ -197,7 +198,7 @@ Deno.test("a suspended Release reports its pending Render until the commit is ro
 });
 
 Deno.test("diff renders a local chart with the Release's Secret values, cluster capabilities and revision number", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = (...args: string[]) => runConvoy(system.ready.kubeconfig!, ...args);
   const chart = {
     "Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n",
@@ -234,7 +235,7 @@ data:
 });
 
 Deno.test("an unchanged folder has no diff although a hook uses generateName", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const hook =
     "apiVersion: v1\nkind: ConfigMap\nmetadata: {generateName: h-, annotations: {argocd.argoproj.io/hook: PreSync}}\n";
   await system.repository.commit({ ...WEB, "web/hook.yaml": hook });

@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { CHART, generate, untilValue } from "../../harness/fixtures/generated_values.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { mergeChange, planChange } from "../../harness/fixtures/plans.ts";
-import { NS, startSystem, type System } from "../../harness/system.ts";
+import { NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 async function deploy(system: System, kind: string, files: Record<string, string>): Promise<void> {
   await system.repository.commit({ ...CHART, ...files });
@@ -19,7 +20,7 @@ async function deploy(system: System, kind: string, files: Record<string, string
 }
 
 Deno.test("a plan shows the chart's diff for an edit of a generated ConfigMap, and does not check its removal", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await deploy(system, "ConfigMap", generate("one"));
   const removal = await planChange(system, {
     "apps/kustomization.yaml": "resources: [other.yaml]",
@@ -36,7 +37,7 @@ Deno.test("a plan shows the chart's diff for an edit of a generated ConfigMap, a
 });
 
 Deno.test("a plan reports an edit of a generated Secret as not checked, without its data", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await deploy(system, "Secret", generate("Xq7zebraKw9", {}, "secretGenerator"));
   const plan = await planChange(system, { "apps/values.yaml": "value: Pw4quartzLm2" });
   assert.match(JSON.stringify(plan.notChecked), /does not read new or changed values from Secret default\/values/);

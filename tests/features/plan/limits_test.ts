@@ -25,13 +25,14 @@ import {
 } from "../../harness/fixtures/plans.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
 import { NS, startSystem, targetResource } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const RBAC = "rbac.authorization.k8s.io";
 const app = (name: string, value: string) => ({ [`${name}/app.yaml`]: configMap(name, { value }, NS) });
 const listNames = ({ releases }: FinishedPlan) => releases.map(({ namespace, name }) => `${namespace}/${name}`);
 
 Deno.test("a plan reaches other namespaces through Grants, as far as its requester may read them", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const { client, repository } = system;
   const grant = (spec: object = {}) => ({
     apiVersion: API_VERSION,

@@ -7,7 +7,8 @@ import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { deployment, namespace } from "../../harness/manifests.ts";
 import { type CommandResult, runConvoy } from "../../harness/run_convoy.ts";
-import { CONFIG_MAPS, DEPLOYMENTS, NS, startSystem, type System, targetResource } from "../../harness/system.ts";
+import { CONFIG_MAPS, DEPLOYMENTS, NS, type System, targetResource } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const JOBS = targetResource("batch", "v1", "jobs", "Job");
 const NAMESPACES = targetResource("", "v1", "namespaces", "Namespace", false);
@@ -96,7 +97,7 @@ async function checkPrediction(system: System, files: Record<string, string | nu
 }
 
 Deno.test("a diff from the live objects predicts each decision of the rollout", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = createCli(system);
   const force = { [`${FLUX}/force`]: "enabled" };
   const version = (v: string): string =>
@@ -201,7 +202,7 @@ Deno.test("a diff from the live objects predicts each decision of the rollout", 
 });
 
 Deno.test("a diff predicts a suspension, createNamespace, a chart's CRDs and a handover", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = createCli(system);
   const crd = (plural: string, shortNames: string[]): string =>
     toYaml({
@@ -246,7 +247,7 @@ Deno.test("a diff predicts a suspension, createNamespace, a chart's CRDs and a h
 const CONTAINER = { name: "m", image: "nginx:1.27", env: [{ name: "A", value: "1" }], command: ["serve"] };
 
 Deno.test("mutate previews its effect, merges containers by name and reports what has no effect", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = createCli(system);
   const labels = { app: "web" };
   const containers = [CONTAINER, { name: "proxy", image: "envoy:1" }];
@@ -324,7 +325,7 @@ Deno.test("mutate previews its effect, merges containers by name and reports wha
 });
 
 Deno.test("a rollback's preview lists the hooks that it then runs", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = createCli(system);
   const version = (v: string): string =>
     join(
@@ -367,7 +368,7 @@ Deno.test("a rollback's preview lists the hooks that it then runs", async () => 
 });
 
 Deno.test("diff --to latest shows the revision that waits for a ReleaseSet's approval", async () => {
-  await using system = await startSystem({ clusters: ["c1", "c2"] });
+  await using system = await startVirtualSystem({ clusters: ["c1", "c2"] });
   const convoy = createCli(system);
   await system.repository.commit({ "web/all.yaml": join(namespace(), config("app", "1")) });
   await system.addRepository();

@@ -8,6 +8,7 @@ import { configMap } from "../../harness/manifests.ts";
 import { planChange, untilPlanned } from "../../harness/fixtures/plans.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
 import { NS, startSystem, type System, targetResource } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const RBAC = "rbac.authorization.k8s.io";
 const app = (name: string, value: string) => ({ [`${name}/app.yaml`]: configMap(name, { value }, NS) });
@@ -53,7 +54,7 @@ async function bootstrap(system: System, files: Record<string, string>): Promise
 }
 
 Deno.test("a Release of another repository is not checked if its remote base follows the merged branch", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const { repository } = system;
   const commit = await repository.commit({
     ...app("follows", "1"),
@@ -106,7 +107,7 @@ Deno.test("convoy plan --source-namespace needs a Grant, but no permission to re
 });
 
 Deno.test("a parent needs a permission to apply a Plan, and is then its requester", async () => {
-  await using system = await startSystem({ clusters: [] });
+  await using system = await startVirtualSystem({ clusters: [] });
   const manifest = buildPlan("applied", { ref: "main", requester: { username: "root", groups: ["system:masters"] } });
   await assert.rejects(bootstrap(system, { "hub/plan.yaml": JSON.stringify(manifest) }), /"applied" is forbidden/);
   await allow(system, NS, `system:serviceaccount:${NS}:convoy-gitops`, { plans: "*" });
@@ -118,7 +119,7 @@ Deno.test("a parent needs a permission to apply a Plan, and is then its requeste
 });
 
 Deno.test("a plan is incomplete if a child contains Secret data, or if its parent's cluster is down", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const metadata = { namespace: NS, name: "vars" };
   await system.apply(SECRETS, { apiVersion: "v1", kind: "Secret", metadata, data: { TOKEN: btoa("dummy-token") } });
   const withValue = (V: string) => ({ "team/a.yaml": child("a", { render: { substitute: { variables: { V } } } }) });

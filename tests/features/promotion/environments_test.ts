@@ -13,6 +13,7 @@ import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { Environments, until } from "../../harness/fixtures/environments.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { CONFIG_MAPS, hasCondition, NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const files = (value: string, name = "web") => ({ [`${name}/map.yaml`]: configMap(name, { value }) });
 
@@ -23,7 +24,10 @@ async function succeed(envs: Environments, command: string): Promise<string> {
 }
 
 Deno.test("environments: broken pull requests hold back no creation, update, prune or removal", async () => {
-  await using envs = await Environments.start({ ...files("main"), "web/old.yaml": configMap("old", { value: "x" }) });
+  await using envs = await Environments.start(
+    { ...files("main"), "web/old.yaml": configMap("old", { value: "x" }) },
+    startVirtualSystem,
+  );
   const { system, host } = envs;
   await envs.applySet();
   assert.match(await succeed(envs, "wait releaseset/web"), /No pull request is selected/);
@@ -60,7 +64,7 @@ Deno.test("environments: broken pull requests hold back no creation, update, pru
 });
 
 Deno.test("environments: nothing is deleted without a read of the pull request, or because of an edit", async () => {
-  await using envs = await Environments.start();
+  await using envs = await Environments.start({}, startVirtualSystem);
   const { system, host } = envs;
   await envs.applySet({}, { deletionDelay: "1s" });
   await envs.push(1, files("one"));
@@ -94,7 +98,7 @@ Deno.test("environments: nothing is deleted without a read of the pull request, 
 });
 
 Deno.test("environments: holds delay the removal, and a pull request can be reopened during it", async () => {
-  await using envs = await Environments.start();
+  await using envs = await Environments.start({}, startVirtualSystem);
   const { system, host } = envs;
   await envs.applySet();
   for (const value of ["one", "two"]) {
@@ -133,7 +137,7 @@ Deno.test("environments: a chart from elsewhere gets the commit, the branch as t
     "chart/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
     "chart/templates/map.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {{ .Release.Name }}\n" +
       "data:\n  value: {{ toJson .Values | quote }}\n",
-  });
+  }, startVirtualSystem);
   await envs.system.addRepository({}, "charts");
   const values = { tag: "${{ item.commit }}", branch: "${{ item.branch }}", slug: "${{ item.branchSlug }}" };
   const branch = 'Fix/${{cluster.name}}",a#';
@@ -152,7 +156,7 @@ Deno.test("environments: a chart from elsewhere gets the commit, the branch as t
 });
 
 Deno.test("environments: cluster waves apply within one pull request, whose Releases share a namespace", async () => {
-  await using envs = await Environments.start({ ...files("main"), ...files("main", "db") });
+  await using envs = await Environments.start({ ...files("main"), ...files("main", "db") }, startVirtualSystem);
   const { system, host } = envs;
   await envs.applySet({ createNamespace: undefined, clusterWave: 1 });
   await envs.applySet({}, {}, "db");
@@ -178,7 +182,7 @@ Deno.test("environments: cluster waves apply within one pull request, whose Rele
 });
 
 Deno.test("environments: unreviewed code gets no default identity, and a set accepts no steps", async () => {
-  await using envs = await Environments.start();
+  await using envs = await Environments.start({}, startVirtualSystem);
   await assert.rejects(envs.applySet({}, { strategy: { steps: [{ upTo: 1 }] } }), /remove strategy.steps/);
   await assert.rejects(envs.applySet({}, { strategy: { commits: "Follow" } }), /runs its head commit/);
   await assert.rejects(envs.applySet({}, { pins: [{ step: 1, revision: "a" }] }), /cannot be pinned/);
@@ -192,7 +196,7 @@ Deno.test("environments: unreviewed code gets no default identity, and a set acc
 });
 
 Deno.test("environments: what has ended at a restore needs an approval, which delays no later removal", async () => {
-  await using envs = await Environments.start();
+  await using envs = await Environments.start({}, startVirtualSystem);
   await envs.applySet();
   for (const number of [1, 2]) await envs.push(number, files("x"));
   await succeed(envs, "wait releaseset/web");
@@ -211,7 +215,7 @@ Deno.test("environments: what has ended at a restore needs an approval, which de
 });
 
 Deno.test("environments: a broken pull request does not fail the parent that applies the set from Git", async () => {
-  await using envs = await Environments.start();
+  await using envs = await Environments.start({}, startVirtualSystem);
   const { repository, client } = envs.system;
   await envs.applySet();
   await envs.push(1, { "web/map.yaml": "{" });
@@ -235,7 +239,7 @@ Deno.test("environments: a broken pull request does not fail the parent that app
 Deno.test("environments: each pull request waits only for its own chart or dependency", async () => {
   await using charts = await ChartRepository.start();
   await charts.add("lib", "2.0.0", { "templates/map.yaml": configMap("web", { value: "lib{{ .Values.tag }}" }) });
-  await using envs = await Environments.start();
+  await using envs = await Environments.start({}, startVirtualSystem);
   const metadata = { name: "charts", namespace: NS };
   await envs.system.apply(HELM_REGISTRIES, {
     apiVersion: API_VERSION,

@@ -19,7 +19,8 @@ import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { configMap } from "../../harness/manifests.ts";
-import { CONFIG_MAPS, NS, startSystem, type System } from "../../harness/system.ts";
+import { CONFIG_MAPS, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 import { RESTART_MODE } from "../../harness/restarts.ts";
 
 /** A set with the canary c1 and an approval before c2. It deploys a ConfigMap of its own name with a `version`. */
@@ -207,7 +208,7 @@ async function moveRemoteFile(fleet: Fleet, charts: ChartRepository): Promise<vo
 
 Deno.test("every input of a render reaches only the canary until the next step is approved", async () => {
   await using charts = await ChartRepository.start();
-  await using system = await startSystem({ clusters: ["c1", "c2"] });
+  await using system = await startVirtualSystem({ clusters: ["c1", "c2"] });
   const dependencies = `dependencies: [{name: library, version: 1.x, repository: "${charts.url}"}]\n`;
   const first = await system.repository.commit({
     "values/Chart.yaml": chartFile("values"),

@@ -13,7 +13,8 @@ import type { Resource, Unstructured } from "../../../shared/kube/client/mod.ts"
 import { eventually, FakeRegistry } from "../../support/base/mod.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { configMap } from "../../harness/manifests.ts";
-import { CONFIG_MAPS, NS, startSystem, type System } from "../../harness/system.ts";
+import { CONFIG_MAPS, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 interface Scenario {
   name: string;
@@ -88,7 +89,7 @@ async function runScenario(system: System, { name, resource, spec, source, publi
 Deno.test("a new chart version, OCI tag or Git tag reaches only the canary until the next step is approved", async () => {
   await using charts = await ChartRepository.start();
   await using registry = await FakeRegistry.start();
-  await using system = await startSystem({ clusters: ["c1", "c2"] });
+  await using system = await startVirtualSystem({ clusters: ["c1", "c2"] });
   const oci = { resource: OCI_REGISTRIES, spec: { url: `${registry.url}/team`, insecure: true } };
   const scenarios: Scenario[] = [{
     name: "chart",

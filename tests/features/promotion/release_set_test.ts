@@ -1,6 +1,6 @@
 /** System tests of ReleaseSets: steps, approvals, failures, unreachable clusters and unmatched Releases. */
 import assert from "node:assert/strict";
-import { runCommandLine } from "../../../cli/program.ts";
+import { runConvoy } from "../../harness/run_convoy.ts";
 import {
   API_VERSION,
   CLUSTERS,
@@ -16,7 +16,8 @@ import type { KubeObject } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { configMap, namespace } from "../../harness/manifests.ts";
-import { CONFIG_MAPS, hasCondition, NS, startSystem, type System } from "../../harness/system.ts";
+import { CONFIG_MAPS, hasCondition, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const BASE = `/apis/${API_VERSION}/namespaces/${NS}`;
 const FILES = {
@@ -28,7 +29,7 @@ const FILES = {
 };
 
 async function start(clusters: string[]): Promise<System> {
-  const system = await startSystem({ clusters });
+  const system = await startVirtualSystem({ clusters });
   await system.repository.commit(FILES);
   await system.addRepository();
   for (const name of clusters) await label(system, name, { env: "prod" });
@@ -72,14 +73,8 @@ const approve = (system: System, body: JsonObject = {}) =>
 
 /** Runs a CLI command and returns its output. */
 async function runCli(system: System, ...args: string[]): Promise<string> {
-  const printed: string[] = [];
-  const print = (text: string) => void printed.push(text);
-  await runCommandLine([...args, "--kubeconfig", system.ready.kubeconfig!], {
-    print,
-    printError: print,
-    version: { convoy: "0", deno: "0", platform: "p" },
-  });
-  return printed.join("\n");
+  const { out, err } = await runConvoy(system.ready.kubeconfig!, ...args);
+  return [err, out].filter(Boolean).join("\n");
 }
 
 /** Returns the source path of each Release, by cluster. */
@@ -260,7 +255,7 @@ Deno.test("a ReleaseSet adopts an existing Release only if it has the set's labe
 });
 
 Deno.test("the example ReleaseSet adopts existing Releases without changing their objects", async () => {
-  await using system = await startSystem({ clusters: ["north", "south"] });
+  await using system = await startVirtualSystem({ clusters: ["north", "south"] });
   const examples = new URL("../../../examples/", import.meta.url);
   const files: Record<string, string> = { "apps/web/ns.yaml": namespace("shop") };
   for await (const { name } of Deno.readDir(new URL("apps/web/", examples))) {

@@ -5,14 +5,15 @@ import { ignoreNotFound, type KubeObject } from "../../../shared/kube/client/mod
 import { eventually } from "../../support/base/mod.ts";
 import { CheckEndpoint } from "../../support/checks/endpoint.ts";
 import { configMap, namespace } from "../../harness/manifests.ts";
-import { CONFIG_MAPS, NS, startSystem, targetResource } from "../../harness/system.ts";
+import { CONFIG_MAPS, NS, targetResource } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const WAIT = { timeout: 60_000, every: 50 };
 const EVENTS = targetResource("", "v1", "events", "Event");
 
 Deno.test("checks gate the steps of a ReleaseSet", async (t) => {
   await using endpoint = new CheckEndpoint();
-  await using system = await startSystem({ clusters: ["c1", "c2"], flags: { notificationHosts: endpoint.url } });
+  await using system = await startVirtualSystem({ clusters: ["c1", "c2"], flags: { notificationHosts: endpoint.url } });
   let isFrozen = true;
   endpoint.respond = (url) => url.pathname === "/" ? Response.json({ frozen: isFrozen }) : undefined;
   const secretRef = { name: "endpoint" };

@@ -12,7 +12,6 @@ import {
 import type { Condition } from "../../../shared/kube/client/mod.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { SET, SimulatedSet, step } from "../../harness/simulated_set.ts";
-import { test } from "../../random/whole/testing.ts";
 
 const OPEN = { steps: [step("staging"), step("prod")] };
 const GATED = { steps: [step("staging"), step("prod", { approval: "Required" })] };
@@ -36,7 +35,7 @@ function checked(status: number): object {
   return step("staging", { soak: "20s", checks: [check] });
 }
 
-test("an approval shows and names one revision, and with Queue a new commit does not void the review", async () => {
+Deno.test("an approval shows and names one revision, and with Queue a new commit does not void the review", async () => {
   await using system = await startDeployed({ ...GATED, onChange: "Queue" });
   const reviewed = await system.push("2");
   assert.match(await system.run("sync releaseset/web --step staging --wait"), /passed step 1 \(staging\)\nrevision: /);
@@ -83,7 +82,7 @@ test("an approval shows and names one revision, and with Queue a new commit does
   );
 });
 
-test("a rollback pins a step or the whole set, goes further back when repeated, and voids the approval", async () => {
+Deno.test("a rollback pins a step or the whole set, goes further back when repeated, and voids the approval", async () => {
   await using system = await startDeployed(GATED);
   assert.match(await system.run("rollback releaseset/web", 1), /no earlier revision has passed it/);
   let commit = "";
@@ -127,7 +126,7 @@ test("a rollback pins a step or the whole set, goes further back when repeated, 
   );
 });
 
-test("a hotfix is fetched and pinned past the earlier steps, but past a freeze only with an override", async () => {
+Deno.test("a hotfix is fetched and pinned past the earlier steps, but past a freeze only with an override", async () => {
   await using system = await startDeployed({ steps: [step("staging", { soak: "1h" }), step("prod")] });
   const freeze = { reason: "sale", expiresAt: new Date(Date.now() + 3_600_000).toISOString() };
   await system.client.patch(CLUSTERS, { ...SET, name: "prod" }, { type: "merge", body: { spec: { freeze } } });
@@ -142,7 +141,7 @@ test("a hotfix is fetched and pinned past the earlier steps, but past a freeze o
   assert.match(await system.run("unpin releaseset/web"), /warning: step 2 \(prod\) goes back to the older revision/);
 });
 
-test("after a push, a sync never succeeds at the old commit", async () => {
+Deno.test("after a push, a sync never succeeds at the old commit", async () => {
   await using system = await startDeployed(GATED);
   const commit = await system.push("2");
   assert.match(await system.run(`wait releaseset/web --revision ${commit} --timeout 5`, 1), /has not reached/);
@@ -173,7 +172,7 @@ test("after a push, a sync never succeeds at the old commit", async () => {
   assert.match(await system.run("sync web-prod releaseset/web", 2), /run one command for each kind/);
 });
 
-test("a sync fetches the newest chart version of a set", async () => {
+Deno.test("a sync fetches the newest chart version of a set", async () => {
   await using system = await SimulatedSet.start(OPEN, { chart: { registry: "charts", name: "web", version: "1.x" } });
   const publish = (version: string): Promise<void> =>
     system.platform.sources.publishChart("web", version, {
@@ -189,7 +188,7 @@ test("a sync fetches the newest chart version of a set", async () => {
   assert.equal(await system.readVersions(), "1.1.0 1.1.0");
 });
 
-test("with commits: Follow, a wait checks the commit on each Release", async () => {
+Deno.test("with commits: Follow, a wait checks the commit on each Release", async () => {
   await using system = await startDeployed({ ...OPEN, commits: "Follow" });
   await system.run("wait releaseset/web");
   const commit = await system.push("2");
@@ -205,7 +204,7 @@ test("with commits: Follow, a wait checks the commit on each Release", async () 
   assert.equal(await system.readVersions(), "3 3");
 });
 
-test("a wait for a commit that was superseded before it passed fails, and names the revision that runs", async () => {
+Deno.test("a wait for a commit that was superseded before it passed fails, and names the revision that runs", async () => {
   const steps = [step("staging", { soak: "30s" }), step("prod")];
   await using system = await startDeployed({ steps, onChange: "Queue" });
   const push = async (version: string): Promise<string> => {
@@ -255,7 +254,7 @@ test("a wait for a commit that was superseded before it passed fails, and names 
   assert.ok((await system.run("history releaseset/web --step prod")).includes(good.slice(0, 7)));
 });
 
-test("a failed check ends the wait and the commit's status, and only a sync without a fix retries it", async () => {
+Deno.test("a failed check ends the wait and the commit's status, and only a sync without a fix retries it", async () => {
   await using system = await startDeployed({ steps: [checked(200), step("prod")], onFailure: "Rollback" });
   const { url, requests } = system.platform.receiver;
   await system.apply(SECRETS, "github", { stringData: { token: "dummy" } });
@@ -294,7 +293,7 @@ test("a failed check ends the wait and the commit's status, and only a sync with
   assert.match(await system.run(`wait releaseset/web --revision ${commit}`, 1), /failed in step 1/);
 });
 
-test("an approval whose wait times out says that it is stored", async () => {
+Deno.test("an approval whose wait times out says that it is stored", async () => {
   await using system = await startDeployed({ steps: [step("staging", { approval: "Required", soak: "1h" })] });
   await system.push("2");
   await system.run("sync releaseset/web");
@@ -302,7 +301,7 @@ test("an approval whose wait times out says that it is stored", async () => {
   assert.match(await system.run("approve web --wait --timeout 5", 1), /within 5 s: .*\. The approval is stored/);
 });
 
-test("a check is waived and a step is skipped for one revision, with a reason", async () => {
+Deno.test("a check is waived and a step is skipped for one revision, with a reason", async () => {
   await using system = await startDeployed({ steps: [checked(200), step("prod")] });
   await system.push("2");
   assert.match(await system.run("sync releaseset/web --wait", 1), /CheckFailed/);
@@ -327,7 +326,7 @@ test("a check is waived and a step is skipped for one revision, with a reason", 
   assert.equal(await system.readVersions(), "2 3");
 });
 
-test("a set from Git keeps its pins and approvals, and a commit cannot set them", async () => {
+Deno.test("a set from Git keeps its pins and approvals, and a commit cannot set them", async () => {
   await using system = await startDeployed(GATED);
   const { url } = system.platform.sources.specs.git as { url: string };
   const { apiVersion, kind, spec } = await system.read();
@@ -356,7 +355,7 @@ test("a set from Git keeps its pins and approvals, and a commit cannot set them"
   assert.match(JSON.stringify(await system.client.get(RELEASES, { ...SET, name: "root" })), /"reason":"InSync"/);
 });
 
-test("a set that is created before its Clusters and its source has no failure in its history", async () => {
+Deno.test("a set that is created before its Clusters and its source has no failure in its history", async () => {
   await using system = await SimulatedSet.start(OPEN);
   await system.client.delete(RELEASE_SETS, SET);
   const clusters = { selector: { matchLabels: { tier: "web" } } };
@@ -378,7 +377,7 @@ test("a set that is created before its Clusters and its source has no failure in
   assert.deepEqual(history!.map(({ step, result }) => `${step} ${result}`), ["1 Passed", "2 Passed"]);
 });
 
-test("the set's reason names a failed hotfix before an earlier step's finished rollback", async () => {
+Deno.test("the set's reason names a failed hotfix before an earlier step's finished rollback", async () => {
   await using system = await startDeployed({ ...OPEN, onFailure: "Rollback" });
   const commit = await system.push("broken");
   await system.run("sync releaseset/web --wait", 1);
@@ -387,7 +386,7 @@ test("the set's reason names a failed hotfix before an earlier step's finished r
   assert.match(`${reason}: ${message}`, /^Failed: Pinned to .* failed on 1 cluster: prod/);
 });
 
-test("the set's reason names a step that is stuck before another step's approval", async () => {
+Deno.test("the set's reason names a step that is stuck before another step's approval", async () => {
   await using system = await startDeployed({ ...GATED, onChange: "Queue" });
   await system.push("2");
   await system.run("sync releaseset/web --step staging --wait");

@@ -16,7 +16,8 @@ import { collectionPath, ignoreNotFound, type Unstructured } from "../../../shar
 import { eventually } from "../../support/base/mod.ts";
 import { deployment } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { DEPLOYMENTS, NS, startSystem } from "../../harness/system.ts";
+import { DEPLOYMENTS, NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const SET = { namespace: NS, name: "web" };
 const PRODUCTION = ["eu", "us", "asia"];
@@ -30,7 +31,7 @@ const files = (version: number) => ({
 });
 
 Deno.test("an approver sees the commits, images and grouped diffs of the waiting clusters", async (t) => {
-  await using system = await startSystem({ clusters: ["staging", ...PRODUCTION, "new"] });
+  await using system = await startVirtualSystem({ clusters: ["staging", ...PRODUCTION, "new"] });
   const { client } = system;
   const convoy = (...args: string[]) => runConvoy(system.ready.kubeconfig!, ...args);
   const applySet = (names: string[], overrides: object[] = []) =>

@@ -7,6 +7,7 @@ import { pushImage, signImage, TRUSTED_KEYS } from "../../support/sources/images
 import { Environments, until } from "../../harness/fixtures/environments.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 interface Fixture {
   set: ImageSet;
@@ -19,7 +20,7 @@ interface Fixture {
 function test(name: string, run: (fixture: Fixture) => Promise<void>): void {
   Deno.test(`set images: ${name}`, async () => {
     await using registry = await FakeRegistry.start();
-    await using set = await ImageSet.start({ url: registry.url, insecure: true });
+    await using set = await ImageSet.start({ url: registry.url, insecure: true }, startVirtualSystem);
     const push: Fixture["push"] = (tag, content) => pushImage(registry, "web", tag, content);
     await run({ set, registry, push, first: push("1.0.0") });
   });

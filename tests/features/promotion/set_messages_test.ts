@@ -1,9 +1,8 @@
 /** Tests what a ReleaseSet and its commands report about pins, and flags before a command. */
 import assert from "node:assert/strict";
 import { SimulatedSet, step } from "../../harness/simulated_set.ts";
-import { test } from "../../random/whole/testing.ts";
 
-test("a ReleaseSet reports what the expiry of a pin does", async () => {
+Deno.test("a ReleaseSet reports what the expiry of a pin does", async () => {
   const steps = [step("staging", { soak: "1m" }), { name: "prod", approval: "Required" }];
   await using system = await SimulatedSet.start({ steps, onChange: "Queue" });
   const push = async (version: string): Promise<string> => {

@@ -4,9 +4,8 @@ import { HELM_REGISTRIES, RELEASE_SETS, RELEASES, RENDERS, SECRETS } from "../..
 import { collectionPath } from "../../../shared/kube/client/mod.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { SET, SimulatedSet, step } from "../../harness/simulated_set.ts";
-import { test } from "../../random/whole/testing.ts";
 
-test("approve and pin warn about a revision that the diff does not show", async () => {
+Deno.test("approve and pin warn about a revision that the diff does not show", async () => {
   const steps = [step("staging"), step("prod", { approval: "Required" })];
   await using system = await SimulatedSet.start({ steps, onChange: "Queue" });
   const promote = async (version: string): Promise<string> => {
@@ -29,7 +28,7 @@ test("approve and pin warn about a revision that the diff does not show", async 
   assert.equal(await system.readVersions(), "3 2");
 });
 
-test("the first promotion of a chart is previewed as an install, across a restart, and without Secret data", async () => {
+Deno.test("the first promotion of a chart is previewed as an install, across a restart, and without Secret data", async () => {
   const strategy = { steps: [step("staging"), step("prod", { approval: "Required" })] };
   const source = { chart: { registry: "charts", name: "web", version: "1.x" } };
   await using system = await SimulatedSet.start(strategy, source);

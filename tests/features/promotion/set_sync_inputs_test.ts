@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { CONFIG_MAPS, RELEASE_SETS, SECRETS } from "../../../shared/api/mod.ts";
 import { SET, SimulatedSet } from "../../harness/simulated_set.ts";
-import { test } from "../../random/whole/testing.ts";
 
 const toOverride = (VERSION: string): string => JSON.stringify({ render: { substitute: { variables: { VERSION } } } });
 const INPUTS = {
@@ -18,7 +17,7 @@ const INPUTS = {
 };
 
 for (const [input, { spec, write }] of Object.entries(INPUTS)) {
-  test(`sync --wait of a ReleaseSet deploys the last change of ${input}`, async () => {
+  Deno.test(`sync --wait of a ReleaseSet deploys the last change of ${input}`, async () => {
     await using system = await SimulatedSet.start({});
     await system.push("${VERSION}");
     await write(system, "a");

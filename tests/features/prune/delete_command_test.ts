@@ -9,7 +9,6 @@ import { configMap, namespace } from "../../harness/manifests.ts";
 import { type CommandResult, runConvoy } from "../../harness/run_convoy.ts";
 import { SET, SimulatedSet, step } from "../../harness/simulated_set.ts";
 import { CONFIG_MAPS, NS, startSystem, targetResource } from "../../harness/system.ts";
-import { test } from "../../random/whole/testing.ts";
 
 const KEPT = configMap("kept", {}, "shop").replace("{name", "{annotations: {helm.sh/resource-policy: keep}, name");
 const SHOP = { "shop/ns.yaml": namespace("shop"), "shop/a.yaml": configMap("a", {}, "shop"), "shop/kept.yaml": KEPT };
@@ -18,7 +17,7 @@ async function listNames(client: KubeClient, resource: Resource, options: object
   return (await client.list(resource, options)).items.map(({ metadata }) => metadata.name);
 }
 
-test("delete says what it uninstalls and keeps, and respects sets, freezes and the users of a source", async () => {
+Deno.test("delete says what it uninstalls and keeps, and respects sets, freezes and the users of a source", async () => {
   await using system = await SimulatedSet.start({ steps: [step("staging"), step("prod")] });
   const { client } = system.platform.clusters["prod"]!;
   const readShop = async (): Promise<string[]> =>

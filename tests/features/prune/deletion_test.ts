@@ -7,6 +7,7 @@ import {
   API_VERSION,
   type Cluster,
   CLUSTERS,
+  CONFIG_MAPS,
   GIT_REPOSITORIES,
   NAMESPACES,
   RELEASE_INVENTORIES,
@@ -15,7 +16,8 @@ import {
 } from "../../../shared/api/mod.ts";
 import { hasReason, type KubeClient, type KubeObject, type Resource } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
-import { CONFIG_MAPS, configMap, NS, TestEnvironment } from "../../rules/environment.ts";
+import { configMap, SelectedRoles } from "../../harness/selected_roles.ts";
+import { NS } from "../../harness/hub_user.ts";
 
 const WEB = { namespace: NS, name: "web" };
 
@@ -23,10 +25,10 @@ const isDeleted = (client: KubeClient, resource: Resource, key: { namespace?: st
   client.get(resource, key).then(() => false, (e) => hasReason(e, "NotFound") || Promise.reject(e));
 
 async function start(files: Record<string, string>, spec: object = {}) {
-  const fixture = await TestEnvironment.start();
+  const fixture = await SelectedRoles.start();
   const kill = fixture.run([releaseRole, clusterRole, healthRole]);
   await fixture.push(files);
-  await fixture.server.addRelease("web", spec);
+  await fixture.server.addRelease("web", { spec });
   await fixture.untilApplied("web");
   const target = await fixture.target();
   const { client } = fixture.server;
@@ -89,7 +91,7 @@ Deno.test("a Namespace is deleted after its contents, even if they are in a lowe
 
 Deno.test("a Namespace is retained if it contains objects that a concurrently deleted Release orphans", async () => {
   await using t = await start({ "web/ns.yaml": SHOP, "data/db.yaml": configMap("db", {}, "shop") });
-  await t.fixture.server.addRelease("data", { deletionPolicy: "Orphan" });
+  await t.fixture.server.addRelease("data", { spec: { deletionPolicy: "Orphan" } });
   await t.fixture.untilApplied("data");
   await Promise.all([t.client.delete(RELEASES, { namespace: NS, name: "data" }), t.deleteRelease()]);
   await t.untilDeleted();
@@ -104,8 +106,8 @@ Deno.test("Releases are deleted in reverse cluster wave order, ignoring Releases
     "high/h.yaml": configMap("h"),
     "stays/s.yaml": configMap("s"),
   });
-  await t.fixture.server.addRelease("high", { clusterWave: 1 });
-  await t.fixture.server.addRelease("stays", { clusterWave: 2 });
+  await t.fixture.server.addRelease("high", { spec: { clusterWave: 1 } });
+  await t.fixture.server.addRelease("stays", { spec: { clusterWave: 2 } });
   await t.fixture.untilApplied("stays");
   const h = { namespace: "default", name: "h" };
   await t.target.patch(CONFIG_MAPS, h, { type: "merge", body: { metadata: { finalizers: ["demo.example/hold"] } } });
@@ -198,7 +200,7 @@ Deno.test("deletion reports a missing Cluster or Secret and resumes when they ar
     apiVersion: "v1",
     kind: "Secret",
     metadata: { name: "c1-kubeconfig", namespace: NS },
-    stringData: { kubeconfig: "sim:c1" },
+    stringData: { kubeconfig: t.fixture.sim().kubeconfig() },
   });
   await t.untilDeleted();
   assert.deepEqual(await t.listRemaining(), []);
@@ -263,7 +265,7 @@ Deno.test("deleting a Convoy namespace first deletes the objects that its Releas
     apiVersion: "v1",
     kind: "Secret",
     metadata: inTeam("c1"),
-    stringData: { kubeconfig: "sim:c1" },
+    stringData: { kubeconfig: t.fixture.sim().kubeconfig() },
   });
   await server.apply(CLUSTERS, {
     apiVersion: API_VERSION,
@@ -285,7 +287,7 @@ Deno.test("deleting a Convoy namespace first deletes the objects that its Releas
     spec: { cluster: { name: "c1" }, source: { git: { repository: "apps", path: "shop" } } },
   });
   const revision = { "web/a.yaml": configMap("a"), "shop/s.yaml": configMap("s") };
-  const digest = t.fixture.artifacts.add(revision);
+  const digest = t.fixture.server.artifacts.add(revision);
   const artifact = { digest, revision: "main@sha1:0009", lastUpdateTime: "2026-01-01T00:00:00Z" };
   const latest = await t.client.get<KubeObject>(GIT_REPOSITORIES, inTeam("apps"));
   await t.client.update(GIT_REPOSITORIES, { ...latest, status: { ...status, artifact } } as KubeObject, {

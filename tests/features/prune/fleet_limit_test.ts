@@ -12,7 +12,8 @@ import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { condition, CONFIG_MAPS, hasCondition, NS, startSystem, type System } from "../../harness/system.ts";
+import { condition, CONFIG_MAPS, hasCondition, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 type Files = Record<string, string | null>;
 
@@ -36,7 +37,7 @@ class Fleet {
   private constructor(readonly system: System, readonly files: Files, readonly apps: string[]) {}
 
   static async start(files: (system: System) => Files, apps: string[]): Promise<Fleet> {
-    const system = await startSystem();
+    const system = await startVirtualSystem();
     const fleet = new Fleet(system, files(system), apps);
     await system.repository.commit(fleet.files);
     await system.addRepository();
@@ -170,7 +171,7 @@ Deno.test("with allowEmpty, changed inputs are held, and other edits only if the
 Deno.test("a nested parent counts a field that a user set on the live Release", async () => {
   const team = child("team", { cluster: { name: "convoy-hub" }, hub: { scope: "Fleet" } });
   const web = (path: string): Files => ({ "team/web.yaml": child("web", source(path))["hub/web.yaml"]! });
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await system.repository.commit({ ...app("web"), ...team, ...web("web") });
   await system.addRepository();
   const bootstrap = ["bootstrap", "--git", system.repository.url, "--branch", "main", "--path", "hub", "-n", NS];

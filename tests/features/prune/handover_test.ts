@@ -2,11 +2,12 @@
 import assert from "node:assert/strict";
 import { releaseRole } from "../../../controllers/release/mod.ts";
 import { healthRole } from "../../../observer/health/mod.ts";
-import { RELEASES } from "../../../shared/api/mod.ts";
+import { CONFIG_MAPS, RELEASES } from "../../../shared/api/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { KubeClient, KubeObject } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
-import { condition, CONFIG_MAPS, configMap, NS, TestEnvironment } from "../../rules/environment.ts";
+import { condition, NS } from "../../harness/hub_user.ts";
+import { configMap, SelectedRoles } from "../../harness/selected_roles.ts";
 
 const FIRST = { "a/cfg.yaml": configMap("cfg"), "a/a.yaml": configMap("a"), "b/b.yaml": configMap("b") };
 const SECOND = { "a/a.yaml": configMap("a"), "b/b.yaml": configMap("b"), "b/cfg.yaml": configMap("cfg") };
@@ -14,7 +15,7 @@ const SECOND = { "a/a.yaml": configMap("a"), "b/b.yaml": configMap("b"), "b/cfg.
 const getOwner = (o: KubeObject) => o.metadata.annotations?.["convoy.kumodo.io/release"];
 const live = (target: KubeClient, name: string) => target.get<KubeObject>(CONFIG_MAPS, { namespace: "default", name });
 
-async function suspend(fixture: TestEnvironment, name: string, suspend: boolean): Promise<void> {
+async function suspend(fixture: SelectedRoles, name: string, suspend: boolean): Promise<void> {
   await fixture.server.client.patch(RELEASES, { namespace: NS, name }, { type: "merge", body: { spec: { suspend } } });
 }
 
@@ -27,18 +28,13 @@ async function start(
   roles = [releaseRole, healthRole],
   extraFiles: Record<string, string> = {},
 ) {
-  const fixture = await TestEnvironment.start();
+  const fixture = await SelectedRoles.start();
   const gate = Promise.withResolvers<void>();
-  const client = fixture.server.loggedClient();
-  const get: KubeClient["get"] = async (resource, key, o) => {
-    if (key.name === "gate") await gate.promise;
-    return await client.get(resource, key, o);
-  };
-  fixture.run(roles, { client: { ...client, get } });
+  fixture.run(roles, ({ method, path }) => method === "GET" && /\/gate($|\?)/.test(path) ? gate.promise : undefined);
   await fixture.push({ ...FIRST, ...extraFiles });
   await fixture.push(FIRST, "same");
-  await fixture.server.addRelease("a", specs.a);
-  await fixture.server.addRelease("b", specs.b);
+  await fixture.server.addRelease("a", { spec: specs.a ?? {} });
+  await fixture.server.addRelease("b", { spec: specs.b ?? {} });
   await fixture.untilApplied("a");
   await fixture.untilApplied("b");
   const target = await fixture.target();
@@ -226,7 +222,7 @@ Deno.test("an object is handed over when two specs change together and the new o
 Deno.test("a renamed Release takes over the objects even if the old Release is deleted before it renders", async () => {
   await using t = await start();
   const { client } = t.fixture.server;
-  await t.fixture.server.addRelease("c", { source: { git: { repository: "same", path: "a" } }, ...GATED });
+  await t.fixture.server.addRelease("c", { spec: { source: { git: { repository: "same", path: "a" } }, ...GATED } });
   await client.delete(RELEASES, { namespace: NS, name: "a" });
   await t.fixture.untilApplied("a", "Deleting", /default\/c may take over objects/);
   t.open();

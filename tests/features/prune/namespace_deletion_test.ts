@@ -6,7 +6,8 @@ import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 import { until } from "../../harness/fixtures/environments.ts";
 import { configMap, namespace } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { CONFIG_MAPS, NS, startSystem, type System, targetResource } from "../../harness/system.ts";
+import { CONFIG_MAPS, NS, type System, targetResource } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const VOLUMES = targetResource("", "v1", "persistentvolumes", "PersistentVolume", false);
 const KEEP = { "convoy.kumodo.io/prune": "Disabled" };
@@ -26,7 +27,7 @@ spec:
 `;
 
 async function start(): Promise<System> {
-  const system = await startSystem();
+  const system = await startVirtualSystem();
   await system.repository.commit({
     "db/db.yaml": DATABASE,
     "web/map.yaml": configMap("web", {}),

@@ -2,11 +2,12 @@
 import assert from "node:assert/strict";
 import { releaseRole } from "../../../controllers/release/mod.ts";
 import { healthRole } from "../../../observer/health/mod.ts";
-import { CLUSTERS, RELEASE_INVENTORIES, RELEASES } from "../../../shared/api/mod.ts";
+import { CLUSTERS, CONFIG_MAPS, RELEASE_INVENTORIES, RELEASES } from "../../../shared/api/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { hasReason, type KubeClient, type KubeObject } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
-import { condition, CONFIG_MAPS, configMap, NS, TestEnvironment } from "../../rules/environment.ts";
+import { condition, NS } from "../../harness/hub_user.ts";
+import { configMap, SelectedRoles } from "../../harness/selected_roles.ts";
 import { RESTART_MODE } from "../../harness/restarts.ts";
 import { targetResource } from "../../harness/system.ts";
 
@@ -20,10 +21,10 @@ async function listNames(target: KubeClient): Promise<string[]> {
 
 /** Deploys the Release `web` with the given files. */
 async function start(spec: object, first: Record<string, string>) {
-  const fixture = await TestEnvironment.start();
+  const fixture = await SelectedRoles.start();
   const kill = fixture.run([releaseRole, healthRole]);
   const revision = await fixture.push(first);
-  await fixture.server.addRelease("web", spec);
+  await fixture.server.addRelease("web", { spec });
   await fixture.until("web", (r) => r.status?.source?.revision === revision, "first revision");
   const target = await fixture.target();
   return {

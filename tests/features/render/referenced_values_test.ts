@@ -5,7 +5,8 @@ import { ignoreNotFound, type KubeClient, type Resource, type Unstructured } fro
 import { eventually } from "../../support/base/mod.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { condition, CONFIG_MAPS, NS, startSystem } from "../../harness/system.ts";
+import { condition, CONFIG_MAPS, NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 function put(client: KubeClient, resource: Resource, name: string, data: Record<string, string>): Promise<unknown> {
   const content = resource === SECRETS ? { stringData: data } : { data };
@@ -14,7 +15,7 @@ function put(client: KubeClient, resource: Resource, name: string, data: Record<
 }
 
 Deno.test("a change of a referenced object rolls out without a sync, and a target's Secret stays masked", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   using cleanup = new DisposableStack();
   const hub = system.client;
   const target = cleanup.adopt(await system.cluster().client(), (client) => client.close());

@@ -2,14 +2,15 @@
 import assert from "node:assert/strict";
 import { API_VERSION, RELEASE_SETS } from "../../../shared/api/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
-import { CONFIG_MAPS, DEPLOYMENTS, NS, startSystem } from "../../harness/system.ts";
+import { CONFIG_MAPS, DEPLOYMENTS, NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 function program(name: string, value: string): string {
   return `{apiVersion: 'v1', kind: 'ConfigMap', metadata: {name: '${name}'}, data: {v: ${value}}}`;
 }
 
 Deno.test("a commit to an imported Jsonnet file is deployed", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const first = await system.repository.commit({
     "relative/main.jsonnet": program("relative", "import '../lib/v.libsonnet'"),
     "library/main.jsonnet": program("library", "import 'v.libsonnet'"),
@@ -37,7 +38,7 @@ Deno.test("a commit to an imported Jsonnet file is deployed", async () => {
 });
 
 Deno.test("an image override applies to plain manifests, and a field without effect is reported", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const template = { metadata: { labels: { a: "b" } }, spec: { containers: [{ name: "c", image: "nginx:1.27" }] } };
   const spec = { selector: { matchLabels: { a: "b" } }, template };
   const deployment = { apiVersion: "apps/v1", kind: "Deployment", metadata: { name: "web" }, spec };
@@ -59,7 +60,7 @@ Deno.test("an image override applies to plain manifests, and a field without eff
 
 Deno.test("a ReleaseSet rolls out a commit to the Jsonnet library of any of its Releases", async () => {
   const clusters = ["c1", "c2"];
-  await using system = await startSystem({ clusters });
+  await using system = await startVirtualSystem({ clusters });
   await system.repository.commit({
     "app/main.jsonnet": program("app", "import 'v.libsonnet'"),
     "c1/v.libsonnet": "'1'",

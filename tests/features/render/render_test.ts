@@ -4,15 +4,8 @@ import { RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { parseYaml } from "../../../shared/base/yaml/mod.ts";
-import {
-  condition,
-  CONFIG_MAPS,
-  hasCondition,
-  NS,
-  startSystem,
-  type System,
-  targetResource,
-} from "../../harness/system.ts";
+import { condition, CONFIG_MAPS, hasCondition, NS, type System, targetResource } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const CHART = {
   "chart/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n",
@@ -59,7 +52,7 @@ const sync = (system: System, name: string) =>
   });
 
 Deno.test("a chart is rendered with merged values, the target's capabilities and the revision number", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const target = await system.cluster().client();
   const data = async () =>
     (await target.get<Unstructured>(CONFIG_MAPS, { namespace: "default", name: "web-values" })).data;
@@ -128,7 +121,7 @@ Deno.test("a chart is rendered with merged values, the target's capabilities and
 });
 
 Deno.test("a kustomization is rendered with components and a name suffix, and errors name the file", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await system.repository.commit({
     "base/kustomization.yaml": "configMapGenerator: [{name: c, literals: [a=b]}]\n",
     "apps/web/kustomization.yaml": "resources: [../../base]\nnamePrefix: web-\n",

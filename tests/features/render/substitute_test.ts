@@ -3,15 +3,8 @@ import assert from "node:assert/strict";
 import { RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import type { KubeObject, Unstructured } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
-import {
-  condition,
-  CONFIG_MAPS,
-  DEPLOYMENTS,
-  hasCondition,
-  NS,
-  startSystem,
-  type System,
-} from "../../harness/system.ts";
+import { condition, CONFIG_MAPS, DEPLOYMENTS, hasCondition, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const PASSWORD = "Correct-Horse-42";
 const FILES = {
@@ -43,7 +36,7 @@ const sync = (system: System, name: string) =>
   });
 
 Deno.test("missing variables are reported, changed variables start a rollout, and Secret values are redacted", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const target = await system.cluster().client();
   const variables = (data: Record<string, string>) =>
     system.apply(CONFIG_MAPS, {

@@ -5,11 +5,12 @@ import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { CHART, generate } from "../../harness/fixtures/generated_values.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { CONFIG_MAPS, NS, startSystem } from "../../harness/system.ts";
+import { CONFIG_MAPS, NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 Deno.test("sync fetches the generator's commit, and sync and wait succeed only with its values", async () => {
   await using charts = await ChartRepository.start();
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const target = await system.cluster().client();
   const convoy = async (...args: string[]): Promise<string> => {
     const { code, err } = await runConvoy(system.ready.kubeconfig!, ...args, "--timeout", "40");

@@ -6,10 +6,11 @@ import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { configMap, deployment, namespace } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
 import { files, getRelease, MINUTE, SPEC, startWithRelease } from "../../harness/simulated_release.ts";
-import { DEPLOYMENTS, NS, startSystem } from "../../harness/system.ts";
+import { DEPLOYMENTS, NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 Deno.test("each change adds an entry with its trigger, user and reason", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const commit = (value: string): Promise<string> =>
     system.repository.commit({
       "web/ns.yaml": namespace(),

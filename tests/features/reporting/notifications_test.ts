@@ -4,11 +4,12 @@ import { API_VERSION, NOTIFICATIONS, RELEASE_SETS, type ReleaseSet, SECRETS } fr
 import { eventually } from "../../support/base/mod.ts";
 import { Receiver } from "../../support/notifier/receiver.ts";
 import { deployment } from "../../harness/manifests.ts";
-import { NS, startSystem } from "../../harness/system.ts";
+import { NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 Deno.test("the commits of a ReleaseSet and a Release get a status, and Slack hears of a failure and its fix", async () => {
   await using receiver = new Receiver();
-  await using system = await startSystem({ clusters: ["c1", "c2"], flags: { notificationHosts: receiver.url } });
+  await using system = await startVirtualSystem({ clusters: ["c1", "c2"], flags: { notificationHosts: receiver.url } });
   const app = (name: string, image = "img:1") => ({ [`${name}/app.yaml`]: deployment(name, { image, namespace: NS }) });
   const metadata = { namespace: NS, name: "web" };
   const wait = { timeout: 60_000, every: 20 };

@@ -7,12 +7,13 @@ import { eventually } from "../../support/base/mod.ts";
 import { createAs, TOOLS } from "../../support/cluster/other_tools.ts";
 import { configMap, deployment } from "../../harness/manifests.ts";
 import { type CommandResult, runConvoy } from "../../harness/run_convoy.ts";
-import { CONFIG_MAPS, DEPLOYMENTS, NS, startSystem } from "../../harness/system.ts";
+import { CONFIG_MAPS, DEPLOYMENTS, NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const settings = (name: string, value: string): string => configMap(name, { value }, NS);
 
 Deno.test("the state of a Release", async (t) => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const target = await system.cluster().client();
   using _ = { [Symbol.dispose]: () => target.close() };
   const convoy = (line: string): Promise<CommandResult> => runConvoy(system.ready.kubeconfig!, ...line.split(" "));

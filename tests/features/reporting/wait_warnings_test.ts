@@ -6,9 +6,8 @@ import { configMap, deployment } from "../../harness/manifests.ts";
 import { SimulatedSet, step } from "../../harness/simulated_set.ts";
 import { CONFIG_MAPS, DEPLOYMENTS } from "../../harness/system.ts";
 import { GIT_HOST_PATH } from "../../harness/platform/platform.ts";
-import { test } from "../../random/whole/testing.ts";
 
-test("waits for a Release and its set warn if it has since become unhealthy or stale", async () => {
+Deno.test("waits for a Release and its set warn if it has since become unhealthy or stale", async () => {
   await using system = await SimulatedSet.start({ steps: [step("staging"), step("prod")] });
   const { client } = system.platform.clusters["prod"]!;
   const key = { namespace: "apps", name: "web" };
@@ -31,7 +30,7 @@ test("waits for a Release and its set warn if it has since become unhealthy or s
   assert.match(await system.run("wait releaseset/web"), /warning: Healthy is stale/);
 });
 
-test("a wait for all environments of pull requests warns if one has since become unhealthy or stale", async () => {
+Deno.test("a wait for all environments of pull requests warns if one has since become unhealthy or stale", async () => {
   await using system = await SimulatedSet.start({});
   const { clock, clusters, receiver, sources } = system.platform;
   const host = new FakeGitHost("GitHub", "team/apps", () => clock.now());

@@ -4,8 +4,7 @@ import { join } from "node:path";
 import { RELEASE_SETS, RELEASES } from "../../../shared/api/mod.ts";
 import { configMap, namespace } from "../../harness/manifests.ts";
 import { SET, SimulatedSet, step } from "../../harness/simulated_set.ts";
-import { PROCESSES } from "../../harness/installation.ts";
-import { test } from "../../random/whole/testing.ts";
+import { PROCESSES } from "../../harness/full_installation.ts";
 
 async function push(system: SimulatedSet, version: string, seconds: number): Promise<string> {
   const commit = await system.push(version);
@@ -42,7 +41,7 @@ async function backUpApproval(system: SimulatedSet): ReturnType<typeof backUp> {
 }
 
 for (const running of ["2", "3"]) {
-  test(`the expiry of a restored pin of version 2 leaves production at version ${running}`, async () => {
+  Deno.test(`the expiry of a restored pin of version 2 leaves production at version ${running}`, async () => {
     const steps = [step("staging", { soak: "40s" }), step("prod", { approval: "Required" })];
     await using system = await SimulatedSet.start({ steps });
     await system.advance(60);
@@ -61,7 +60,7 @@ for (const running of ["2", "3"]) {
   });
 }
 
-test("a restored queue does not promote a revision that is older than the cluster's", async () => {
+Deno.test("a restored queue does not promote a revision that is older than the cluster's", async () => {
   const steps = [{ name: "prod", approval: "Required" }];
   await using system = await SimulatedSet.start({ steps, onChange: "Queue" });
   await system.advance(20);
@@ -78,7 +77,7 @@ test("a restored queue does not promote a revision that is older than the cluste
   assert.equal(await system.readVersions(), "3 3");
 });
 
-test("a restored step that was soaking is blocked instead of failed", async () => {
+Deno.test("a restored step that was soaking is blocked instead of failed", async () => {
   await using system = await SimulatedSet.start({ steps: [step("staging", { soak: "10m" }), step("prod")] });
   await system.advance(20);
   const restore = await backUp(system);
@@ -94,7 +93,7 @@ test("a restored step that was soaking is blocked instead of failed", async () =
   assert.doesNotMatch(status + await system.run("history releaseset/web"), /Failed|convoy rollback/);
 });
 
-test("a Release that the backup lacks is not created at an older revision than its cluster runs", async () => {
+Deno.test("a Release that the backup lacks is not created at an older revision than its cluster runs", async () => {
   const steps = [{ name: "prod", approval: "Required" }];
   await using system = await SimulatedSet.start({ steps, onChange: "Queue" });
   await system.advance(20);

@@ -12,8 +12,7 @@ import {
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { SET, SimulatedSet, step } from "../../harness/simulated_set.ts";
-import { PROCESSES } from "../../harness/installation.ts";
-import { test } from "../../random/whole/testing.ts";
+import { PROCESSES } from "../../harness/full_installation.ts";
 
 /** Backs up version 1, deploys version 2, lets version 3 wait for its approval, and restores the backup. */
 async function startRestored(): Promise<{ system: SimulatedSet; running: string }> {
@@ -49,7 +48,7 @@ async function readCondition({ client }: SimulatedSet, type: string): Promise<st
   return `${reason}: ${message}`;
 }
 
-test("a restored step stays as it runs until its next approval, and its previews are incomplete", async () => {
+Deno.test("a restored step stays as it runs until its next approval, and its previews are incomplete", async () => {
   await using system = (await startRestored()).system;
   assert.equal(await system.readVersions(), "3 2");
   const reason = /restored from a backup/;
@@ -94,7 +93,7 @@ test("a restored step stays as it runs until its next approval, and its previews
   assert.doesNotMatch(await system.run("rollback releaseset/web --step prod --dry-run"), /gap/);
 });
 
-test("a restored step returns to the commit that it runs through its gates", async () => {
+Deno.test("a restored step returns to the commit that it runs through its gates", async () => {
   const { system, running } = await startRestored();
   await using _ = system;
   assert.match(await system.run(`approve web --revision ${running}`, 1), /restored from a backup.*spec\.ref\.commit/);
@@ -108,7 +107,7 @@ test("a restored step returns to the commit that it runs through its gates", asy
   assert.equal(await system.readVersions(), "2 2");
 });
 
-test("a restored step needs a confirmation for a new revision that sets a field back", async () => {
+Deno.test("a restored step needs a confirmation for a new revision that sets a field back", async () => {
   await using system = (await startRestored()).system;
   await system.push("1", { "web/other.yaml": configMap("other", { version: "1" }) });
   await system.run("sync releaseset/web --step staging --wait");
@@ -121,7 +120,7 @@ test("a restored step needs a confirmation for a new revision that sets a field 
   assert.match(await system.run("diff web-prod --from live --revision next", 1), /^\+ +name: other$/m);
 });
 
-test("a set has not succeeded while a restore blocks its Releases, although their revision has passed", async () => {
+Deno.test("a set has not succeeded while a restore blocks its Releases, although their revision has passed", async () => {
   const strategy = { steps: [step("staging"), step("prod")] };
   await using system = await SimulatedSet.start(strategy);
   const file = join(system.platform.dir, "backup");

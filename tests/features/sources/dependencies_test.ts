@@ -16,7 +16,8 @@ import { eventually, FakeRegistry, tarGz } from "../../support/base/mod.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { condition, CONFIG_MAPS, hasCondition, NS, startSystem, type System } from "../../harness/system.ts";
+import { condition, CONFIG_MAPS, hasCondition, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const chart = (name: string, dependencies: string) => ({
   [`${name}/Chart.yaml`]: `apiVersion: v2\nname: ${name}\nversion: 1.0.0\ndependencies:\n${dependencies}`,
@@ -54,7 +55,7 @@ Deno.test("chart dependencies are fetched, and an unavailable one affects only t
   const lib = { "lib/Chart.yaml": "apiVersion: v2\nname: lib\nversion: 2.0.0\n" };
   const data = await tarGz({ ...lib, "lib/templates/l.yaml": configMap("from-lib", { value: "lib" }, "default") });
   registry.push("team/lib", "2.0.0", [{ mediaType: type, data }]);
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await system.repository.commit({
     ...chart("web", dependency(charts.url, "redis", "17.x")),
     ...chart("api", dependency(`${registry.url}/team`, "lib", "2.0.0")),
@@ -116,7 +117,7 @@ Deno.test("convoy render DIR and diff -f DIR download dependencies as the contro
   await using charts = await ChartRepository.start();
   const cache = { "templates/c.yaml": configMap("cache", { value: "{{ .Chart.Version }}" }, "default") };
   await charts.add("redis", "17.3.1", cache);
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const files = {
     ...chart("web", dependency(charts.url, "redis", "17.x")),
     ...chart("api", dependency("@stable", "redis", "17.3.1")),

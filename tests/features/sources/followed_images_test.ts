@@ -18,7 +18,8 @@ import { pushImage } from "../../support/sources/images.ts";
 import { configMap, deployment } from "../../harness/manifests.ts";
 import { mergeChange, planChange } from "../../harness/fixtures/plans.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { condition, DEPLOYMENTS, hasCondition, NS, startSystem, type System } from "../../harness/system.ts";
+import { condition, DEPLOYMENTS, hasCondition, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const WEB = { name: "web", registry: "images", repository: "team/web", semver: "1.x" };
 
@@ -32,7 +33,7 @@ class Fixture {
 
   /** The registry is fetched only on request. */
   static async start(): Promise<Fixture> {
-    const fixture = new Fixture(await startSystem(), await FakeRegistry.start());
+    const fixture = new Fixture(await startVirtualSystem(), await FakeRegistry.start());
     await fixture.system.repository.commit({ "web/web.yaml": fixture.manifest("web") });
     await fixture.system.addRepository();
     await fixture.applyRegistry();
@@ -527,7 +528,7 @@ Deno.test("a sync fetches the images of a set that follows, and fails for a memb
 });
 
 Deno.test("invalid entries of spec.images are rejected", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const cases: [object, RegExp][] = [
     [{ semver: "one" }, /images\[0\].semver: .*must be a version or a range/],
     [{ pattern: "(?=a)" }, /images\[0\].pattern: .*RE2/],

@@ -20,7 +20,8 @@ import { managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { configMap, namespace } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { condition, CONFIG_MAPS, hasCondition, NS, startSystem, type System } from "../../harness/system.ts";
+import { condition, CONFIG_MAPS, hasCondition, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const manifest = (kind: string, name: string, spec: object, metadata: object = {}): string =>
   JSON.stringify({ apiVersion: API_VERSION, kind, metadata: { name, ...metadata }, spec });
@@ -45,7 +46,7 @@ const bootstrapArgs = (
 
 /** Starts a fleet with the Releases `a` and `b`. */
 async function startFleet(...args: string[]): Promise<System> {
-  const system = await startSystem();
+  const system = await startVirtualSystem();
   await system.repository.commit({ ...app("a"), ...app("b"), "hub/a.yaml": child("a"), "hub/b.yaml": child("b") });
   // The command reuses this source, which polls every second.
   await system.addRepository();
@@ -80,7 +81,7 @@ const readApp = async (system: System, name: string) =>
   ignoreNotFound((await system.cluster().client()).get(CONFIG_MAPS, { namespace: "default", name }));
 
 Deno.test("convoy bootstrap applies a directory that contains its own export, and can be run again", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const exported = await convoy(system, ...bootstrapArgs(system, "--export"));
   const secret = { apiVersion: "v1", kind: "Secret", metadata: { name: "values" }, stringData: { A: "1" } };
   await system.repository.commit({
@@ -113,7 +114,7 @@ Deno.test("convoy bootstrap applies a directory that contains its own export, an
 
 for (const flags of [[], ["--observe"]]) {
   Deno.test(`convoy bootstrap applies the output of convoy import ${flags}`, async () => {
-    await using system = await startSystem();
+    await using system = await startVirtualSystem();
     const application = (name: string, syncPolicy: object) =>
       JSON.stringify({
         apiVersion: "argoproj.io/v1alpha1",
@@ -360,7 +361,7 @@ Deno.test("waiting for a parent covers its children of the same source, unless t
 });
 
 Deno.test("hub objects of built-in kinds default to the Release's namespace, and are not recreated", async () => {
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await system.client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: "team" } });
   const secret = { apiVersion: "v1", kind: "Secret", metadata: { name: "values" }, stringData: { A: "1" } };
   await system.repository.commit({ "hub/secret.yaml": JSON.stringify(secret) });

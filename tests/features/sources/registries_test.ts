@@ -11,7 +11,8 @@ import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { FakeRegistry } from "../../support/base/mod.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { configMap } from "../../harness/manifests.ts";
-import { CONFIG_MAPS, hasCondition, NS, startSystem, type System } from "../../harness/system.ts";
+import { CONFIG_MAPS, hasCondition, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const settings = (value: string) => ({ "deploy/settings.yaml": configMap("settings", { value }, "default") });
 
@@ -25,7 +26,7 @@ async function readValue(system: System): Promise<string | undefined> {
 Deno.test("a Release tracks an OCI tag and keeps its objects while the registry is down", async () => {
   await using registry = await FakeRegistry.start();
   await registry.pushFiles("team/app", "stable", settings("one"));
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await system.addRelease("app", {
     spec: { source: { oci: { registry: "oci", repository: "app", tag: "stable", path: "deploy" } } },
   });
@@ -67,7 +68,7 @@ Deno.test("a chart Release tracks a version range and applies its values", async
     "templates/settings.yaml": configMap("settings", { value: `${text} {{ .Values.value }}` }, "default"),
   });
   await charts.add("web", "1.0.0", files("first"));
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await system.apply<HelmRegistry>(HELM_REGISTRIES, {
     apiVersion: API_VERSION,
     kind: "HelmRegistry",

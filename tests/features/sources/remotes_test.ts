@@ -15,7 +15,8 @@ import { FakeRegistry, tarGz } from "../../support/base/mod.ts";
 import { RemoteServers } from "../../support/sources/remotes.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { condition, CONFIG_MAPS, hasCondition, NS, startSystem, type System } from "../../harness/system.ts";
+import { condition, CONFIG_MAPS, hasCondition, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const APPS = { namespace: NS, name: "apps" };
 const valueMap = (name: string, value: string) => configMap(name, { value }, "default");
@@ -53,7 +54,7 @@ Deno.test("remote bases and files need a matching source, and are fetched again 
   const base = (value: string) => repository.commit({ "base/map.yaml": valueMap("base", value) });
   await repository.commit({ "base/kustomization.yaml": `resources: [map.yaml, "${file}?token=url-token"]` });
   const first = await base("1");
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const web = { "web/kustomization.yaml": `resources: ["${gitUrl}/base?ref=main"]` };
   await system.repository.commit({
     ...web,
@@ -120,7 +121,7 @@ Deno.test("helmCharts are fetched from both kinds of registry, and generated val
 - {name: db, repo: "${charts.url}", version: 1.0.0}
 - {name: lib, repo: "${registry.url}/team", valuesInline: {size: ${size}}}`,
   });
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   await system.repository.commit(kustomization("small"));
   await add(system, HELM_REGISTRIES, "stable", { spec: { url: charts.url } });
   await add(system, HELM_REGISTRIES, "team", { spec: { url: registry.url, insecure: true } });

@@ -17,7 +17,8 @@ import { eventually } from "../../support/base/mod.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { configMap } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
-import { condition, CONFIG_MAPS, NS, startSystem, type System } from "../../harness/system.ts";
+import { condition, CONFIG_MAPS, NS, type System } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 /** The random value makes every repeated render start a rollout. */
 const TEMPLATE = configMap("{{ .Release.Name }}", { color: "{{ .Values.color }}", salt: "{{ randAlpha 9 }}" }, NS);
@@ -45,7 +46,7 @@ async function readColor(system: System, cluster = "c1"): Promise<string> {
 
 Deno.test("only a commit that changes the values files rolls out, and sync, pin, wait and diff follow it", async () => {
   await using charts = await ChartRepository.start();
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = async (...args: string[]) => {
     const result = await runConvoy(system.ready.kubeconfig!, ...args);
     assert.equal(result.code, 0, `${args.join(" ")}: ${result.err}`);
@@ -93,7 +94,7 @@ Deno.test("only a commit that changes the values files rolls out, and sync, pin,
 
 Deno.test("a values commit needs a Grant, and reaches only the canary until the next step is approved", async () => {
   await using charts = await ChartRepository.start();
-  await using system = await startSystem({ clusters: ["c1", "c2"] });
+  await using system = await startVirtualSystem({ clusters: ["c1", "c2"] });
   await publishChart(system, charts);
   await system.repository.commit({ "web.yaml": "color: red" });
   await system.addRepository();
@@ -160,7 +161,7 @@ Deno.test("a values commit needs a Grant, and reaches only the canary until the 
 
 Deno.test("under manual sync, the suggested command deploys the reviewed values and no later ones", async () => {
   await using charts = await ChartRepository.start();
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   const convoy = (line: string) => runConvoy(system.ready.kubeconfig!, ...line.split(" "));
   const commit = (color: string) => system.repository.commit({ "web.yaml": `color: ${color}` });
   const setValues = (text: string) =>

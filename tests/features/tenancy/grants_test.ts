@@ -14,11 +14,12 @@ import { ignoreNotFound, type Resource } from "../../../shared/kube/client/mod.t
 import { eventually } from "../../support/base/mod.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { configMap } from "../../harness/manifests.ts";
-import { CONFIG_MAPS, hasCondition, NS, startSystem } from "../../harness/system.ts";
+import { CONFIG_MAPS, hasCondition, NS } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 Deno.test("a shared registry fetches only for granted namespaces, and deleting a team's namespace uninstalls", async () => {
   await using charts = await ChartRepository.start();
-  await using system = await startSystem();
+  await using system = await startVirtualSystem();
   for (const name of ["web", "private"]) {
     await charts.add(name, "1.0.0", { "templates/a.yaml": configMap(name, {}, NS) });
   }

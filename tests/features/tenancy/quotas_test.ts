@@ -17,6 +17,7 @@ import { configMap } from "../../harness/manifests.ts";
 import { planChange } from "../../harness/fixtures/plans.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
 import { NS, startSystem, type System, targetResource } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const source = { git: { repository: "apps", path: "web" } };
 const SPECS: Record<string, object> = {
@@ -111,7 +112,7 @@ Deno.test("a restore writes every object, also beyond a quota", async () => {
 
 Deno.test("a plan reports a quota's rejection, and is incomplete if its new objects do not all fit", async () => {
   const namespaceLimits = [{ namespaces: [NS], maxReleases: 3, maxReleaseSets: 1, maxSources: 2 }];
-  await using system = await startSystem({ namespaceLimits });
+  await using system = await startVirtualSystem({ namespaceLimits });
   const items = (...names: string[]) =>
     Object.fromEntries(names.map((name) => [`apps/${name}/map.yaml`, configMap(name, {}, NS)]));
   const inHub = (resource: Resource, ...names: string[]) =>

@@ -1,4 +1,4 @@
-/** A platform with simulated clusters, sources in memory and virtual time. It sends nothing over the network. @module */
+/** A platform with simulated clusters, sources in memory and virtual time. Only servers on 127.0.0.1 get real requests. @module */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { inProcessTransport } from "../../../apiserver/generic/mod.ts";
@@ -7,13 +7,28 @@ import { HttpSession } from "../../../shared/base/net/mod.ts";
 import { type Clock, silentLogger } from "../../../shared/base/runtime/mod.ts";
 import { Http1Agent } from "../../../shared/kube/client/http/http1.ts";
 import type { Transport } from "../../../shared/kube/client/mod.ts";
-import { runConvoy } from "../run_convoy.ts";
+import { runWithClock } from "../run_convoy.ts";
 import { MemorySources } from "./memory_sources.ts";
 import { patch } from "./patch.ts";
 import { GIT_HOST_PATH, type Platform, type TargetCluster } from "./platform.ts";
+import { ADMIN, connectSimCluster } from "./sim_cluster.ts";
 import { VirtualTime } from "./virtual_time.ts";
 
-const ADMIN = { name: "admin", groups: ["system:masters", "system:authenticated"] };
+type ClusterOptions = Partial<Pick<ConstructorParameters<typeof SimCluster>[0], "delays" | "children" | "nodes">>;
+type SimulatedTarget = TargetCluster & { sim: SimCluster };
+
+export interface SimulatedPlatform extends Platform {
+  time: VirtualTime;
+  clusters: Record<string, SimulatedTarget>;
+}
+
+interface SimulatedOptions {
+  cluster?: ClusterOptions;
+  /** The administrator who runs all commands. The credentials of a kubeconfig have no effect. @default "admin" */
+  cliUser?: string;
+  /** Runs the engine for equal jobs again, so that a chart's random values differ. @default false */
+  repeatsRenders?: boolean;
+}
 
 /** The path selects the server, and no request leaves the process. */
 function formatKubeconfig(name: string): string {
@@ -29,7 +44,8 @@ export async function startSimulatedCluster(
   name: string,
   clock: Clock,
   stack: AsyncDisposableStack,
-): Promise<TargetCluster> {
+  options: ClusterOptions = {},
+): Promise<SimulatedTarget> {
   const cluster = new SimCluster({
     name,
     clock,
@@ -37,12 +53,14 @@ export async function startSimulatedCluster(
     delays: { ready: 1500, job: 2000, bind: 300, address: 800 },
     children: true,
     nodes: 1,
-    kubeconfig: () => name,
+    kubeconfig: () => formatKubeconfig(name),
+    ...options,
   });
   stack.defer(() => cluster.close());
   return {
+    sim: cluster,
     client: await cluster.client(),
-    connect: () => inProcessTransport(cluster, ADMIN),
+    connect: () => connectSimCluster(() => cluster),
     kubeconfig: formatKubeconfig(name),
     crash: (names) => cluster.faults.set({ crash: names.map((name) => ({ name })) }),
   };
@@ -70,31 +88,44 @@ function addServiceProxy(inner: Transport, serve: (url: URL) => Response | undef
   };
 }
 
+/** Reads the body, so that time stands still until it has arrived. */
+async function bufferBody(response: Response): Promise<Response> {
+  const body = response.body && await response.bytes();
+  return Object.defineProperty(new Response(body, response), "url", { value: response.url });
+}
+
 /** Replaces global functions until it is disposed, so only one can exist at a time. */
-export async function startSimulatedPlatform(names: readonly string[], usesRegistries: boolean): Promise<Platform> {
+export async function startSimulatedPlatform(
+  names: readonly string[],
+  usesRegistries: boolean,
+  options: SimulatedOptions = {},
+): Promise<SimulatedPlatform> {
   const stack = new AsyncDisposableStack();
   // The artifact store syncs every file, which is slow on a disk.
   const dir = await Deno.makeTempDir({ prefix: "convoy-whole-", ...existsSync("/dev/shm") && { dir: "/dev/shm" } });
   stack.defer(() => Deno.remove(dir, { recursive: true }));
-  const time = stack.use(new VirtualTime());
+  const time = stack.use(new VirtualTime(options.repeatsRenders));
   stack.defer(() => time.settle());
   const receiver: Platform["receiver"] = { url: "http://receiver.invalid", requests: [] };
-  stack.use(patch(HttpSession.prototype, "send", () => async (url, request) => {
-    if (url.pathname.startsWith(GIT_HOST_PATH)) {
-      return await time.track(receiver.serveGitHost!(new Request(url, request as RequestInit)));
-    }
-    const response = receiver.serveCheck?.(url);
-    if (response) return response;
-    receiver.requests.push({ path: url.pathname, text: String(request?.body) });
-    return new Response(null, { status: 204 });
-  }));
+  stack.use(patch(HttpSession.prototype, "send", (send) =>
+    async function (this: HttpSession, url, request) {
+      if (url.hostname === "127.0.0.1") return await time.track(send.call(this, url, request).then(bufferBody));
+      if (url.pathname.startsWith(GIT_HOST_PATH)) {
+        return await time.track(receiver.serveGitHost!(new Request(url, request as RequestInit)));
+      }
+      const response = receiver.serveCheck?.(url);
+      if (response) return response;
+      receiver.requests.push({ path: url.pathname, text: String(request?.body) });
+      return new Response(null, { status: 204 });
+    }));
   const started = names.map(async (name) => {
-    const cluster = await startSimulatedCluster(name, time.clock, stack);
+    const cluster = await startSimulatedCluster(name, time.clock, stack, options.cluster);
     const connect = (): Transport => addServiceProxy(cluster.connect(), (url) => receiver.serveCheck?.(url, name));
     return [name, { ...cluster, connect }] as const;
   });
   const clusters = Object.fromEntries(await Promise.all(started));
   return {
+    time,
     clock: time.hostClock,
     lagMs: 0,
     dir,
@@ -104,13 +135,13 @@ export async function startSimulatedPlatform(names: readonly string[], usesRegis
     async connectCli(server, wrap = (hub) => hub) {
       const file = join(dir, "kubeconfig");
       await Deno.writeTextFile(file, formatKubeconfig("hub"));
-      const hub = wrap(inProcessTransport(server.handler, ADMIN));
+      const hub = wrap(inProcessTransport(server.handler, { ...ADMIN, name: options.cliUser ?? ADMIN.name }));
       stack.use(patch(Http1Agent.prototype, "request", () => (request) => {
-        const [, name, path] = /^\/(\w+)(.*)$/.exec(request.path)!;
+        const [, name, path] = /^\/([\w-]+)(.*)$/.exec(request.path)!;
         const transport = name === "hub" ? hub : clusters[name!]!.connect();
         return time.sendForCommand(() => transport.request({ ...request, path: path! }));
       }));
-      return (args) => time.runCommand(() => runConvoy(file, ...args));
+      return (args) => time.runCommand((clock) => runWithClock(clock, [...args, "--kubeconfig", file]));
     },
     settle: () => time.settle(),
     advance: (ms) => time.advance(ms),

@@ -11,13 +11,17 @@ import { DiskArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import { EnginePool } from "../../../shared/render/pipeline/engine/pool.ts";
 import { ProcessClock, VirtualClock } from "./clock.ts";
 import { Random } from "../../random/history/random.ts";
+import type { Clock } from "../../../shared/base/runtime/mod.ts";
+import { type TestTime, useTestTime } from "../../support/base/test_time.ts";
 import { patch } from "./patch.ts";
 
 /** Timers that are due within this time of each other fire together, which saves most of the waiting for idleness. */
 const TICK_MS = 250;
 /** A command's timer up to this length is a sleep between two checks. A longer one is a time limit. */
 const MAX_SLEEP_MS = 2_000;
-const HANG_MS = 120_000;
+/** The shortest step of a wait for a condition. */
+const STEP_MS = 100;
+const HANG_MS = 600_000;
 
 /** An engine reads nothing but its job, so all runs of a process share one pool and its results. */
 const engines = {
@@ -25,13 +29,8 @@ const engines = {
   results: new Map<string, Promise<unknown>>(),
 };
 
-/** Ends the workers that the runs of this process have shared. */
-export function closeEngines(): void {
-  engines.pool?.close();
-  engines.pool = undefined;
-}
-
-export class VirtualTime implements Disposable {
+export class VirtualTime implements TestTime, Disposable {
+  readonly timeoutMs = 5000;
   /** The clock of the target clusters. */
   readonly clock = new VirtualClock();
   /** The clock of Convoy's machine, which `Date.now` follows. */
@@ -43,16 +42,16 @@ export class VirtualTime implements Disposable {
   readonly #pending = new Set<Promise<unknown>>();
   readonly #patches = new DisposableStack();
 
-  constructor() {
+  constructor(private readonly repeatsRenders = false) {
+    this.#patches.use(useTestTime(this));
     const random = new Random(1);
     this.#patches.use(patch(Math, "random", () => () => random.next()));
     this.#patches.use(patch(Date, "now", () => () => this.hostClock.now()));
     // Without its pauses, a plan finishes before any timer fires, so every write meanwhile is its own.
     this.#patches.use(patch(Pacer.prototype, "awaitTurn", () => () => this.track(setImmediate())));
-    this.#replaceTimers();
     this.#shareEngines();
-    this.#trackMethods(DiskArtifactStore.prototype);
-    this.#trackMethods(Blobs.prototype);
+    this.trackMethods(DiskArtifactStore.prototype);
+    this.trackMethods(Blobs.prototype);
   }
 
   /** Keeps time from advancing until the promise has settled. */
@@ -63,10 +62,10 @@ export class VirtualTime implements Disposable {
     return promise;
   }
 
-  runCommand<T>(run: () => Promise<T>): Promise<T> {
+  runCommand<T>(run: (clock: Clock) => Promise<T>): Promise<T> {
     const command = { waits: 0 };
     this.#commands.add(command);
-    return this.#command.run(command, run).finally(() => this.#commands.delete(command));
+    return this.#command.run(command, run, this.#commandClock).finally(() => this.#commands.delete(command));
   }
 
   /** Sends a request of the calling command. Time may advance until the response arrives. */
@@ -105,35 +104,46 @@ export class VirtualTime implements Disposable {
     await this.settle();
   }
 
-  /** The CLI has no injectable clock. */
-  #replaceTimers(): void {
-    const start = (callback: () => void, ms = 0) => {
+  async pass(ms: number): Promise<void> {
+    // A condition is checked once more before time moves, in case the work in progress fulfills it.
+    const seen = this.activity;
+    await this.settle();
+    if (this.activity !== seen) return;
+    // Not every file access is tracked. With one per step, time cannot outrun those on a busy machine.
+    await Deno.stat("/");
+    await this.advance(Math.max(ms, STEP_MS));
+  }
+
+  async runToEnd<T>(command: (clock: Clock) => Promise<T>): Promise<T> {
+    let hasEnded = false;
+    const result = this.runCommand(command).finally(() => hasEnded = true);
+    result.catch(() => {});
+    while (!hasEnded) await this.pass(STEP_MS);
+    return await result;
+  }
+
+  /** Time may advance while a command sleeps on this clock. */
+  readonly #commandClock: Clock = {
+    now: () => this.hostClock.now(),
+    monotonic: () => this.clock.monotonic(),
+    after: (ms, callback) => {
       const wake = ms <= MAX_SLEEP_MS ? this.#beginWait() : () => {};
       const cancel = this.clock.after(ms, () => {
         wake();
         callback();
       });
-      return { stopVirtualTimer: () => void [wake(), cancel()], ref() {}, unref() {} };
-    };
-    this.#patches.use(patch(globalThis, "setTimeout", () => start as unknown as typeof setTimeout));
-    this.#patches.use(patch(globalThis, "clearTimeout", (clear) => (timer) => {
-      const { stopVirtualTimer } = (timer ?? {}) as Partial<ReturnType<typeof start>>;
-      if (stopVirtualTimer) stopVirtualTimer();
-      else clear(timer);
-    }));
-    this.#patches.use(patch(AbortSignal, "timeout", () => (ms) => {
-      const abort = new AbortController();
-      this.clock.after(ms, () => abort.abort(new DOMException("Signal timed out", "TimeoutError")));
-      return abort.signal;
-    }));
-  }
+      return () => void [wake(), cancel()];
+    },
+  };
 
   #shareEngines(): void {
+    const { repeatsRenders } = this;
     const track = this.track.bind(this);
     this.#patches.use(patch(EnginePool.prototype, "run", (run) =>
       async function (this: EnginePool, job) {
         // This clock never advances, so the worker never ends for being idle.
         engines.pool ??= new EnginePool({ ...this["options"], workers: 1, clock: new VirtualClock() });
+        if (repeatsRenders) return await track(run.call(engines.pool, job));
         const key = createHash("sha256").update(job.job).digest("base64");
         const result = engines.results.get(key) ?? run.call(engines.pool, { ...job, signal: undefined });
         engines.results.set(key, result);
@@ -141,7 +151,8 @@ export class VirtualTime implements Disposable {
       }));
   }
 
-  #trackMethods(prototype: object): void {
+  /** Keeps time from advancing during any method of a class. */
+  trackMethods(prototype: object): void {
     const track = this.track.bind(this);
     for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
       if (name === "constructor" || typeof value !== "function") continue;

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { ROOT } from "../../../scripts/repository.ts";
 import { parseYaml } from "../../../shared/base/yaml/mod.ts";
 import type { Credentials } from "./http.ts";
+import { bundledConvoy } from "../../support/programs/convoy.ts";
 
 export interface ServerOptions {
   dataDir: string;
@@ -29,10 +30,21 @@ export class ServerProcess {
   /** Starts the server. Resolves to true when it is ready, or to false if it exits first. */
   async start(): Promise<boolean> {
     const { dataDir, port, storage, history, encryptionConfig, plant } = this.options;
-    const args = plant
-      ? [join(ROOT, "tests/random/faults/faulty_server.ts"), plant, dataDir, String(port), storage, String(history)]
+    const [program, ...args] = plant
+      ? [
+        Deno.execPath(),
+        "run",
+        "-A",
+        "--quiet",
+        join(ROOT, "tests/random/faults/faulty_server.ts"),
+        plant,
+        dataDir,
+        String(port),
+        storage,
+        String(history),
+      ]
       : [
-        join(ROOT, "mod.ts"),
+        ...await bundledConvoy(),
         "run",
         "--role=apiserver",
         `--listen=127.0.0.1:${port}`,
@@ -43,8 +55,8 @@ export class ServerProcess {
         ...(encryptionConfig ? [`--encryption-provider-config=${encryptionConfig}`] : []),
       ];
     this.starts++;
-    const child = new Deno.Command(Deno.execPath(), {
-      args: ["run", "-A", "--quiet", "--no-check", ...args],
+    const child = new Deno.Command(program!, {
+      args,
       cwd: ROOT,
       stdout: "piped",
       stderr: "piped",

@@ -20,7 +20,7 @@ import type { App, Content } from "./model/app.ts";
 import { STAGES } from "./model/cluster.ts";
 import { ANNEX_SIDES, buildOwner, SOURCE, TARGET_NAMESPACE, WIDGET_DEFINITION, WIDGETS } from "./model/fixtures.ts";
 import { listSteps } from "./model/steps.ts";
-import { EDITOR, OUTSIDER, PROCESSES } from "../../harness/installation.ts";
+import { EDITOR, OUTSIDER, PROCESSES } from "../../harness/full_installation.ts";
 import type { World } from "./world.ts";
 
 const DEFINITIONS: Resource = {

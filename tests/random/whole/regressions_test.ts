@@ -1,5 +1,5 @@
 /** Shrunk scripts of failures that the whole-system test has found in Convoy. */
-import { assertPassed, test } from "./testing.ts";
+import { assertPassed } from "./testing.ts";
 import { runScript } from "./run.ts";
 import { parseScript } from "./script.ts";
 
@@ -91,5 +91,5 @@ const SCRIPTS = {
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {
-  test(name, async () => assertPassed(await runScript(parseScript(script))));
+  Deno.test(name, async () => assertPassed(await runScript(parseScript(script))));
 }

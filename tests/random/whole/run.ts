@@ -8,7 +8,7 @@ import { install, prepareCluster } from "./install.ts";
 import { App, type Trait, TRAITS } from "./model/app.ts";
 import { PREVIEW } from "./model/pull_requests.ts";
 import { Oracle } from "./oracle.ts";
-import { Installation, type Tamper } from "../../harness/installation.ts";
+import { FullInstallation, type Tamper } from "../../harness/full_installation.ts";
 import type { Platform } from "../../harness/platform/platform.ts";
 import { startSimulatedPlatform } from "../../harness/platform/simulated.ts";
 import type { Script } from "./script.ts";
@@ -70,7 +70,7 @@ async function run(
   if (apps.some((app) => app.has("previews"))) clusters.push(PREVIEW);
   await using platform = await (options.startPlatform?.() ??
     startSimulatedPlatform(clusters, apps.some((app) => !app.isInGit || app.has("tagged"))));
-  await using convoy = await Installation.start(platform, options.tamper);
+  await using convoy = await FullInstallation.start(platform, options.tamper);
   using stack = new DisposableStack();
   const { signal } = stack.adopt(new AbortController(), (abort) => abort.abort());
   const startedAt = platform.clock.monotonic();

@@ -1,7 +1,7 @@
 /** The means with which deliberate bugs change requests and responses. @module */
 import type { Transport, TransportRequest } from "../../../shared/kube/client/mod.ts";
 import { parseApiPath } from "../../../shared/kube/client/paths.ts";
-import type { Tamper } from "../../harness/installation.ts";
+import type { Tamper } from "../../harness/full_installation.ts";
 
 export interface InjectedBug {
   description: string;

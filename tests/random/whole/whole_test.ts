@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { runScript, runSeed } from "./run.ts";
 import { parseScript } from "./script.ts";
-import { assertPassed, test } from "./testing.ts";
+import { assertPassed } from "./testing.ts";
 
-test("random sequences of actions and faults pass all checks", async () => {
+Deno.test("random sequences of actions and faults pass all checks", async () => {
   for (const seed of [2, 4, 5]) assertPassed(await runSeed(seed));
 });
 
-test("the oracle reads the successes of every reporter", async () => {
+Deno.test("the oracle reads the successes of every reporter", async () => {
   const result = await runScript(
     parseScript("app a child; app b traced; app c set; sleep 30; waitroot; sync b --wait; delete b; sleep 1"),
   );
@@ -47,7 +47,7 @@ const PLANNED = {
 };
 
 for (const [name, text] of Object.entries(PLANNED)) {
-  test(`plans are complete and exact for ${name}`, async () => {
+  Deno.test(`plans are complete and exact for ${name}`, async () => {
     const script = parseScript(text);
     const result = await runScript(script);
     assertPassed(result);
@@ -55,7 +55,7 @@ for (const [name, text] of Object.entries(PLANNED)) {
   });
 }
 
-test("followed images pass holds and the steps of a set like other inputs", async () => {
+Deno.test("followed images pass holds and the steps of a set like other inputs", async () => {
   assertPassed(
     await runScript(parseScript(`
     app a tagged hook manual; app b tagged helm approval; sync a; sleep 30; approve b; sleep 18
@@ -64,12 +64,12 @@ test("followed images pass holds and the steps of a set like other inputs", asyn
   );
 });
 
-test("a denied host and another team's hanging fetches cause no false report", async () => {
+Deno.test("a denied host and another team's hanging fetches cause no false report", async () => {
   const script = "app a limited traced; sleep 8; neighbor; commit a:own; sync a --wait; deny 20; commit a:own; sync a";
   assertPassed(await runScript(parseScript(script)));
 });
 
-test("environments outlast a failing Git host, and end with a close, a removed label or their age", async () => {
+Deno.test("environments outlast a failing Git host, and end with a close, a removed label or their age", async () => {
   const result = await runScript(parseScript(`
     app a previews; open 1; open 2; open 3; open 4; sleep 8
     host empty 20; kill manager 5; sleep 20; host missing 5; sleep 40

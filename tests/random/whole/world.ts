@@ -13,7 +13,7 @@ import { buildPreviewFiles, GitHostModel } from "./model/pull_requests.ts";
 import { isMutated, PATCH_NAMES, ReleaseModel, type SetUpdate } from "./model/release.ts";
 import { SetModel } from "./model/set.ts";
 import { findSteps } from "./model/steps.ts";
-import type { Installation } from "../../harness/installation.ts";
+import type { FullInstallation } from "../../harness/full_installation.ts";
 import type { Platform } from "../../harness/platform/platform.ts";
 import type { Violation } from "./violation.ts";
 
@@ -100,7 +100,7 @@ export class World {
   constructor(
     readonly apps: readonly App[],
     readonly platform: Platform,
-    readonly convoy: Installation,
+    readonly convoy: FullInstallation,
     readonly cli: (args: readonly string[]) => Promise<CommandResult>,
     readonly hooks: WorldHooks,
   ) {

@@ -1,8 +1,9 @@
 /** Polls for a condition, so that tests do not need fixed sleeps. @module */
-import { type Clock, systemClock } from "../../../shared/base/runtime/mod.ts";
+import type { Clock } from "../../../shared/base/runtime/mod.ts";
+import { getTestTime } from "./test_time.ts";
 
 export interface EventuallyOptions {
-  /** Maximum time to wait, in milliseconds. @default 5000 */
+  /** Maximum time to wait, in milliseconds. @default 5 s of virtual time, or 60 s of real time */
   timeout?: number;
   /** A description of the condition for the timeout error. */
   on?: string;
@@ -18,9 +19,11 @@ export interface EventuallyOptions {
  */
 export async function eventually<T>(
   condition: () => T | Promise<T>,
-  { timeout = 5000, on = "the condition", every = 5, clock = systemClock }: EventuallyOptions = {},
+  { timeout = getTestTime().timeoutMs, on = "the condition", every = 5, clock = getTestTime().clock }:
+    EventuallyOptions = {},
 ): Promise<NonNullable<T>> {
   const deadline = clock.monotonic() + timeout;
+  const startedAt = performance.now();
   let last: unknown;
   for (;;) {
     try {
@@ -34,6 +37,6 @@ export async function eventually<T>(
       const lastResult = last instanceof Error ? last.message : String(last);
       throw new Error(`Timed out after ${timeout} ms waiting for ${on}; last result: ${lastResult}`, { cause: last });
     }
-    await new Promise((resolve) => setTimeout(resolve, every));
+    await getTestTime().pass(every, performance.now() - startedAt);
   }
 }

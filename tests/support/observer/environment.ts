@@ -27,7 +27,6 @@ import {
   membershipWriter,
 } from "../../../shared/status/inventory/mod.ts";
 import {
-  createInformerFactory,
   createKubeClient,
   type KubeClient,
   parseApiVersion,
@@ -37,13 +36,16 @@ import {
 } from "../../../shared/kube/client/mod.ts";
 import { createApiHandler, inProcessTransport } from "../../../apiserver/generic/mod.ts";
 import { putRender } from "../../../shared/render/pipeline/mod.ts";
-import { createMetrics, silentLogger } from "../../../shared/base/runtime/mod.ts";
+import { createMetrics } from "../../../shared/base/runtime/mod.ts";
 import { FakeClock } from "../base/fake_clock.ts";
 import type { Role } from "../../../shared/role/mod.ts";
 import { MemoryStorage } from "../../../apiserver/storage/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { createWriterDeps } from "../../../shared/status/release/mod.ts";
-import { createTargets, type Target, type Targets } from "../../../shared/cluster/target/mod.ts";
+import type { Target } from "../../../shared/cluster/target/mod.ts";
+import { BareHub } from "../../harness/bare_hub.ts";
+import { Installation } from "../../harness/installation.ts";
+import type { ConvoyProcess } from "../../harness/process.ts";
 import { eventually } from "../base/mod.ts";
 import { errorResponse, getKey, getResource, getWave, NS, setApplied } from "./fixtures.ts";
 
@@ -64,7 +66,6 @@ export class ObserverEnvironment {
   /** The Secret data that new Renders record as looked up by their chart. */
   lookedUpSecrets: string[] | undefined;
   readonly clock = new FakeClock();
-  readonly metrics = createMetrics({ process: false });
   /** The requests sent to the target cluster. Tests may clear this list. */
   readonly requests: RecordedRequest[] = [];
   /** The recorded events, each formatted as `Reason: message`. */
@@ -75,51 +76,40 @@ export class ObserverEnvironment {
   rejectRequest:
     | ((request: { method: string; path: string }) => { code: number; message: string } | undefined)
     | undefined;
-  readonly #abort = new AbortController();
-  readonly #convoyStore = new MemoryStorage();
+  /** It validates only against the schemas, so that a test can store what an older version has accepted. */
+  readonly #hub = new BareHub({
+    clock: this.clock,
+    kinds: [...builtinKinds(({ group, kind }) => CORE.has(`${group}/${kind}`)), ...kindDefinitions()],
+  });
   readonly #targetStore = new MemoryStorage();
-  readonly #convoy;
   readonly #cluster;
   readonly #transports = new Set<Transport>();
   readonly client: KubeClient;
   readonly target: KubeClient;
-  readonly #informers;
-  readonly #targets: Targets;
-  readonly #writer;
-  #roles: Promise<void>[] = [];
+  readonly #process: ConvoyProcess;
+  readonly #roles: Promise<void>[] = [];
   #runs = new AbortController();
+  readonly #writer;
 
   constructor() {
     const { clock } = this;
-    this.#convoy = createApiHandler({
-      kinds: [...builtinKinds(({ group, kind }) => CORE.has(`${group}/${kind}`)), ...kindDefinitions()],
-      storage: this.#convoyStore,
-      clock,
-    });
     this.#cluster = createApiHandler({
       kinds: builtinKinds(),
       storage: this.#targetStore,
       clock,
       serveCrds: true,
     });
-    this.client = createKubeClient(inProcessTransport(this.#convoy, ADMIN), { clock });
     this.target = createKubeClient(inProcessTransport(this.#cluster, ADMIN), { clock });
+    const c1 = { kubeconfig: "x", connect: () => this.#connect() };
+    const installation = new Installation({ clock, clusters: { c1 } }, (name) => this.#hub.connect(name));
+    this.#process = installation.launch("observer", {
+      roles: [],
+      artifacts: this.#hub.artifacts,
+      events: { event: (_about, _type, reason, message) => void this.events.push(`${reason}: ${message}`) },
+      roleOptions: { workers: 4 },
+    });
+    this.client = this.#process.context.client;
     this.#writer = createWriterDeps({ client: this.client, metrics: createMetrics({ process: false }) });
-    this.#informers = createInformerFactory({
-      client: this.client,
-      clock,
-      logger: silentLogger,
-      signal: this.#abort.signal,
-      freeze: true,
-    });
-    this.#targets = createTargets({
-      client: this.client,
-      informers: this.#informers,
-      clock,
-      logger: silentLogger,
-      signal: this.#abort.signal,
-      connect: () => this.#connect(),
-    });
   }
 
   /** Creates the namespaces, the Cluster and its kubeconfig Secret. */
@@ -144,36 +134,15 @@ export class ObserverEnvironment {
 
   /** Starts the roles, which run until {@link stop} is called. */
   start(...roles: Role[]): void {
-    this.#runs = new AbortController();
-    this.#roles = roles.map((role) =>
-      role.run({
-        client: this.client,
-        informers: this.#informers,
-        targets: this.#targets,
-        artifacts: undefined as never,
-        events: { event: (_about, _type, reason, message) => void this.events.push(`${reason}: ${message}`) },
-        clock: this.clock,
-        logger: silentLogger,
-        metrics: this.metrics,
-        signal: this.#runs.signal,
-        options: {
-          dataDir: "",
-          resyncMs: 600_000,
-          workers: 4,
-          workersPerCluster: 2,
-          identity: "test",
-          healthWriteMs: 1000,
-          driftSweepMs: 600_000,
-          allowExecPlugins: false,
-        } as never,
-      })
-    );
+    const { signal } = this.#runs;
+    this.#roles.push(...roles.map((role) => role.run({ ...this.#process.context, signal })));
   }
 
-  /** Stops the roles and waits for them to exit. */
+  /** Stops the roles and waits for them to exit. Their process keeps its caches. */
   async stop(): Promise<void> {
     this.#runs.abort();
-    await Promise.all(this.#roles);
+    this.#runs = new AbortController();
+    await Promise.all(this.#roles.splice(0));
   }
 
   /** Creates a Release with a default cluster and source. */
@@ -327,7 +296,7 @@ export class ObserverEnvironment {
   async advance(ms: number, step = 100): Promise<void> {
     for (let stale = ms; stale > 0; stale -= step) {
       await this.clock.advance(Math.min(step, stale));
-      for (let i = 0; i < 3; i++) await new Promise((resolve) => setTimeout(resolve));
+      for (let i = 0; i < 3; i++) await new Promise((resolve) => setImmediate(resolve));
     }
   }
 
@@ -415,14 +384,10 @@ export class ObserverEnvironment {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop();
-    this.#abort.abort();
-    this.#targets.close();
-    await this.#informers.done;
-    this.client.close();
+    this.#process.die();
     this.target.close();
-    await this.#convoy.close();
+    await this.#hub[Symbol.asyncDispose]();
     await this.#cluster.close();
-    await this.#convoyStore.close();
     await this.#targetStore.close();
   }
 }

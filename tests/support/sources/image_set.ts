@@ -5,6 +5,7 @@ import { ignoreNotFound, type KubeObject } from "../../../shared/kube/client/mod
 import { deployment, namespace } from "../../harness/manifests.ts";
 import { runConvoy } from "../../harness/run_convoy.ts";
 import { DEPLOYMENTS, NS, startSystem, type System } from "../../harness/system.ts";
+import type { StartSystem } from "../../harness/virtual_system.ts";
 
 export const IMAGE = { name: "web", registry: "team", repository: "web", semver: "1.x" };
 export const STEPS = [
@@ -18,8 +19,11 @@ export class ImageSet implements AsyncDisposable {
   private constructor(readonly system: System, private readonly registry: { url: string }) {}
 
   /** The registry is fetched only on request. */
-  static async start(registry: { url: string } & Record<string, unknown>): Promise<ImageSet> {
-    const system = await startSystem({ clusters: ["staging", "prod"] });
+  static async start(
+    registry: { url: string } & Record<string, unknown>,
+    start: StartSystem = startSystem,
+  ): Promise<ImageSet> {
+    const system = await start({ clusters: ["staging", "prod"] });
     const set = new ImageSet(system, registry);
     await system.repository.commit({
       "web/kustomization.yaml": "resources: [ns.yaml, web.yaml]",

@@ -1,7 +1,7 @@
 /** A backup, and its restore into the same store while the clusters have moved on. @module */
 import { join } from "node:path";
 import { RELEASES } from "../../../../shared/api/mod.ts";
-import { PROCESSES } from "../../../harness/installation.ts";
+import { PROCESSES } from "../../../harness/full_installation.ts";
 import { readAppliedReason } from "../reporters.ts";
 import type { World } from "../world.ts";
 import { type Action, onRelease } from "./action.ts";

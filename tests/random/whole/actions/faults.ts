@@ -4,7 +4,7 @@ import type { Random } from "../../history/random.ts";
 import { DRIFTED } from "../model/cluster_reader.ts";
 import { TARGET_NAMESPACE } from "../model/fixtures.ts";
 import { PREVIEW } from "../model/pull_requests.ts";
-import { PROCESSES, type ProcessName } from "../../../harness/installation.ts";
+import { PROCESSES, type ProcessName } from "../../../harness/full_installation.ts";
 import { LINK_FAULTS, type LinkFault } from "../../../harness/platform/link.ts";
 import { type Action, onRelease } from "./action.ts";
 

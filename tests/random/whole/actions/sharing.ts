@@ -1,6 +1,6 @@
 /** The limits of a shared installation, and the load of another team. @module */
 import { GIT_REPOSITORIES } from "../../../../shared/api/mod.ts";
-import { OUTSIDER } from "../../../harness/installation.ts";
+import { OUTSIDER } from "../../../harness/full_installation.ts";
 import { HANGING_URL } from "../../../harness/platform/memory_sources.ts";
 import type { Action } from "./action.ts";
 import { chooseSeconds } from "./faults.ts";
