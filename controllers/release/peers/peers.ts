@@ -9,6 +9,7 @@
  */
 import {
   getSourceArtifact,
+  getSourceObject,
   isPartial,
   isSameRevision,
   type SourceDeps,
@@ -19,6 +20,7 @@ import { type Followed, isSameSource, listFollowed, readHead, type SetOrder } fr
 import {
   activeRender,
   getRestoreState,
+  listImageUses,
   listSourceUses,
   type Release,
   type ReleaseInventory,
@@ -135,6 +137,15 @@ export class PeerReleases {
   hasUnattemptedRevision(release: Release): boolean {
     const revision = getSourceArtifact(release, this.deps.sources)?.revision;
     return revision !== undefined && revision !== release.status?.attemptedRevision;
+  }
+
+  /** Whether a Release that has not rendered its source waits only for Convoy's own work: a reconcile or a fetch. */
+  isInBacklog(release: Release): boolean {
+    const applied = findCondition(release.status?.conditions, "Applied");
+    if (!applied || !isCurrent(applied, release)) return true;
+    const uses = [...listSourceUses(release), ...listImageUses(release)];
+    const isSuspended = uses.some((use) => getSourceObject(this.deps.sources, use)?.spec.suspend);
+    return applied.reason === "Progressing" && !isSuspended;
   }
 
   sourceOverlap(a: Release, b: Release): SourceOverlap | undefined {

@@ -1,6 +1,6 @@
 /** Finds the Releases that take over from one that is deleted or retired. @module */
 import { isInOtherEnvironment, type Release } from "../../../shared/api/mod.ts";
-import { activePin, isCurrent } from "../../../shared/api/state/mod.ts";
+import { activePin } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
@@ -38,15 +38,15 @@ export function waitForSuccessors(
   const unrendered = others.filter(isUnrendered).map((peer) => peer.release);
   const isCopy = (other: Release) => equalJson([spec.source, spec.render], [other.spec.source, other.spec.render]);
   const certain = unrendered.filter((other) => isSameHelmRelease(release, other) || isCopy(other)).map(keyOf);
-  const possible = unrendered.filter(({ status = {} }) => conditionStatus(status, "Applied") !== "False")
-    .filter((other) => !isInOtherEnvironment(other, release)).map(keyOf);
-  // The peers in `possible` may be unrelated to this Release, so the wait for them times out. The timeout counts from
-  // the first check, so that downtime of the controller cannot use it up.
+  // Other peers may be unrelated to this Release, so the wait for them times out, unless only a busy machine delays
+  // them. The timeout counts from the first check, so that downtime of the controller cannot use it up.
   if (!hookCache.successorWait || hookCache.successorWait.generation !== generation) {
     hookCache.successorWait = { generation, since: now };
   }
   const isOverdue = now - hookCache.successorWait.since >= HANDOVER_TIMEOUT_MS;
-  const names = [...new Set([...certain, ...(isOverdue ? [] : possible), ...(hasHooks ? findPendingPeers(ctx) : [])])];
+  const possible = unrendered.filter(({ status = {} }) => conditionStatus(status, "Applied") !== "False")
+    .filter((other) => !isInOtherEnvironment(other, release) && (!isOverdue || peers.isInBacklog(other))).map(keyOf);
+  const names = [...new Set([...certain, ...possible, ...(hasHooks ? findPendingPeers(ctx) : [])])];
   if (names.length === 0) return undefined;
   const hint =
     ". Fix that Release, or set spec.pruneHandover: None to uninstall the application, which can destroy its data";
@@ -76,8 +76,8 @@ export async function findClaims(
 /**
  * Returns the peers that an uninstall waits for, because they may be about to claim its objects.
  *
- * The wait for a peer that the controller has not reconciled yet has no deadline, so that it cannot expire while the
- * controller is down. For other peers, the deadline follows from stored timestamps. A peer that is pinned or has failed
+ * The wait for a peer in Convoy's own backlog has no deadline, so that it cannot expire while Convoy is busy
+ * or down. For other peers, the deadline follows from stored timestamps. A peer that is pinned or has failed
  * to render is not awaited.
  */
 export function findPendingPeers({ release, peers, wallTime }: Uses<"release" | "peers" | "wallTime">): string[] {
@@ -85,10 +85,10 @@ export function findPendingPeers({ release, peers, wallTime }: Uses<"release" | 
   const requestedAt = release.metadata.deletionTimestamp ?? release.status?.lifecycle?.requestedAt;
   return peers.list(release).filter((peer) => {
     const other = peer.release;
-    const { metadata, spec, status } = other;
+    const { spec, status } = other;
     if (activePin(other, wallTime) || !peers.sourceOverlap(release, other) || peers.isUpToDate(peer)) return false;
     const applied = findCondition(status?.conditions, "Applied");
-    if (!applied || !isCurrent(applied, { metadata })) return true;
+    if (!applied || peers.isInBacklog(other)) return true;
     if (applied.reason === "SourceFailed" || applied.reason === "RenderFailed") return false;
     if (applied.status !== "False" && !spec.suspend && peers.hasUnattemptedRevision(other)) return true;
     return [requestedAt, status?.reconciledAt].some((time) =>

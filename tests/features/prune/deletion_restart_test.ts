@@ -1,6 +1,6 @@
 /** Pruning and deletion have the same outcome whether or not the controller restarts. */
 import assert from "node:assert/strict";
-import { API_VERSION, type Release, RELEASES } from "../../../shared/api/mod.ts";
+import { API_VERSION, GIT_REPOSITORIES, type Release, RELEASES } from "../../../shared/api/mod.ts";
 import { Simulation } from "../../harness/simulation.ts";
 import { configMap, namespace } from "../../harness/manifests.ts";
 import { condition, CONFIG_MAPS, NS } from "../../harness/system.ts";
@@ -62,4 +62,35 @@ Deno.test("a Release that is renamed during a long controller outage hands its o
   await simulation.runUntilIdle(200_000);
   assert.equal((await live()).uid, uid);
   assert.equal((await live()).annotations?.["convoy.kumodo.io/release"], `${NS}/store`);
+});
+
+/** Installs `shop`, and replaces it with a Release whose repository has not been fetched after ten minutes. */
+async function replaceWithUnfetched(simulation: Simulation, suspend: boolean): Promise<void> {
+  await install(simulation);
+  const object = { apiVersion: API_VERSION, metadata: { name: "store", namespace: NS } };
+  const url = "https://example.test/store.git";
+  await simulation.apply(GIT_REPOSITORIES, { ...object, kind: "GitRepository", spec: { url, suspend } });
+  const source = { git: { repository: "store", path: "shop" } };
+  await simulation.apply(RELEASES, { ...object, kind: "Release", spec: { ...SPEC, source } });
+  await simulation.deleteRelease();
+  await simulation.runFor(600_000);
+}
+
+Deno.test("an uninstall waits for a possible successor, however long Convoy takes to get to it", async () => {
+  await using simulation = await Simulation.start();
+  await replaceWithUnfetched(simulation, false);
+  const key = { namespace: "apps", name: "cfg" };
+  const { uid } = (await simulation.targetClient.get(CONFIG_MAPS, key)).metadata;
+  await simulation.push(FILES, "store");
+  await simulation.runUntilIdle(IDLE_MS);
+  const { metadata } = await simulation.targetClient.get(CONFIG_MAPS, key);
+  assert.deepEqual([metadata.uid, metadata.annotations?.["convoy.kumodo.io/release"]], [uid, `${NS}/store`]);
+  assert.equal((await releases(simulation)).length, 1);
+});
+
+Deno.test("a new Release whose source is suspended does not block an uninstall", async () => {
+  await using simulation = await Simulation.start();
+  await replaceWithUnfetched(simulation, true);
+  assert.deepEqual((await releases(simulation)).map(({ metadata }) => metadata.name), ["store"]);
+  await assert.rejects(simulation.targetClient.get(CONFIG_MAPS, { namespace: "apps", name: "cfg" }), /not found/);
 });
