@@ -22,7 +22,7 @@ interface Options {
   record?: boolean;
 }
 
-/** The exports of `tests/external/SUITE/setup.ts`. */
+/** The exports of the module `setup` in the folder of a suite. */
 interface Setup {
   /** Installs the suite's programs. */
   prepare?(): Promise<void>;
@@ -52,7 +52,6 @@ async function runTests(extra: readonly string[], options: Options): Promise<Cou
   // A file that needs a service runs with the setup of its own suite, whichever task has named it.
   const findSuite = (file: string): string =>
     Object.entries(SUITES).find(([, { jobs, includes }]) => jobs && includes(file))?.[0] ?? options.suite;
-  await downloadPackages();
   const results: GroupResult[] = [];
   for (const [name, members] of Map.groupBy(files, findSuite)) results.push(...await runSuite(name, members, flags));
   if (options.record) recordTimes(Object.assign({}, ...results.map(({ times }) => times)));
@@ -60,14 +59,7 @@ async function runTests(extra: readonly string[], options: Options): Promise<Cou
   return { passed: sum("passed"), failed: sum("failed"), skipped: sum("skipped") };
 }
 
-/** Downloads the missing npm packages with the user's proxy settings, which most tests do not get. */
-async function downloadPackages(): Promise<void> {
-  const { success } = await new Deno.Command(Deno.execPath(), { args: ["install", "--quiet"], cwd: ROOT }).spawn()
-    .status;
-  if (!success) throw new Error("Cannot download the npm packages in deno.lock: see the error above");
-}
-
-/** Runs groups of files concurrently, and prints the output of the failed groups last. */
+/** Runs groups of files concurrently, and repeats the errors at the end. */
 async function runSuite(name: string, files: string[], flags: readonly string[]): Promise<GroupResult[]> {
   const suite = SUITES[name]!;
   const setupModule = new URL(`../tests/external/${name}/setup.ts`, import.meta.url);
@@ -77,7 +69,7 @@ async function runSuite(name: string, files: string[], flags: readonly string[])
   // Each group would overwrite a report file.
   const groups = wantsReport(flags)
     ? (suite.listEnvironments?.(files[0]!) ?? [{}]).map((environment) => ({ files, environment }))
-    : groupTestFiles(suite, files, JOBS);
+    : groupTestFiles(suite, files, suite.jobs ?? JOBS);
   const jobs = Math.min(suite.jobs ?? JOBS, JOBS, groups.length);
   const results: GroupResult[] = [];
   const isStreamed = jobs === 1;
@@ -91,12 +83,14 @@ async function runSuite(name: string, files: string[], flags: readonly string[])
         if (isStreamed || line.includes("has been running for over")) console.log(line);
       });
       results.push(result);
-      if (!isStreamed && result.failed === 0 && result.passed + result.skipped > 0) console.log(result.output);
+      if (!isStreamed && result.passed + result.failed + result.skipped > 0) console.log(result.output);
     }
   });
   // If one worker cannot start, the others still stop what they have started.
   await Promise.allSettled(workers);
-  for (const { failed, output } of results) if (failed > 0 && !isStreamed) console.log(output);
+  for (const { failed, output } of results.slice(0, -1)) {
+    if (failed > 0) console.log(/^ ERRORS [^]*^FAILED .*/m.exec(output)?.[0] ?? output);
+  }
   await Promise.all(workers);
   return results;
 }

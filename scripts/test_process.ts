@@ -78,9 +78,9 @@ export async function runGroup(
   const module = join(dir, "group.js");
   await writeGroupModule(module, files);
   const modules = wantsReport(flags) ? files : [module];
-  const preload = "--preload=./tests/support/base/seed.ts";
+  const preloads = ["seed", "reuse_engines"].map((name) => `--preload=./tests/support/base/${name}.ts`);
   const child = new Deno.Command(Deno.execPath(), {
-    args: ["test", "-A", "--quiet", "--no-check", V8_FLAGS, "--config=deno.json", preload, ...flags, ...modules],
+    args: ["test", "-A", "--quiet", "--no-check", V8_FLAGS, "--config=deno.json", ...preloads, ...flags, ...modules],
     cwd: ROOT,
     clearEnv: true,
     env: environment,

@@ -9,8 +9,10 @@ export type Environment = Record<string, string>;
 export interface Suite {
   /** Whether a test file, given relative to the root, belongs to the suite. */
   includes(file: string): boolean;
-  /** How many files run concurrently, each in its own process. If unset, files share a few concurrent processes. */
+  /** The number of concurrent processes. Exactly the suites that need a service set it. */
   jobs?: number;
+  /** Whether each file has a process of its own. @default false */
+  isolatesFiles?: boolean;
   /** A file runs once with each of these sets of variables. @default [{}] */
   listEnvironments?(file: string): Environment[];
 }
@@ -22,11 +24,11 @@ export interface Group {
 }
 
 /** The most CPU time and elapsed time of a file of `deno task test`, which must take under two minutes on two cores. */
-const QUICK_LIMITS: FileTime = [1.5, 10];
+const QUICK_LIMITS: FileTime = [2, 10];
 /** A file without a record counts as quick, so that a new test runs by default. */
 const UNRECORDED: FileTime = [0.5, 0.5];
 /** Loading Convoy takes seconds, so files share a process. The cost of starting git grows with the size of the process. */
-const GROUP_CPU_SECONDS = 60;
+const GROUP_SECONDS = 150;
 
 const TIMES = readTimes();
 const getTime = (file: string): FileTime => TIMES[file] ?? UNRECORDED;
@@ -66,42 +68,44 @@ export const SUITES: Record<string, Suite> = {
     includes: isAffectedByRestarts,
     listEnvironments: () => [{ CONVOY_RESTART: "before" }, { CONVOY_RESTART: "down" }],
   },
-  services: { includes: inFolder("external/services", "guides"), jobs: 3 },
+  services: { includes: inFolder("external/services", "guides"), jobs: 4 },
   clients: { includes: inFolder("external/clients"), jobs: 1 },
-  kube: { includes: inFolder("external/kube"), jobs: Deno.env.get("KUBECONFIG") ? 1 : 3 },
+  kube: { includes: inFolder("external/kube"), jobs: Deno.env.get("KUBECONFIG") ? 1 : 3, isolatesFiles: true },
   ui: { includes: inFolder("external/ui"), jobs: 1 },
   dist: { includes: inFolder("external/dist"), jobs: 1 },
   corpus: { includes: inFolder("external/corpus"), jobs: 1 },
   e2e: { includes: inFolder("external/e2e"), jobs: 1 },
-  switch: { includes: inFolder("external/switch"), jobs: 1 },
+  switch: { includes: inFolder("external/switch"), jobs: 1, isolatesFiles: true },
 };
 
 /** Returns the groups in which `jobs` processes run the files, the longest first. */
 export function groupTestFiles(suite: Suite, files: readonly string[], jobs: number): Group[] {
   const runs = files.flatMap((file) => (suite.listEnvironments?.(file) ?? [{}]).map((env) => ({ file, env })));
   // Hooks apply to all tests of a process.
-  const runsAlone = (file: string): boolean => !!suite.jobs || /Deno\.test\.(before|after)/.test(readSource(file));
+  const runsAlone = (file: string): boolean =>
+    suite.isolatesFiles || /Deno\.test\.(before|after)/.test(readSource(file));
   const compatible = Map.groupBy(runs, ({ file, env }) => JSON.stringify([env, runsAlone(file) && file]));
   return [...compatible.values()]
     .flatMap((runs) =>
       balance(runs.map(({ file }) => file), jobs).map((files) => ({ files, environment: runs[0]!.env }))
     )
-    .sort((a, b) => sumTimes(b.files)[1] - sumTimes(a.files)[1]);
+    .sort((a, b) => estimateSeconds(...b.files) - estimateSeconds(...a.files));
 }
 
-function sumTimes(files: readonly string[]): FileTime {
-  return files.map(getTime).reduce((sum, [cpu, elapsed]) => [sum[0] + cpu, sum[1] + elapsed], [0, 0]);
+/** Estimates the seconds that files take while two processes share each core. */
+function estimateSeconds(...files: string[]): number {
+  return files.map(getTime).reduce((sum, [cpu, elapsed]) => sum + Math.max(2 * cpu, elapsed, 0.1), 0);
 }
 
-/** Splits the files into parts of similar CPU time. Neighbors stay together, because they load the same modules. */
+/** Splits the files into parts of similar duration. Neighbors stay together, because they load the same modules. */
 function balance(files: readonly string[], jobs: number): string[][] {
-  const [total] = sumTimes(files);
-  const count = Math.max(jobs, Math.ceil(total / GROUP_CPU_SECONDS));
+  const total = estimateSeconds(...files);
+  const count = Math.max(jobs, Math.ceil(total / GROUP_SECONDS));
   let sum = 0;
   const parts = Map.groupBy(files, (file) => {
-    const [cpu] = getTime(file);
-    sum += cpu;
-    return Math.min(Math.floor((sum - cpu / 2) / total * count), count - 1);
+    const seconds = estimateSeconds(file);
+    sum += seconds;
+    return Math.floor((sum - seconds / 2) / total * count);
   });
   return [...parts.values()];
 }
