@@ -8,7 +8,7 @@ import { testReleases } from "./releases.ts";
 
 let real: RealCluster;
 Deno.test.beforeAll(async () => void (real = await realCluster({ isDisruptive: true })));
-Deno.test.afterAll(() => real[Symbol.asyncDispose]());
+Deno.test.afterAll(async () => await real[Symbol.asyncDispose]());
 runTestsOn(() =>
   Promise.resolve({
     isShared: true,
