@@ -13,6 +13,8 @@ export type DriftResult =
 
 /** A cached check result and the inputs for which it is valid. */
 export interface CachedCheck {
+  /** Whether the object could not be watched at the time of the check. */
+  unwatchable?: boolean;
   finding: DriftResult;
   renderRef: string;
   /** The value of {@link DriftCache.specKey} at the time of the check. */

@@ -180,6 +180,7 @@ export class DriftChecks {
       ? SCALED_RECHECK_MS
       : this.#deps.options.driftSweepMs;
     const check = cacheResult(result.finding, result.version, isUnwatched ? now + validMs : Infinity);
+    if (observed.kind === "unwatchable") check.unwatchable = true;
     if (result.matchedBy === "DryRun" && !isUnwatched) check.manifestDigest = digestManifest();
     return Infinity;
   }
@@ -260,6 +261,8 @@ export class DriftChecks {
     const check = cache.checks.get(id);
     if (!check) return !isStoredResultTrusted(entry, cache, now);
     if (check.renderRef !== entry.renderRef || check.specKey !== cache.specKey || now >= check.expiresAt) return true;
+    // Once the watch works, a result that relies on it replaces the one that only expires.
+    if (check.unwatchable && view.lookup(entry).kind === "object") return true;
     return hasNewVersion(entry, check, view);
   }
 

@@ -558,3 +558,22 @@ Deno.test("drift: a check that must be retried is not forgotten when a concurren
   for (let second = 0; second < 30; second++) await env.advance(1_000);
   assert.match((await env.condition("shop", "InSync"))!.message, /^2 of 2 objects differ/);
 });
+
+Deno.test("drift: a result from a time without a watch is withdrawn when access is later revoked", async () => {
+  await using env = await createEnvironment();
+  await env.createRelease("shop");
+  const isWatch = (path: string) => /\/configmaps\?/.test(path);
+  env.rejectRequest = ({ path }) => isWatch(path) ? { code: 500, message: "the watch is unavailable" } : undefined;
+  env.start(driftRole);
+  await env.rollOut("shop", configMap("cfg", { a: "1" }));
+  await env.untilCondition("shop", "InSync", "True/InSync");
+  env.rejectRequest = undefined;
+  await env.advance(60_000, 1000);
+  env.rejectRequest = ({ path }) => path.includes("/configmaps") ? { code: 403, message: "revoked" } : undefined;
+  env.endWatches();
+  await env.until(
+    "InSync is withdrawn",
+    async () => (await env.condition("shop", "InSync"))!.message.includes("revoked"),
+  );
+  assert.match((await env.condition("shop", "InSync"))!.text, /^Unknown/);
+});

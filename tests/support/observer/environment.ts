@@ -329,8 +329,11 @@ export class ObserverEnvironment {
   /** Starts or ends a simulated outage of the target cluster. */
   set down(down: boolean) {
     this.#down = down;
-    if (!down) return;
-    // Close the open watches. The client reconnects once the outage ends.
+    if (down) this.endWatches();
+  }
+
+  /** Closes the open watches, which the client then opens again. */
+  endWatches(): void {
     for (const transport of this.#transports) transport.close();
     this.#transports.clear();
   }
