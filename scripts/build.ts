@@ -1,14 +1,14 @@
-/** Builds the bundles in `dist`, and on request compiles the split bundle into the binary `dist/convoy`. @module */
+/** Builds the bundles in `dist`, then compiles the split bundle into the binary `dist/convoy`. @module */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { Option } from "commander";
-import { compileBinary, TARGETS } from "./build/binary.ts";
+import { compileBinary, DenortUnavailableError, TARGETS } from "./build/binary.ts";
 import { buildBundle, DIST } from "./build/bundle.ts";
 import { createCommand } from "./command.ts";
 
-const { compile, target } = createCommand("build", "Build the bundle dist/convoy.js and the split bundle dist/lib.")
-  .option("--compile", "also compile the binary dist/convoy; downloads Deno's runtime unless DENORT_BIN names it")
-  .option("--no-compile", "build only the bundles, which is the default unless DENORT_BIN is set")
+const { compile, target } = createCommand("build", "Build the bundle dist/convoy.js and the binary dist/convoy.")
+  .option("--compile", "fail if Deno's runtime, denort, cannot be downloaded, instead of skipping the binary")
+  .option("--no-compile", "build only the bundles")
   .addOption(
     new Option("--target <PLATFORM...>", "platforms to compile dist/convoy-PLATFORM for; implies --compile")
       .choices([...Object.keys(TARGETS), ...Object.values(TARGETS)]),
@@ -21,13 +21,16 @@ try {
   await rm(join(DIST, "convoy"), { force: true });
   const bundle = await buildBundle();
   console.log(`bundle: ${bundle} (${Math.round((await Deno.stat(bundle)).size / 1024)} KiB)`);
-  const shouldCompile = compile ?? Boolean(target ?? Deno.env.get("DENORT_BIN"));
-  for (const platform of shouldCompile ? target ?? [undefined] : []) {
+  for (const platform of compile === false ? [] : target ?? [undefined]) {
     const binary = join(DIST, platform ? `convoy-${platform}` : "convoy");
     const { tested } = await compileBinary(DIST, binary, platform);
     console.log(`binary: ${binary}${tested ? "" : " (not tested, because it is for another platform)"}`);
   }
 } catch (error) {
-  console.error(`error: ${(error as Error).message}`);
-  Deno.exit(1);
+  if (error instanceof DenortUnavailableError && !compile && !target) {
+    console.log(`binary: skipped. ${error.message}`);
+  } else {
+    console.error(`error: ${(error as Error).message}`);
+    Deno.exit(1);
+  }
 }

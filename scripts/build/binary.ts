@@ -19,6 +19,8 @@ const FLAGS = ["-A", "--quiet", "--no-check", "--no-config", "--no-code-cache", 
 /** Variables of the build machine whose effects `deno compile` would store in the binary. */
 const EMBEDDED_VARIABLES = /^(OTEL_|NODE_OPTIONS$|DENO_(COMPAT|CONDITIONS|UNSTABLE_|V8_FLAGS))/;
 
+export class DenortUnavailableError extends Error {}
+
 /**
  * Compiles the split bundle in `dist` into `binary`, and smoke-tests it if it is for this machine. A failure leaves no
  * file at that path.
@@ -59,10 +61,9 @@ export async function runDenoCompile(dist: string, work: string, target: string)
   const flags = [...FLAGS, `--include=${lib}`, `--target=${target}`, `--output=${output}`];
   await run(["env", ...unset, Deno.execPath(), "compile", ...flags, SPLIT_BUNDLE], work).catch((cause) => {
     const url = /error:[^]*?(https:\S+denort\S+\.zip)/.exec(cause.message)?.[1];
-    throw new Error(
-      url
-        ? `Cannot download denort, the runtime that deno compile needs, from ${url}. Set DENORT_BIN to a copy of it.`
-        : `Cannot compile ${SPLIT_BUNDLE}: ${cause.message}`,
+    if (!url) throw new Error(`Cannot compile ${SPLIT_BUNDLE}: ${cause.message}`, { cause });
+    throw new DenortUnavailableError(
+      `Cannot download denort, the runtime that deno compile needs, from ${url}. Set DENORT_BIN to a copy of it.`,
       { cause },
     );
   });

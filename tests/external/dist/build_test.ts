@@ -90,7 +90,7 @@ Deno.test("a binary embeds the split bundle and its flags, and nothing from the 
     });
   }));
 
-Deno.test("by default, the build downloads no runtime, compiles no binary and reuses an unchanged bundle", () =>
+Deno.test("with --no-compile, the build downloads no runtime, compiles no binary and reuses an unchanged bundle", () =>
   withTempDir(async (dir) => {
     const bundle = await ensureBundle();
     const { mtime } = await Deno.stat(bundle);
@@ -100,7 +100,7 @@ Deno.test("by default, the build downloads no runtime, compiles no binary and re
       return new Response(null, { status: 403 });
     });
     const env = ["-u", "DENORT_BIN", "DENO_NO_UPDATE_CHECK=1", `HTTPS_PROXY=http://127.0.0.1:${proxy.addr.port}`];
-    assert.match(await run(["env", ...env, Deno.execPath(), "task", "build"], ROOT), /^bundle: .*\n$/);
+    assert.match(await run(["env", ...env, Deno.execPath(), "task", "build", "--no-compile"], ROOT), /^bundle: .*\n$/);
     assert.equal(requests, 0);
     assert.deepEqual((await Deno.stat(bundle)).mtime, mtime);
     await buildBundle(join(dir, "copy"));
