@@ -63,7 +63,7 @@ const autoscaler = (minReplicas: number) =>
   });
 
 Deno.test("drift correction on a real cluster", async (t) => {
-  await using real = await realCluster({ isDisruptive: true });
+  await using real = await realCluster({ changes: "extensions" });
   await using system = await startSystem({ clusters: [] });
   const { client } = real;
   const steps: Promise<boolean>[] = [];

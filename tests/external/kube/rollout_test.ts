@@ -121,7 +121,7 @@ async function listPodUids(client: KubeClient, app: string): Promise<string[]> {
 }
 
 Deno.test("rollouts, pins, mutations and lifecycle actions on a real control plane", async (t) => {
-  await using real = await realCluster({ isDisruptive: true });
+  await using real = await realCluster({ changes: "nodes" });
   await using system = await startSystem({ clusters: [] });
   const { client } = real;
   const name = await findNodeName(client);

@@ -7,7 +7,7 @@ import {
 } from "../../../shared/kube/client/mod.ts";
 import { trackLeftovers } from "../../support/cluster/leftovers.ts";
 import { startLocalNode } from "../../support/node/local_node.ts";
-import { useExistingNode } from "../../support/node/pod_cluster.ts";
+import { podClusterSkipReason, useExistingNode } from "../../support/node/pod_cluster.ts";
 import { startControlPlane } from "./control_plane.ts";
 import { loadWorkloadImages } from "./images.ts";
 
@@ -51,13 +51,13 @@ export const simulatedPods: Requirement = new Requirement("simulated Pods");
 
 /**
  * Connects to the worker's cluster. Outside the test runner, it provides one first.
- * @param options.isDisruptive Set by a test that changes nodes, webhooks or APIServices. It gets its own control plane,
- * unless the cluster is supplied.
+ * @param options.changes Set by a test that changes nodes, or registers webhooks or APIServices. It gets its own cluster,
+ * unless one is supplied. Where possible, extensions get a local node, whose network contains the Service addresses.
  */
-export async function realCluster(options: { isDisruptive?: boolean } = {}): Promise<RealCluster> {
+export async function realCluster(options: { changes?: "nodes" | "extensions" } = {}): Promise<RealCluster> {
   await using stack = new AsyncDisposableStack();
-  const shared = options.isDisruptive && !IS_CLUSTER_SUPPLIED ? undefined : Deno.env.get(WORKER_KUBECONFIG);
-  const kubeconfig = shared ?? await provideCluster(stack);
+  const shared = options.changes && !IS_CLUSTER_SUPPLIED ? undefined : Deno.env.get(WORKER_KUBECONFIG);
+  const kubeconfig = shared ?? await provideCluster(stack, options.changes === "extensions" && !podClusterSkipReason());
   const kubeconfigText = await Deno.readTextFile(kubeconfig);
   const client = stack.adopt(createKubeClient(await kubeconfigFileTransport(kubeconfig)), (client) => client.close());
   if (shared || Deno.env.get("KUBECONFIG")) stack.use(await trackLeftovers(client));
@@ -66,8 +66,10 @@ export async function realCluster(options: { isDisruptive?: boolean } = {}): Pro
 }
 
 /** Returns the kubeconfig of a cluster on which the scenarios' Pods can start. `stack` stops a cluster that was started. */
-export async function provideCluster(stack: AsyncDisposableStack): Promise<string> {
-  if (!IS_CLUSTER_SUPPLIED) return stack.adopt(await startControlPlane(), (plane) => plane.stop()).kubeconfig;
+export async function provideCluster(stack: AsyncDisposableStack, needsNode = false): Promise<string> {
+  if (!IS_CLUSTER_SUPPLIED && !needsNode) {
+    return stack.adopt(await startControlPlane(), (plane) => plane.stop()).kubeconfig;
+  }
   const kubeconfig = Deno.env.get("KUBECONFIG");
   if (kubeconfig && await hasSimulatedPods(kubeconfig)) return kubeconfig;
   const node = stack.use(kubeconfig ? await useExistingNode(kubeconfig) : await startLocalNode());

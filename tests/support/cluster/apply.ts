@@ -131,11 +131,19 @@ export class TestTarget {
   }
 
   /** Starts a target and creates its namespace. */
-  static async start(): Promise<TestTarget> {
+  static async start({ allowsPods = false } = {}): Promise<TestTarget> {
     const server = await startServer();
     if (server.isShared) namespace = `apply-${Date.now().toString(36)}-${targets++}`;
     const target = new TestTarget(server, createKubeClient(await server.connect()), await server.connect());
     await target.client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } });
+    if (server.isShared && !allowsPods) {
+      // The workloads name images that do not exist, so a kubelet must not get their Pods.
+      await target.client.raw({
+        method: "POST",
+        path: `/api/v1/namespaces/${namespace}/resourcequotas`,
+        body: { metadata: { name: "no-pods" }, spec: { hard: { pods: "0" } } },
+      });
+    }
     return target;
   }
 

@@ -7,7 +7,7 @@ import { testRealKinds } from "./kinds.ts";
 import { testReleases } from "./releases.ts";
 
 let real: RealCluster;
-Deno.test.beforeAll(async () => void (real = await realCluster({ isDisruptive: true })));
+Deno.test.beforeAll(async () => void (real = await realCluster({ changes: "extensions" })));
 Deno.test.afterAll(async () => await real[Symbol.asyncDispose]());
 runTestsOn(() =>
   Promise.resolve({

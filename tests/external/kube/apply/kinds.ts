@@ -96,7 +96,7 @@ export function testRealKinds(kubeconfig: () => string): void {
   });
 
   Deno.test("a claim in use is recreated only with Convoy's annotation, and its blocking finalizer is reported", async () => {
-    await using t = await TestTarget.start();
+    await using t = await TestTarget.start({ allowsPods: true });
     const claim = (storage: string, metadata: object = {}) =>
       object("v1", "PersistentVolumeClaim", "d", {
         spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage } } },

@@ -76,8 +76,9 @@ export function testReleases(real: () => RealCluster): void {
       "app/ns.yaml": namespace(ns),
       "app/cfg.yaml": configMap("cfg", { a: "1" }, ns),
       "app/thing.yaml": `apiVersion: ${group}/v1\nkind: Thing\nmetadata: {name: x, namespace: ${ns}}\n`,
+      // A headless Service has no address that kube-apiserver could dial.
       "app/service.yaml":
-        `apiVersion: v1\nkind: Service\nmetadata: {name: api, namespace: ${ns}}\nspec: {ports: [{port: 443}]}\n`,
+        `apiVersion: v1\nkind: Service\nmetadata: {name: api, namespace: ${ns}}\nspec: {clusterIP: None, ports: [{port: 443}]}\n`,
       "app/api.yaml": `apiVersion: apiregistration.k8s.io/v1
 kind: APIService
 metadata: {name: v1.${group}}

@@ -289,7 +289,7 @@ const scenarios: Record<string, (s: Scenario) => Promise<void>> = {
 };
 
 Deno.test("drift on a real cluster", async (t) => {
-  await using real = await realCluster({ isDisruptive: true });
+  await using real = await realCluster({ changes: "extensions" });
   await using system = await startSystem({ clusters: [] });
   await system.repository.commit({ "README.md": "" });
   await system.addRepository();
