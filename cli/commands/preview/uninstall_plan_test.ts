@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
+import { systemClock } from "../../../shared/base/runtime/mod.ts";
 import { failure } from "../../../shared/kube/client/mod.ts";
 import type { ApiConnection } from "../../common/connect.ts";
 import { describeRemaining, formatUninstallPlan, type UninstallPlan } from "./uninstall_plan.ts";
 
 Deno.test("an uninstall claims nothing about objects that the user cannot read", async () => {
-  const api = { client: { get: () => Promise.reject(failure(403, "Forbidden", "forbidden")) } };
+  const api = { clock: systemClock, client: { get: () => Promise.reject(failure(403, "Forbidden", "forbidden")) } };
   const plan = {
     release: { metadata: { namespace: "team", name: "shop" }, spec: { cluster: { name: "prod" } } },
     deleted: [{ group: "", kind: "ConfigMap", namespace: "shop", name: "a" }],
