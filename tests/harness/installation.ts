@@ -33,7 +33,8 @@ export class Installation {
       logger: this.logs.logger,
       connect: () => this.connectHub(name),
       findTarget(text) {
-        const found = Object.entries(clusters).find(([, { kubeconfig }]) => kubeconfig === text);
+        // A test changes the credentials of a cluster by appending a comment.
+        const found = Object.entries(clusters).find(([, { kubeconfig }]) => kubeconfig === text.split("\n#")[0]);
         return found && { name: found[0], transport: found[1].connect() };
       },
     });

@@ -13,6 +13,7 @@ import { eventually } from "../support/base/mod.ts";
 import { type Delays, type SimCluster, type SimClusters, startSimClusters } from "../../apiserver/simcluster/mod.ts";
 import { TestRepository } from "../support/sources/repository.ts";
 import { HubUser, NS } from "./hub_user.ts";
+import { useQuickGit } from "./quick_git.ts";
 import { RESTART_MODE, restartingClient, withRestart } from "./restarts.ts";
 
 export interface SystemOptions {
@@ -114,6 +115,7 @@ export class System extends HubUser {
     stop: () => Promise<void>,
   ) {
     super(client);
+    useQuickGit(dir);
     this.#stop = stop;
     const commit = repository.commit.bind(repository);
     repository.commit = (...args) =>

@@ -14,7 +14,11 @@ export function startProgram(
   // The shell redirects the output to the log and execs the program. A pipe would close when this process exits.
   const child = new Deno.Command("/bin/sh", {
     args: ["-c", 'exec "$0" "$@" >>"$CONVOY_PROGRAM_LOG" 2>&1', options.file, ...options.args],
-    env: { CONVOY_PROGRAM_LOG: join(options.dir, `${options.name}.log`) },
+    // The Go programs need less CPU time with fewer garbage collections. Benchmarks must use the defaults.
+    env: {
+      ...Deno.env.get("CONVOY_QUICK_BUILD") === "1" && { GOGC: "300" },
+      CONVOY_PROGRAM_LOG: join(options.dir, `${options.name}.log`),
+    },
     cwd: options.dir,
     stdin: "null",
     stdout: "null",

@@ -146,7 +146,7 @@ Deno.test("in mode Report, an unchecked edit survives intervals, spec changes, n
     await client.patch(RELEASES, SHOP, { type: "merge", body: { spec } });
     await expectEdit(JSON.stringify(spec));
   }
-  const body = { stringData: { kubeconfig: "rotated" } };
+  const body = { stringData: { kubeconfig: "c1\n# rotated" } };
   await client.patch(SECRETS, { ...SHOP, name: "c1-kubeconfig" }, { type: "merge", body });
   await expectEdit("new credentials");
   const { status, ...repository } = await client.get<GitRepository>(GIT_REPOSITORIES, { ...SHOP, name: "apps" });
