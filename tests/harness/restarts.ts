@@ -6,6 +6,7 @@
  */
 import { releaseRole } from "../../controllers/release/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
+import { getTestTime } from "../support/base/test_time.ts";
 
 export const RESTART_MODE = Deno.env.get("CONVOY_RESTART") || undefined;
 if (RESTART_MODE && RESTART_MODE !== "before" && RESTART_MODE !== "down") {
@@ -38,7 +39,8 @@ if (RESTART_MODE) {
 const stopRoles: StopController = async () => {
   const gate = Promise.withResolvers<void>();
   resumed = Promise.all([resumed, gate.promise]);
-  await Promise.all([...running].map((stop) => stop()));
+  // A controller gives its reconciles some time to finish.
+  await getTestTime().passUntil(Promise.all([...running].map((stop) => stop())));
   return () => {
     gate.resolve();
     return new Promise((resolve) => setImmediate(resolve));

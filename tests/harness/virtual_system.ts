@@ -18,6 +18,7 @@ import { HostAllowlist } from "../../shared/base/net/mod.ts";
 import { NamespaceLimits } from "../../shared/role/mod.ts";
 import { TestRepository } from "../support/sources/repository.ts";
 import { FullInstallation, PROCESSES } from "./full_installation.ts";
+import { patch } from "./platform/patch.ts";
 import { startSimulatedPlatform } from "./platform/simulated.ts";
 import { restartingClient } from "./restarts.ts";
 import { SHORT_DELAYS, System, type SystemOptions } from "./system.ts";
@@ -30,7 +31,7 @@ export interface VirtualSystemOptions extends Pick<SystemOptions, "clusters" | "
 export type StartSystem = (options: VirtualSystemOptions) => Promise<System>;
 
 /** The classes that start programs or use sockets. */
-const FETCHERS = [GitSourceReconciler, RegistryReconciler, DependencyReconciler, LimitedFetcher, TestRepository];
+const FETCHERS = [GitSourceReconciler, RegistryReconciler, DependencyReconciler, LimitedFetcher];
 
 /** Starts Convoy and its target clusters. Use `await using` to stop them. Only one can exist at a time. */
 export async function startVirtualSystem(options: VirtualSystemOptions = {}): Promise<System> {
@@ -43,6 +44,10 @@ export async function startVirtualSystem(options: VirtualSystemOptions = {}): Pr
     }),
   );
   for (const { prototype } of FETCHERS) platform.time.trackMethods(prototype);
+  stack.use(patch(TestRepository.prototype, "git", (git) =>
+    function (this: TestRepository, ...args) {
+      return platform.time.track(git.apply(this, args));
+    }));
   const roles = [createGitRepositoryRole(fetchIfMoved), helmRegistryRole, ociRegistryRole, wirePlanRole()];
   const limits = NamespaceLimits.parse(JSON.stringify(options.namespaceLimits ?? []));
   const convoy = stack.use(await FullInstallation.start({ ...platform, sources: { roles } }, undefined, limits));

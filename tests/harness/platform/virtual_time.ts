@@ -12,7 +12,7 @@ import { EnginePool } from "../../../shared/render/pipeline/engine/pool.ts";
 import { ProcessClock, VirtualClock } from "./clock.ts";
 import { Random } from "../../random/history/random.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
-import { type TestTime, useTestTime } from "../../support/base/test_time.ts";
+import { getTestTime, type TestTime, useTestTime } from "../../support/base/test_time.ts";
 import { patch } from "./patch.ts";
 
 /** Timers that are due within this time of each other fire together, which saves most of the waiting for idleness. */
@@ -43,6 +43,9 @@ export class VirtualTime implements TestTime, Disposable {
   readonly #patches = new DisposableStack();
 
   constructor(private readonly repeatsRenders = false) {
+    // A test that fails during its setup leaves its time in place, which must not fail the later ones.
+    const previous = getTestTime();
+    if (previous instanceof VirtualTime) previous[Symbol.dispose]();
     this.#patches.use(useTestTime(this));
     const random = new Random(1);
     this.#patches.use(patch(Math, "random", () => () => random.next()));
@@ -114,10 +117,15 @@ export class VirtualTime implements TestTime, Disposable {
     await this.advance(Math.max(ms, STEP_MS));
   }
 
-  async runToEnd<T>(command: (clock: Clock) => Promise<T>): Promise<T> {
+  runToEnd<T>(command: (clock: Clock) => Promise<T>): Promise<T> {
+    return this.passUntil(this.runCommand(command));
+  }
+
+  async passUntil<T>(promise: Promise<T>): Promise<T> {
     let hasEnded = false;
-    const result = this.runCommand(command).finally(() => hasEnded = true);
+    const result = promise.finally(() => hasEnded = true);
     result.catch(() => {});
+    await this.settle();
     while (!hasEnded) await this.pass(STEP_MS);
     return await result;
   }

@@ -7,6 +7,8 @@ export interface TestTime {
   timeoutMs: number;
   /** Lets the code under test work for about `ms`, between two checks of a condition. */
   pass(ms: number, waitedMs: number): Promise<void>;
+  /** Lets time pass until the promise has settled. */
+  passUntil<T>(promise: Promise<T>): Promise<T>;
   /** Lets time pass until a command has ended. */
   runToEnd<T>(command: (clock: Clock) => Promise<T>): Promise<T>;
 }
@@ -16,6 +18,7 @@ const REAL_TIME: TestTime = {
   timeoutMs: 60_000,
   // Frequent checks during a long wait would take the CPU from the code under test.
   pass: (ms, waitedMs) => sleep(systemClock, ms && Math.max(ms, Math.min(waitedMs / 20, 200))),
+  passUntil: (promise) => promise,
   runToEnd: (command) => command(systemClock),
 };
 
@@ -26,7 +29,6 @@ export function getTestTime(): TestTime {
 }
 
 export function useTestTime(time: TestTime): Disposable {
-  if (current !== REAL_TIME) throw new Error("Cannot start a second simulated platform: dispose of the first one");
   current = time;
   return { [Symbol.dispose]: () => void (current = REAL_TIME) };
 }
