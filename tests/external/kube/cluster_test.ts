@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { main } from "../../../scripts/cluster.ts";
 import { createKubeClient, kubeconfigFileTransport } from "../../../shared/kube/client/mod.ts";
+import { kubernetesVersion } from "./binaries.ts";
 import { clusterStatus } from "./cluster.ts";
 import { readState } from "./control_plane.ts";
 import { isRunning } from "./processes.ts";
@@ -31,7 +32,8 @@ ownControlPlane.test("deno task cluster: up is persistent and idempotent and rep
     const transport = await kubeconfigFileTransport(up.out);
     const client = createKubeClient(transport);
     const response = await transport.request({ method: "GET", path: "/version", headers: {} });
-    assert.match(await response.text(), /"gitVersion":\s*"v1\.36\.3"/);
+    const versions = { oldest: "v1.30.3", prebuilt: "v1.34.3", newest: "v1.36.3" };
+    assert.equal(JSON.parse(await response.text()).gitVersion, versions[kubernetesVersion()]);
     client.close();
 
     const first = await readState(dir);

@@ -20,7 +20,7 @@ import { freePort } from "../../../support/base/ports.ts";
 import { TestRepository } from "../../../support/sources/repository.ts";
 import { targetResource } from "../../../harness/system.ts";
 import { startIssuer } from "../../../support/ui/issuer.ts";
-import { kubectl as kubectlPath } from "../binaries.ts";
+import { controlPlaneProgram, kubectl as kubectlPath } from "../binaries.ts";
 import { startControlPlane } from "../control_plane.ts";
 import { startProgram } from "../processes.ts";
 
@@ -148,6 +148,7 @@ export async function startHost(stack: AsyncDisposableStack) {
   await until("discovery", () => kubectl("get releases -o json"));
   // Started after the registration, because the garbage collector discovers new kinds only every 30 seconds.
   const name = "kube-controller-manager";
+  await Deno.symlink(await controlPlaneProgram(name), join(plane.dir, name));
   const manager = startProgram({
     dir: plane.dir,
     name,
