@@ -1,5 +1,6 @@
 /** Handles the object that already exists under a hook's name: the BeforeHookCreation policy. @module */
 import { getRestoreState } from "../../../shared/api/mod.ts";
+import { isObject } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import {
   checkOwnership,
@@ -10,6 +11,7 @@ import {
   resolveObjectNamespace,
 } from "../../../shared/cluster/apply/mod.ts";
 import { dataLossWarning } from "../../../shared/cluster/deletion/mod.ts";
+import { assess } from "../../../shared/cluster/health/mod.ts";
 import { hasReason, StatusError } from "../../../shared/kube/client/mod.ts";
 import {
   belongsToHookRun,
@@ -18,7 +20,7 @@ import {
   runsToCompletion,
   wasCreatedAsHook,
 } from "../../../shared/render/pipeline/mod.ts";
-import { formatObjectRef, hookObject, recordedHooks } from "../../../shared/status/inventory/mod.ts";
+import { formatObjectRef, hookId, hookObject, recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import type { StartProblem } from "../caches/hook_cache.ts";
 import { hasRunningContainer } from "./active.ts";
 import { HOOK_RENDER_ANNOTATION, type HookContext, hookKey } from "./context.ts";
@@ -60,6 +62,9 @@ export async function removePredecessor(ctx: HookContext, hook: RenderHook): Pro
   if (runsToCompletion && await isStillRunning(ctx, found)) {
     return { cause: "Queued", message: `waits for ${name} of an earlier run, which is still running` };
   }
+  if (runsToCompletion && hasUnrecordedSuccess(ctx, hook, found)) {
+    return { cause: "Queued", message: `waits for the health role to record that ${name} has succeeded` };
+  }
   if (!runsToCompletion && !await shouldRecreate(ctx, hook, found)) return undefined;
   const denial = await deleteLive(ctx, found, { manifest: object, foreground: runsToCompletion }).catch((error) => {
     if (!hasReason(error, "Forbidden")) throw error;
@@ -95,6 +100,20 @@ async function isStillRunning(ctx: HookContext, { live }: LiveObject): Promise<b
   const { now, timeout } = ctx.operation;
   const createdAt = Date.parse(live.metadata.creationTimestamp ?? "");
   return now < createdAt + (hookSettings(live).timeout ?? timeout) && await hasRunningContainer(ctx, live);
+}
+
+/**
+ * Whether an earlier attempt of this operation has run the hook successfully, but the health loop has yet to record that.
+ * After an outage, the retry can start first, and must not repeat a migration.
+ */
+function hasUnrecordedSuccess(ctx: HookContext, hook: RenderHook, { live }: LiveObject): boolean {
+  const { renderRef, startedAt, now } = ctx.operation;
+  const record = recordedHooks(ctx.inventory()).find((record) => hookId(record) === hookId(hook));
+  if (!record?.startedAt || finishTime(record) || record.state === "Unknown") return false;
+  const isOfOperation = record.renderRef === renderRef && Date.parse(record.run ?? "") >= startedAt;
+  if (!isOfOperation || !belongsToHookRun(live, record)) return false;
+  if (live.kind === "Pod") return isObject(live.status) && live.status.phase === "Succeeded";
+  return assess(live, { now }).state === "Healthy";
 }
 
 /** Decides between recreating and updating a hook that is not a Job or Pod. */

@@ -311,3 +311,18 @@ Deno.test("a hook replaces an object of a Helm hook, but not a user's object", a
   const live = await fixture.target.get<Unstructured>(maps, { namespace: NS, name: "hand" });
   assert.equal(live.metadata.labels?.[OWNER_LABEL], undefined);
 });
+
+for (const [type, isKept] of [["Complete", true], ["Failed", false]] as const) {
+  Deno.test(`a retry ${isKept ? "keeps" : "replaces"} a Job that is ${type} before its result is recorded`, async () => {
+    await using fixture = await Fixture.start();
+    const first = fixture.process([job("migrate")]);
+    await startHooks(first, first.hooks);
+    const { metadata } = (await fixture.jobs())[0]!;
+    const body = { status: { conditions: [{ type, status: "True" }] } };
+    await fixture.target.patch(JOBS, metadata, { type: "merge", body }, { subresource: "status" });
+    const retry = fixture.process([job("migrate")], { attempt: NOW + 600_000, now: NOW + 600_000 });
+    await startHooks(retry, retry.hooks);
+    const after = (await fixture.jobs())[0]?.metadata;
+    assert.equal(after?.uid === metadata.uid && !after?.deletionTimestamp, isKept);
+  });
+}

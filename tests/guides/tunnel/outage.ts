@@ -155,8 +155,8 @@ export async function testOutages(system: System, target: KubeClient, tunnels: T
   await forEach([...interrupted, ...changed], async (app) => {
     const isDone = ({ status }: Release): boolean =>
       status!.history!.length > 1 && status!.history!.at(-1)!.result === "Succeeded";
-    await system.until(app.name, isDone, "the second rollout to succeed", WAIT.timeout);
-    assert.equal(await readVersion(app), "2", app.name);
+    const { status } = await system.until(app.name, isDone, "the second rollout to succeed", WAIT.timeout);
+    assert.equal(await readVersion(app), "2", `${app.name}: ${JSON.stringify(status)}`);
     await system.untilRolledOut(app.name, WAIT.timeout);
   });
   await forEach(deleted, async (app) => {
