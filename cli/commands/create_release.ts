@@ -71,8 +71,15 @@ export async function createRelease(
   const suffix = dryRun ? " (dry run)" : "";
   if (source) {
     const object = { ...source.object, metadata: { ...source.object.metadata, namespace } };
-    if (!reused) await client.create(source.resource, object, { fieldManager: FIELD_MANAGER, dryRun, onWarning });
-    io.print(`${source.resource.kind.toLowerCase()} "${sourceName}" ${reused ? "reused" : "created"}${suffix}`);
+    let isReused = reused !== undefined;
+    try {
+      if (!isReused) await client.create(source.resource, object, { fieldManager: FIELD_MANAGER, dryRun, onWarning });
+    } catch (error) {
+      // A concurrent command may have created the same source.
+      isReused = hasReason(error, "AlreadyExists") && await findMatchingSource(api, source, sourceName) === sourceName;
+      if (!isReused) throw error;
+    }
+    io.print(`${source.resource.kind.toLowerCase()} "${sourceName}" ${isReused ? "reused" : "created"}${suffix}`);
   }
   const result = existing && !isCorrection ? existing : await write(dryRun);
   io.print(`release "${name}" ${isCorrection ? "configured" : existing ? "unchanged" : "created"}${suffix}`);

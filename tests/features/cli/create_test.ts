@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { GIT_REPOSITORIES, HELM_REGISTRIES, RELEASES, SECRETS } from "../../../shared/api/mod.ts";
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import type { Resource, Unstructured } from "../../../shared/kube/client/mod.ts";
+import { Http1Agent } from "../../../shared/kube/client/http/http1.ts";
+import { patch } from "../../harness/platform/patch.ts";
 import { FakeRegistry, tarGz } from "../../support/base/mod.ts";
 import { ChartRepository } from "../../support/sources/chart_repository.ts";
 import { configMap } from "../../harness/manifests.ts";
@@ -146,4 +148,23 @@ Deno.test("create release", async (t) => {
       source: { namespace: "p", git: { repository: "apps" } },
     }, []]);
   });
+});
+
+Deno.test("create release reuses a source that a concurrent command has just created", async () => {
+  await using system = await startVirtualSystem();
+  using _ = patch(Http1Agent.prototype, "request", (send) =>
+    async function (this: Http1Agent, ...args) {
+      const [{ method, path }] = args;
+      if (method === "POST" && path.includes("/gitrepositories")) await send.apply(this, args);
+      return await send.apply(this, args);
+    });
+  const { out, err } = await runConvoy(
+    system.ready.kubeconfig!,
+    "create",
+    "release",
+    "a",
+    "--git",
+    system.repository.url,
+  );
+  assert.match(out, /^gitrepository "\S+" reused\nrelease "a" created/, err);
 });
