@@ -11,7 +11,7 @@ import { Option } from "commander";
 import { createCommand, integerAtLeast } from "./command.ts";
 import { findFiles, ROOT } from "./repository.ts";
 import { type Counts, type GroupResult, isolateEnvironment, runGroup, wantsReport } from "./test_process.ts";
-import { type Environment, groupTestFiles, selectPart, SUITES } from "./test_suites.ts";
+import { type Environment, groupTestFiles, listRotatedOut, selectPart, SUITES } from "./test_suites.ts";
 import { recordTimes } from "./test_times.ts";
 
 interface Options {
@@ -20,6 +20,7 @@ interface Options {
   parts: number;
   countsTo?: string;
   record?: boolean;
+  turn?: number;
 }
 
 /** The exports of the module `setup` in the folder of a suite. */
@@ -46,9 +47,10 @@ async function runTests(extra: readonly string[], options: Options): Promise<Cou
   const candidates = named.length > 0
     ? [...new Set(named.flatMap(select))]
     : all.filter(SUITES[options.suite]!.includes);
-  const files = selectPart(candidates, options.part, options.parts);
+  const rotatedOut = options.turn === undefined ? [] : listRotatedOut(options.turn);
+  const files = selectPart(candidates, options.part, options.parts).filter((file) => !rotatedOut.includes(file));
   const omitted = candidates.filter((file) => !files.includes(file));
-  if (omitted.length > 0) console.log(`omitting ${omitted.length} files of other parts: ${omitted.join(" ")}`);
+  if (omitted.length > 0) console.log(`omitting ${omitted.length} files of other parts or turns: ${omitted.join(" ")}`);
   // A file that needs a service runs with the setup of its own suite, whichever task has named it.
   const findSuite = (file: string): string =>
     Object.entries(SUITES).find(([, { jobs, includes }]) => jobs && includes(file))?.[0] ?? options.suite;
@@ -104,6 +106,11 @@ if (import.meta.main) {
     .option("--parts <N>", "number of parts into which the files are divided; only one part runs", integerAtLeast(1), 1)
     .option("--part <P>", "index of the part to run, modulo --parts", integerAtLeast(0), 0)
     .option("--counts-to <FILE>", "file that receives the counts of passed, failed and skipped tests as JSON")
+    .option(
+      "--turn <N>",
+      "number that selects a third of the files that CI rotates (default: all run)",
+      integerAtLeast(0),
+    )
     .option("--record", "write the time of each file to tests/times.json")
     .argument("[ARGUMENTS...]")
     .allowUnknownOption()

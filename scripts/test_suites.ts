@@ -69,7 +69,7 @@ export const SUITES: Record<string, Suite> = {
     listEnvironments: () => [{ CONVOY_RESTART: "before" }, { CONVOY_RESTART: "down" }],
   },
   services: { includes: inFolder("external/services", "guides"), jobs: 4 },
-  clients: { includes: inFolder("external/clients"), jobs: 1 },
+  clients: { includes: inFolder("external/clients"), jobs: 2 },
   kube: { includes: inFolder("external/kube"), jobs: Deno.env.get("KUBECONFIG") ? 1 : 3, isolatesFiles: true },
   ui: { includes: inFolder("external/ui"), jobs: 1 },
   dist: { includes: inFolder("external/dist"), jobs: 1 },
@@ -113,4 +113,19 @@ function balance(files: readonly string[], jobs: number): string[][] {
 /** Returns one of `count` disjoint parts of the files. Consecutive values of `index` cycle through all parts. */
 export function selectPart(files: readonly string[], index: number, count: number): string[] {
   return files.filter((_, position) => position % count === index % count);
+}
+
+/**
+ * The slowest tests of protocols and outside programs, of which CI runs one row per commit. A test of a gate
+ * or of a Release's deletions must not be listed here.
+ */
+const ROTATED_FILES: readonly string[][] = [
+  ["kube/fuzz_test.ts"],
+  ["kube/differential_test.ts", "kube/identity/kubeconfig_test.ts", "services/etcd_quota_test.ts"],
+  ["kube/differential_streams/watch_test.ts", "kube/render_remotes_test.ts", "services/etcd_start_test.ts"],
+];
+
+/** Returns the files that CI omits in this turn. */
+export function listRotatedOut(turn: number): string[] {
+  return ROTATED_FILES.toSpliced(turn % ROTATED_FILES.length, 1).flat().map((file) => `tests/external/${file}`);
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { findFiles } from "./repository.ts";
 import { isolateEnvironment, parseSummary, runGroup } from "./test_process.ts";
-import { groupTestFiles, listRestartModes, selectPart, SUITES } from "./test_suites.ts";
+import { groupTestFiles, listRestartModes, listRotatedOut, selectPart, SUITES } from "./test_suites.ts";
 
 const FILES = findFiles(/_test\.tsx?$/);
 
@@ -25,6 +25,12 @@ Deno.test("consecutive parts run each file of a suite exactly once", () => {
   const files = FILES.filter(SUITES["restarts"]!.includes);
   assert.deepEqual([1273, 1274, 1275, 1276].flatMap((index) => selectPart(files, index, 4)).sort(), files);
   assert.deepEqual(selectPart(files, 0, 1), files);
+});
+
+Deno.test("each rotated file exists, and runs in one of three consecutive turns", () => {
+  const omitted = Map.groupBy([7, 8, 9].flatMap(listRotatedOut), (file) => file);
+  assert.ok(omitted.size > 0);
+  for (const [file, turns] of omitted) assert.deepEqual([FILES.includes(file), turns.length], [true, 2], file);
 });
 
 Deno.test("a file with test hooks does not share its isolate", () => {

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
+import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { EtcdBulk } from "../../../apiserver/storage/etcd/bulk.ts";
 import { EtcdConnection } from "../../../apiserver/storage/etcd/connection.ts";
 import { RANGE } from "../../../apiserver/storage/etcd/methods.ts";
@@ -222,7 +223,8 @@ Deno.test(
       const { call } = EtcdConnection.prototype;
       let reads = 0;
       try {
-        await Promise.all(Array.from({ length: 2_100 }, (_, i) => other.put(`/old/${i}`, "1")));
+        await forEachLimit(Array.from({ length: 2_100 }, (_, i) => `/old/${i}`), async (key) =>
+          void await other.put(key, "1"));
         await bulk.begin("{}");
         EtcdConnection.prototype.call = async function (this: EtcdConnection, ...args: Parameters<typeof call>) {
           if (Object.is(args[0], RANGE)) {
