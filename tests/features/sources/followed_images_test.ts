@@ -287,12 +287,12 @@ Deno.test("an approval of a commit and a freeze override do not cover another UR
 
 Deno.test("a container keeps its spelling of the image's name", async () => {
   await using f = await Fixture.start();
-  await f.system.repository.commit({ "web/web.yaml": f.manifest("web", "nginx:1.0.0") });
+  const commit = await f.system.repository.commit({ "web/web.yaml": f.manifest("web", "nginx:1.0.0") });
   const images = [{ ...WEB, repository: "library/nginx", useDigest: false }];
   // With a pin, no request goes to Docker Hub.
   const pinnedInputs = { images: { web: `docker.io/library/nginx:1.1.0@sha256:${"a".repeat(64)}` } };
   await f.system.addRelease("web", { spec: { images, pinnedInputs } });
-  await f.convoy("wait web");
+  await f.convoy(`wait web --revision ${commit}`);
   assert.equal(await f.readImage(), "nginx:1.1.0");
 });
 
