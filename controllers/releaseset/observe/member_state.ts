@@ -1,14 +1,24 @@
 /** Reads the state of a Release and its Cluster for the rollout planner. @module */
-import { type Cluster, getRestoreState, type Release, SET_ROLLOUT, SET_UPDATED_AT } from "../../../shared/api/mod.ts";
 import {
+  type Cluster,
+  getRestoreState,
+  type Release,
+  type ReleaseInventory,
+  SET_ROLLOUT,
+  SET_UPDATED_AT,
+} from "../../../shared/api/mod.ts";
+import {
+  type Evidence,
   findRolloutResult,
   hadRolledOut,
   hasExpired,
   hasNothingToCheck,
+  hasRolledOut,
   hasSucceeded,
   isHeldFromSet,
   isRollbackReason,
   parseStepRevision,
+  readEvidence,
   readReleaseState,
   reasonHas,
   type ReleaseState,
@@ -24,7 +34,10 @@ type Rollout = Pick<
   | "rolledOutAt"
   | "isUnconfirmed"
   | "steadySince"
-  | "hasDrifted"
+  | "steadyCause"
+  | "settlesAt"
+  | "podsUnknown"
+  | "difference"
   | "awaitsSync"
   | "stall"
   | "stallCause"
@@ -34,27 +47,30 @@ type Rollout = Pick<
 type Cause = Pick<Condition, "reason" | "message"> | undefined;
 
 /** The rollout state of a Release at its current generation. */
-export interface MemberState extends Rollout, Pick<ReleaseEvidence, "doubt" | "restore" | "isRejected" | "lastUpdate"> {
+export interface MemberState
+  extends Rollout, Pick<ReleaseEvidence, "doubt" | "restore" | "isRejected" | "lastUpdate" | "workloads"> {
   /** Whether a user has suspended, pinned, scaled down, retired or deleted the Release. */
   isHeld: boolean;
   cause?: Cause;
 }
 
 /**
- * Reads the state from the Release's spec and conditions. An expired pin counts as a hold until the Release controller
- * has removed `status.pin`, because the conditions describe the pinned Render until then.
+ * Reads the state from the Release's spec, conditions and inventory. An expired pin counts as a hold until the Release
+ * controller has removed `status.pin`, because the conditions describe the pinned Render until then.
  * @param now in ms since the epoch
  */
-export function readMemberState(stored: Release, now = 0): MemberState {
+export function readMemberState(stored: Release, now = 0, inventory?: ReleaseInventory): MemberState {
   const isUnpinned = hasExpired(stored, stored.spec.pin, now) && !stored.status?.pin;
   const release = isUnpinned ? { ...stored, spec: { ...stored.spec, pin: undefined } } : stored;
   const state = readReleaseState(release);
-  const rollout = readRollout(state);
+  const evidence = readEvidence(release, inventory);
+  const rollout = readRollout(state, evidence);
   const isHeld = isHeldFromSet(state);
   const doubt = describeDoubt(state);
   return {
     ...rollout,
     isHeld,
+    workloads: evidence?.workloads,
     doubt: doubt && `${release.metadata.name} ${doubt}`,
     restore: readRestore(state),
     isRejected: release.spec.pin !== undefined ||
@@ -69,7 +85,7 @@ function readRestore({ release, conditions }: ReleaseState): MemberState["restor
   return conditions.Applied.stored?.reason === "RestoreBlocked" ? "RestoreBlocked" : "RestorePending";
 }
 
-function readRollout(state: ReleaseState): Rollout & { cause?: Cause } {
+function readRollout(state: ReleaseState, evidence: Evidence | undefined): Rollout & { cause?: Cause } {
   const { metadata, spec, status } = state.release;
   const applied = state.conditions.Applied.current;
   if (spec.observeOnly) return { health: "None", cause: applied?.status === "False" ? applied : undefined };
@@ -78,7 +94,13 @@ function readRollout(state: ReleaseState): Rollout & { cause?: Cause } {
   const isHeldBack = reasonHas(applied?.reason, "holdsRender") && !isRollbackReason(applied?.reason) &&
     applied?.reason !== "RestoreBlocked";
   const rollout = isHeldBack && state.holds.includes("Behind") ? undefined : findRolloutResult(state);
-  const healthy = state.conditions.Healthy.current;
+  const reported = state.conditions.Healthy.current;
+  const isSound = evidence?.isSound && ["Healthy", "Progressing", "Degraded"].includes(reported?.reason ?? "");
+  // A fault of Pods that run another template is not the revision's.
+  const fault = evidence?.fault && !evidence.difference?.isInPods
+    ? { status: "False", reason: "Degraded", message: evidence.fault }
+    : undefined;
+  const healthy = isSound ? undefined : fault ?? reported;
   const updatedAt = Date.parse(metadata.annotations?.[SET_UPDATED_AT] ?? "") || 0;
   const hasFailedRevision = applied?.status === "False" && state.holds.includes("Behind");
   const rolledOutAt = rollout?.status === "True" && !hasFailedRevision
@@ -88,21 +110,45 @@ function readRollout(state: ReleaseState): Rollout & { cause?: Cause } {
   const failure = conditions.find((condition) => condition?.status === "False");
   const failed = hasRetriesLeft(state) ? undefined : failure;
   const isRetrying = hasRetriesLeft(state) && (failure !== undefined || status?.remediation !== undefined);
-  const isSucceeded = !failed && hasSucceeded(state);
+  const isSucceeded = !failed &&
+    (hasSucceeded(state) || (isSound && hasRolledOut(state) && (spec.desiredState ?? "Running") === "Running"));
   const inSync = state.conditions.InSync.current;
-  const times = [healthy?.lastTransitionTime, inSync?.lastTransitionTime, status?.history?.at(-1)?.finishedAt];
-  const isSteady = isSucceeded && (inSync?.status === "True" || hasNothingToCheck(state, "InSync"));
+  const difference = evidence?.difference ??
+    (inSync?.status === "False" ? { message: inSync.message, isInPods: false } : undefined);
+  const isSteady = isSucceeded && !difference && (inSync?.status === "True" || hasNothingToCheck(state, "InSync"));
+  // The Release and its inventory come from separate watches, so either can be the older one.
+  const isDisputed = isSucceeded && !hasSucceeded(state) && !evidence?.hasUnhealthy;
   return {
     health: failed ? "Failed" : isSucceeded ? "Succeeded" : "Progressing",
     isFailureFinal: failed !== undefined && isAboutRevision(applied, rollout?.status === "False" || failed === healthy),
     rolledOutAt,
     isUnconfirmed: !hadRolledOut(state),
-    steadySince: isSteady ? Math.max(rolledOutAt ?? 0, ...times.map((time) => Date.parse(time ?? "") || 0)) : undefined,
+    steadySince: undefined,
+    ...isSteady && readSteadyPeriod(state, rolledOutAt ?? 0, evidence),
+    settlesAt: evidence?.settlesAt,
+    podsUnknown: evidence?.podsUnknown ?? (isDisputed ? "its health is being reassessed" : undefined),
     stall: isRetrying ? "Retrying" : isHeldBack ? "HeldBack" : undefined,
     stallCause: isHeldBack ? applied?.message.slice(0, 300) : undefined,
-    hasDrifted: inSync?.status === "False",
+    difference,
     cause: failed ?? [applied, rollout, healthy].find((condition) => condition && condition.status !== "True"),
   };
+}
+
+/** Finds the last event that restarts a soak period. `Healthy` also changes with routine activity, so evidence replaces it. */
+function readSteadyPeriod(
+  { release, conditions: { Healthy, InSync } }: ReleaseState,
+  rolledOutAt: number,
+  evidence: Evidence | undefined,
+): Pick<Rollout, "steadySince" | "steadyCause"> {
+  const parse = (time: string | undefined): number => Date.parse(time ?? "") || 0;
+  const { time, cause } = [
+    { time: Math.max(rolledOutAt, parse(release.status?.history?.at(-1)?.finishedAt)), cause: "the rollout finished" },
+    evidence
+      ? evidence.recovery
+      : { time: parse(Healthy.current?.lastTransitionTime), cause: "the objects became healthy" },
+    { time: parse(InSync.current?.lastTransitionTime), cause: "the objects were found in sync" },
+  ].filter((event) => event !== undefined).reduce((latest, event) => event.time > latest.time ? event : latest);
+  return { steadySince: time, steadyCause: cause };
 }
 
 /** Whether `spec.remediation` is going to retry the failed rollout, or is doing so. */

@@ -5,6 +5,29 @@ import { healthStates } from "./release_status.ts";
 
 const driftStates = ["InSync", "Drifted", "Missing", "Unknown"] as const;
 
+const pods = z.object({
+  template: z.string().describe("Short digest of the live Pod template, without the time of a requested restart."),
+  instance: z.string().describe("Short digest that changes when the workload is recreated or restarted."),
+  replicas: int().describe("Number of Pods that the workload wants."),
+  phase: z.enum(["Untested", "Settling", "Stable"]).describe(
+    "Untested until the Pods of the template are ready, then Settling until they have stayed up for 30 seconds.",
+  ),
+  startedBy: z.string().optional().describe(
+    "The Render whose rollout started the Pods, while a fault fails that rollout.",
+  ),
+  settlesAt: time().optional().describe("Expected end of the phase Settling."),
+  readyAt: time().optional().describe(
+    "Time on the cluster's clock when all Pods were ready. Earlier restarts do not count.",
+  ),
+  fault: z.string().optional().describe(
+    "A crash, a restart or a Pod that was not ready in time. It is removed once the Pods have stayed up again.",
+  ),
+  isRoutine: z.boolean().optional().describe(
+    "The workload is not healthy, but no Pod has a fault, as during a scale-up.",
+  ),
+  unknown: z.string().optional().describe("Why it is not known whether the Pods run and stay up."),
+});
+
 const entry = z.object({
   group: z.string().default("").describe("API group; empty is the core group."),
   kind: z.string().min(1).describe("Kind of the object."),
@@ -35,6 +58,13 @@ const entry = z.object({
     uid: z.string().describe("UID of the object."),
     generation: z.number().describe("Generation of the object."),
   }).optional().describe("The version of the object that was last Healthy. It distinguishes an outage from an update."),
+  pods: pods.optional().describe("What the health loop knows about the Pods of a workload."),
+  recovery: z.object({
+    time: time().describe("Time when the problem ended."),
+    cause: z.string().describe("The problem."),
+  }).optional().describe(
+    "The last problem since the rollout that was not routine activity. It restarts a soak period.",
+  ),
   assessedRenderRef: z.string().optional().describe("The Render for which the health state was assessed."),
   drift: z.object({
     state: z.enum(driftStates).describe("Whether the live object matches the render."),

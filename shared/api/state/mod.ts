@@ -4,6 +4,7 @@
  * @module
  */
 export * from "./applied_reasons.ts";
+export * from "./evidence.ts";
 export * from "./expiry.ts";
 export * from "./freeze.ts";
 export * from "./is_current.ts";

@@ -1,6 +1,7 @@
 /**
  * The only writer of the inventory's health fields: `state`, `message` and `cause`, an entry's `lastHealthy`,
- * `hasOutdatedPods` and `assessedRenderRef`, and a hook's `assessedRun` and `finishedAt`. The health loop calls it.
+ * `hasOutdatedPods`, `pods`, `recovery` and `assessedRenderRef`, and a hook's `assessedRun` and `finishedAt`.
+ * The health loop calls it.
  * @module
  */
 import {
@@ -15,8 +16,18 @@ import { patchHeader, pickDefined, sendOwned, skipWrite, type WriterDeps, type W
 import { entryId, type EntryKey, entryKey, hookId, type HookKey, monitoredEntries, recordedHooks } from "./entries.ts";
 
 const MANAGER = "convoy-health";
+const ENTRY_FIELDS = [
+  "state",
+  "message",
+  "cause",
+  "lastHealthy",
+  "hasOutdatedPods",
+  "pods",
+  "recovery",
+  "assessedRenderRef",
+] as const;
 
-export interface AssessedEntry extends EntryKey, Pick<InventoryEntry, "cause" | "lastHealthy" | "hasOutdatedPods"> {
+export interface AssessedEntry extends HealthFields {
   state: HealthState;
   message?: string;
   /** The Render that had been applied when the object was assessed. */
@@ -64,9 +75,7 @@ export async function run({ writer, inventory: cached, ...results }: Context): P
   });
 }
 
-type HealthFields =
-  & EntryKey
-  & Pick<InventoryEntry, "state" | "message" | "cause" | "lastHealthy" | "hasOutdatedPods" | "assessedRenderRef">;
+type HealthFields = EntryKey & Pick<InventoryEntry, typeof ENTRY_FIELDS[number]>;
 
 function hasHealth(entry: HealthFields): boolean {
   return entry.state !== undefined || entry.message !== undefined || entry.assessedRenderRef !== undefined;
@@ -75,7 +84,7 @@ function hasHealth(entry: HealthFields): boolean {
 function ownedEntryFields(entry: HealthFields): HealthFields {
   return {
     ...entryKey(entry),
-    ...pickDefined(entry, ["state", "message", "cause", "lastHealthy", "hasOutdatedPods", "assessedRenderRef"]),
+    ...pickDefined(entry, ENTRY_FIELDS),
   };
 }
 

@@ -1,0 +1,131 @@
+/** Reads from an inventory what a cluster has shown about a Release's active Render. @module */
+import type { InventoryEntry } from "../kinds/release_inventory.ts";
+import type { Release, ReleaseInventory } from "../kinds/types.ts";
+import { activeRender } from "../queries/active_render.ts";
+
+/** How long Pods must stay up after a rollout has started them, or after a fault. */
+export const POD_SETTLE_MS = 30_000;
+
+const WORKLOADS: ReadonlySet<string> = new Set([
+  "/Pod",
+  "/ReplicationController",
+  "apps/DaemonSet",
+  "apps/Deployment",
+  "apps/ReplicaSet",
+  "apps/StatefulSet",
+  "argoproj.io/Rollout",
+]);
+/** The health of these kinds follows the number of ready Pods, which are judged themselves. */
+const POD_FOLLOWERS: ReadonlySet<string> = new Set([
+  "autoscaling/HorizontalPodAutoscaler",
+  "policy/PodDisruptionBudget",
+]);
+
+/** Times are in ms since the epoch. */
+export interface Evidence {
+  /** Whether every object has been assessed, and is healthy apart from routine activity of the cluster. */
+  isSound: boolean;
+  /** Whether an object is not healthy. */
+  hasUnhealthy: boolean;
+  /** A crash, a restart or a Pod that is not ready in time, after which the Pods have not stayed up yet. */
+  fault?: string | undefined;
+  /** The end of the last problem that was not routine activity. */
+  recovery?: { time: number; cause: string } | undefined;
+  /** When the started Pods are expected to have stayed up. Unset once that is confirmed. */
+  settlesAt?: number | undefined;
+  /** Why it is not known whether the Pods run and stay up. */
+  podsUnknown?: string | undefined;
+  difference?: { message: string; isInPods: boolean } | undefined;
+  workloads?: { kind: string; name: string; hasPods: boolean; untestedTemplate?: string | undefined }[];
+}
+
+/** Whether objects of this kind keep Pods running. */
+export function keepsPodsRunning({ group, kind }: Pick<InventoryEntry, "group" | "kind">): boolean {
+  return WORKLOADS.has(`${group ?? ""}/${kind}`);
+}
+
+/** Whether the object is free of faults, and healthy apart from routine activity of the cluster. */
+export function isSound(
+  { group, kind, state, pods }: Pick<InventoryEntry, "group" | "kind" | "state" | "pods">,
+): boolean {
+  if (pods?.fault || state === undefined || state === "Unknown") return false;
+  return isHealthy({ state }) || pods?.isRoutine === true ||
+    (state !== "Missing" && POD_FOLLOWERS.has(`${group}/${kind}`));
+}
+
+/** Returns undefined if the status names no Render. */
+export function readEvidence(
+  { metadata, status }: Release,
+  inventory: ReleaseInventory | undefined,
+): Evidence | undefined {
+  const renderRef = activeRender(status)?.renderRef ?? status?.renderRef;
+  if (!renderRef) return undefined;
+  const isForeign = inventory?.metadata.ownerReferences?.some(({ uid }) => uid !== metadata.uid);
+  const entries = (isForeign ? [] : inventory?.inventory ?? []).filter((entry) => entry.renderRef === renderRef);
+  const expected = status?.waves?.reduce((sum, { objects }) => sum + objects, 0) ?? 0;
+  const differences = entries.flatMap((entry) => describeDifference(entry) ?? []);
+  const difference = differences.find(({ isInPods }) => isInPods) ?? differences[0];
+  const hasUnhealthy = !entries.every(isHealthy);
+  const isMissing = entries.length === 0 && (expected > 0 || (!inventory && activeRender(status)?.objects !== 0));
+  if (isMissing || entries.some((entry) => entry.assessedRenderRef !== renderRef)) {
+    return { isSound: false, hasUnhealthy, difference, podsUnknown: "the health loop has not assessed the Render yet" };
+  }
+  const find = (describe: (entry: InventoryEntry) => string | undefined): string | undefined => {
+    const entry = entries.find(describe);
+    return entry && `${formatEntry(entry)}: ${describe(entry)}`;
+  };
+  const settling = entries.flatMap(({ pods }) => pods?.settlesAt ? Date.parse(pods.settlesAt) : []);
+  return {
+    isSound: entries.every(isSound),
+    hasUnhealthy,
+    fault: find(({ pods }) => pods?.fault),
+    recovery: entries.flatMap(readRecovery).sort((a, b) => b.time - a.time)[0],
+    settlesAt: settling.length > 0 ? Math.max(...settling) : undefined,
+    podsUnknown: find(describeUnknown),
+    difference,
+    workloads: entries.flatMap(({ kind, name, pods }) =>
+      pods
+        ? {
+          kind,
+          name,
+          hasPods: pods.replicas > 0,
+          ...pods.phase === "Untested" && { untestedTemplate: pods.template },
+        }
+        : []
+    ),
+  };
+}
+
+function isHealthy({ state }: Pick<InventoryEntry, "state">): boolean {
+  return state === "Healthy" || state === "Suspended";
+}
+
+function formatEntry({ kind, namespace, name }: InventoryEntry): string {
+  return `${kind} ${namespace ? `${namespace}/` : ""}${name}`;
+}
+
+function readRecovery(entry: InventoryEntry): NonNullable<Evidence["recovery"]>[] {
+  const { recovery } = entry;
+  return recovery ? [{ time: Date.parse(recovery.time), cause: `${formatEntry(entry)}: ${recovery.cause}` }] : [];
+}
+
+function describeUnknown({ pods, state, message }: InventoryEntry): string | undefined {
+  if (pods?.unknown) return pods.unknown;
+  if (pods?.phase === "Untested" && pods.replicas > 0) return "the Pods of its template are not ready yet";
+  return isHealthy({ state }) || pods?.isRoutine ? undefined : message ?? state;
+}
+
+function describeDifference(entry: InventoryEntry): Evidence["difference"] {
+  const { drift, kind, renderRef } = entry;
+  if (!drift || drift.checkedRenderRef !== renderRef) return undefined;
+  const describe = (text: string, isInPods: boolean) => ({ message: `${formatEntry(entry)} ${text}`, isInPods });
+  if (drift.state === "Missing") return describe("is missing", keepsPodsRunning(entry));
+  const template = kind === "Pod"
+    ? /^\/spec\/(?!ephemeralContainers)/
+    : /^\/spec\/(jobTemplate\/spec\/)?template(\/|$)/;
+  const changed = drift.fields?.find((path) => template.test(path));
+  if (changed) return describe(`has drifted at ${changed}`, true);
+  const added = drift.added?.find((path) => template.test(path));
+  if (added) return describe(`has the manually added field ${added}`, true);
+  return drift.state === "Drifted" ? describe(`has drifted at ${drift.fields?.[0] ?? "/"}`, false) : undefined;
+}
