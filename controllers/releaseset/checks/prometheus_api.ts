@@ -6,6 +6,9 @@ import { CheckError } from "./probe.ts";
 export const MAX_RESPONSE_BYTES = 8 * 2 ** 20;
 export const MAX_RESPONSE_VALUES = 1_000_000;
 const MAX_SERIES = 1000;
+/** If `time()` is further than this from a response's timestamp, the default offset of VictoriaMetrics is assumed. */
+const MAX_OFFSET_MS = 86_400_000;
+const DEFAULT_OFFSET_MS = 30_000;
 
 /** Returns the parsed body of a successful GET request. `path` starts with `/api/v1`. @throws CheckError */
 export type PrometheusGet = (path: string, parameters: URLSearchParams, signal: AbortSignal) => Promise<unknown>;
@@ -35,13 +38,28 @@ const instantSchema = z.object({
   data: z.object({ result: z.tuple([z.object({ value: z.tuple([z.number().positive(), z.string()]) })]) }),
 });
 
-/** Returns the current time of Prometheus in ms since the epoch. It evaluates a query without `time` at that time. */
-export async function queryTime(get: PrometheusGet, signal: AbortSignal): Promise<number> {
+/** Times on the server's clock, in ms since the epoch. */
+export interface ServerTime {
+  now: number;
+  /** The last time for which the server returns real values. */
+  readableUntil: number;
+}
+
+/**
+ * Reads the server's clock. Prometheus evaluates a query without `time` at the current time. VictoriaMetrics evaluates it
+ * `-search.latencyOffset` earlier, and in a range query it drops the later points or overwrites them with older ones.
+ */
+export async function queryTime(get: PrometheusGet, signal: AbortSignal): Promise<ServerTime> {
   const { data: response } = instantSchema.safeParse(
-    await get("/api/v1/query", new URLSearchParams({ query: "vector(1)" }), signal),
+    await get("/api/v1/query", new URLSearchParams({ query: "vector(time())" }), signal),
   );
   if (!response) throw new CheckError("The response is not a Prometheus result: check the address");
-  return Math.round(response.data.result[0].value[0] * 1000);
+  const [stamped = 0, evaluated = 0] = response.data.result[0].value.map((time) => Math.round(Number(time) * 1000));
+  // VictoriaMetrics rounds the timestamp down to a second, but not the value.
+  const offsetMs = Math.ceil((stamped - evaluated) / 1000) * 1000;
+  return offsetMs >= 0 && offsetMs <= MAX_OFFSET_MS
+    ? { now: evaluated + offsetMs, readableUntil: evaluated }
+    : { now: stamped, readableUntil: stamped - DEFAULT_OFFSET_MS };
 }
 
 /** Returns the values of each series by time. Samples at other times than the requested ones are dropped. */

@@ -19,6 +19,8 @@ import { type PrometheusGet, queryRange, queryTime, type Range } from "./prometh
 const MAX_STEPS = 240;
 /** The number of samples that the next poll reads again, because their data may have arrived late. */
 const OVERLAP_STEPS = 4;
+/** Scrapes and remote writes take time, so a sample of a soak is read only after one interval, or at most this. */
+const MAX_SETTLE_MS = 30_000;
 
 /** What one poll found in the range that decides the state. */
 interface Coverage {
@@ -31,7 +33,7 @@ export class PrometheusProbe implements Probe {
   readonly #failures = new Map<string, FailureCounter>();
   /** The time of the last sample that was searched for failures. */
   #scannedUntil = -Infinity;
-  /** `settings.start` on the clock of Prometheus. */
+  /** `settings.start`, or else the time of the first poll, on the clock of Prometheus. */
   #start: number | undefined;
   #worstValue: number | undefined;
 
@@ -45,19 +47,25 @@ export class PrometheusProbe implements Probe {
   async poll(isOver: boolean, signal: AbortSignal): Promise<Outcome> {
     const { clock, start, intervalMs } = this.settings;
     const requestedAt = clock.now();
-    const now = await queryTime(this.get, signal);
-    if (start === undefined) return await this.#pollOnce(now, signal);
+    const { now, readableUntil } = await queryTime(this.get, signal);
+    if (start === undefined) {
+      this.#start = Math.min(this.#start ?? now, now);
+      const outcome = await this.#pollOnce(readableUntil, signal);
+      // A value from before the step was due must not open it.
+      return outcome.state === "Passed" && readableUntil < this.#start ? COLLECTING : outcome;
+    }
     const receivedAt = clock.monotonic();
     // The latency of the request can only move the start to a later time.
     this.#start ??= start + now - requestedAt;
-    const outcome = await this.#pollSoak(this.#start, now, isOver, signal);
-    const nextPollMs = Math.max(0, intervalMs - now % intervalMs - (clock.monotonic() - receivedAt));
+    const settled = Math.min(readableUntil, now - Math.min(intervalMs, MAX_SETTLE_MS));
+    const outcome = await this.#pollSoak(this.#start, settled, isOver, signal);
+    const nextPollMs = Math.max(0, intervalMs - settled % intervalMs - (clock.monotonic() - receivedAt));
     return { ...outcome, worstValue: this.#worstValue, nextPollMs };
   }
 
-  async #pollOnce(now: number, signal: AbortSignal): Promise<Outcome> {
+  async #pollOnce(at: number, signal: AbortSignal): Promise<Outcome> {
     const { check } = this.settings;
-    const time = Math.floor(now / 1000) * 1000;
+    const time = Math.floor(at / 1000) * 1000;
     const series = await this.#read({ from: time, to: time, stepMs: 1000 }, signal);
     const values = [...series.values()].map((samples) => samples.get(time) ?? NaN);
     this.#worstValue = undefined;
@@ -70,11 +78,11 @@ export class PrometheusProbe implements Probe {
     return { ...isComplete || check.onNoData === "Pass" ? { state: "Passed" } : this.#describeNoData(), worstValue };
   }
 
-  async #pollSoak(start: number, now: number, isOver: boolean, signal: AbortSignal): Promise<Outcome> {
+  async #pollSoak(start: number, settled: number, isOver: boolean, signal: AbortSignal): Promise<Outcome> {
     const { check, periodMs, intervalMs: stepMs } = this.settings;
     // Query frontends move a range to multiples of its step. Such times are also the same after a restart.
     const roundUp = (time: number): number => Math.ceil(time / stepMs) * stepMs;
-    const last = now - now % stepMs;
+    const last = settled - settled % stepMs;
     if (last < start) return COLLECTING;
     const canPass = isOver && last - periodMs >= start;
     const decisiveFrom = canPass ? roundUp(last - periodMs) : last;

@@ -90,10 +90,11 @@ export class CheckRunner {
     const period = `${soak?.since}/${soak?.durationMs}`;
 
     let run = this.#sets.get(setKey)?.runs.get(name);
-    if (soak && stored?.state === "Failed") {
+    if (soak && last?.state === "Failed" && last.digest === identity.digest) {
+      // The planner keeps a failure for as long as the clusters run the same content, also under another revision.
       // Without the run, a later request that lacks this result evaluates the check again.
       this.#stop(setKey, name);
-      return stored;
+      return { ...last, revision };
     }
     // A failure stands until the status has it, even if the soak restarts or the cluster leaves meanwhile.
     const failure = run?.subject === subject ? run.evaluation.failure : undefined;

@@ -27,7 +27,7 @@ class RequestClock extends FakeClock {
   }
 }
 
-/** The soak lasts 120 seconds, with a sample every 20. Times are in seconds since its start. */
+/** The soak lasts 120 seconds, with a sample every 20 that is read 20 later. Times are in seconds since its start. */
 function start(check: object, soakSeconds = 120) {
   const clock = new RequestClock();
   const origin = clock.now();
@@ -66,8 +66,8 @@ Deno.test("a query passes at the end of the soak, ignores the delay, and causes 
   h.endpoint.values = (query, time) => ({
     a: h.seconds(time) < 20 ? 1 : query.includes("c2") ? h.seconds(time) / 1e5 : 0,
   });
-  assert.equal((await h.runUntil(110)).state, "Pending");
-  const { state, cluster, query, worstValue } = await h.runUntil(120);
+  assert.equal((await h.runUntil(120)).state, "Pending");
+  const { state, cluster, query, worstValue } = await h.runUntil(130);
   assert.deepEqual([state, cluster, query, worstValue], ["Passed", "c2", 'errors{cluster="c2"}', "0.0012"]);
   await h.runUntil(200);
   assert.deepEqual(h.writes.map(({ state }) => state), ["Pending", "Pending", "Passed"]);
@@ -80,8 +80,8 @@ Deno.test("one series on one cluster fails a check, which stays failed until it 
     a: h.seconds(time) === 20 ? 0.2 : 0,
     b: query.includes("c2") && [40, 60].includes(h.seconds(time)) ? Infinity : 0,
   });
-  assert.equal((await h.runUntil(50)).state, "Pending");
-  const failed = await h.runUntil(60);
+  assert.equal((await h.runUntil(70)).state, "Pending");
+  const failed = await h.runUntil(80);
   assert.deepEqual([failed.state, failed.cluster, failed.worstValue], ["Failed", "c2", "Infinity"]);
   h.restart();
   h.clusters = ["c1"];
@@ -93,7 +93,8 @@ Deno.test("one series on one cluster fails a check, which stays failed until it 
 
 Deno.test("a failure that the status lacks survives a restart of the soak", async () => {
   await using h = start(ERRORS);
-  h.endpoint.values = (_, time) => ({ a: h.seconds(time) === 0 ? 1 : 0 });
+  h.since -= 20_000;
+  h.endpoint.values = (_, time) => ({ a: h.seconds(time) === -20 ? 1 : 0 });
   const failed = await h.runUntil(0);
   h.stored = undefined;
   h.since += 10_000;
@@ -104,7 +105,8 @@ Deno.test("a failure that the status lacks survives a restart of the soak", asyn
 
 Deno.test("a sync discards a failure that caused a rollback, after which the check was not read", async () => {
   await using h = start(ERRORS);
-  h.endpoint.values = (_, time) => ({ a: h.seconds(time) === 0 ? 1 : 0 });
+  h.since -= 20_000;
+  h.endpoint.values = (_, time) => ({ a: h.seconds(time) === -20 ? 1 : 0 });
   assert.equal((await h.runUntil(0)).state, "Failed");
   h.set.metadata.annotations = { [SYNC_REQUESTED_AT]: "now" };
   h.stored = undefined;
@@ -130,18 +132,42 @@ Deno.test("a query judges the time of the soak, even if the clocks of Convoy and
         // The revision reverses the result, and Prometheus has no data for its future.
         h.endpoint.values = (_, time) =>
           time > h.endpoint.now() ? {} : { a: Number((h.seconds(time) >= skew) === isFaulty) };
-        const { state } = await h.runUntil(when === "Soak" ? 120 : 0);
+        const { state } = await h.runUntil(when === "Soak" ? 140 : 0);
         assert.equal(state, isFaulty ? "Failed" : "Passed", `${when} with a skew of ${skew}s`);
       }
     }
   }
 });
 
+Deno.test("a soak is judged only on samples that have settled", async () => {
+  // Remote writes arrive late without the server saying so. VictoriaMetrics reveals its offset.
+  for (const [lagMs, latencyOffsetMs] of [[18_000, 0], [90_000, 90_000]] as const) {
+    for (const isFaulty of [true, false]) {
+      await using h = start(ERRORS);
+      h.endpoint.latencyOffsetMs = latencyOffsetMs;
+      h.endpoint.values = (_, time) => ({
+        a: Number(time > h.endpoint.now() - lagMs ? !isFaulty : isFaulty && h.seconds(time) > 103),
+      });
+      await h.runUntil(210);
+      assert.deepEqual(h.states(), ["Pending", isFaulty ? "Failed" : "Passed"]);
+    }
+  }
+});
+
+Deno.test("a stored failure stands under another revision", async () => {
+  await using h = start(ERRORS);
+  h.endpoint.values = () => ({ a: 1 });
+  const failed = await h.runUntil(20);
+  h.endpoint.values = () => ({ a: 0 });
+  h.revision = "r2";
+  assert.deepEqual(await h.runUntil(140), { ...failed, state: "Failed", revision: "r2" });
+});
+
 Deno.test("a tolerated failure must not be the last sample", async () => {
   await using h = start({ ...ERRORS, maxFailures: 2 });
   h.endpoint.values = (_, time) => ({ a: h.seconds(time) === 120 ? 1 : 0 });
-  assert.equal((await h.runUntil(130)).state, "Pending");
-  assert.equal((await h.runUntil(140)).state, "Passed");
+  assert.equal((await h.runUntil(150)).state, "Pending");
+  assert.equal((await h.runUntil(160)).state, "Passed");
 });
 
 Deno.test("a gap is NoData until a full period of passing samples follows it", async (t) => {
@@ -158,9 +184,9 @@ Deno.test("a gap is NoData until a full period of passing samples follows it", a
     await t.step(name, async () => {
       await using h = start(ERRORS);
       Object.assign(h.endpoint, gap);
-      assert.equal((await h.runUntil(170)).state, "NoData");
+      assert.equal((await h.runUntil(190)).state, "NoData");
       assert.match(h.events.at(-1)!, /^CheckNoData: Check errors of step 1 waits/);
-      assert.equal((await h.runUntil(180)).state, "Passed");
+      assert.equal((await h.runUntil(200)).state, "Passed");
     });
   }
 });
@@ -177,7 +203,7 @@ Deno.test("onNoData: Pass accepts an empty result, but not an error", async () =
 Deno.test("after a restart, a query finds a failure from any time of a long outage", async () => {
   await using h = start(ERRORS);
   h.endpoint.values = (_, time) => ({ a: h.seconds(time) === 6000 ? 1 : 0 });
-  assert.equal((await h.runUntil(120)).state, "Passed");
+  assert.equal((await h.runUntil(140)).state, "Passed");
   h.restart();
   await h.fakeClock.advance(20_000_000);
   await h.runUntil(0);
@@ -186,7 +212,7 @@ Deno.test("after a restart, a query finds a failure from any time of a long outa
 
 Deno.test("after the step has passed, only a failure changes the result", async () => {
   await using h = start(ERRORS);
-  await h.runUntil(120);
+  await h.runUntil(140);
   h.set = { ...h.set, status: { steps: [{ revision: "r1", passed: true }] } } as ReleaseSet;
   h.restart();
   h.endpoint.respond = () => h.seconds() < 200 ? new Response("", { status: 500 }) : undefined;
@@ -204,7 +230,7 @@ Deno.test("a pass does not count for another revision, definition, soak period o
     () => h.clusters = ["c1", "c2"],
   ];
   for (const change of changes) {
-    assert.equal((await h.runUntil(120)).state, "Passed");
+    assert.equal((await h.runUntil(140)).state, "Passed");
     change();
     assert.equal(h.read().state, "Pending");
   }
@@ -272,6 +298,7 @@ Deno.test("a response that is no sample is an Error that reveals nothing from th
   ];
   for (const [check, input, expected] of cases) {
     await using h = start(check);
+    h.since -= 20_000;
     h.putSecret("endpoint", {
       url: `${h.url}/${secret}?a=1`,
       token: secret,

@@ -8,6 +8,8 @@ export class CheckEndpoint implements AsyncDisposable {
   hasData: (time: number) => boolean = () => true;
   /** The clock of Prometheus, in ms since the epoch. */
   now: () => number = () => Date.now();
+  /** How long before the current time an instant query is evaluated, as in VictoriaMetrics. */
+  latencyOffsetMs = 0;
   /** Answers a request first. An HTTP check needs it. */
   respond: (url: URL) => Response | undefined | Promise<Response | undefined> = () => undefined;
 
@@ -24,7 +26,7 @@ export class CheckEndpoint implements AsyncDisposable {
   }
 
   #queryInstant(): Response {
-    const result = [{ metric: {}, value: [this.now() / 1000, "1"] }];
+    const result = [{ metric: {}, value: [this.now() / 1000, String((this.now() - this.latencyOffsetMs) / 1000)] }];
     return Response.json({ status: "success", data: { resultType: "vector", result } });
   }
 

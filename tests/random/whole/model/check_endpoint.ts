@@ -22,7 +22,8 @@ export function respondToCheck(world: World, url: URL, cluster?: string): Respon
   if (world.faults.has("endpoint")) return new Response("unavailable", { status: 503 });
   world.platform.noteActivity();
   if (api === "/api/v1/query") {
-    const result = [{ metric: {}, value: [world.platform.clock.now() / 1000, "1"] }];
+    const seconds = world.platform.clock.now() / 1000;
+    const result = [{ metric: {}, value: [seconds, String(seconds)] }];
     return Response.json({ status: "success", data: { resultType: "vector", result } });
   }
   return Response.json(
