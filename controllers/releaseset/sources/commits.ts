@@ -1,7 +1,7 @@
 /**
  * Resolves Git sources to commits. For each commit that changes what its Releases read, a set creates a
  * snapshot: a copy of the followed GitRepository that is fixed at that commit. It is in the same namespace as the
- * original, whose Secrets it references.
+ * original, whose Secrets it references. A remote base that has moved also leads to a new snapshot.
  *
  * @module
  */
@@ -32,6 +32,7 @@ import {
 import { listSnapshots } from "../indexes.ts";
 import { SNAPSHOT_OWNER, truncateName } from "../names.ts";
 import { applySetObject } from "../members.ts";
+import { listMovedRemotes, readsMovedRemote } from "./moved_remotes.ts";
 import type { PinDeps } from "./types.ts";
 import { sha256, sortByKey } from "../../common/mod.ts";
 
@@ -80,10 +81,12 @@ export async function resolveCommits(
   const pins = new Map<string, SourcePin | SourceProblem>();
   const result = { pins };
   const requested = new Set<string>();
-  /** Creates the snapshot of a commit unless it exists. */
-  const request = async (source: GitRepository, commit: string): Promise<RequestedSnapshot> => {
+  /** Creates the snapshot of a commit unless it exists. The head of a pull request keeps its first one. */
+  const request = async (source: GitRepository, commit: string, isHead = false): Promise<RequestedSnapshot> => {
     const candidates = snapshotsByOriginal.get(keyOf(source)) ?? [];
-    const existing = candidates.find((r) => r.spec.ref?.commit === commit && hasSameFiles(r, source));
+    const existing = candidates.find((r) =>
+      r.spec.ref?.commit === commit && hasSameFiles(r, source) && (isHead || listMovedRemotes(r, source).length === 0)
+    );
     const name = existing?.metadata.name ?? chooseSnapshotName(set, source, commit, candidates);
     const id = `${keyOf(source)} ${commit}`;
     if (!existing && !requested.has(id)) await writeSnapshot(client, set, source, commit, name, undefined, signal);
@@ -122,7 +125,7 @@ export async function resolveCommits(
     if (head) {
       if (verifiesTag(source)) {
         block(`${title} requires a signed tag, which a pull request lacks: use verify.mode HEAD`);
-      } else pins.set(key, pinHead(await request(source, head)));
+      } else pins.set(key, pinHead(await request(source, head, true)));
       continue;
     }
     const revision = source.status?.artifact?.revision ?? "";
@@ -155,7 +158,8 @@ export async function resolveCommits(
         const isBaseline = (snapshot.metadata.annotations?.[BASELINE] ?? commit) === commit;
         const valuesFiles = isBaseline && !isFixed && hasSameFiles(snapshot, source) ? [] : undefined;
         const expected = valuesFiles ? await computeDigest(source, valuesFiles) : digest;
-        if (await computeDigest(snapshot, valuesFiles).catch(asArtifactError) === expected) return snapshot;
+        if (await computeDigest(snapshot, valuesFiles).catch(asArtifactError) !== expected) continue;
+        if (!await readsMovedRemote(artifacts, snapshot, source, readers.get(key) ?? [])) return snapshot;
       }
     };
     // If each cluster has its own directory, there can be as many snapshots as clusters, so the last match is tried first.
@@ -237,8 +241,10 @@ function chooseSnapshotName(
   const { name: from, namespace = "" } = source.metadata;
   // Sets of several namespaces can have the same name.
   const owner = namespace === set.metadata.namespace ? "" : `\n${set.metadata.namespace}`;
-  const files = existing.some((r) => r.spec.ref?.commit === commit) ? canonicalJson(getFileSpec(source)) : "";
-  const id = sha256(`${from}\n${commit}${owner}${files}`).slice(0, 10);
+  const rivals = existing.filter((r) => r.spec.ref?.commit === commit);
+  const files = rivals.length > 0 ? canonicalJson(getFileSpec(source)) : "";
+  const replaced = rivals.filter((r) => hasSameFiles(r, source)).map(({ metadata }) => metadata.name).sort().join();
+  const id = sha256(`${from}\n${commit}${owner}${files}${replaced}`).slice(0, 10);
   return truncateName(`${set.metadata.name}-${from}-${id}`, 253);
 }
 

@@ -5,6 +5,7 @@ import {
   HELM_REGISTRIES,
   type HelmRegistry,
   OCI_REGISTRIES,
+  ORIGINAL_REPOSITORY_ANNOTATION,
   type Release,
   RELEASE_SETS,
   RELEASES,
@@ -31,6 +32,7 @@ import { ChartLocations, type Source, type SourceKind } from "./chart_locations.
 import { runRoleController } from "../../common/mod.ts";
 
 const BY_NAMESPACE = "source-by-namespace";
+const BY_ORIGINAL = "source-by-original";
 const RESOURCES: Record<SourceKind, Resource> = {
   GitRepository: GIT_REPOSITORIES,
   HelmRegistry: HELM_REGISTRIES,
@@ -66,6 +68,10 @@ async function fetchDependencies(
   for (const informer of [sources, registries, repositories]) {
     informer.addIndex(BY_NAMESPACE, ({ metadata }) => [metadata.namespace ?? ""]);
   }
+  sources.addIndex(BY_ORIGINAL, ({ metadata }) => {
+    const original = metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
+    return original ? [`${metadata.namespace}/${original}`] : [];
+  });
   const grants = followSourceGrants(ctx, resource);
   const locations = new ChartLocations(releases, kind, grants.mayUse, sets);
   const needs = new MissingDependencyCache(artifacts);
@@ -81,6 +87,7 @@ async function fetchDependencies(
     signal,
     artifactUrl: options.artifactUrl,
     get: (key) => sources.get(key),
+    listSnapshots: (source) => sources.byIndex(BY_ORIGINAL, keyOf(source)),
     listDependencies: (source) =>
       listDependencies(locations.list(source), source.status?.dependencies ?? [], needs, artifacts),
     findOrigin(source, dependency) {

@@ -18,7 +18,12 @@ import {
   withTimeLimit,
 } from "../common/mod.ts";
 import { DependencyCache, type DependencyItem, toDependency } from "./dependency_cache.ts";
-import { describeDependency, isMovingRemote, type MissingDependency } from "../../../shared/render/pipeline/mod.ts";
+import {
+  describeDependency,
+  getDependencyKey,
+  isMovingRemote,
+  type MissingDependency,
+} from "../../../shared/render/pipeline/mod.ts";
 import type { Source } from "./chart_locations.ts";
 import type { DependencySession, Origin } from "./origin.ts";
 import { sortByKey } from "../../common/mod.ts";
@@ -28,6 +33,8 @@ interface DependencyDeps extends Omit<SourceDeps, "client"> {
   logger: Logger;
   reports: Pick<DependencyReports, "report" | "forget">;
   get(key: string): Source | undefined;
+  /** Returns the copies of a GitRepository that ReleaseSets have fixed at a commit. */
+  listSnapshots(source: Source): Source[];
   listDependencies(source: Source): Promise<readonly MissingDependency[]>;
   findOrigin(source: Source, dependency: MissingDependency): Origin;
   enqueue(key: string): void;
@@ -67,7 +74,10 @@ export class DependencyReconciler {
     if (cache?.uid !== uid) this.#caches.set(key, cache = new DependencyCache(uid));
     const stored = source.status?.dependencies ?? [];
     const needs = source.spec.suspend ? stored.map(toDependency) : await this.deps.listDependencies(source);
-    cache.update(needs.slice(0, MAX_DEPENDENCIES), [...this.#listInherited(source), ...stored]);
+    const followed = await this.#listSnapshotRemotes(source);
+    const all = new Map([...needs, ...followed.needs].map((need) => [getDependencyKey(need), need]));
+    const entries = [...followed.entries, ...this.#listInherited(source), ...stored];
+    cache.update([...all.values()].slice(0, MAX_DEPENDENCIES), entries);
     this.#startDueFetches(key, source, cache);
     this.deps.reports.report(source, sortByKey(cache.items).map(([, item]) => item.entry).filter(hasResult));
     const idle = fetchableItems(source, cache).filter((item) => !cache.busy.has(getOriginKey(item)));
@@ -80,6 +90,26 @@ export class DependencyReconciler {
     const original = metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
     const entries = original ? this.deps.get(`${metadata.namespace}/${original}`)?.status?.dependencies : undefined;
     return entries?.filter(isFetched) ?? [];
+  }
+
+  /**
+   * Returns the moving remotes that the snapshots of a repository have fetched for its current files. A fetch request
+   * resolves them again in the repository itself, because a snapshot must keep what its revision was tested with. The set
+   * then replaces the snapshot.
+   */
+  async #listSnapshotRemotes(source: Source): Promise<{ needs: MissingDependency[]; entries: Dependency[] }> {
+    const needs: MissingDependency[] = [];
+    const entries: Dependency[] = [];
+    for (const snapshot of requestedAt(source) && !source.spec.suspend ? this.deps.listSnapshots(source) : []) {
+      const dependencies = snapshot.status?.dependencies ?? [];
+      const moving = dependencies.filter((entry) => isMovingRemote(entry) && isFetched(entry));
+      if (moving.length === 0) continue;
+      const keys = new Set(moving.map(getDependencyKey));
+      const withCurrentFiles = { ...snapshot, status: { ...source.status, dependencies } } as Source;
+      needs.push(...(await this.deps.listDependencies(withCurrentFiles)).filter((d) => keys.has(getDependencyKey(d))));
+      entries.push(...moving);
+    }
+    return { needs, entries: entries.sort((a, b) => (a.lastUpdateTime ?? "").localeCompare(b.lastUpdateTime ?? "")) };
   }
 
   /** Resolves when no fetch is in progress. */

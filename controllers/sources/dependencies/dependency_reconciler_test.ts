@@ -68,6 +68,7 @@ class Harness {
       dependencies: reports,
     });
     return new DependencyReconciler({
+      listSnapshots: () => [],
       artifacts: this.store,
       events,
       clock: this.clock,

@@ -239,3 +239,34 @@ Deno.test("every input of a render reaches only the canary until the next step i
   );
   assert.deepEqual(results.flatMap((result) => result.status === "rejected" ? String(result.reason.stack) : []), []);
 });
+
+Deno.test("a fetch request promotes a remote base that has moved, and the previous revision stays usable", async () => {
+  await using system = await startVirtualSystem({ clusters: ["c1", "c2"] });
+  const { client, repository } = system;
+  const publish = (version: string) => repository.commit({ "base/a.yaml": manifest("web", version) });
+  const requestFetch = (request: string) => {
+    const body = { metadata: { annotations: { [FETCH_REQUESTED_AT]: request } } };
+    return client.patch(GIT_REPOSITORIES, { namespace: NS, name: "apps" }, { type: "merge", body });
+  };
+  await repository.commit({
+    "base/kustomization.yaml": "resources: [a.yaml]",
+    "web/kustomization.yaml": `resources: ["${repository.url}//base?ref=main"]`,
+  });
+  const commit = await publish("one");
+  const fleet = new Fleet(system, "web");
+  // Only the base follows the branch.
+  await fleet.apply(GIT_REPOSITORIES, "apps", { spec: { url: repository.url, ref: { commit } } });
+  await fleet.applySet({ source: gitSource("web") });
+  const first = (await fleet.promote("one", "none")).status!.revision;
+  for (const [version, previous] of [["two", "one"], ["three", "two"]] as const) {
+    await publish(version);
+    await requestFetch(version);
+    await fleet.promote(version, previous, async () => {
+      assert.equal(findCondition((await system.release("web-c2")).status?.conditions, "Applied")?.status, "True");
+      await requestFetch(`${version} again`);
+    });
+  }
+  const path = `/apis/${API_VERSION}/namespaces/${NS}/releasesets/web/pin`;
+  await client.raw({ method: "PUT", path, body: { revision: first, step: 1 } });
+  assert.equal((await fleet.expect("Pinned", "one three")).status!.revisions!.length, 3);
+});
