@@ -17,10 +17,11 @@ import {
   belongsToHookRun,
   hasHookAnnotation,
   hookSettings,
+  RUN_ANNOTATION,
   runsToCompletion,
   wasCreatedAsHook,
 } from "../../../shared/render/pipeline/mod.ts";
-import { formatObjectRef, hookId, hookObject, recordedHooks } from "../../../shared/status/inventory/mod.ts";
+import { formatObjectRef, hookObject, recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import type { StartProblem } from "../caches/hook_cache.ts";
 import { hasRunningContainer } from "./active.ts";
 import { HOOK_RENDER_ANNOTATION, type HookContext, hookKey } from "./context.ts";
@@ -62,9 +63,8 @@ export async function removePredecessor(ctx: HookContext, hook: RenderHook): Pro
   if (runsToCompletion && await isStillRunning(ctx, found)) {
     return { cause: "Queued", message: `waits for ${name} of an earlier run, which is still running` };
   }
-  if (runsToCompletion && hasUnrecordedSuccess(ctx, hook, found)) {
-    return { cause: "Queued", message: `waits for the health role to record that ${name} has succeeded` };
-  }
+  // As after a restore, the apply makes the result count for this run.
+  if (runsToCompletion && hasUnrecordedSuccess(ctx, hook, found)) return undefined;
   if (!runsToCompletion && !await shouldRecreate(ctx, hook, found)) return undefined;
   const denial = await deleteLive(ctx, found, { manifest: object, foreground: runsToCompletion }).catch((error) => {
     if (!hasReason(error, "Forbidden")) throw error;
@@ -108,10 +108,8 @@ async function isStillRunning(ctx: HookContext, { live }: LiveObject): Promise<b
  */
 function hasUnrecordedSuccess(ctx: HookContext, hook: RenderHook, { live }: LiveObject): boolean {
   const { renderRef, startedAt, now } = ctx.operation;
-  const record = recordedHooks(ctx.inventory()).find((record) => hookId(record) === hookId(hook));
-  if (!record?.startedAt || finishTime(record) || record.state === "Unknown") return false;
-  const isOfOperation = record.renderRef === renderRef && Date.parse(record.run ?? "") >= startedAt;
-  if (!isOfOperation || !belongsToHookRun(live, record)) return false;
+  const { [HOOK_RENDER_ANNOTATION]: render, [RUN_ANNOTATION]: run = "" } = live.metadata.annotations ?? {};
+  if (!(render === renderRef && Date.parse(run) >= startedAt && wasCreatedAsHook(live, hook.phase))) return false;
   if (live.kind === "Pod") return isObject(live.status) && live.status.phase === "Succeeded";
   return assess(live, { now }).state === "Healthy";
 }

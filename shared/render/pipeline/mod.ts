@@ -50,6 +50,7 @@ export {
   isHook,
   isSyncHook,
   type RolloutAction,
+  RUN_ANNOTATION,
   runsToCompletion,
   selectManagedObjects,
   wasCreatedAsHook,

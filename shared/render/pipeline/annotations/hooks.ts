@@ -239,7 +239,7 @@ export function runsToCompletion({ group, kind }: { group?: string | undefined; 
 }
 
 /** On a live hook object: the start time of the rollout or uninstall that created it. */
-const RUN_ANNOTATION = `${HOOK_ANNOTATION}-run`;
+export const RUN_ANNOTATION = `${HOOK_ANNOTATION}-run`;
 
 type HookRun = Pick<HookRecord, "phase" | "run">;
 
