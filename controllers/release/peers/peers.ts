@@ -20,12 +20,14 @@ import { type Followed, isSameSource, listFollowed, readHead, type SetOrder } fr
 import {
   activeRender,
   getRestoreState,
+  listGenerators,
   listImageUses,
   listSourceUses,
   type Release,
   type ReleaseInventory,
 } from "../../../shared/api/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
+import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { managedEntries, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
@@ -68,7 +70,7 @@ export interface Peer {
 const MAX_TRACKED_PEERS = 16;
 
 interface PeerDeps {
-  releases: Pick<Informer<Release>, "byIndex">;
+  releases: Pick<Informer<Release>, "byIndex" | "get">;
   inventories: Pick<Informer<ReleaseInventory>, "get">;
   writeCache: WriteThroughCache;
   sources: SourceDeps;
@@ -139,10 +141,20 @@ export class PeerReleases {
     return revision !== undefined && revision !== release.status?.attemptedRevision;
   }
 
-  /** Whether a Release that has not rendered its source waits only for Convoy's own work: a reconcile or a fetch. */
-  isInBacklog(release: Release): boolean {
+  /** Whether a Release that has not rendered its source waits only for Convoy's own work: a reconcile or a fetch, also of its parent or a generator. */
+  isInBacklog(release: Release, seen: Set<Release> = new Set()): boolean {
+    seen.add(release);
     const applied = findCondition(release.status?.conditions, "Applied");
     if (!applied || !isCurrent(applied, release)) return true;
+    if (applied.reason === "WaitingForDependency" && !release.status?.next) {
+      const { releases } = this.deps;
+      const parent = getOwner(release)?.release;
+      // A parent in another shard is not cached, so it is not known to be idle.
+      return [...parent ? [releases.get(parent)] : [], ...listGenerators(releases, release)].some((other) =>
+        !other || (!seen.has(other) && !other.spec.suspend &&
+          (this.isInBacklog(other, seen) || (!other.spec.pin && this.hasUnattemptedRevision(other))))
+      );
+    }
     const uses = [...listSourceUses(release), ...listImageUses(release)];
     const isSuspended = uses.some((use) => getSourceObject(this.deps.sources, use)?.spec.suspend);
     return applied.reason === "Progressing" && !isSuspended;

@@ -23,7 +23,7 @@ export async function readPeers(client: KubeClient, release: Release): Promise<P
   });
   const none = { get: () => undefined };
   return new PeerReleases({
-    releases: { byIndex: () => releases },
+    releases: { byIndex: () => releases, get: (key) => items.find((other) => keyOf(other) === key) },
     inventories,
     writeCache: new WriteThroughCache(),
     sources: { repositories: none, registries: { HelmRegistry: none, OCIRegistry: none } },

@@ -38,14 +38,17 @@ export function waitForSuccessors(
   const unrendered = others.filter(isUnrendered).map((peer) => peer.release);
   const isCopy = (other: Release) => equalJson([spec.source, spec.render], [other.spec.source, other.spec.render]);
   const certain = unrendered.filter((other) => isSameHelmRelease(release, other) || isCopy(other)).map(keyOf);
-  // Other peers may be unrelated to this Release, so the wait for them times out, unless only a busy machine delays
-  // them. The timeout counts from the first check, so that downtime of the controller cannot use it up.
-  if (!hookCache.successorWait || hookCache.successorWait.generation !== generation) {
+  const unsure = unrendered.filter((other) =>
+    conditionStatus(other.status ?? {}, "Applied") !== "False" && !isInOtherEnvironment(other, release)
+  );
+  // These may be unrelated to this Release, so the wait for them times out. Neither a busy machine nor downtime of the
+  // controller uses the timeout up.
+  const isBusy = unsure.some((other) => peers.isInBacklog(other));
+  if (isBusy || !hookCache.successorWait || hookCache.successorWait.generation !== generation) {
     hookCache.successorWait = { generation, since: now };
   }
   const isOverdue = now - hookCache.successorWait.since >= HANDOVER_TIMEOUT_MS;
-  const possible = unrendered.filter(({ status = {} }) => conditionStatus(status, "Applied") !== "False")
-    .filter((other) => !isInOtherEnvironment(other, release) && (!isOverdue || peers.isInBacklog(other))).map(keyOf);
+  const possible = isOverdue ? [] : unsure.map(keyOf);
   const names = [...new Set([...certain, ...possible, ...(hasHooks ? findPendingPeers(ctx) : [])])];
   if (names.length === 0) return undefined;
   const hint =

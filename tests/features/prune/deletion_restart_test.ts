@@ -94,3 +94,32 @@ Deno.test("a new Release whose source is suspended does not block an uninstall",
   assert.deepEqual((await releases(simulation)).map(({ metadata }) => metadata.name), ["store"]);
   await assert.rejects(simulation.targetClient.get(CONFIG_MAPS, { namespace: "apps", name: "cfg" }), /not found/);
 });
+
+for (const suspend of [false, true]) {
+  const title = suspend ? "does not wait for a suspended" : "waits for a slow";
+  Deno.test(`an uninstall ${title} Release that generates the values of a possible successor`, async () => {
+    await using simulation = await Simulation.start();
+    await install(simulation);
+    const object = (kind: string, name: string, spec: object) => ({
+      apiVersion: API_VERSION,
+      kind,
+      metadata: { name, namespace: NS },
+      spec,
+    });
+    const generate = (repository: string) =>
+      simulation.apply(RELEASES, object("Release", "base", { ...SPEC, source: { git: { repository, path: "base" } } }));
+    await simulation.push({ ...FILES, "base/cfg.yaml": configMap("base", {}) });
+    await generate("apps");
+    await simulation.runUntilIdle(IDLE_MS);
+    const url = "https://example.test/slow.git";
+    await simulation.apply(GIT_REPOSITORIES, object("GitRepository", "slow", { url, suspend }));
+    await generate("slow");
+    const valuesFrom = [{ kind: "ConfigMap", name: "values", clusterNamespace: "apps", generatedBy: "base" }];
+    await simulation.apply(RELEASES, object("Release", "store", { ...SPEC, render: { helm: { valuesFrom } } }));
+    await simulation.deleteRelease();
+    await simulation.runFor(600_000);
+    const { items } = await simulation.targetClient.list(CONFIG_MAPS, { namespace: "apps" });
+    assert.equal(condition((await releases(simulation)).at(-1)!, "Applied")?.reason, "WaitingForDependency");
+    assert.equal(items.some(({ metadata }) => metadata.name === "cfg"), !suspend);
+  });
+}
