@@ -156,7 +156,7 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
 rules:
   - apiGroups: [convoy.kumodo.io]
-    resources: [releases, releaseinventories, renders, healthrules, grants, clusters]
+    resources: [releases, releasesets, releaseinventories, renders, healthrules, grants, clusters]
     verbs: [get, list, watch]
   - apiGroups: [convoy.kumodo.io]
     resources: [releases/status, releaseinventories]

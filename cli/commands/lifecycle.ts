@@ -15,6 +15,7 @@ import { rollBackSets } from "./set/pin.ts";
 import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../set/selection.ts";
 import { runTargetAction } from "../common/target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions, type Target } from "../common/targets.ts";
+import { checkHealth } from "../wait/health.ts";
 import { poll, type Progress, ReleaseDeletedError, rereadRelease } from "../wait/poll.ts";
 import { createWaveReporter } from "../wait/waves.ts";
 import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from "./change.ts";
@@ -251,7 +252,11 @@ function evaluateAction(requested: Release, current: Release): Progress<Release>
     return { failed: `${title} was canceled: spec.desiredState has changed` };
   }
   const condition = current.status?.lifecycle?.id === id ? getLifecycleCondition(current) : undefined;
-  if (condition?.status === "True") return { done: current };
+  if (condition?.status === "True") {
+    // Pods that had crashed are healthy only after they have stayed up, so this waits until the timeout.
+    const unhealthy = action === "Suspend" || action === "Retire" ? undefined : checkHealth(current);
+    return unhealthy ? { pending: unhealthy.pending } : { done: current };
+  }
   if (condition?.status === "False") return { failed: `release "${name}": ${condition.message}` };
   const pending = condition?.message ?? "the controller has not started the action";
   const { reason, message } = readReleaseState(current).conditions.Applied.current ?? {};

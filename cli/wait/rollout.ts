@@ -21,12 +21,15 @@ import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { readImageRegistries } from "../common/read_source.ts";
 import { listChildren } from "./children.ts";
 import { checkGenerators } from "./generators.ts";
+import { checkHealth } from "./health.ts";
 import { checkImages } from "./images.ts";
 import { poll, type PollOptions, type Progress, rereadRelease } from "./poll.ts";
 import { readSourceState, type SourceState } from "./source_state.ts";
 import { readWarnings } from "./warnings.ts";
 import { createWaveReporter } from "./waves.ts";
 
+/** The time that the health loop gets to notice that a sync has undone manual changes, which starts no rollout. */
+const REASSESS_MS = 2_000;
 const NO_FETCH_HINT = "or use --no-fetch to reapply the current revision";
 
 export interface Expectation {
@@ -55,7 +58,9 @@ export function waitForRollout(
   },
 ): Promise<Release> {
   const reportWaves = options.report && createWaveReporter(options.report);
+  const undoesDrift = options.isSynced && findCondition(release.status?.conditions, "InSync")?.status === "False";
   let wasAttempted = false;
+  let rolledOutAt: number | undefined;
   return poll(async (signal) => {
     // The source is read first, so the Release's status is never older than what it is compared with.
     const { generation } = release.metadata;
@@ -67,6 +72,12 @@ export function waitForRollout(
     const children: Release[] = [];
     const result = options.evaluateFirst?.(release) ?? await evaluate(source, children, signal);
     if ("done" in result) {
+      const unhealthy = [release, ...children].map(checkHealth).find(Boolean);
+      if (unhealthy) return unhealthy;
+      rolledOutAt ??= options.clock.monotonic();
+      if (undoesDrift && options.clock.monotonic() - rolledOutAt < REASSESS_MS) {
+        return { pending: "the health of the corrected objects is being assessed" };
+      }
       const subject = options.isSetMember ? `Release ${keyOf(release)}: ` : "";
       for (const text of [source?.pauseWarning, ...stale, ...await readWarnings(client, release, children, signal)]) {
         if (text) options.report?.(`warning: ${subject}${text}`);

@@ -21,6 +21,7 @@ import { currentArtifact } from "./desired/candidates.ts";
 import { awaitsInformers, isUnchecked } from "./gates/restore.ts";
 import { withoutStaleDrift } from "./stale_results.ts";
 import { bindApproval } from "./status/approval.ts";
+import { recordEarlyCrash } from "./status/early_crash.ts";
 import { computeFreeze } from "./status/freeze.ts";
 import { addRelatedRequests } from "./status/related_requests.ts";
 import { checkGrants } from "./preconditions.ts";
@@ -71,6 +72,12 @@ export async function load(
   };
   const ctx = { ...current, status: recordRequests(current) };
   if (release.metadata.deletionTimestamp) return ctx;
+  const crashed = recordEarlyCrash(ctx);
+  if (crashed) {
+    ctx.status = crashed;
+    // OnFailure hooks need the Render, which is not loaded while it is settled.
+    ctx.applyCache.settled = undefined;
+  }
   ctx.status = await addMissingVersions(ctx, ctx.status);
   ctx.status = addRelatedRequests(ctx);
   if (deps.shard) await membershipWriter.recordCluster({ writer, release, inventory: readInventory() });

@@ -32,7 +32,8 @@ import type { EntryHealth } from "./condition.ts";
 /** The polling interval for an object that is not in the watch cache, and may therefore change without an event. */
 const UNWATCHED_POLL_MS = 30_000;
 
-interface EntryResult extends EntryHealth, Pick<ManagedEntry, "cause" | "lastHealthy" | "hasOutdatedPods"> {
+export interface EntryResult
+  extends EntryHealth, Pick<ManagedEntry, "cause" | "lastHealthy" | "hasOutdatedPods" | "pods" | "recovery"> {
   assessedRenderRef: string | undefined;
   /** Names the rule that assessed the object, if one did. */
   ruleSuffix?: string | undefined;
@@ -213,6 +214,7 @@ export async function markExcluded(
       message,
       isUnverified: undefined,
       hasOutdatedPods: undefined,
+      pods: undefined,
       ruleSuffix: "",
       current: true,
       assessedRenderRef: entry.renderRef,

@@ -4,6 +4,7 @@ import type { ObservedVersion } from "../../shared/cluster/health/mod.ts";
 import { isOlder, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { ReleaseCache } from "../live/mod.ts";
 import { HealthSpans } from "./health_spans.ts";
+import type { PodTracker } from "./pods/tracker.ts";
 
 interface EntryCache {
   /** The latest Render for which the object is known to have been read after the apply. */
@@ -26,6 +27,7 @@ interface EntryCache {
    * the operator has reacted to a spec change.
    */
   version?: ObservedVersion | undefined;
+  pods?: PodTracker;
 }
 
 export class HealthCache extends ReleaseCache {

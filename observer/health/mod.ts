@@ -1,11 +1,19 @@
 /** The `health` role, which assesses the health of live objects and hooks. @module */
-import { HEALTH_RULES, type HealthRuleObject } from "../../shared/api/mod.ts";
+import {
+  HEALTH_RULES,
+  type HealthRuleObject,
+  type Release,
+  RELEASE_SETS,
+  RELEASES,
+  type ReleaseSet,
+} from "../../shared/api/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
 import { wasCreatedAsHook } from "../../shared/render/pipeline/mod.ts";
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
 import { runObserverLoop } from "../live/mod.ts";
 import { watchHealthRules } from "./custom_rules.ts";
 import { hasFinished } from "./hooks.ts";
+import { watchSoaks } from "./pods/soaks.ts";
 import { HealthObserver } from "./reconcile.ts";
 import { reconnectWhenReachable } from "./reconnect.ts";
 import type { HealthCache } from "./cache.ts";
@@ -14,14 +22,21 @@ export const healthRole: Role = { name: "health", group: "observer", shardable: 
 
 async function run(ctx: RoleContext): Promise<void> {
   const healthRules = ctx.informers.for<HealthRuleObject>(HEALTH_RULES);
+  const sets = ctx.informers.for<ReleaseSet>(RELEASE_SETS);
   let observer: HealthObserver | undefined;
   const stopReconnecting = reconnectWhenReachable(ctx);
   await runObserverLoop(ctx, {
     name: "health",
     debounceMs: 100,
     waitForInformers: [healthRules],
-    addSource: (inventories, enqueue) => watchHealthRules(healthRules, inventories, enqueue),
-    createObserver: (deps) => observer = new HealthObserver({ ...deps, healthRules }),
+    addSource(inventories, enqueue) {
+      const stops = [
+        watchHealthRules(healthRules, inventories, enqueue),
+        watchSoaks(sets, ctx.informers.for<Release>(RELEASES), enqueue),
+      ];
+      return () => stops.forEach((stop) => stop());
+    },
+    createObserver: (deps) => observer = new HealthObserver({ ...deps, healthRules, sets }),
     onChange({ release, entry, object, old }, cache: HealthCache | undefined) {
       if (object) observer?.causes.observe(release, entry, object);
       // Forget a cached NotFound, because the object exists now. A lookup would not always notice: under a Grant, the

@@ -1,6 +1,6 @@
 /** The health loop's part of a reconcile. @module */
 import { endWithRule } from "../../shared/cluster/health/mod.ts";
-import type { HealthRuleObject, Release, ReleaseInventory } from "../../shared/api/mod.ts";
+import type { HealthRuleObject, Release, ReleaseInventory, ReleaseSet } from "../../shared/api/mod.ts";
 import type { Informer, KubeClient } from "../../shared/kube/client/mod.ts";
 import {
   type AssessedEntry,
@@ -28,11 +28,13 @@ import { loadRules } from "./custom_rules.ts";
 import { Causes } from "./causes/causes.ts";
 import { confirmWatched } from "./confirm_watched.ts";
 import { confirmEntries, findUnconfirmedEntries } from "./observe.ts";
+import { addPodFacts } from "./pods/add_pod_facts.ts";
+import { findRecovery } from "./recovery.ts";
 import { createHealthRedactor, redactResults } from "./redact_results.ts";
 import { StorageClasses } from "./storage_classes.ts";
 import { computeHealthyCondition, findAssessedRender, summarizeHealth } from "./condition.ts";
 
-type HealthDeps = ObserverDeps & { healthRules: Informer<HealthRuleObject> };
+type HealthDeps = ObserverDeps & { healthRules: Informer<HealthRuleObject>; sets: Informer<ReleaseSet> };
 type HealthResults = InventoryHealth & { hooks: HookHealth[]; target?: Target };
 
 /** Assesses the objects and hooks of Releases, and computes `Healthy`. */
@@ -87,6 +89,7 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
     const redact = createHealthRedactor(this.#deps, release);
     await this.causes.explain(release, inventory, results, redact);
     await redactResults(results, inventory, redact);
+    for (const result of results.entries) result.recovery = findRecovery(release, result, clock.now());
     const settleMs = settleDelay(results.entries, cache, clock.monotonic());
     if (settleMs > 0) return settleMs;
     const verdict = computeHealthyCondition(release, results.entries);
@@ -154,6 +157,9 @@ export class HealthObserver implements Observer<HealthCache, HealthResults> {
     if (!classes) this.#classes.set(shared, classes = new StorageClasses(shared, clock));
     const rules = await loadRules(this.#deps.client, this.#deps.healthRules, release, managed, cache);
     const results = await assessEntries(release, managed, view, cache, classes, rules, clock, signal);
+    if (!results.pending) {
+      await addPodFacts({ release, sets: this.#deps.sets, target: view.target, rules, cache, clock, signal }, results);
+    }
     await markExcluded(this.#deps.writer.client, release, view, results);
     for (const entry of results.entries) this.#assessmentCounter.inc({ state: entry.state ?? "Unknown" });
     return { ...results, target: view.target, hooks: await assessHooks(hooks, view, cache, clock, signal) };
@@ -180,16 +186,27 @@ function evictReplacedRender(client: KubeClient, { metadata, status }: Release, 
 /** Converts results to inventory entries, omitting objects that have never been assessed. */
 function toInventoryEntries(entries: InventoryHealth["entries"]): AssessedEntry[] {
   return entries.flatMap((assessed) => {
-    const { entry, assessedRenderRef, cause, hasOutdatedPods, lastHealthy = entry.lastHealthy } = assessed;
+    const { entry, assessedRenderRef, cause, hasOutdatedPods, pods, recovery, lastHealthy = entry.lastHealthy } =
+      assessed;
     // After a Job's TTL has expired, the inventory is the only record of its completion. An outage must not erase it.
     const { state, message } = assessed.state === "Unknown" && isCompletedJob(entry) ? entry : assessed;
     if (state === undefined || assessedRenderRef === undefined) return [];
     const detail = message ? { message: endWithRule(message, assessed.ruleSuffix) } : {};
-    return [{ ...entryKey(entry), state, ...detail, cause, lastHealthy, hasOutdatedPods, assessedRenderRef }];
+    return [{
+      ...entryKey(entry),
+      state,
+      ...detail,
+      cause,
+      lastHealthy,
+      hasOutdatedPods,
+      pods,
+      recovery,
+      assessedRenderRef,
+    }];
   });
 }
 
 function toUnknownResult(entry: ManagedEntry, message: string): InventoryHealth["entries"][number] {
-  const { cause, assessedRenderRef } = entry;
-  return { entry, state: "Unknown", message, cause, current: false, assessedRenderRef };
+  const { cause, pods, recovery, assessedRenderRef } = entry;
+  return { entry, state: "Unknown", message, cause, pods, recovery, current: false, assessedRenderRef };
 }

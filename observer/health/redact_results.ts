@@ -38,6 +38,17 @@ export async function redactResults(
   inventory: ReleaseInventory | undefined,
   redact: RedactFor,
 ): Promise<void> {
+  for (const result of entries) {
+    for (const field of ["fault", "unknown"] as const) {
+      const text = result.pods?.[field];
+      if (text) {
+        result.pods = {
+          ...result.pods!,
+          [field]: await redact(result.assessedRenderRef ?? result.entry.renderRef, text),
+        };
+      }
+    }
+  }
   const hookRenders = new Map(recordedHooks(inventory).map((hook) => [hookId(hook), hook.renderRef]));
   const subjects = [
     ...entries.map((result) => ({ result, renderRef: result.assessedRenderRef ?? result.entry.renderRef })),

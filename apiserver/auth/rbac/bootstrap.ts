@@ -127,7 +127,7 @@ const CONTROLLER_MANAGER: JsonObject[] = [
 ];
 
 const OBSERVER: JsonObject[] = [
-  convoy(["releases", "releaseinventories", "renders", "clusters", "healthrules", "grants"], READ),
+  convoy(["releases", "releasesets", "releaseinventories", "renders", "clusters", "healthrules", "grants"], READ),
   convoy(["releases/status"], ["get", "patch"]),
   // The create verb is withheld so that a late apply cannot recreate a deleted inventory.
   convoy(["releaseinventories"], ["patch"]),

@@ -34,6 +34,8 @@ export interface Rollout {
   deadlineAt: number;
   /** Whether the rollout has completed. Later crashes do not count against the progress deadline. */
   complete: boolean;
+  /** The pods that have exited or were deleted since then, by name. A deleted one is down once it has been recreated. */
+  disrupted?: Map<string, "Deleted" | "Down">;
 }
 
 /** Returns the state for kinds that have no pod template to track and only wait until `readyAt`. */

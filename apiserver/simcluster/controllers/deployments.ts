@@ -4,6 +4,7 @@ import type { Rollout, SimContext, SimController } from "./contract.ts";
 import {
   buildCondition,
   childMeta,
+  countReady,
   getControllerRef,
   getGeneration,
   getItems,
@@ -61,7 +62,13 @@ function deploymentStatus(object: JsonObject, rollout: Rollout, now: number): Js
   // The old pods keep serving during an update.
   const old = !ready && !rollout.allPodsCrash && rollout.stableHash !== "" && rollout.stableHash !== rollout.hash;
   const scaling = !ready && !rollout.crash && rollout.stableHash === rollout.hash;
-  const available = ready || old ? replicas : scaling ? Math.min(getNumber(before, "availableReplicas"), replicas) : 0;
+  const available = ready
+    ? countReady(rollout)
+    : old
+    ? replicas
+    : scaling
+    ? Math.min(getNumber(before, "availableReplicas"), replicas)
+    : 0;
   const isAvailable = available >= replicas && (ready || old || replicas === 0);
   const updated = old ? Math.min(1, replicas) : replicas;
   const status: JsonObject = { observedGeneration: getGeneration(object) };

@@ -1,6 +1,7 @@
 /** Field accessors and rollout tracking shared by the simulated controllers. @module */
 import { canonicalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import { readBehavior } from "./behavior.ts";
 import type { Rollout, SimContext } from "./contract.ts";
 import { setCondition } from "../../../shared/kube/controller/mod.ts";
 import { objectItems } from "../../generic/mod.ts";
@@ -125,6 +126,7 @@ export function trackRollout(
   ctx: SimContext,
 ): Rollout {
   const { now, delays } = ctx;
+  const startMs = readBehavior(getObject(template, "spec")).startMs ?? delays.ready;
   const uid = getUid(object);
   const hash = hashSuffix(template);
   // A workload without replicas has no pods that could crash.
@@ -141,14 +143,15 @@ export function trackRollout(
     replicas,
     crash,
     allPodsCrash,
-    readyAt: settled ? now : now + delays.ready,
+    readyAt: settled ? now : now + startMs,
     deadlineAt,
     complete: settled,
   };
   if (rollout.hash !== hash) {
-    Object.assign(rollout, { hash, complete: false, readyAt: now + delays.ready, deadlineAt });
-  } else if (replicas > rollout.replicas) rollout.readyAt = now + delays.ready;
-  if (rollout.crash && !crash) rollout.readyAt = now + delays.ready;
+    delete rollout.disrupted;
+    Object.assign(rollout, { hash, complete: false, readyAt: now + startMs, deadlineAt });
+  } else if (replicas > rollout.replicas) rollout.readyAt = now + startMs;
+  if (rollout.crash && !crash) rollout.readyAt = now + startMs;
   if (replicas === 0 && !crash) rollout.readyAt = now;
   rollout.replicas = replicas;
   rollout.crash = crash;
@@ -159,6 +162,11 @@ export function trackRollout(
   }
   ctx.rollouts.set(uid, rollout);
   return rollout;
+}
+
+/** Counts the ready pods of a rollout that has become ready. */
+export function countReady({ replicas, disrupted }: Rollout): number {
+  return Math.max(0, replicas - [...disrupted?.values() ?? []].filter((state) => state === "Down").length);
 }
 
 /** Returns the ms until the rollout becomes ready or exceeds its deadline, or undefined if neither is pending. */

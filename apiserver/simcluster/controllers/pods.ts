@@ -1,6 +1,7 @@
 /** Simulates the scheduler and the kubelet. @module */
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import { type Behavior, readBehavior } from "./behavior.ts";
 import type { SimContext, SimController } from "./contract.ts";
 import {
   buildCondition,
@@ -41,7 +42,8 @@ export const pods: SimController = {
       (owner !== undefined && ctx.faults.crashes(owner.kind, getNamespace(object), owner.name)) ||
       ctx.faults.crashes("Pod", getNamespace(object), getName(object));
     const created = Date.parse(getString(getObject(object, "metadata"), "creationTimestamp"));
-    const readyAt = created + ctx.delays.ready;
+    const { startMs = ctx.delays.ready, cycle } = readBehavior(spec);
+    const readyAt = created + startMs;
     const writeState = (state: PodState) => ctx.store.writeStatus(RESOURCES.Pod, object, podStatus(object, state, ctx));
     if (crash) {
       await writeState(hasBrokenImage({ spec }) ? "pull" : "crash");
@@ -54,12 +56,15 @@ export const pods: SimController = {
       await writeState(ctx.now >= endsAt ? "done" : "ready");
       return ctx.now >= endsAt ? undefined : endsAt - ctx.now;
     }
+    if (cycle && ctx.now >= readyAt) return await runCycle(object, owner, cycle, readyAt, ctx);
+    reportToWorkload(object, owner, ctx.now >= readyAt ? "ready" : "starting", ctx);
     const wasReady = isReady(object);
     await writeState(ctx.now >= readyAt ? "ready" : "starting");
     if (wasReady !== (ctx.now >= readyAt)) await enqueueBudgets(object, ctx);
     return ctx.now >= readyAt ? undefined : readyAt - ctx.now;
   },
   async onDelete(object, ctx) {
+    reportToWorkload(object, await findWorkload(object, ctx), "deleted", ctx);
     await ctx.store.remove(RESOURCES.Event, getNamespace(object), getEventName(object));
     for (const claim of getClaimNames(object)) {
       ctx.enqueue(RESOURCES.PersistentVolumeClaim, getNamespace(object), claim);
@@ -69,6 +74,50 @@ export const pods: SimController = {
     if (resource) ctx.enqueue(resource, getNamespace(object), owner.name);
   },
 };
+
+type Owner = ReturnType<typeof getControllerRef>;
+
+/** Writes the status of a pod whose containers keep exiting. Returns the ms until its next change. */
+async function runCycle(
+  pod: JsonObject,
+  owner: Owner,
+  { upMs, downMs }: NonNullable<Behavior["cycle"]>,
+  readyAt: number,
+  ctx: SimContext,
+): Promise<number> {
+  const period = upMs + downMs;
+  const restartCount = Math.floor((ctx.now - readyAt) / period);
+  const startedAt = readyAt + restartCount * period;
+  const isUp = ctx.now < startedAt + upMs;
+  const lastStart = isUp ? startedAt - period : startedAt;
+  const terminated = {
+    ...downMs > 0 ? { exitCode: 1, reason: "Error" } : { exitCode: 137, reason: "OOMKilled" },
+    startedAt: rfc3339(lastStart),
+    finishedAt: rfc3339(lastStart + upMs),
+  };
+  const status = podStatus(pod, isUp ? "ready" : "crash", ctx);
+  for (const container of getItems(status, "containerStatuses")) {
+    Object.assign(container, { restartCount, lastState: lastStart < readyAt ? {} : { terminated } });
+    if (isUp) container["state"] = { running: { startedAt: rfc3339(startedAt) } };
+  }
+  await ctx.store.writeStatus(RESOURCES.Pod, pod, status);
+  reportToWorkload(pod, owner, isUp ? "ready" : "crash", ctx);
+  return startedAt + (isUp ? upMs : period) - ctx.now;
+}
+
+/** Lets the status of a workload that has been rolled out show the exit or the replacement of one pod. */
+function reportToWorkload(pod: JsonObject, owner: Owner, state: PodState | "deleted", ctx: SimContext): void {
+  const rollout = owner && ctx.rollouts.get(owner.uid);
+  const resource = owner && OWNERS[owner.kind];
+  if (!rollout?.complete || !resource) return;
+  const disrupted = rollout.disrupted ??= new Map();
+  const name = getName(pod);
+  const before = disrupted.get(name);
+  if (state === "ready") disrupted.delete(name);
+  else if (state === "deleted") disrupted.set(name, "Deleted");
+  else if (state === "crash" || before) disrupted.set(name, "Down");
+  if ((before === "Down") !== (disrupted.get(name) === "Down")) ctx.enqueue(resource, getNamespace(pod), owner.name);
+}
 
 export const isReady = (pod: JsonObject) =>
   getItems(getObject(pod, "status"), "conditions").some((c) => c["type"] === "Ready" && c["status"] === "True");
@@ -104,6 +153,7 @@ async function enqueueBudgets(pod: JsonObject, ctx: SimContext): Promise<void> {
 }
 
 const OWNERS: Record<string, typeof RESOURCES[keyof typeof RESOURCES] | undefined> = {
+  Deployment: RESOURCES.Deployment,
   ReplicaSet: RESOURCES.ReplicaSet,
   ReplicationController: RESOURCES.ReplicationController,
   StatefulSet: RESOURCES.StatefulSet,
@@ -112,7 +162,7 @@ const OWNERS: Record<string, typeof RESOURCES[keyof typeof RESOURCES] | undefine
 };
 
 /** Returns the top-level workload of a pod, following a ReplicaSet to its Deployment. */
-async function findWorkload(pod: JsonObject, ctx: SimContext): Promise<{ kind: string; name: string } | undefined> {
+async function findWorkload(pod: JsonObject, ctx: SimContext): Promise<Owner> {
   const owner = getControllerRef(pod);
   if (owner?.kind !== "ReplicaSet") return owner;
   const set = await ctx.store.get(RESOURCES.ReplicaSet, getNamespace(pod), owner.name);
@@ -138,6 +188,7 @@ function podStatus(object: JsonObject, state: PodState, ctx: SimContext): JsonOb
   const containers = getItems(getObject(object, "spec"), "containers").map((c) => {
     const previous = getItems(before, "containerStatuses").find((s) => getString(s, "name") === getString(c, "name")) ??
       {};
+    const crashedAt = getString(getObject(previous, "lastState", "terminated"), "finishedAt") || rfc3339(ctx.now);
     return {
       name: getString(c, "name"),
       image: getString(c, "image"),
@@ -147,7 +198,7 @@ function podStatus(object: JsonObject, state: PodState, ctx: SimContext): JsonOb
       restartCount: state === "crash" ? 3 : Number(previous["restartCount"] ?? 0),
       state: buildContainerState(state, getObject(previous, "state"), rfc3339(ctx.now)),
       lastState: state === "crash"
-        ? { terminated: { exitCode: 1, reason: "Error", startedAt: started, finishedAt: started } }
+        ? { terminated: { exitCode: 1, reason: "Error", startedAt: started, finishedAt: crashedAt } }
         : {},
     };
   });

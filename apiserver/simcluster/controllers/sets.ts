@@ -2,6 +2,7 @@
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import type { Rollout, SimContext, SimController } from "./contract.ts";
 import {
+  countReady,
   getControllerRef,
   getGeneration,
   getItems,
@@ -56,7 +57,7 @@ export const statefulSets: SimController = {
     const updated = ready || isNew ? toUpdate : 0;
     const done = ready && updated === replicas;
     const ordinals = Math.min(getNumber(before, "readyReplicas"), replicas);
-    const readyReplicas = ready ? replicas : countServingPods(rollout, replicas, ordinals);
+    const readyReplicas = ready ? countReady(rollout) : countServingPods(rollout, replicas, ordinals);
     const current = done ? update : previous;
     const status: JsonObject = {
       observedGeneration: getGeneration(object),
@@ -74,10 +75,23 @@ export const statefulSets: SimController = {
       collisionCount: 0,
     };
     await ctx.store.writeStatus(RESOURCES.StatefulSet, object, status);
+    if (ctx.children && !rollout.crash && !isOnDelete) await removeOutdatedPods(object, update, ctx, partition);
     if (ctx.children) await syncOrdinals(object, template, replicas, update, ctx);
     return requeueDelay({ ...rollout, deadlineAt: 0 }, ctx.now);
   },
 };
+
+/** Deletes the pods of other revisions, except those with an ordinal below the partition. */
+async function removeOutdatedPods(owner: JsonObject, revision: string, ctx: SimContext, partition = 0): Promise<void> {
+  for (const pod of await ctx.store.list(RESOURCES.Pod, getNamespace(owner))) {
+    const labels = getObject(pod, "metadata", "labels");
+    const isOutdated = getControllerRef(pod)?.uid === getUid(owner) &&
+      (labels["controller-revision-hash"] ?? revision) !== revision;
+    if (isOutdated && Number(labels["apps.kubernetes.io/pod-index"] ?? 0) >= partition) {
+      await ctx.store.remove(RESOURCES.Pod, getNamespace(pod), getName(pod));
+    }
+  }
+}
 
 async function syncOrdinals(
   object: JsonObject,
@@ -133,7 +147,7 @@ export const daemonSets: SimController = {
     const rollout = trackRollout(object, template, desired, isSettled(object, desired, "numberReady"), ctx);
     const ready = !rollout.crash && ctx.now >= rollout.readyAt;
     const available = ready
-      ? desired
+      ? countReady(rollout)
       : countServingPods(rollout, desired, getNumber(getObject(object, "status"), "numberReady"));
     await ctx.store.writeStatus(RESOURCES.DaemonSet, object, {
       currentNumberScheduled: desired,
@@ -147,7 +161,10 @@ export const daemonSets: SimController = {
     });
     if (ctx.children) {
       const names = nodes.map((n) => `${getName(object)}-${hashSuffix([getUid(object), getName(n)], 5)}`);
+      const isOnDelete = getString(getObject(spec, "updateStrategy"), "type") === "OnDelete";
+      if (!rollout.crash && !isOnDelete) await removeOutdatedPods(object, rollout.hash, ctx);
       await syncPods(object, template, names, ctx, (pod, name) => {
+        getObject(pod, "metadata", "labels")["controller-revision-hash"] = rollout.hash;
         getObject(pod, "spec")["nodeName"] = getName(nodes[names.indexOf(name)]!);
       });
     }
@@ -166,7 +183,7 @@ function createReplicaController(resource: SimController["resource"]): SimContro
       const owner = getControllerRef(object);
       const crash = rollout.crash ||
         (owner !== undefined && ctx.faults.crashes(owner.kind, getNamespace(object), owner.name));
-      const ready = !crash && ctx.now >= rollout.readyAt ? replicas : 0;
+      const ready = !crash && ctx.now >= rollout.readyAt ? countReady(rollout) : 0;
       await ctx.store.writeStatus(resource, object, {
         replicas,
         ...(replicas > 0 ? { fullyLabeledReplicas: replicas } : {}),

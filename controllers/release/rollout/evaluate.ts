@@ -40,7 +40,7 @@ export function addHealthStates(
   entries: readonly (EntryKey & { wave: number; applied: boolean; degradedBeforeRollout?: boolean })[],
   states: readonly Pick<
     InventoryEntry,
-    keyof EntryKey | "state" | "message" | "cause" | "hasOutdatedPods" | "assessedRenderRef"
+    keyof EntryKey | "state" | "message" | "cause" | "hasOutdatedPods" | "pods" | "assessedRenderRef"
   >[],
   renderRef: string,
 ): RolloutEntry[] {
@@ -50,6 +50,8 @@ export function addHealthStates(
     return {
       ...entry,
       ...(s?.state === undefined ? {} : { state: s.state }),
+      // An eviction can leave a workload without a ready Pod, which fails a rollout only at its timeout.
+      ...(s?.state === "Degraded" && s.pods?.isRoutine ? { state: "Progressing" as const } : {}),
       ...(s?.message === undefined ? {} : { message: s.message }),
       ...(s?.cause === undefined ? {} : { cause: s.cause }),
       ...(s?.hasOutdatedPods ? { hasOutdatedPods: true } : {}),
@@ -125,7 +127,7 @@ export function findWaveDeadline(
 export interface RolloutInput {
   entries: readonly RolloutEntry[];
   applied: { status: "True" | "False" | "Unknown"; message: string };
-  /** Whether the rollout has already succeeded, which is final. */
+  /** Whether the rollout has already succeeded. Only `recordEarlyCrash` revokes that. */
   succeeded: boolean;
   startedAt: number;
   timeout: number;
@@ -155,7 +157,7 @@ export interface RolloutVerdict {
 }
 
 /**
- * Evaluates a rollout. Success is final. A failed or timed-out rollout succeeds if its objects recover, like a
+ * Evaluates a rollout. A success stands. A failed or timed-out rollout succeeds if its objects recover, like a
  * Deployment's Progressing condition.
  */
 export function evaluateRollout(input: RolloutInput): RolloutVerdict {

@@ -8,8 +8,8 @@ import type { StatusBuilder } from "./builder.ts";
  * Sets `RolloutSucceeded`. Call it after `Applied` and the history are updated, because it reads both. The condition
  * keeps its value if the rollout was not evaluated.
  *
- * A rollout's success is final, whatever its objects' health does later. It lasts until the next rollout or a change of
- * mutations.
+ * A rollout's success is final once its Pods have stayed up, whatever its objects' health does later. It lasts until the
+ * next rollout or a change of mutations.
  *
  * @param isFallback whether the verdict is about an earlier Render, because the desired one is blocked
  */

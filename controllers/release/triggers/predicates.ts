@@ -48,14 +48,16 @@ export function applyChanged(old: Release, release: Release): boolean {
   return !equalJson(summarize(old), summarize(release));
 }
 
-/** Whether the entries, or an entry's `state`, `hasOutdatedPods` or `assessedRenderRef`, changed. The controller's own fields do not count. */
+/** Whether the entries, or the health results that a rollout acts on, changed. The controller's own fields do not count. */
 export function healthChanged(old: ReleaseInventory, inventory: ReleaseInventory): boolean {
   if ((old.inventory?.length ?? 0) !== (inventory.inventory?.length ?? 0)) return true;
   const before = new Map(old.inventory?.map((entry) => [entryId(entry), entry]));
   return (inventory.inventory ?? []).some((entry) => {
     const previous = before.get(entryId(entry));
     return !previous || previous.state !== entry.state || previous.assessedRenderRef !== entry.assessedRenderRef ||
-      previous.hasOutdatedPods !== entry.hasOutdatedPods;
+      previous.hasOutdatedPods !== entry.hasOutdatedPods ||
+      (entry.state === "Degraded" &&
+        (previous.pods?.fault !== entry.pods?.fault || previous.pods?.isRoutine !== entry.pods?.isRoutine));
   });
 }
 

@@ -15,11 +15,6 @@ const WORKLOADS: ReadonlySet<string> = new Set([
   "apps/StatefulSet",
   "argoproj.io/Rollout",
 ]);
-/** The health of these kinds follows the number of ready Pods, which are judged themselves. */
-const POD_FOLLOWERS: ReadonlySet<string> = new Set([
-  "autoscaling/HorizontalPodAutoscaler",
-  "policy/PodDisruptionBudget",
-]);
 
 /** Times are in ms since the epoch. */
 export interface Evidence {
@@ -49,8 +44,10 @@ export function isSound(
   { group, kind, state, pods }: Pick<InventoryEntry, "group" | "kind" | "state" | "pods">,
 ): boolean {
   if (pods?.fault || state === undefined || state === "Unknown") return false;
+  // An autoscaler has no metrics for new Pods at first.
+  const awaitsMetrics = state === "Progressing" && group === "autoscaling" && kind === "HorizontalPodAutoscaler";
   return isHealthy({ state }) || pods?.isRoutine === true ||
-    (state !== "Missing" && POD_FOLLOWERS.has(`${group}/${kind}`));
+    awaitsMetrics;
 }
 
 /** Returns undefined if the status names no Render. */
@@ -111,6 +108,7 @@ function readRecovery(entry: InventoryEntry): NonNullable<Evidence["recovery"]>[
 
 function describeUnknown({ pods, state, message }: InventoryEntry): string | undefined {
   if (pods?.unknown) return pods.unknown;
+  if (state === "Missing") return message ?? state;
   if (pods?.phase === "Untested" && pods.replicas > 0) return "the Pods of its template are not ready yet";
   return isHealthy({ state }) || pods?.isRoutine ? undefined : message ?? state;
 }

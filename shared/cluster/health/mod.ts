@@ -1,5 +1,5 @@
 /** Built-in and user-defined health rules. See docs/reference/health.md. @module */
-export { assess } from "./assess.ts";
+export { assess, isIgnored } from "./assess.ts";
 export { compileHealthRules, type HealthRule, healthRuleError, type NamedHealthRule } from "./cel_rules.ts";
 export type { Assessment, CompiledHealthRules, HealthContext, StorageClassInfo } from "./types.ts";
 export { crdExpectsStatus } from "./expected_status.ts";

@@ -44,7 +44,7 @@ rules:
 {{ include "convoy.boundRole" (dict "root" . "component" "observer") }}
 rules:
   - apiGroups: [convoy.kumodo.io]
-    resources: [releases, releaseinventories, renders, healthrules, grants, clusters]
+    resources: [releases, releasesets, releaseinventories, renders, healthrules, grants, clusters]
     verbs: [get, list, watch]
   - apiGroups: [convoy.kumodo.io]
     resources: [releases/status, releaseinventories]

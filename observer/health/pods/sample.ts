@@ -1,0 +1,83 @@
+/** Reduces a Pod to what shows whether it stays up. @module */
+import type { JsonObject } from "../../../shared/base/json/mod.ts";
+import { getField, getItems, getNumber, getString, matchCondition } from "../../../shared/cluster/health/mod.ts";
+
+/** The reasons with which a kubelet reports containers that it lost, as in a reboot of its node. */
+const LOST_CONTAINER = ["Unknown", "ContainerStatusUnknown"];
+
+/** Times are in ms on the cluster's clocks, and 0 if the Pod does not report them. */
+export interface PodSample {
+  uid: string;
+  name: string;
+  /** A `Disrupted` Pod is being deleted, was evicted or has lost its node. */
+  state: "Ready" | "NotReady" | "Unscheduled" | "Disrupted";
+  createdAt: number;
+  /** When the Pod last became ready, or a container last started. */
+  readyAt: number;
+  /** How often its containers have exited. */
+  exits: number;
+  /** The latest exit. `isLost` means that the node caused it. */
+  lastExit?: { message: string; startedAt: number; finishedAt: number; isLost: boolean } | undefined;
+}
+
+export function samplePod(pod: JsonObject): PodSample {
+  const name = getString(pod, "metadata", "name");
+  const sidecars = getItems(pod, "spec", "initContainers").filter(({ restartPolicy }) => restartPolicy === "Always");
+  const containers = [
+    ...getItems(pod, "status", "containerStatuses"),
+    ...getItems(pod, "status", "initContainerStatuses").filter((status) =>
+      sidecars.some(({ name }) => name === status.name)
+    ),
+  ];
+  const createdAt = getTime(pod, "metadata", "creationTimestamp");
+  const starts = containers.map((container) => getTime(container, "state", "running", "startedAt"));
+  return {
+    uid: getString(pod, "metadata", "uid"),
+    name,
+    state: readState(pod, containers),
+    createdAt,
+    readyAt: Math.max(createdAt, matchCondition(pod, "Ready", "True")?.since ?? 0, ...starts),
+    exits: containers.reduce((sum, container) => sum + countExits(container), 0),
+    lastExit: containers.filter(countExits).map((container) => readExit(container, name))
+      .sort((a, b) => b.finishedAt - a.finishedAt)[0],
+  };
+}
+
+function readState(pod: JsonObject, containers: readonly JsonObject[]): PodSample["state"] {
+  // A Pod that restarts its containers ends only if the cluster ends it.
+  const isEnding = ["Failed", "Succeeded", "Unknown"].includes(getString(pod, "status", "phase")) ||
+    getString(pod, "metadata", "deletionTimestamp") || matchCondition(pod, "DisruptionTarget", "True");
+  if (isEnding || getString(pod, "status", "reason") === "NodeLost") return "Disrupted";
+  if (matchCondition(pod, "Ready", "True")) return "Ready";
+  if (matchCondition(pod, "PodScheduled", "False")) return "Unscheduled";
+  // For a node that stops reporting, the node controller changes the Ready condition and not the containers' statuses.
+  const isNodeLost = containers.length > 0 && containers.every(({ ready }) => ready) &&
+    matchCondition(pod, "Ready", "False")?.reason !== "ReadinessGatesNotReady";
+  return isNodeLost ? "Disrupted" : "NotReady";
+}
+
+/** `restartCount` includes an exit only once the container runs again. */
+function countExits(container: JsonObject): number {
+  const isDown = getField(container, "state", "terminated") ||
+    (getField(container, "state", "waiting") && getField(container, "lastState", "terminated")) ||
+    getString(container, "state", "waiting", "reason") === "CrashLoopBackOff";
+  return (getNumber(container, "restartCount") ?? 0) + (isDown ? 1 : 0);
+}
+
+/** Omits the termination message, which is the container's own output and may contain secrets. */
+function readExit(container: JsonObject, pod: string): NonNullable<PodSample["lastExit"]> {
+  const field = getField(container, "state", "terminated") ? "state" : "lastState";
+  const code = getNumber(container, field, "terminated", "exitCode");
+  const reason = getString(container, field, "terminated", "reason");
+  const event = code === undefined ? "restarted" : `crashed with exit code ${code} (${reason || "Error"})`;
+  return {
+    message: `container ${getString(container, "name")} of Pod ${pod} ${event}`,
+    startedAt: getTime(container, field, "terminated", "startedAt"),
+    finishedAt: getTime(container, field, "terminated", "finishedAt"),
+    isLost: LOST_CONTAINER.includes(reason),
+  };
+}
+
+function getTime(object: JsonObject, ...path: string[]): number {
+  return Date.parse(getString(object, ...path)) || 0;
+}

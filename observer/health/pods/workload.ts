@@ -1,0 +1,83 @@
+/** Reads which Pods a workload wants, and lists the ones that it has. @module */
+import { hash } from "node:crypto";
+import { canonicalJson, isObject, type JsonValue } from "../../../shared/base/json/mod.ts";
+import { formatSelector, getField, getItems, getNumber, getString, PODS } from "../../../shared/cluster/health/mod.ts";
+import type { KubeClient, KubeList } from "../../../shared/kube/client/mod.ts";
+import type { LiveObject } from "../causes/finder.ts";
+import { type PodSample, samplePod } from "./sample.ts";
+
+const PAGE_SIZE = 500;
+const RESTART_ANNOTATIONS = ["kubectl.kubernetes.io/restartedAt", "convoy.kumodo.io/restart"];
+
+export interface WantedPods {
+  template: string;
+  instance: string;
+  replicas: number;
+}
+
+/** Returns undefined for a Pod that runs to completion, and for a workload without a template of its own. */
+export function readWantedPods(workload: LiveObject): WantedPods | undefined {
+  const { uid = "" } = workload.metadata;
+  if (workload.kind === "Pod") {
+    if ((getString(workload, "spec", "restartPolicy") || "Always") !== "Always") return undefined;
+    // The cluster adds to a Pod's spec. A change of anything but an image needs a new Pod.
+    const images = getItems(workload, "spec", "containers").map((container) => getString(container, "image"));
+    return { template: digest(images), instance: digest(uid), replicas: 1 };
+  }
+  const template = getField(workload, "spec", "template");
+  if (!isObject(template)) return undefined;
+  const found = getField(template, "metadata", "annotations");
+  const annotations = Object.entries(isObject(found) ? found : {}).filter(([key]) =>
+    !RESTART_ANNOTATIONS.includes(key)
+  );
+  return {
+    template: digest([
+      template.spec ?? {},
+      getField(template, "metadata", "labels") ?? {},
+      Object.fromEntries(annotations),
+    ]),
+    instance: digest([uid, ...RESTART_ANNOTATIONS.map((key) => getString(found, key))]),
+    replicas: countWanted(workload),
+  };
+}
+
+function countWanted(workload: LiveObject): number {
+  if (workload.kind === "DaemonSet") return getNumber(workload, "status", "desiredNumberScheduled") ?? 0;
+  if (getField(workload, "spec", "paused") === true && !getNumber(workload, "status", "replicas")) return 0;
+  return getNumber(workload, "spec", "replicas") ?? 1;
+}
+
+function digest(value: JsonValue): string {
+  return hash("sha256", canonicalJson(value)).slice(0, 8);
+}
+
+/** Samples the workload's Pods with a consistent list. A bare Pod needs no request. */
+export async function listPods(client: KubeClient, workload: LiveObject, signal: AbortSignal): Promise<PodSample[]> {
+  if (workload.kind === "Pod") return [samplePod(workload)];
+  const { namespace = "" } = workload.metadata;
+  const options = { namespace, labelSelector: formatSelector(workload), limit: PAGE_SIZE, signal };
+  const samples: PodSample[] = [];
+  let next: string | undefined;
+  do {
+    const page: KubeList<LiveObject> = await client.list<LiveObject>(PODS, {
+      ...options,
+      ...next && { continue: next },
+    });
+    samples.push(...page.items.filter((pod) => belongsTo(pod, workload)).map(samplePod));
+    next = page.metadata.continue;
+  } while (next);
+  return samples;
+}
+
+/** A selector can also match the Pods of a Job or of another workload. Pods below a partition run an earlier template. */
+function belongsTo({ metadata }: LiveObject, workload: LiveObject): boolean {
+  const partition = getNumber(workload, "spec", "updateStrategy", "rollingUpdate", "partition");
+  const isUpdated = metadata.labels?.["controller-revision-hash"] === getString(workload, "status", "updateRevision");
+  if (partition && !isUpdated) return false;
+  const hasReplicaSets = workload.kind === "Deployment" || workload.kind === "Rollout";
+  return (metadata.ownerReferences ?? []).some(({ kind, name, uid }) =>
+    hasReplicaSets
+      ? kind === "ReplicaSet" && name.slice(0, name.lastIndexOf("-")) === workload.metadata.name
+      : uid === workload.metadata.uid
+  );
+}
