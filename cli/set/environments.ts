@@ -6,8 +6,8 @@ import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { ignoreForbidden } from "../common/forbidden.ts";
 import { poll, type Progress, type WaitOptions } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
-import { describeUnhealthy } from "../wait/warnings.ts";
 import { listMembers, rereadSet } from "./client.ts";
+import { checkSetHealth, listHealthWarnings } from "./health.ts";
 import { checkStatus, describeRollout, getRolloutCondition } from "./progress.ts";
 import { formatSet } from "./selection.ts";
 
@@ -25,12 +25,13 @@ export async function waitForEnvironments(
     const members = commit === undefined ? [] : await listMembers(client, set);
     warnings = [];
     set = await rereadSet(client, set, signal, (text) => warnings.push(text));
-    return checkStatus(set) ?? (commit === undefined ? checkAll(set) : findReleases(set, members, commit));
+    return checkStatus(set) ??
+      (commit === undefined ? await checkAll(client, set) : findReleases(set, members, commit));
   }, polling);
   if (commit === undefined) {
     // The result needs only the permission to read the set.
     const members = await ignoreForbidden(listMembers(client, set)) ?? [];
-    for (const text of [...warnings, ...describeUnhealthy(members)]) options.report(`warning: ${text}`);
+    for (const text of [...warnings, ...listHealthWarnings(members)]) options.report(`warning: ${text}`);
     return { set, summary: `rolled out\n${getRolloutCondition(set)!.message}` };
   }
   for (const release of releases) await waitForRollout(client, release, { ...polling, isSetMember: true });
@@ -38,10 +39,10 @@ export async function waitForEnvironments(
   return { set, summary: `rolled out to ${names}\nrevision: ${getHeadCommit(releases[0]!)}` };
 }
 
-function checkAll(set: ReleaseSet): Progress<never[]> {
+async function checkAll(client: KubeClient, set: ReleaseSet): Promise<Progress<never[]>> {
   const { status } = getRolloutCondition(set)!;
   if (status === "False") return { failed: `Rollout of ${formatSet(set)} failed: ${describeRollout(set)}` };
-  return status === "True" ? { done: [] } : { pending: describeRollout(set) };
+  return status === "True" ? await checkSetHealth(client, set) ?? { done: [] } : { pending: describeRollout(set) };
 }
 
 /** Returns the Releases of the commit's pull request, once the set has created all of them. */

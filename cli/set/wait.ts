@@ -29,9 +29,9 @@ import { ignoreForbidden } from "../common/forbidden.ts";
 import type { WaitContext } from "../common/target_action.ts";
 import { poll, type PollOptions, type Progress } from "../wait/poll.ts";
 import { waitForRollout } from "../wait/rollout.ts";
-import { describeUnhealthy } from "../wait/warnings.ts";
 import { listMembers, rereadSet } from "./client.ts";
 import { waitForEnvironments } from "./environments.ts";
+import { checkSetHealth, listHealthWarnings } from "./health.ts";
 import {
   checkStatus,
   describeOtherRevisions,
@@ -76,7 +76,7 @@ export async function waitForSet(client: KubeClient, set: ReleaseSet, options: S
     // The expected version can have arrived as a change of the set, and a cluster can fail without a Release.
     if (isUnpinned) result = await waitForPass(client, result.set, options, true);
   } else {
-    for (const text of [...result.warnings, ...describeUnhealthy(relevant)]) options.report(`warning: ${text}`);
+    for (const text of [...result.warnings, ...listHealthWarnings(relevant)]) options.report(`warning: ${text}`);
   }
   const held = relevant.filter((release) => !isReached(release)).map(({ metadata }) => metadata.name);
   if (held.length > 0) {
@@ -127,7 +127,11 @@ function waitForPass(
     if ("failed" in progress && isFinished && getRolloutCondition(set)?.status === "False") {
       progress = hasCheckedMembers ? { pending: describeRollout(set) } : { done: id };
     }
-    return "done" in progress ? { done: { set, expected: id, passed: progress.done, warnings } } : progress;
+    if (!("done" in progress)) return progress;
+    // Releases that follow a source themselves may be about to get the commit that repairs them.
+    const isFinal = hasCheckedMembers || set.status?.sources?.length;
+    const unhealthy = isFinal && await checkSetHealth(client, set, step ? [step] : undefined, progress.done);
+    return unhealthy || { done: { set, expected: id, passed: progress.done, warnings } };
   }, { ...options, timeoutMessage: `${formatSet(set)} ${step ? `did not pass step ${step}` : "was not rolled out"}` });
 }
 

@@ -16,7 +16,7 @@ import {
   type ReleaseSet,
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
-import { activePin, findReleaseStep, findRevisions, isCurrent, listSteps } from "../../shared/api/state/mod.ts";
+import { activePin, findReleaseStep, findRevisions, isCurrent, readSetVerdict } from "../../shared/api/state/mod.ts";
 import { type Informer, keyOf, type Resource } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { sha256 } from "../common/mod.ts";
@@ -93,7 +93,7 @@ export async function planCommitStatus(
   const byProgress = Map.groupBy(releases, (release): Progress => {
     const set = inputs.findSet(release);
     const progress = readProgress(inputs, release, set, sha);
-    const verdict = set && readStepVerdict(release, set, sha);
+    const verdict = set && readSetProgress(release, set, sha);
     return verdict === "Failed" || (verdict && progress === "Succeeded") ? verdict : progress;
   });
   const known = last?.sha === sha ? last : undefined;
@@ -214,19 +214,13 @@ export function readProgress(
 }
 
 /** Returns what a set knows about the commit that the conditions of its Release do not show: a check or a rollback. */
-function readStepVerdict(release: Release, set: ReleaseSet, sha: string): "Failed" | "Waiting" | undefined {
+function readSetProgress(release: Release, set: ReleaseSet, sha: string): "Failed" | "Waiting" | undefined {
   const [found] = findRevisions(set, sha);
-  const step = findReleaseStep(set, release);
-  if (!found || found.passedSteps >= (step ?? Infinity)) return undefined;
-  const open = listSteps(set).slice(found.passedSteps, step);
-  const hasFailed = open.some(({ revision, reason, failedRevision, retrying }) =>
-    failedRevision === found.revision ? !retrying : revision === found.revision && reason === "CheckFailed"
-  );
-  if (hasFailed) return "Failed";
-  const hasChecks = open.some(({ step, trigger }) =>
-    trigger !== "Pin" && set.spec.strategy.steps?.[step - 1]?.checks?.some((check) => check.when === "Soak")
-  );
-  return hasChecks ? "Waiting" : undefined;
+  const verdict = found && readSetVerdict(set, found.revision, findReleaseStep(set, release));
+  if (verdict?.cause === "StepFailed" && ["RolledBack", "CheckFailed"].includes(verdict.failure.reason ?? "")) {
+    return "Failed";
+  }
+  return verdict && "hasChecks" in verdict && verdict.hasChecks ? "Waiting" : undefined;
 }
 
 /** A set keeps a Release at an older commit while its files are unchanged. Only a finished rollout proves that. */

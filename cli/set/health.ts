@@ -1,0 +1,90 @@
+/** Keeps a wait for a ReleaseSet from succeeding while the Releases that it has deployed are unhealthy. @module */
+import { type Release, type ReleaseSet, SET_ROLLOUT } from "../../shared/api/mod.ts";
+import {
+  findClusterStep,
+  findReleaseStep,
+  isHeldFromSet,
+  isNewerRevision,
+  listAwaitedClusters,
+  listSteps,
+  parseStepRevision,
+  readReleaseState,
+} from "../../shared/api/state/mod.ts";
+import { formatNames } from "../../shared/base/format/mod.ts";
+import type { KubeClient } from "../../shared/kube/client/mod.ts";
+import { ignoreForbidden } from "../common/forbidden.ts";
+import type { Progress } from "../wait/poll.ts";
+import { describeCurrentProblem } from "../wait/warnings.ts";
+import { listMembers } from "./client.ts";
+import { describeMissingClusters } from "./progress.ts";
+import { formatSet } from "./selection.ts";
+
+interface Problem {
+  subject: string;
+  message: string;
+  /** Otherwise the workloads are still starting. */
+  hasFailed: boolean;
+}
+
+/**
+ * Returns undefined unless one of the steps has an unhealthy Release, or waits for a Cluster that does not exist.
+ * @param steps by default all
+ * @param revision if set, a Release that has moved on to a newer revision does not count
+ */
+export async function checkSetHealth(
+  client: KubeClient,
+  set: ReleaseSet,
+  steps?: readonly number[],
+  revision?: string,
+): Promise<Progress<never> | undefined> {
+  // A step without clusters of its own is about those of the earlier steps.
+  const isInScope = (step: number | undefined): boolean =>
+    !steps || step === undefined ||
+    steps.some((own) => own === step || (own > step && listSteps(set)[own - 1]?.ownClusters === 0));
+  const counts = (step: number | undefined, given: string | undefined): boolean =>
+    isInScope(step) && !(revision && isNewerRevision(set, given, revision));
+  const missing = listAwaitedClusters(set, listSteps(set).filter(({ step }) => isInScope(step)));
+  if (missing.length > 0) return { pending: describeMissingClusters(missing) };
+
+  // A user who may read only the set still sees its first problems.
+  const members = await ignoreForbidden(listMembers(client, set));
+  const problems = members?.flatMap((release) => {
+    const given = parseStepRevision(release.metadata.annotations?.[SET_ROLLOUT])?.revision;
+    return counts(findReleaseStep(set, release), given) && findProblem(set, release) || [];
+  }) ?? (set.status?.problems ?? []).flatMap(({ cluster, reason, message }): Problem[] => {
+    const step = findClusterStep(set, cluster);
+    const isUnhealthy = reason === "Degraded" && counts(step, listSteps(set)[(step ?? 0) - 1]?.revision);
+    return isUnhealthy ? [{ subject: `cluster ${cluster}`, message, hasFailed: true }] : [];
+  });
+  const worst = problems.find(({ hasFailed }) => hasFailed) ?? problems[0];
+  if (!worst) return undefined;
+  const others = formatNames(problems.filter((problem) => problem !== worst).map(({ subject }) => subject));
+  const pending = `${worst.subject}: ${worst.message}${others && `; also unhealthy: ${others}`}`;
+  const advice = `For details, run "convoy status releaseset/${set.metadata.name}"`;
+  return {
+    pending,
+    ...worst.hasFailed && { failsIfLasting: `${formatSet(set)} is not healthy: ${pending}. ${advice}` },
+  };
+}
+
+/** The set does not answer for a Release that a user holds, that only observes, or that it no longer selects. */
+function findProblem(set: ReleaseSet, release: Release): Problem | undefined {
+  const { name } = release.metadata;
+  const state = readReleaseState(release);
+  if (isHeldFromSet(state) || release.spec.observeOnly || set.status?.unmatched?.releases.includes(name)) {
+    return undefined;
+  }
+  if (!describeCurrentProblem(release, "Healthy")) return undefined;
+  const { status, message } = state.conditions.Healthy.stored!;
+  return { subject: `Release ${name}`, message, hasFailed: status === "False" };
+}
+
+/** Returns one warning for the unhealthy Releases that a wait has passed over, or none. */
+export function listHealthWarnings(members: readonly Release[]): string[] {
+  const unhealthy = members.filter((release) => describeCurrentProblem(release, "Healthy"));
+  if (unhealthy.length === 0) return [];
+  const names = formatNames(unhealthy.map(({ metadata }) => metadata.name));
+  const { name, namespace } = unhealthy[0]!.metadata;
+  const command = `convoy status ${name} -n ${namespace}`;
+  return [`these Releases were last reported as not healthy: ${names}. For the cause, run "${command}"`];
+}
