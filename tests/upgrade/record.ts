@@ -4,7 +4,8 @@
  * as that version served them, the simulated target cluster and the Git repository. A NAME that ends in
  * `-unhealthy` records applications that later versions no longer assess as Healthy. One that ends in `-holds` records
  * Releases that are pinned, observed, waiting, stopped or rolled back. One that ends in `-steps` records ReleaseSets
- * that are halfway through their steps.
+ * that are halfway through their steps, and one that ends in `-sets` those that are soaking, pinned, rolled back or
+ * awaiting an approval after two earlier versions.
  *
  * @module
  */
@@ -31,15 +32,19 @@ import { TestRepository } from "../support/sources/repository.ts";
 import { NS, targetResource } from "../harness/system.ts";
 import { applicationFiles, UNHEALTHY_RELEASES, unhealthyFiles } from "./applications.ts";
 import { deployHolds } from "./deploy_holds.ts";
+import { deploySets } from "./deploy_sets.ts";
 import { deploySteps, STEP_CLUSTERS } from "./deploy_steps.ts";
 import { listObjects, STORED_KINDS, waitForCommit } from "./state.ts";
 
 const [checkout, fixtureName] = Deno.args;
 if (!checkout || !fixtureName) throw new Error("Usage: deno run -A tests/upgrade/record.ts CHECKOUT NAME");
 const isUnhealthy = fixtureName.endsWith("-unhealthy");
-const hasHolds = fixtureName.endsWith("-holds");
-const hasSteps = fixtureName.endsWith("-steps");
-const clusterNames = hasSteps ? [...STEP_CLUSTERS] : hasHolds ? ["c1", "c2"] : ["c1"];
+const scenario = [
+  { suffix: "-holds", deploy: deployHolds, clusters: ["c1", "c2"] },
+  { suffix: "-steps", deploy: deploySteps, clusters: [...STEP_CLUSTERS] },
+  { suffix: "-sets", deploy: deploySets, clusters: ["c1", "c2"] },
+].find(({ suffix }) => fixtureName.endsWith(suffix));
+const clusterNames = scenario?.clusters ?? ["c1"];
 const program = ["run", "-A", "--quiet", resolve(checkout, "mod.ts")];
 // The checkout's own storage code must write the fixture. Release 433a236 has it under shared/server.
 const storageModule = ["apiserver", "shared/server"].map((path) => resolve(checkout, path, "storage/mod.ts")).find(
@@ -133,8 +138,8 @@ async function record(): Promise<void> {
   await withConvoy(
     "all",
     (client) =>
-      hasHolds || hasSteps
-        ? (hasHolds ? deployHolds : deploySteps)({ client, sim, repository, url, convoy, dir })
+      scenario
+        ? scenario.deploy({ client, sim, repository, url, convoy, dir })
         : deploy(client, sim.cluster("c1"), url),
   );
   await withConvoy("apiserver", async (client) => {
