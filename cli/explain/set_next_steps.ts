@@ -1,6 +1,6 @@
 /** Suggests the commands that let a ReleaseSet continue. @module */
 import type { ReleaseSet, StepStatus } from "../../shared/api/mod.ts";
-import { findRollbackTarget, findStep, isCurrent, listSteps } from "../../shared/api/state/mod.ts";
+import { findStep, isCurrent, listSteps, planRollback } from "../../shared/api/state/mod.ts";
 import type { NextStep } from "./next_steps.ts";
 import { getRolloutCondition } from "../set/progress.ts";
 
@@ -37,10 +37,11 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
   const waive = checks.filter(({ state }) => ["Failed", "NoData", "Error"].includes(state))
     .map((check) => run("approve", `${flag} --waive ${check.name} --reason TEXT`, "continue without this check"));
   // After a failed pin, another rollback would go back one more revision.
-  const rollBack = status.trigger === "Promotion" && findRollbackTarget(set, step, now)?.renderRef
+  const rollBack = status.trigger === "Promotion" && typeof planRollback(set, step, now) !== "string"
     ? [run("rollback", flag, "return to the revision that passed this step before")]
     : [];
   const tree = run("tree", "", "show the Releases of each step");
+  const skip = run("approve", `${flag} --skip --reason TEXT`, "continue without this step");
   switch (status.reason) {
     case "WaitingForApproval":
       return [
@@ -59,10 +60,12 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
       return [run("status", "", "show the queries and their results"), ...waive];
     case "Failed":
     case "ClustersLost":
-      return [tree, ...rollBack];
+      return status.trigger === "Pin"
+        ? [tree, run("unpin", flag, "end the pin that has failed")]
+        : [tree, ...rollBack.length > 0 ? rollBack : [skip]];
     case "WaitingForClusters":
     case "ClustersUnreachable":
-      return [tree, run("approve", `${flag} --skip --reason TEXT`, "continue without this step")];
+      return [tree, skip];
     case "Frozen":
       return [
         { command: "convoy get clusters", purpose: "show the frozen Clusters", namespace: set.spec.clusters.namespace },

@@ -45,10 +45,10 @@ export function createInstallRenderer(ctx: RoleContext, onResult: (setKey: strin
   const queue = new PreviewQueue<Omit<RenderedPreview, "settings">>({ clock, logger });
   queue.enqueue = (key) => onResult(key.slice(0, key.lastIndexOf("/")));
   return {
-    poll({ set, name, item, content }) {
+    poll({ set, name, id = name, item, content }) {
       const { namespace = "" } = set.metadata;
       const labels = { [RELEASE_SET]: setLabel(set.metadata.name), ...item !== undefined && { [SET_ITEM]: item } };
-      const result = queue.poll(`${keyOf(set)}/${name}`, content.digest, (signal) => {
+      const result = queue.poll(`${keyOf(set)}/${id}`, content.digest, (signal) => {
         const followsSource = set.spec.strategy.commits === "Follow";
         return renderContent(deps, { metadata: { namespace, name, labels } }, content, followsSource, signal);
       });
@@ -56,7 +56,7 @@ export function createInstallRenderer(ctx: RoleContext, onResult: (setKey: strin
       const { release, rendered: { objects, revision, lookedUpSecrets }, warning } = result.value;
       return { value: { release, objects, revision, warning, ...lookedUpSecrets && { lookedUpSecrets } } };
     },
-    remove: (setKey, name) => queue.remove(`${setKey}/${name}`),
+    remove: (setKey, id) => queue.remove(`${setKey}/${id}`),
     close() {
       queue.close();
       deps.renderer.close();

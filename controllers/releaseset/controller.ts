@@ -11,7 +11,9 @@ import {
   listSourceUses,
   OCI_REGISTRIES,
   type Release,
+  RELEASE_INVENTORIES,
   RELEASE_SETS,
+  type ReleaseInventory,
   RELEASES,
   type ReleaseSet,
   sourceObjectKey,
@@ -42,6 +44,7 @@ const PREVIEW_DELAY_MS = 1_000;
 interface Informers {
   sets: Informer<ReleaseSet>;
   releases: Informer<Release>;
+  inventories: Informer<ReleaseInventory>;
   clusters: Informer<Cluster>;
   repositories: Informer<GitRepository>;
   registries: Registries;
@@ -56,6 +59,7 @@ async function run(ctx: RoleContext, createInstallRenderer: CreateInstallRendere
   const informers: Informers = {
     sets: ctx.informers.for<ReleaseSet>(RELEASE_SETS),
     releases: ctx.informers.for<Release>(RELEASES),
+    inventories: ctx.informers.for<ReleaseInventory>(RELEASE_INVENTORIES),
     clusters: ctx.informers.for<Cluster>(CLUSTERS),
     grants: ctx.informers.for<Grant>(GRANTS),
     repositories: ctx.informers.for<GitRepository>(GIT_REPOSITORIES),
@@ -90,6 +94,7 @@ async function run(ctx: RoleContext, createInstallRenderer: CreateInstallRendere
       syncAnnotation: SYNC_REQUESTED_AT,
       waitForInformers: [
         informers.releases,
+        informers.inventories,
         informers.clusters,
         informers.grants,
         informers.repositories,

@@ -1,5 +1,13 @@
 /** What the ReleaseSet reconciler reads and writes through. @module */
-import type { Cluster, GitRepository, Grant, GrantLister, Release, ReleaseSet } from "../../shared/api/mod.ts";
+import type {
+  Cluster,
+  GitRepository,
+  Grant,
+  GrantLister,
+  Release,
+  ReleaseInventory,
+  ReleaseSet,
+} from "../../shared/api/mod.ts";
 import type { Clock } from "../../shared/base/runtime/mod.ts";
 import type { Informer, KubeClient } from "../../shared/kube/client/mod.ts";
 import type { EventRecorder } from "../../shared/kube/controller/mod.ts";
@@ -22,6 +30,7 @@ export interface SetDeps {
   installRenderer?: InstallRenderer;
   sets: Informer<ReleaseSet>;
   releases: Informer<Release>;
+  inventories: Pick<Informer<ReleaseInventory>, "get">;
   clusters: Informer<Cluster>;
   repositories: Informer<GitRepository>;
   registries: Registries;

@@ -3,8 +3,9 @@ import type { Cluster, GitRepository, Release } from "../../shared/api/mod.ts";
 import type { Informer } from "../../shared/kube/client/mod.ts";
 import type { PinnedRelease, SetRevision } from "../common/release_set/mod.ts";
 import { groupByCluster, type ObservedCluster } from "./observe/cluster_state.ts";
+import { findUnfitClusters } from "./observe/joined_clusters.ts";
 import { type ObservedMember, type ObserveInput, observeMembers } from "./observe/members.ts";
-import type { Plan } from "./plan/mod.ts";
+import type { Plan, Progress } from "./plan/mod.ts";
 import type { Removal } from "./removal/removal.ts";
 import { RemovedItems } from "./removal/removed_items.ts";
 
@@ -26,6 +27,7 @@ export class Fleet {
     private readonly revisions: ReadonlyMap<string, SetRevision>,
     private readonly repositories: Pick<Informer<GitRepository>, "get">,
     hasEnded: (release: Release) => boolean = () => false,
+    private readonly progress?: Progress,
   ) {
     const { members, unmatched } = this.#observeMembers(input.revisions[0]!);
     this.members = members;
@@ -81,11 +83,33 @@ export class Fleet {
   #observeMembers(id: string): ReturnType<typeof observeMembers> {
     const revision = this.revisions.get(id);
     const newest = this.revisions.get(this.input.revisions[0]!)!;
-    const message = `Revision ${id} is not retained, or its Render is damaged: deploy or pin another one`;
-    const resolve = (cluster: Cluster): readonly PinnedRelease[] =>
-      revision?.resolveCluster(cluster) ??
-        newest.resolveCluster(cluster).map(({ item }) => ({ item, content: { reason: "NotInRevision", message } }));
-    return observeMembers(this.input, resolve);
+    const all = this.input.clusters.map(({ object }) => object);
+    const unfit = revision && revision !== newest &&
+      findUnfitClusters(revision, newest, all, this.#listJoined(id, all));
+    const message = revision
+      ? `Revision ${id} lacks the settings that were added for this cluster: deploy or pin a newer one`
+      : `Revision ${id} is not retained, or its Render is damaged: deploy or pin another one`;
+    const deploying = new Set(this.input.releases.flatMap(({ spec }) => spec.observeOnly ? [] : spec.cluster.name));
+    return observeMembers(this.input, (cluster): readonly PinnedRelease[] => {
+      if (revision && !(unfit && unfit.has(cluster))) return revision.resolveCluster(cluster);
+      // A cluster on which the set has deployed nothing just waits for a newer revision.
+      if (revision && !deploying.has(cluster.metadata.name)) return [];
+      return newest.resolveCluster(cluster).map(({ item }) => ({
+        item,
+        content: { reason: "NotInRevision", message },
+      }));
+    });
+  }
+
+  /** Returns the Clusters that joined the set after a revision was superseded, and have never been given it. */
+  #listJoined(id: string, all: readonly Cluster[]): Set<Cluster> {
+    const { revisions = [], records } = this.progress ?? {};
+    const { sequence = Infinity } = revisions.find(({ revision }) => revision === id) ?? {};
+    const known = new Set(
+      records?.flatMap(({ clusters, joined = 0 }) => joined <= sequence ? Object.keys(clusters) : []) ??
+        this.input.releases.map(({ spec }) => spec.cluster.name),
+    );
+    return new Set(all.filter(({ metadata }) => !known.has(metadata.name)));
   }
 
   #findRemovedItems(clusters: readonly ObservedCluster[], unmatched: readonly Release[]): RemovedItems {

@@ -13,7 +13,9 @@ Deno.test("ReleaseSet: the status stays small with many failed clusters and step
   await fixture.runReconciles(2);
   const { status } = await fixture.read();
   assert.deepEqual([status!.clusters?.total, status!.clusters?.failed, status!.problems?.length], [200, 162, 20]);
-  assert.ok(JSON.stringify(status).length < 10_000, `${JSON.stringify(status).length} characters`);
+  const { records, ...rest } = status!;
+  assert.ok(JSON.stringify(rest).length < 10_000, `${JSON.stringify(rest).length} characters`);
+  assert.ok(JSON.stringify(records).length < 30 * names.length, `${JSON.stringify(records).length} characters`);
   const sent = fixture.log.length;
   await fixture.runReconciles();
   assert.deepEqual(fixture.log.slice(sent), []);

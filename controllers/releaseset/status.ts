@@ -4,7 +4,7 @@ import { listExpired } from "../../shared/api/state/mod.ts";
 import { findCondition, setCondition } from "../../shared/kube/controller/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import type { ObservedCluster } from "./observe/cluster_state.ts";
-import type { Plan, RolloutState } from "./plan/mod.ts";
+import { describeUnknownClusters, type Plan, type RolloutState } from "./plan/mod.ts";
 import type { Removal } from "./removal/removal.ts";
 import { describeBlocked, type ItemRemovalPlan } from "./removal/removed_items.ts";
 import type { InputWait } from "./revisions/current_inputs.ts";
@@ -24,6 +24,7 @@ interface StatusInput {
   assigned: readonly ObservedCluster[];
   sources: NonNullable<ReleaseSetStatus["sources"]>;
   pinnedArtifacts: NonNullable<ReleaseSetStatus["pinnedArtifacts"]>;
+  unknownClusters?: readonly string[];
   inputsDigest?: string | undefined;
   itemsRevision?: string | undefined;
   removal: Removal;
@@ -40,10 +41,10 @@ interface StatusInput {
 
 type Category = Exclude<keyof NonNullable<ReleaseSetStatus["clusters"]>, "total" | "updated">;
 
-/** Computes the status after a reconcile. Its size does not grow with the number of clusters. */
+/** Computes the status after a reconcile. Only `records` grows with the number of clusters. */
 export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatus {
   const { plan, clusters, removal, wait, now } = input;
-  const { steps, history, revisions } = plan.progress;
+  const { steps, history, revisions, records, finishedSequence } = plan.progress;
   const newest = revisions[0]!;
   const observedGeneration = set.metadata.generation ?? 0;
   const emptySteps = describeEmptySteps(set, clusters);
@@ -64,7 +65,14 @@ export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatu
   setWarning("EmptySteps", "StepSelectsNoCluster", emptySteps && `${emptySteps}: ${hint}`);
 
   const assigned = new Map(input.assigned.map((state) => [state.cluster, state]));
-  const problems = clusters.flatMap((state) => listProblems(state, assigned.get(state.cluster))).slice(0, MAX_PROBLEMS);
+  const problems = [
+    ...(input.unknownClusters ?? []).map((cluster) => ({
+      cluster,
+      reason: "ClusterNotFound",
+      message: describeUnknownClusters([cluster]),
+    })),
+    ...clusters.flatMap((state) => listProblems(state, assigned.get(state.cluster))),
+  ].slice(0, MAX_PROBLEMS);
   const releases = clusters.flatMap(({ members }) => members);
   const succeeded = releases.filter((member) => classify(member) === "succeeded").length;
   const finishedAt = computeFinishedAt(set, newest.revision, result.status, now);
@@ -86,6 +94,8 @@ export function nextStatus(set: ReleaseSet, input: StatusInput): ReleaseSetStatu
     ...(input.itemsRevision && { itemsRevision: input.itemsRevision }),
     stepLayout: digestLayout(set),
     revisions: finishedAt && newest.finishedAt ? revisions.with(0, { ...newest, finishedAt }) : revisions,
+    ...(records && { records }),
+    ...(finishedSequence !== undefined && { finishedSequence }),
     ...(history.length > 0 && { history }),
     ...(sync.request !== undefined && { lastSyncRequest: sync.request }),
     ...(sync.error !== undefined && { lastSyncError: sync.error }),

@@ -59,8 +59,8 @@ export function addPendingChanges({ metadata, spec }: ReleaseSet, fleet: Fleet, 
   return plan.progress.steps.map(({ pending: _, outdated: _outdated, ...stored }) => {
     const own = byStep.get(stored.step) ?? [];
     const status = { ...stored, ...stored.revision && findOutdated(fleet, own) };
-    const revision = own[0]?.[1].next ?? own[0]?.[1].revision ?? "";
-    const members = own.flatMap(([cluster]) => fleet.find(revision, cluster)!.members);
+    const revision = own[0]?.[1].next ?? stored.revision ?? own[0]?.[1].revision ?? "";
+    const members = own.flatMap(([cluster, own]) => fleet.find(own.next ?? own.revision, cluster)!.members);
     const desired = new Set(members.map(({ live }) => live));
     const updates = members.filter(({ live, current }) => live && !current).length;
     const installed = members.filter(({ live, current }) => !live && !current)

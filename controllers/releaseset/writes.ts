@@ -17,7 +17,7 @@ import type { SetDeps } from "./deps.ts";
 import type { Fleet } from "./fleet.ts";
 import { annotateRelease, deleteIfUnchanged, recordUpdate, writeRelease } from "./members.ts";
 import type { ObservedMember, RecentWrite, RejectedWrite } from "./observe/members.ts";
-import type { Plan } from "./plan/mod.ts";
+import { needsRestore, type Plan } from "./plan/mod.ts";
 import { type ItemRemovalPlan, REMOVED } from "./removal/removed_items.ts";
 import { isFullyClaimed } from "./removal/successors.ts";
 import { listAnnouncements } from "./upcoming.ts";
@@ -137,7 +137,9 @@ function describeCause(
   { revision, step }: StepRevision,
 ): { by: string | undefined; reason: string } {
   if (step === 0) return { by: undefined, reason: `Fixed at revision ${revision}` };
-  const entry = progress.history.findLast((entry) => entry.step === step && entry.revision === revision);
+  // A rollback can give a cluster another revision than its step has.
+  const isForced = ["Pin", "Rollback"].includes(progress.steps[step - 1]!.trigger ?? "");
+  const entry = progress.history.findLast((entry) => entry.step === step && (isForced || entry.revision === revision));
   const isPromotion = (entry?.trigger ?? "Promotion") === "Promotion";
   const change = isPromotion ? progress.revisions.find((other) => other.revision === revision)?.change : undefined;
   const detail = entry?.reason ?? (isPromotion ? change?.reason : entry?.message);
@@ -146,13 +148,23 @@ function describeCause(
 }
 
 /** Returns the Releases that the plan creates or updates. */
-export function listUpdates({ spec }: ReleaseSet, fleet: Fleet, { toUpdate, assignments, progress }: Plan): Update[] {
+export function listUpdates(
+  { spec }: ReleaseSet,
+  fleet: Fleet,
+  { toUpdate, toRestore, assignments, progress }: Plan,
+): Update[] {
   const updates = toUpdate.flatMap((cluster) => {
     const { revision, step } = assignments.get(cluster)!;
     const outdated = fleet.find(revision, cluster)!.members.filter(({ current, excluded }) => !current && !excluded);
     return outdated.map((member) => ({ member, revision, step }));
   });
   const newest = progress.revisions[0]!.revision;
+  for (const [cluster, update] of toRestore) {
+    // The set itself deletes the Releases that the newest revision does not have.
+    const desired = new Set(fleet.find(newest, cluster)!.members.map(({ key }) => key));
+    const members = fleet.find(update.revision, cluster)!.members.filter((m) => needsRestore(m) && desired.has(m.key));
+    updates.push(...members.map((member) => ({ member, ...update })));
+  }
   const updated = new Set(updates.map(({ member }) => member.key));
   const pinnedInPlace = fleet.members.filter(({ needsPin, key, cluster }) => {
     if (!needsPin || spec.suspend || updated.has(key)) return false;

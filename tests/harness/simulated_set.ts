@@ -36,7 +36,15 @@ export class SimulatedSet implements AsyncDisposable {
     strategy: object,
     source: object = { git: { repository: "apps", path: "web" } },
   ): Promise<SimulatedSet> {
-    const platform = await startSimulatedPlatform(["staging", "prod"], true);
+    return await SimulatedSet.startClusters(["staging", "prod"], (system) => system.applySet(strategy, source));
+  }
+
+  /** @param prepare runs before the roles start */
+  static async startClusters(
+    names: string[],
+    prepare?: (system: SimulatedSet) => Promise<void>,
+  ): Promise<SimulatedSet> {
+    const platform = await startSimulatedPlatform(names, true);
     const convoy = await FullInstallation.start(platform);
     const system = new SimulatedSet(platform, convoy, await platform.connectCli(convoy.server));
     await system.push("1");
@@ -46,7 +54,7 @@ export class SimulatedSet implements AsyncDisposable {
     }
     await system.apply(SECRETS, "endpoint", { stringData: { url: `${platform.receiver.url}/check` } });
     await system.apply(GIT_REPOSITORIES, "apps", { spec: { ...platform.sources.specs.git, interval: "24h" } });
-    await system.applySet(strategy, source);
+    await prepare?.(system);
     for (const name of PROCESSES) convoy.startProcess(name);
     return system;
   }

@@ -1,17 +1,18 @@
 /** The `releasesets/pin` subresource, which holds steps at a revision, for a rollback or a hotfix. @module */
 import { CHANGE_REASON } from "../../../shared/api/history/mod.ts";
 import type { ReleaseSet } from "../../../shared/api/mod.ts";
-import { getFinalStep, getRevision, type StepPin } from "../../../shared/api/state/mod.ts";
+import { getFinalStep, getRevision, planRollback, type StepPin } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { ActionHandler } from "../../generic/mod.ts";
 import { type FieldReader, invalidRequest, readBody } from "./body.ts";
-import { readStep, resolveStep } from "./set_step.ts";
+import { readStep, resolveStep, setConflict } from "./set_step.ts";
 
 const MAX_LISTED_REVISIONS = 5;
 
 /**
  * PUT `{revision, step?, reason?, expiresAt?, overrideFreeze?}` pins one step, by default all of them, to a retained
- * revision. DELETE removes the pin of the step in the query parameter `step`, by default all pins, and takes a `reason`.
+ * revision. With `rollback: true`, each cluster gets its previous content instead.
+ * DELETE removes the pin of the step in the query parameter `step`, by default all pins, and takes a `reason`.
  */
 export const setPin: ActionHandler = {
   methods: ["PUT", "DELETE"],
@@ -25,21 +26,37 @@ export const setPin: ActionHandler = {
         if (reason) set.metadata.annotations = { ...set.metadata.annotations, [CHANGE_REASON]: reason };
       });
     }
-    const { step, ...request } = readBody(ctx, (fields) => readRequest(fields, ctx.now), "ReleaseSet");
+    const { step, rollback, ...request } = readBody(ctx, (fields) => readRequest(fields, ctx.now), "ReleaseSet");
     return ctx.modify((object) => {
       const set = object as unknown as ReleaseSet;
       requireRetained(set, request.revision);
-      const steps = step === undefined
-        ? Array.from({ length: getFinalStep(set) }, (_, i) => i + 1)
-        : [resolveStep(set, step)];
-      const others = step === undefined ? [] : set.spec.pins?.filter((pin) => pin.step !== steps[0]) ?? [];
-      const added = steps.map((step) => ({ step, ...request, by: ctx.user.name, at: rfc3339(ctx.now) }));
+      const number = step === undefined ? undefined : resolveStep(set, step);
+      const steps = number ? [number] : Array.from({ length: getFinalStep(set) }, (_, i) => i + 1);
+      const pins = rollback
+        ? listRollbackPins(set, number, request.revision, ctx.now)
+        : steps.map((step) => ({ step }));
+      const others = set.spec.pins?.filter((pin) => number && pin.step !== number) ?? [];
+      const added = pins.map((pin) => ({ ...request, ...pin, by: ctx.user.name, at: rfc3339(ctx.now) }));
       set.spec.pins = [...others, ...added].sort((a, b) => a.step - b.step);
     });
   },
 };
 
-function readRequest(fields: FieldReader, now: number): Omit<StepPin, "step"> & { step: number | string | undefined } {
+/** @throws StatusError 409 unless the rollback returns to the revision that the client expects */
+function listRollbackPins(set: ReleaseSet, step: number | undefined, revision: string, now: number): StepPin[] {
+  const rollback = planRollback(set, step, now);
+  if (typeof rollback === "string") throw setConflict(set, `cannot be rolled back: ${rollback}`);
+  if (rollback.revision === revision) return rollback.pins;
+  throw setConflict(
+    set,
+    `would be rolled back to revision "${rollback.revision}", not "${revision}"; review that first`,
+  );
+}
+
+function readRequest(
+  fields: FieldReader,
+  now: number,
+): Omit<StepPin, "step"> & { step: number | string | undefined; rollback: boolean } {
   const step = readStep(fields);
   const revision = fields.text("revision", { required: true, max: 64 })!;
   const reason = fields.text("reason");
@@ -50,6 +67,7 @@ function readRequest(fields: FieldReader, now: number): Omit<StepPin, "step"> & 
   }
   return {
     step,
+    rollback: fields.boolean("rollback") === true,
     revision,
     ...reason && { reason },
     ...expiresAt && { expiresAt },

@@ -17,6 +17,7 @@ import {
 import { equalJson, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
 import { type AdmissionRequest, type Authorizer, objectField, objectItems, stringField } from "../../generic/mod.ts";
+import { describeGateEdits } from "./gate_edits.ts";
 import { requirePermissions } from "./permissions.ts";
 import { SET_MANAGER } from "./set_member.ts";
 import { protectSetNext } from "./set_next.ts";
@@ -140,6 +141,8 @@ function listSetCauses(object: JsonObject, old: JsonObject | undefined): Cause[]
   if (!old || !equalJson(readInputs(object), readInputs(old))) {
     causes.push({ trigger: old ? "SpecChange" : "Creation" });
   }
+  const detail = describeGateEdits(object, old);
+  if (detail) causes.push({ trigger: "SpecChange", detail });
   const unpinned = listRemovedPins(object, old).map(({ step }) => step);
   if (unpinned.length > 0) causes.push({ trigger: "Unpin", detail: unpinned.join() });
   return causes;

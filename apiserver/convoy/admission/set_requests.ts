@@ -2,6 +2,7 @@
 import { describeStep, getFinalStep } from "../../../shared/api/state/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { objectField, objectItems } from "../../generic/mod.ts";
+import { describeGateEdits } from "./gate_edits.ts";
 
 /**
  * Removes the stored approvals and skips of each step that gets a new or changed pin. The revision that a user has rolled
@@ -33,7 +34,7 @@ export function voidPinnedApprovals(set: JsonObject, old: JsonObject | undefined
   set["spec"] = { ...spec, approvals };
 }
 
-/** Returns the events for the pins and skips that a write adds or removes. The controller reports approvals. */
+/** Returns the events for the pins, skips and gates that a write adds or removes. The controller reports approvals. */
 export function describeSetRequests(
   set: JsonObject,
   old: JsonObject | undefined,
@@ -62,6 +63,8 @@ export function describeSetRequests(
     if (check === undefined) add("StepSkipped", `skipped ${target}`, reason);
     else add("CheckWaived", `waived the check ${check} of ${target}`, reason);
   }
+  const edits = describeGateEdits(set, old);
+  if (edits) add("GateChanged", edits);
   return events;
 }
 

@@ -1,5 +1,5 @@
 /** Implements `convoy history` for ReleaseSets. @module */
-import { readChanges } from "../../../shared/api/history/mod.ts";
+import { isGateEdit, readChanges } from "../../../shared/api/history/mod.ts";
 import { RELEASE_SETS, type ReleaseSet, type SetHistoryEntry } from "../../../shared/api/mod.ts";
 import { FINAL_STEP_NAME, getFinalStep, getRevision, summarizeRevision } from "../../../shared/api/state/mod.ts";
 import type { ApiConnection } from "../../common/connect.ts";
@@ -84,11 +84,19 @@ export async function formatSetHistory(
   return formatRows([["NAMESPACE", "RELEASESET", ...HEADER], ...lines].map((cells) => cells.slice(firstColumn)));
 }
 
-/** Lists the recent requests with a reason that belong to no step, oldest first. */
+/** Lists the recent edits of gates, and the requests with a reason that belong to no step, oldest first. */
 function listOperations(set: ReleaseSet): Operation[] {
   const deletion = set.spec.approvals?.deletion;
-  return [...readChanges(set), ...deletion ? [{ ...deletion, trigger: "DeletionApproval" }] : []]
-    .filter(({ trigger, reason }) => reason && ["Sync", "Pause", "Unpause", "DeletionApproval"].includes(trigger))
+  const changes = readChanges(set);
+  return [
+    ...changes.filter(({ trigger }) => ["Sync", "Pause", "Unpause"].includes(trigger)),
+    ...changes.filter(isGateEdit).map((edit) => ({
+      ...edit,
+      reason: [edit.detail, edit.reason].filter(Boolean).join(": "),
+    })),
+    ...deletion ? [{ ...deletion, trigger: "DeletionApproval" }] : [],
+  ]
+    .filter(({ reason }) => reason)
     .map(({ at = "", trigger, by, reason }) => ({ time: at, trigger, by, reason }))
     .sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
 }

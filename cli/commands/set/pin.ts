@@ -4,10 +4,10 @@ import { describeUnshownRevision } from "../../../shared/api/preview/mod.ts";
 import {
   activePin,
   describeRevision,
+  describeRollbackExceptions,
   describeRollbackGap,
   describeStep,
   findReleaseStep,
-  findRollbackTarget,
   findUnpinDowngrade,
   getFinalStep,
   getRevision,
@@ -15,6 +15,7 @@ import {
   isNewerRevision,
   listActivePins,
   listSteps,
+  planRollback,
   readReleaseState,
   type StepPin,
 } from "../../../shared/api/state/mod.ts";
@@ -43,6 +44,7 @@ interface PinOptions extends SetOptions {
 interface PinTarget {
   step: number | undefined;
   revision: string;
+  rollback?: boolean;
 }
 
 const MAX_NAMES = 5;
@@ -72,20 +74,12 @@ export function rollBackSets(selection: Selection, options: PinOptions, io: Comm
     requirePinnable(set);
     const step = resolveStep(set, options);
     const subject = `${step ? `${describeStep(set, step)} of ` : ""}${formatSet(set)}`;
-    const target = findRollbackTarget(set, step, io.clock.now());
-    if (set.spec.strategy.commits === "Follow") {
-      throw new Error(
-        `Cannot roll back ${subject}: with spec.strategy.commits: Follow, its revisions contain no commits. Revert the ` +
-          `commit, roll back its Releases, or return to an earlier configuration with "convoy pin --revision"`,
-      );
-    }
-    if (!target) throw new Error(`Cannot roll back ${subject}: no earlier revision has passed it`);
-    if (!target.renderRef) {
-      throw new Error(
-        `Cannot roll back ${subject}: revision ${describeRevision(set, target.revision)} is no longer retained`,
-      );
-    }
-    return await storePins(set, [{ step, revision: target.revision }], { ...options, ...expiry }, context);
+    const rollback = planRollback(set, step, io.clock.now());
+    if (typeof rollback === "string") throw new Error(`Cannot roll back ${subject}: ${rollback}`);
+    const target = { step, revision: rollback.revision, rollback: true };
+    const result = await storePins(set, [target], { ...options, ...expiry }, context);
+    const exceptions = describeRollbackExceptions(set, rollback).map((line) => `  ${line}`);
+    return { ...result, describe: (...args) => [result.describe(...args), ...exceptions].join("\n") };
   });
 }
 

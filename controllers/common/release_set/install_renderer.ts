@@ -8,6 +8,8 @@ export interface InstallRequest {
   set: ReleaseSet;
   /** The name of the Release. */
   name: string;
+  /** Identifies the request within the set. The default is `name`. */
+  id?: string;
   item: string | undefined;
   content: ReleaseContent;
 }
@@ -18,7 +20,7 @@ export type InstallResult = { value: InstallRender & { warning?: string | undefi
 export interface InstallRenderer {
   /** Returns the latest result, and starts the render if the request is new. A failed one is retried until it is removed. */
   poll(request: InstallRequest): InstallResult | undefined;
-  remove(setKey: string, name: string): void;
+  remove(setKey: string, id: string): void;
   close(): void;
 }
 

@@ -19,7 +19,7 @@ import {
   SET_ROLLOUT,
 } from "../../../shared/api/mod.ts";
 import { selectsCluster } from "../../../shared/api/releaseset/mod.ts";
-import { listSteps, parseStepRevision, type StepRevision } from "../../../shared/api/state/mod.ts";
+import { findRecord, listSteps, parseStepRevision, type StepRevision } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { ignoreNotFound, type Informer, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
@@ -74,6 +74,7 @@ export class SetOrder {
       set.status?.itemsRevision ?? "",
       findCondition(set.status?.conditions, "RolloutSucceeded")?.reason ?? "",
       listSteps(set).map(({ revision, trigger }) => `${revision} ${trigger}`),
+      set.status?.records?.filter(({ hold }) => hold) ?? [],
     ];
     return this.deps.sets.addHandler({
       onUpdate: (old, set) => void (equalJson(summarize(old), summarize(set)) || notify(set)),
@@ -100,7 +101,9 @@ export class SetOrder {
     if (set?.spec.strategy.commits === "Follow" && release.status?.appliedGeneration === release.metadata.generation) {
       return false;
     }
-    return step?.revision === update?.revision && (step?.trigger === "Pin" || step?.trigger === "Rollback");
+    const passed = set && findRecord(set, release.spec.cluster.name)?.passed?.[0];
+    return [step?.revision, passed?.revision].includes(update?.revision) &&
+      (step?.trigger === "Pin" || step?.trigger === "Rollback");
   }
 
   /**

@@ -12,6 +12,7 @@ import { checkGrantedObjects } from "../gates/granted_objects.ts";
 import { checkHubObjects } from "../gates/hub_objects.ts";
 import { checkApproval } from "../gates/manual_sync.ts";
 import { checkOrderIsPossible, checkPredecessors } from "../gates/predecessors.ts";
+import { checkPromotion } from "../gates/promotion.ts";
 import { awaitSource, checkRollout, needsFullApply } from "../gates/restore.ts";
 import { evaluateAction, reconcileAction } from "../lifecycle/action.ts";
 import { storeReviewedRender } from "../next_render.ts";
@@ -52,6 +53,7 @@ export const manageMode: Mode<Subject> = {
     unlessSettled(({ release }, { objects, cluster }) => checkGrantedObjects(objects, release, cluster.target)),
     unlessSettled((ctx, { rendered }) => checkApproval(ctx, rendered)),
     unlessSettled(checkFreeze),
+    unlessSettled(checkPromotion),
     unlessSettled(checkPredecessors),
     unlessSettled(checkRollout),
   ],

@@ -10,6 +10,7 @@ import { releaseName } from "../names.ts";
 import type { ObservedMember } from "../observe/members.ts";
 import {
   checkUpdate,
+  ClusterRecords,
   describeStep,
   FINAL_STEP,
   hasRolledOut,
@@ -26,7 +27,15 @@ export function planEnvironments(stored: PlanInput, fleet: Fleet, selection: Pul
   const progress = structuredClone(stored.progress);
   const record = new StepRecord(progress, 0, stored.now);
   const input = { ...stored, progress };
-  const context: StepContext = { input, step: FINAL_STEP, index: 0, isFinal: true, record, taken: new Set() };
+  const context: StepContext = {
+    input,
+    step: FINAL_STEP,
+    index: 0,
+    isFinal: true,
+    record,
+    records: new ClusterRecords(input),
+    taken: new Set(),
+  };
   const { revision } = progress.revisions[0]!;
   if (record.status.revision !== revision) record.start(revision, undefined, true);
 
@@ -46,6 +55,7 @@ export function planEnvironments(stored: PlanInput, fleet: Fleet, selection: Pul
   const isStepRunning = toUpdate.length > 0 || fleet.members.some(({ excluded }) => excluded === "Fetching");
   return {
     toUpdate,
+    toRestore: new Map(),
     assignments: new Map(own.map(({ cluster }) => [cluster, { step: 1, revision, next: undefined, isStepRunning }])),
     // Fields are cleared by setting them to undefined, which the stored form omits.
     progress: JSON.parse(JSON.stringify(progress)),

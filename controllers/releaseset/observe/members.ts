@@ -7,9 +7,11 @@ import {
   type Cluster,
   type Release,
   RELEASE_SET,
+  type ReleaseInventory,
   type ReleaseSet,
   SET_ITEM,
   SET_REVISION,
+  SET_UPDATED_AT,
 } from "../../../shared/api/mod.ts";
 import { type ReleaseContent, specContains } from "../../../shared/api/releaseset/mod.ts";
 import { readFreeze, readReleaseState, type StepRevision } from "../../../shared/api/state/mod.ts";
@@ -71,6 +73,7 @@ export interface ObserveInput {
   releases: readonly Release[];
   /** Finds a Release in the set's namespace, whether or not it belongs to the set. */
   release(name: string): Release | undefined;
+  inventory?(release: Release): ReleaseInventory | undefined;
   /** Returns why a Release may not use its Cluster. */
   checkGrant(release: Release): string | undefined;
   written: Map<string, RecentWrite>;
@@ -89,9 +92,13 @@ const REJECTED_RETRY_MS = 300_000;
 /** A quota has room again as soon as another Release is deleted, such as the environment of a closed pull request. */
 const QUOTA_RETRY_MS = 30_000;
 
-const memberStates = new WeakMap<Release, MemberState>();
+const memberStates = new WeakMap<Release, { state: MemberState; inventory: ReleaseInventory | undefined }>();
 /** Whether a Release's spec contains the content that its annotation names. */
 const compared = new WeakMap<Release, boolean>();
+/** The field to which a user has added something, or an empty string. */
+const additions = new WeakMap<Release, string>();
+/** The fields that decide what a cluster runs, and whether that counts as healthy and in sync. */
+const EVIDENCE_FIELDS = ["source", "render", "images", "drift", "healthRules"] as const;
 
 /** Returns the state of each Release of the revision, sorted by cluster, and the Releases that it does not have. */
 export function observeMembers(
@@ -138,7 +145,18 @@ function createMember(
   live: Release | undefined,
 ): ObservedMember {
   const key = memberKey(cluster, item);
-  return { key, cluster, item, steps, current: false, health: "None", deploys: true, age: Infinity, live };
+  return {
+    key,
+    cluster,
+    item,
+    steps,
+    current: false,
+    health: "None",
+    deploys: true,
+    age: Infinity,
+    live,
+    isMissing: !live,
+  };
 }
 
 function report(member: ObservedMember, reason: string, message: string): ObservedMember {
@@ -168,7 +186,7 @@ function observeMember(
     { metadata: { ...input.set.metadata, annotations: content.annotations }, spec: content.spec } as Release,
   );
   if (denied) return block(member, "NotGranted", denied);
-  Object.assign(member, { content, deploys: !content.spec.observeOnly });
+  Object.assign(member, { content, digest: content.digest, deploys: !content.spec.observeOnly });
 
   const written = input.written.get(key);
   const isCacheStale = written && input.monotonicNow - written.at < MAX_CACHE_LAG_MS &&
@@ -187,8 +205,9 @@ function observeMember(
   if (isCacheStale) {
     const pending = { health: "Progressing", rolledOutAt: undefined, steadySince: undefined, awaitsSync: false };
     Object.assign(member, pending, { current: written.digest === content.digest, lastUpdate: written.update });
-    member.needsPin = false;
+    Object.assign(member, { needsPin: false, isGiven: member.current, isMissing: false, difference: undefined });
   }
+  if (!member.isMissing && !live?.spec.observeOnly) observeRollout(member, isCacheStale === true);
   member.changesOrder = !member.current && (!live || describeOrder(live.spec) !== describeOrder(content.spec));
   const position = input.revisions.indexOf(member.lastUpdate?.revision ?? "");
   member.age = position < 0 ? input.revisions.length : position;
@@ -208,13 +227,18 @@ function observeMember(
 }
 
 function observeRelease(
-  { heartbeats, now }: ObserveInput,
+  input: ObserveInput,
   member: ObservedMember,
   live: Release,
   { unpinned }: PinnedRelease,
 ): void {
-  let state = memberStates.get(live);
-  if (!state || live.spec.pin?.expiresAt) memberStates.set(live, state = readMemberState(live, now));
+  const { heartbeats, now } = input;
+  const inventory = input.inventory?.(live);
+  let cached = memberStates.get(live);
+  if (!cached || cached.inventory !== inventory || live.spec.pin?.expiresAt) {
+    memberStates.set(live, cached = { state: readMemberState(live, now, inventory), inventory });
+  }
+  const { state } = cached;
   const { isHeld, cause, ...rollout } = state;
   Object.assign(member, rollout);
   const result = findCondition(live.status?.conditions, "RolloutSucceeded");
@@ -222,6 +246,7 @@ function observeRelease(
   member.healthOutage = heartbeats?.describeStale("health", live);
   member.driftOutage = heartbeats?.describeStale("drift", live);
   member.current = isCurrent(live, member.content!);
+  if (member.current) member.doubt ??= describeAddition(live, member.content!);
   if (!member.current && unpinned && lacksOnlyPins(live, unpinned)) {
     member.current = true;
     const mayHaveDrifted = member.driftOutage || readReleaseState(live).conditions.InSync.stored?.status === "False";
@@ -231,12 +256,34 @@ function observeRelease(
       report(member, "SourceNotPinned", message);
     } else member.needsPin = !isHeld && member.unreachableSince === undefined;
   }
+  member.isGiven = member.current || live.metadata.annotations?.[SET_REVISION] === member.digest;
   // A Release that waits for this update still runs its previous revision, so it must not count as unavailable.
   if (!member.current && awaitsTemplate(live)) member.awaitsSync = true;
   if (isHeld) member.excluded = "Held";
   else if (member.current && cause && (state.health === "Failed" || live.spec.observeOnly)) {
     report(member, cause.reason, cause.message);
   }
+}
+
+/** Notes how far the Release is with its own spec, whichever revision that is from. */
+function observeRollout(member: ObservedMember, isJustWritten: boolean): void {
+  const { live, rolledOutAt, isUnconfirmed, stall, awaitsSync, excluded, unreachableSince } = member;
+  if (rolledOutAt !== undefined && !isUnconfirmed) {
+    member.renderRef = live?.status?.renderRef;
+    return;
+  }
+  const { startedAt = "" } = live?.status?.history?.at(-1) ?? {};
+  const hasStarted = !live?.status?.next && startedAt >= (live?.metadata.annotations?.[SET_UPDATED_AT] ?? "");
+  const waits = stall === "HeldBack" || awaitsSync || excluded === "Held" || unreachableSince !== undefined;
+  member.rollout = waits && !hasStarted && !isJustWritten ? "Delayed" : "Running";
+}
+
+/** The set preserves the fields that it does not write, so a Release can be current and still run something else. */
+function describeAddition(release: Release, { spec }: ReleaseContent): string | undefined {
+  const hasMore = (key: typeof EVIDENCE_FIELDS[number]): boolean => !specContains(spec, { [key]: release.spec[key] });
+  if (!additions.has(release)) additions.set(release, EVIDENCE_FIELDS.find(hasMore) ?? "");
+  const field = additions.get(release);
+  return field ? `${release.metadata.name} has settings in spec.${field} that the set did not write` : undefined;
 }
 
 /** Whether the Release's status describes a cluster that its Cluster no longer points to. */

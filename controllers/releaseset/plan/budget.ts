@@ -38,7 +38,7 @@ export function selectUpdates(
   let started = 0;
   // Later steps come first, so that frequent commits cannot use up the budget in the first one.
   for (const result of results.toReversed()) {
-    const wanted = (result.running?.wanted ?? []).toSorted((a, b) =>
+    const wanted = (result.running?.wanted ?? []).filter((state) => mayInstall(result, state)).toSorted((a, b) =>
       Number(uncertain.has(b)) - Number(uncertain.has(a))
     );
     let free = wanted.length > 0 ? countFree(result, budget, unavailable, started) : 0;
@@ -53,6 +53,11 @@ export function selectUpdates(
     }
   }
   return { chosen: chosen.sort(), unavailable: unavailable.map(({ state }) => state.cluster) };
+}
+
+/** Inputs that cannot be read yet may have an override for a cluster that has just joined. */
+function mayInstall({ context: { input, records } }: StepResult, { cluster, members }: ClusterState): boolean {
+  return !input.isNewestUncertain || records.get(cluster).passed.length > 0 || !members.every((m) => m.isMissing);
 }
 
 function mayBeAvailable({ health, stall, members }: ClusterState): boolean {

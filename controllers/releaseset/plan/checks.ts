@@ -35,10 +35,16 @@ export function waitForChecks(open: readonly CheckStatus[]): Verdict {
 }
 
 /** Returns the verdict for the first failed check, if there is one. */
-export function findFailedCheck(open: readonly CheckStatus[]): Verdict | undefined {
+export function findFailedCheck(open: readonly CheckStatus[], suspects: readonly ClusterState[]): Verdict | undefined {
   const failure = open.find(({ state }) => state === "Failed");
   if (!failure) return undefined;
-  return { reason: "CheckFailed", message: `Check ${describeCheck(failure)}`, isStuck: true, isFinalFailure: true };
+  return {
+    reason: "CheckFailed",
+    message: `Check ${describeCheck(failure)}`,
+    isStuck: true,
+    isFinalFailure: true,
+    suspects,
+  };
 }
 
 function describeCheck({ name, state, cluster, message }: CheckStatus): string {

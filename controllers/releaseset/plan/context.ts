@@ -1,6 +1,7 @@
 /** What the planner knows while it plans one step, and the questions that it asks about a cluster. @module */
 import { durationMs } from "../../../shared/api/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
+import type { ClusterRecords } from "./cluster_records.ts";
 import type { StepRecord } from "./record.ts";
 import type { ClusterState, PlanInput, StepSpec, Verdict } from "./types.ts";
 
@@ -12,6 +13,7 @@ export interface StepContext {
   /** Whether this is the implicit step for the remaining clusters. */
   isFinal: boolean;
   record: StepRecord;
+  records: ClusterRecords;
   /** The names of the clusters that belong to earlier steps. */
   taken: ReadonlySet<string>;
 }

@@ -3,7 +3,7 @@ import { formatNames } from "../../../shared/base/format/mod.ts";
 import { findBlockCause, formatClusters, type StepContext } from "./context.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
-const SKIP_HINT = "or run convoy approve --skip to continue without this step";
+export const SKIP_HINT = "or run convoy approve --skip to continue without this step";
 
 /** Whether no cluster relies on the step: its own deploy nothing, and neither do those of the later steps. */
 export function guardsNothing({ own, later }: StepClusters): boolean {
@@ -80,7 +80,7 @@ export function checkItems(
   );
 }
 
-function isEvidence({ current, excluded, doubt }: ClusterState["members"][number]): boolean {
+export function isEvidence({ current, excluded, doubt }: ClusterState["members"][number]): boolean {
   return current && !excluded && doubt === undefined;
 }
 
@@ -89,6 +89,22 @@ function describeBlocked(blocked: readonly ClusterState[]): Verdict {
   return { reason: "Failed", message: [summary, findBlockCause(blocked)].filter(Boolean).join("; "), isStuck: true };
 }
 
-function wait(message: string): Verdict {
+/** Returns the wait for the Clusters that are listed by name and do not exist. Each belongs to the first step that names it. */
+export function checkUnknownClusters({ input, index }: StepContext): Verdict | undefined {
+  const { steps = [] } = input.spec.strategy;
+  const names = input.unknownClusters?.filter((name) => {
+    const naming = steps.findIndex(({ clusters }) => clusters?.names?.includes(name));
+    return index === (naming < 0 ? steps.length : naming);
+  });
+  return names?.length ? wait(describeUnknownClusters(names)) : undefined;
+}
+
+export function describeUnknownClusters(names: readonly string[]): string {
+  return `Cluster ${
+    formatNames(names)
+  } does not exist or is not granted: add it, or remove it from spec.clusters.names`;
+}
+
+export function wait(message: string): Verdict {
   return { reason: "WaitingForClusters", message, isStuck: true };
 }

@@ -1,5 +1,5 @@
 /** Decides whether a step's revision has failed on its clusters. @module */
-import { formatCount, formatNames } from "../../../shared/base/format/mod.ts";
+import { formatCount } from "../../../shared/base/format/mod.ts";
 import {
   describeRestoreBlock,
   finishedEarlier,
@@ -13,16 +13,16 @@ import {
 } from "./context.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
-const MAX_REMEMBERED = 20;
+const MAX_LISTED = 20;
 
-/** Returns the failure that stops the step. It also updates the step's `failedClusters`. */
+/** Returns the failure that stops the step. It also records the failures of clusters. */
 export function findFailure(
   context: StepContext,
   clusters: StepClusters,
   group: readonly ClusterState[],
 ): Verdict | undefined {
   const { input, record, isFinal } = context;
-  const { revision, finishedAt } = record.revision!;
+  const { finishedAt } = record.revision!;
   const loss = findLoss(context, clusters, group);
   const active = group.filter((state) => participates(context, state));
   const blocked = new Set(
@@ -45,14 +45,16 @@ export function findFailure(
       message: `${summary}; further updates are paused until the failure is resolved`,
       cause: summary + detail,
       isStuck: true,
-      isFinalFailure: failed.some((state) => state.isFailureFinal && state.lastUpdate?.revision === revision),
+      suspects: failed,
     };
   }
   if (hidden.length === 0) return block;
+  const difference = hidden.find((state) => state.difference)?.difference;
+  const drift = difference ? `, which is not in sync (${difference.message})` : "";
   const message =
     `Failed or was rolled back on ${formatCount(hidden.length, "cluster")}, and has not succeeded there ` +
-    `since: ${formatNames(hidden)}; deploy a fix, or run convoy approve --skip to accept the revision`;
-  return { reason: "Failed", message, isStuck: true };
+    `since: ${formatClusters(hidden)}${drift}; deploy a fix, or run convoy approve --skip to accept the revision`;
+  return { reason: "Failed", message, isStuck: true, suspects: hidden };
 }
 
 export function hasFailed(state: ClusterState, finishedAt: string | undefined): boolean {
@@ -60,32 +62,43 @@ export function hasFailed(state: ClusterState, finishedAt: string | undefined): 
     !finishedEarlier(state, finishedAt);
 }
 
-/** Lists the failed clusters that the step no longer waits for, because they are held, unreachable or in another step. */
+/** Lists the failed clusters that the step no longer waits for, because they are held, repaired by hand, unreachable or in another step. */
 function listHiddenFailures(
   context: StepContext,
   { own, earlier, later }: StepClusters,
   group: readonly ClusterState[],
   failed: readonly ClusterState[],
-): string[] {
-  const { record, index } = context;
+): ClusterState[] {
+  const { record, records, index } = context;
   const { status } = record;
+  const revision = status.revision!;
   // A newer revision that leaves the Release unchanged still contains what the user has rejected.
-  const isUnproven = (id: string | undefined) =>
-    id === status.revision || (record.find(id)?.passedSteps ?? Infinity) <= index;
-  const isRejected = ({ members }: ClusterState) =>
+  const isUnproven = (id: string | undefined): boolean => {
+    const { passedSteps = Infinity, finishedAt } = record.find(id) ?? {};
+    return id === revision || (passedSteps <= index && !finishedAt);
+  };
+  const isRejected = ({ members }: ClusterState): boolean =>
     members.some(({ isRejected, current, lastUpdate }) => isRejected && current && isUnproven(lastUpdate?.revision));
-  const isHeld = ({ members }: ClusterState) => members.some(({ excluded }) => excluded === "Held");
-  const hasRecovered = (state: ClusterState) =>
+  const isAltered = ({ members, current, difference }: ClusterState): boolean =>
+    members.some(({ excluded }) => excluded === "Held") ||
+    (current && (difference !== undefined || members.some(({ doubt, deploys }) => doubt && deploys)));
+  // After a repair, health can be reported before the drift, so a recovery needs Pods that have stayed up.
+  const hasRecovered = (state: ClusterState): boolean =>
     (state.health === "Succeeded" || (context.isFinal && state.health !== "Failed")) && hasRolledOut(state) &&
-    !state.excluded && !isHeld(state);
-  const before = new Set(status.failedClusters);
-  const remembered = before.size === 0
-    ? []
-    : [...own, ...earlier, ...later].filter((state) => before.has(state.cluster) && !hasRecovered(state));
-  const all = [...new Set([...remembered, ...group.filter(isRejected), ...failed])];
-  status.failedClusters = all.length > 0 ? all.slice(0, MAX_REMEMBERED).map(({ cluster }) => cluster) : undefined;
-  const awaited = new Set(group.filter((state) => participates(context, state) && !isHeld(state)));
-  return all.filter((state) => !awaited.has(state)).map(({ cluster }) => cluster);
+    !state.excluded && !isAltered(state) && state.settlesAt === undefined;
+  const found = new Set([...group.filter(isRejected), ...failed].map(({ cluster }) => cluster));
+  const all = [...own, ...earlier, ...later].filter((state, position) => {
+    const stored = records.get(state.cluster);
+    const { failure } = stored;
+    const isOwn = failure && (failure.step === undefined ? position < own.length : failure.step === status.step);
+    const stands = found.has(state.cluster) ||
+      (isOwn && records.hasFailed(state.cluster, revision) && !hasRecovered(state));
+    if (isOwn || !failure) stored.failure = stands ? { revision, step: status.step } : undefined;
+    return stands;
+  });
+  status.failedClusters = all.length > 0 ? all.slice(0, MAX_LISTED).map(({ cluster }) => cluster) : undefined;
+  const awaited = new Set(group.filter((state) => participates(context, state) && !isAltered(state)));
+  return all.filter((state) => !awaited.has(state));
 }
 
 /**

@@ -5,6 +5,25 @@ import { formatClusters, hasRestore, hasRolledOut, participates, type StepContex
 import { checkFreeze } from "./gates.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
+/**
+ * Compares each cluster with the content that passed on it last, where that differs from the revision that the step
+ * returns to. A cluster can have missed that revision, or have been in another step.
+ */
+export function assignRollbackTargets(
+  { record, records }: StepContext,
+  clusters: StepClusters,
+): { clusters: StepClusters; targets: Map<string, string> } {
+  const targets = new Map<string, string>();
+  const own = clusters.own.map((state) => {
+    const passed = records.compareWithPassed(state.cluster);
+    const revision = records.get(state.cluster).passed[0]?.revision;
+    if (!passed || records.isSame(state.cluster, revision, record.status.revision!)) return state;
+    targets.set(state.cluster, revision!);
+    return passed;
+  });
+  return { clusters: { ...clusters, own }, targets };
+}
+
 export function advancePin(context: StepContext, clusters: StepClusters, pin: StepPin): Verdict {
   const title = `Pinned to revision ${pin.revision}${pin.by ? ` by ${pin.by}` : ""}`;
   const { hasFailed, detail, wanted } = deploy(context, clusters, pin.overrideFreeze === true);
@@ -14,7 +33,10 @@ export function advancePin(context: StepContext, clusters: StepClusters, pin: St
 }
 
 export function advanceRollback(context: StepContext, clusters: StepClusters): Verdict {
-  const { status, entry } = context.record;
+  const { status } = context.record;
+  const entry = context.input.progress.history.findLast(({ step, trigger, by }) =>
+    step === status.step && trigger === "Rollback" && by === undefined
+  );
   const cause = entry?.message ? ` (${entry.message})` : "";
   const { detail, wanted } = deploy(context, clusters, false);
   const message = `Revision ${status.failedRevision} failed${cause}. ` +

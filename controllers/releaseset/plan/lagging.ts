@@ -5,7 +5,7 @@ import { formatClusters, hasRestore, hasRolledOut, participates } from "./contex
 import { isOutdated } from "./gates.ts";
 import { mayUpdate } from "./rollout.ts";
 import type { StepResult } from "./step.ts";
-import type { ClusterState, Reason } from "./types.ts";
+import type { ClusterState, Reason, ReleaseEvidence } from "./types.ts";
 
 const GATES: Partial<Record<Reason, string>> = {
   WaitingForApproval: "waiting for approval",
@@ -36,6 +36,31 @@ export function describeLagging(result: StepResult, updates: Updates): string | 
   return `${describeCause(result, lagging)} is not yet on ${delays.join(", ")}`;
 }
 
+/** Names the clusters that got a revision before an earlier step withdrew it. */
+export function describeWithdrawn({ context, clusters, isPinned }: StepResult): string | undefined {
+  const { input, record, index } = context;
+  if (isPinned || !input.progress.revisions.some(({ withdrawn }) => withdrawn)) return undefined;
+  const mayDeploy = record.mayDeploy() || record.status.trigger === "Rollback";
+  const isWithdrawn = ({ lastUpdate, rollout, isGiven, deploys }: ReleaseEvidence): boolean => {
+    const revision = record.find(lastUpdate?.revision);
+    return revision?.withdrawn === true && revision.passedSteps < index && deploys && rollout !== "Delayed" &&
+      !(isGiven && mayDeploy);
+  };
+  const affected = clusters.own.filter(({ members }) => members.some(isWithdrawn));
+  if (affected.length === 0) return undefined;
+  const { revision } = affected[0]!.members.find(isWithdrawn)!.lastUpdate!;
+  return `The withdrawn revision ${revision} is already on ${formatClusters(affected)}: ` +
+    `convoy rollback releaseset/${input.name} --step ${index + 1} undoes that`;
+}
+
+/** Names the clusters to which a rollback gives another revision than the step's. */
+export function describeTargets({ targets }: StepResult): string | undefined {
+  const names = [...targets ?? []].map(([cluster, revision]) => `${revision} on ${cluster}`);
+  return names.length > 0
+    ? `Other revisions passed last on some clusters, which get those: ${formatNames(names)}`
+    : undefined;
+}
+
 function describeCause({ context: { record } }: StepResult, lagging: readonly ClusterState[]): string {
   const { status: { trigger, revision, failedRevision }, entry } = record;
   const effect = `so the step returns to revision ${revision}, which`;
@@ -56,6 +81,7 @@ function describeDelay({ context, running }: StepResult, state: ClusterState): s
   if (state.unreachableSince !== undefined) return "unreachable";
   if (!participates(context, state) || (state.current && isOutdated(state))) return "held";
   if (state.current) {
+    if (context.records.get(state.cluster).hold && !record.mayDeploy()) return "the revision was withdrawn";
     if (state.awaitsSync) return "waiting for convoy sync";
     if (hasRestore(state, "RestoreBlocked")) return "blocked after a restore";
     return state.health === "Failed" ? "failed" : state.stallCause ?? "in progress";

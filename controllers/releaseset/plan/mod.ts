@@ -1,9 +1,12 @@
 /** The planner of a ReleaseSet. It sends no request and reads no clock. @module */
 export type * from "./check_reader.ts";
 export { hasRolledOut, resolveCount, type StepContext } from "./context.ts";
+export { ClusterRecords } from "./cluster_records.ts";
+export { describeUnknownClusters } from "./evidence.ts";
+export { needsRestore } from "./restores.ts";
 export { checkUpdate } from "./gates.ts";
 export { FINAL_STEP, planRollout } from "./plan.ts";
-export { StepRecord } from "./record.ts";
+export { numberRevisions, StepRecord } from "./record.ts";
 export { describeStep } from "./summary.ts";
 export { SoakTimer } from "./soak_timer.ts";
 export * from "./types.ts";

@@ -3,8 +3,13 @@
  * evidence for one revision, so a crash, a stale cache or a hold can delay a step but never skip one.
  * @module
  */
+import { cloneJson } from "../../../shared/base/json/mod.ts";
 import { selectUpdates } from "./budget.ts";
-import { StepRecord } from "./record.ts";
+import { ClusterRecords } from "./cluster_records.ts";
+import { recordHolds } from "./holds.ts";
+import { recordMembers } from "./passes.ts";
+import { numberRevisions, StepRecord } from "./record.ts";
+import { listRestores } from "./restores.ts";
 import { planStep, type StepResult } from "./step.ts";
 import { describeStep, summarize } from "./summary.ts";
 import { type Assignment, type Plan, type PlanInput, type Progress, REASONS, type StepSpec } from "./types.ts";
@@ -16,23 +21,29 @@ export function planRollout(stored: PlanInput): Plan {
   const steps = [...stored.spec.strategy.steps ?? [], FINAL_STEP];
   const progress = copyProgress(stored.progress, steps);
   const input = { ...stored, progress };
+  const records = new ClusterRecords(input);
   const taken = new Set<string>();
   const results = steps.map((step, index) => {
     const record = new StepRecord(progress, index, input.now);
-    const result = planStep({ input, step, index, isFinal: step === FINAL_STEP, record, taken });
+    const result = planStep({ input, step, index, isFinal: step === FINAL_STEP, record, records, taken });
     for (const { cluster } of [...result.clusters.own, ...result.clusters.reserved]) taken.add(cluster);
     return result;
   });
   const updates = selectUpdates(input, results);
-  for (const result of results) describeStep(result, updates);
-  const { reason, message } = summarize(results, updates.unavailable);
+  for (const result of results) {
+    recordMembers(result);
+    recordHolds(result);
+    describeStep(result, updates);
+  }
+  const { reason, message } = summarize(results, updates);
   const times = results.flatMap(({ running, waiting }) => [running?.requeueAt, waiting?.verdict.requeueAt])
     .filter((time) => time !== undefined);
   return {
     toUpdate: updates.chosen,
+    toRestore: new Map(results.flatMap(listRestores)),
     assignments: new Map(results.flatMap(listAssignments)),
     // Fields are cleared by setting them to undefined, which the stored form omits.
-    progress: JSON.parse(JSON.stringify(progress)),
+    progress: { ...JSON.parse(JSON.stringify({ ...progress, records: undefined })), records: records.toStatus() },
     status: REASONS[reason],
     reason,
     message,
@@ -41,8 +52,9 @@ export function planRollout(stored: PlanInput): Plan {
 }
 
 /** Returns a copy that has one status for each step. */
-function copyProgress(stored: Progress, steps: readonly StepSpec[]): Progress {
-  const progress = structuredClone(stored);
+function copyProgress({ records, ...stored }: Progress, steps: readonly StepSpec[]): Progress {
+  const progress: Progress = { ...cloneJson(stored), records };
+  numberRevisions(progress);
   progress.steps = steps.map(({ name }, i) => ({
     ...progress.steps[i] ?? { clusters: 0, updated: 0, state: "Pending" },
     step: i + 1,
@@ -51,7 +63,9 @@ function copyProgress(stored: Progress, steps: readonly StepSpec[]): Progress {
   return progress;
 }
 
-function listAssignments({ context: { input, record }, clusters }: StepResult): [string, Assignment][] {
+function listAssignments(
+  { context: { input, record, records }, clusters, targets }: StepResult,
+): [string, Assignment][] {
   const { revisions } = input.progress;
   const { step, state, nextRevision, revision = revisions[0]!.revision } = record.status;
   // Of the newer revisions, the one that has passed the most steps reaches this step first.
@@ -60,5 +74,11 @@ function listAssignments({ context: { input, record }, clusters }: StepResult): 
     .sort((a, b) => b.passedSteps - a.passedSteps)[0];
   const isStepRunning = state === "Progressing" || state === "Soaking";
   const assignment = { step, revision, next: nextRevision ?? coming?.revision, isStepRunning };
-  return clusters.own.map(({ cluster }) => [cluster, assignment]);
+  // A cluster that gets its first Releases from a newer revision is part of that revision's preview.
+  const waiting = clusters.reserved.filter(({ cluster }) =>
+    records.compare(cluster, assignment.next)?.members.some(({ isMissing }) => isMissing)
+  );
+  return [...clusters.own, ...waiting].map((
+    { cluster },
+  ) => [cluster, { ...assignment, revision: targets?.get(cluster) ?? revision }]);
 }

@@ -9,6 +9,13 @@ type Details = Partial<Pick<SetHistoryEntry, "trigger" | "by" | "reason" | "appr
 
 const MAX_MESSAGE_LENGTH = 500;
 
+/** Gives a sequence number to each revision that lacks one, because an earlier version of Convoy recorded it. */
+export function numberRevisions(progress: Progress): void {
+  let last = 0;
+  for (const revision of progress.revisions.toReversed()) last = revision.sequence ??= last + 1;
+  progress.finishedSequence ??= progress.revisions.find(({ finishedAt }) => finishedAt)?.sequence;
+}
+
 /** The progress of one step. Its methods change `progress` in place. */
 export class StepRecord {
   readonly status: StepStatus;
@@ -37,6 +44,13 @@ export class StepRecord {
     return passedSteps >= this.index;
   }
 
+  /** Whether the step's own revision may start on a cluster. After a pin, it can be one from before an edit of the steps. */
+  mayDeploy(): boolean {
+    const { revision } = this;
+    return revision !== undefined &&
+      (this.mayRun(revision) || (this.status.trigger === "Unpin" && !revision.withdrawn));
+  }
+
   /** Whether the first revision was seen after the second one. */
   isNewer(id: string | undefined, other: string | undefined): boolean {
     const position = (id: string | undefined) => this.progress.revisions.findIndex(({ revision }) => revision === id);
@@ -61,42 +75,55 @@ export class StepRecord {
 
   /**
    * Makes the step's revision the one that it returns to if a later revision fails or a pin ends.
-   * @param hasChanged whether it changed any cluster of the step. Otherwise `previousRevision` stays the same.
    */
-  setRollbackTarget(hasChanged: boolean): void {
+  setRollbackTarget(): void {
     const { status } = this;
-    if (status.passedRevision !== status.revision && (hasChanged || status.previousRevision === undefined)) {
-      status.previousRevision = status.passedRevision;
-    }
+    if (status.passedRevision !== status.revision) status.previousRevision = status.passedRevision;
     status.passedRevision = status.revision;
   }
 
-  /** Records that the step's revision has passed. */
-  pass(skips: readonly StepSkip[]): void {
+  /**
+   * Records that the step's revision has passed.
+   * @param gateEdits who has weakened a gate while the revision was on its way
+   */
+  pass(skips: readonly StepSkip[], gateEdits: readonly string[] = []): void {
     const { status } = this;
     status.passed = true;
     delete status.failedClusters;
     const notes = skips.map(({ check, by, reason }) =>
       `${check === undefined ? "Skipped" : `Check ${check} waived`} by ${by}${reason ? `: ${reason}` : ""}`
     );
-    this.conclude(skips.some(({ check }) => check === undefined) ? "Skipped" : "Passed", notes.join("; "));
+    this.conclude(
+      skips.some(({ check }) => check === undefined) ? "Skipped" : "Passed",
+      [...notes, ...gateEdits].join("; "),
+    );
   }
 
   /** Takes a pass back, because the evidence for it no longer holds. */
   withdraw(): void {
     this.status.passed = false;
     delete this.status.soak;
-    if (this.status.passedRevision !== this.status.revision) return;
-    this.status.passedRevision = this.status.previousRevision;
-    delete this.status.previousRevision;
+  }
+
+  /** Keeps the revisions from this sequence number up to the step's own from the later steps. */
+  withdrawSince(sequence: number): void {
+    const last = this.revision!.sequence!;
+    for (const other of this.progress.revisions) {
+      if (other.sequence! >= sequence && other.sequence! <= last) this.#withdraw(other);
+    }
   }
 
   /** Lets the later steps have the step's revision, or keeps it from them. */
   promote(isPromoted: boolean): void {
     const revision = this.revision!;
     if (!isPromoted) this.#keepFromLaterSteps(revision);
-    else if (revision.passedSteps === this.index) revision.passedSteps++;
-    if (revision.passedSteps === this.progress.steps.length) revision.finishedAt ??= rfc3339(this.now);
+    else if (revision.passedSteps === this.index) {
+      revision.passedSteps++;
+      delete revision.withdrawn;
+    }
+    if (revision.passedSteps < this.progress.steps.length) return;
+    revision.finishedAt ??= rfc3339(this.now);
+    this.progress.finishedSequence = revision.sequence;
   }
 
   /**
@@ -109,22 +136,24 @@ export class StepRecord {
   }
 
   /** Returns to the revision that passed the step last. */
-  rollBack(cause: string): void {
-    this.conclude("Failed", cause);
-    this.status.failedRevision = this.status.revision;
+  rollBack(cause: string, failedRevision = this.status.revision): void {
+    if (failedRevision === this.status.revision) this.conclude("Failed", cause);
+    this.status.failedRevision = failedRevision;
     this.#switchTo(this.status.passedRevision!, "Rollback", { message: cause.slice(0, MAX_MESSAGE_LENGTH) });
   }
 
   /** Switches to a pinned revision, and withdraws the revisions that the pin replaces from the later steps. */
-  pin({ revision, by, reason }: StepPin, hasClusters: boolean): void {
+  pin({ revision, rollbackTo, by, reason }: StepPin, hasClusters: boolean): void {
     const { status } = this;
-    const isRollback = revision === status.previousRevision || this.isNewer(status.passedRevision, revision);
+    const isPrevious = revision !== status.passedRevision &&
+      (revision === status.previousRevision || rollbackTo !== undefined);
+    const isRollback = isPrevious || this.isNewer(status.passedRevision, revision);
     for (const other of this.progress.revisions) {
       const isUndone = isRollback && other.revision === status.passedRevision;
-      if (isUndone || this.isNewer(other.revision, revision)) this.#keepFromLaterSteps(other);
+      if (isUndone || this.isNewer(other.revision, revision)) this.#withdraw(other);
     }
     if (isRollback) {
-      const hasPassed = revision === status.previousRevision || (this.find(revision)?.passedSteps ?? 0) > this.index;
+      const hasPassed = isPrevious || (this.find(revision)?.passedSteps ?? 0) > this.index;
       status.passedRevision = hasPassed ? revision : undefined;
       delete status.previousRevision;
     }
@@ -152,7 +181,13 @@ export class StepRecord {
       if (hasEntry) Object.assign(this.entry!, cause);
       return;
     }
-    this.#switchTo(passedRevision, "Unpin", hasEntry && passedRevision ? details : undefined);
+    const entry = hasEntry && passedRevision ? details : undefined;
+    // A pin does not erase the failure that the step had rolled back.
+    if (status.failedRevision && passedRevision) {
+      return this.#switchTo(passedRevision, "Rollback", entry && { ...entry, trigger: "Unpin" });
+    }
+    delete status.failedRevision;
+    this.#switchTo(passedRevision, "Unpin", entry);
     status.passed = passedRevision !== undefined;
     status.approvedRevision = passedRevision;
   }
@@ -166,6 +201,15 @@ export class StepRecord {
     if (message || entry.trigger === "Promotion") {
       entry.message = message.slice(0, MAX_MESSAGE_LENGTH) || undefined;
     }
+  }
+
+  #withdraw(revision: SetRevisionStatus): void {
+    if (revision.passedSteps <= this.index && !revision.discarded) return;
+    revision.withdrawn = true;
+    if (revision.sequence! <= (this.progress.finishedSequence ?? 0)) {
+      this.progress.finishedSequence = revision.sequence! - 1;
+    }
+    this.#keepFromLaterSteps(revision);
   }
 
   #keepFromLaterSteps(revision: SetRevisionStatus): void {

@@ -1,4 +1,5 @@
 /** Advances the revision that a step has started: it updates the clusters, collects the evidence and passes. @module */
+import { isGateEdit } from "../../../shared/api/history/mod.ts";
 import { findApproval, findSkip, type StepSkip } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import {
@@ -10,9 +11,20 @@ import {
   resolveCount,
   type StepContext,
 } from "./context.ts";
-import { checkBlocked, checkItems, deployNothing, describeNoClusters, guardsNothing } from "./evidence.ts";
+import {
+  checkBlocked,
+  checkItems,
+  checkUnknownClusters,
+  deployNothing,
+  describeNoClusters,
+  guardsNothing,
+  isEvidence,
+} from "./evidence.ts";
 import { findFailure, hasFailed } from "./failures.ts";
 import { checkObserved, checkPromotion, checkUpdate, isOutdated } from "./gates.ts";
+import { isDelayed } from "./holds.ts";
+import { findOrigin, recordPasses, revokePasses } from "./passes.ts";
+import { checkIdleWorkloads, checkInSync, checkPods, describeDifference } from "./pods.ts";
 import { checkSoak, findLateCheckFailure } from "./soak.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
@@ -21,16 +33,46 @@ export const DONE: Verdict = { reason: "Succeeded", message: "" };
 /** Returns what the step does next. `DONE` means that it has passed and that its clusters are up to date. */
 export function advanceRollout(context: StepContext, clusters: StepClusters): Verdict {
   const { record } = context;
-  const verdict = evaluateStep(context, clusters);
+  const evaluated = evaluateStep(context, clusters);
+  const verdict = evaluated.suspects ? reject(context, clusters, evaluated) : evaluated;
   const { status } = record;
   // A step that needs no evidence is done without recording a pass, so it is evaluated again when it gets a cluster.
   const isFinished = status.passed === true || verdict === DONE;
+  if (isFinished) recordPasses(context, clusters.own);
   const unapproved = isFinished ? checkPromotion(context, clusters) : undefined;
+  const doubt = isFinished ? recheckEvidence(context, clusters) : undefined;
   if (unapproved) record.holdForApproval();
-  else record.promote(isFinished);
+  else record.promote(isFinished && (!doubt || record.revision!.finishedAt !== undefined));
   recordResult(context, verdict);
   if (!status.passed && !KEEPS_SOAK.includes(verdict.reason)) delete status.soak;
-  return verdict === DONE ? unapproved ?? DONE : verdict;
+  return verdict === DONE ? doubt ?? unapproved ?? DONE : verdict;
+}
+
+/** Revokes the passes of content that has failed. A rollback helps only a cluster that has other content to return to. */
+function reject(context: StepContext, { own }: StepClusters, failure: Verdict): Verdict {
+  const { revision, finishedAt } = context.record.revision!;
+  if (finishedAt === undefined) revokePasses(context, own, failure.suspects!);
+  const isFinalFailure = failure.isFinalFailure ??
+    failure.suspects!.some((state) =>
+      state.isFailureFinal && state.current && participates(context, state) &&
+      !context.records.isProven(state.cluster, revision)
+    );
+  return { ...failure, isFinalFailure };
+}
+
+/** Returns why the later steps cannot rely on the step's pass at the moment. The pass counts again when that ends. */
+function recheckEvidence(context: StepContext, { own, later }: StepClusters): Verdict | undefined {
+  const { input, record } = context;
+  const { revision, finishedAt } = record.revision!;
+  if (findSkip(input.spec, record.status.step, revision)) return undefined;
+  if (finishedAt !== undefined || deployNothing(later)) return checkUnknownClusters(context);
+  const running = own.filter((state) => participates(context, state) && state.members.some(({ isGiven }) => isGiven));
+  const altered = running.filter(({ difference, members }) =>
+    difference || members.some((member) => !member.excluded && !isEvidence(member))
+  );
+  const doubt = altered.length > 0 && (describeDifference(altered) ?? checkItems(context, running, running, later));
+  if (doubt) record.withdrawSince(findOrigin(context, altered));
+  return doubt || checkUnknownClusters(context);
 }
 
 function recordResult({ record }: StepContext, verdict: Verdict): void {
@@ -60,7 +102,7 @@ function evaluateStep(context: StepContext, clusters: StepClusters): Verdict {
     const isUnapproved = step.approval === "Required" && status.approvedRevision !== revision &&
       !findApproval(input.spec, status.step, revision) && clusters.own.some(isOutdated);
     if (!status.passed) pass(context, clusters, skip, !isUnapproved);
-    else if (!isUnapproved) record.setRollbackTarget(true);
+    else if (!isUnapproved) record.setRollbackTarget();
     return catchUp(context, clusters, active);
   }
   if (!status.passed && wasFinishedBeforeUpgrade(context, clusters)) pass(context, clusters);
@@ -80,7 +122,7 @@ function evaluateStep(context: StepContext, clusters: StepClusters): Verdict {
     return DONE;
   }
   if (!isSoakOnly && guardsNothing(clusters)) return DONE;
-  if (active.length === 0) return describeNoClusters(context, group);
+  if (active.length === 0) return checkUnknownClusters(context) ?? describeNoClusters(context, group);
 
   const waiting = update(context, clusters, active, active.filter(({ current }) => !current));
   if (waiting) return waiting;
@@ -91,8 +133,12 @@ function evaluateStep(context: StepContext, clusters: StepClusters): Verdict {
   const unproven = checkItems(context, group, healthy, clusters.later);
   // Mutated Releases are no evidence, but none is needed if no later cluster deploys anything.
   if (unproven?.reason === "WaitingForClusters" && deployNothing(clusters.later)) return DONE;
-  const missing = unproven ?? checkBlocked(context, clusters) ?? checkSoak(context, healthy);
+  const missing = unproven ?? checkBlocked(context, clusters) ?? checkInSync(context, healthy, clusters) ??
+    checkIdleWorkloads(context, healthy, clusters) ?? checkSoak(context, healthy) ??
+    checkPods(context, healthy, clusters);
   if (missing) return missing;
+  // A withdrawn revision must not become the one that a rollback returns to.
+  if (!record.mayDeploy()) return { reason: "Soaking", message: "", isStuck: true };
   pass(context, clusters);
   return DONE;
 }
@@ -101,25 +147,29 @@ function evaluateStep(context: StepContext, clusters: StepClusters): Verdict {
  * Whether the step selects a cluster that belongs to another step, because an earlier one took it or `upTo` leaves no room.
  * Such a step is not empty by mistake, so it applies its gates and needs no evidence.
  */
-function selectsAny({ index, isFinal }: StepContext, { shared, later }: StepClusters): boolean {
-  return isFinal || shared.length > 0 || later.some((state) => state.steps[index] && state.excluded !== "Absent");
+function selectsAny({ index, isFinal, step }: StepContext, { shared, later }: StepClusters): boolean {
+  const selected = later.filter((state) => state.steps[index] && state.excluded !== "Absent").length;
+  return isFinal || shared.length > 0 || (selected > 0 && resolveCount(step.upTo, selected) === 0);
 }
 
 function pass(
-  { input, step, record }: StepContext,
+  { input, step, record, records }: StepContext,
   { own }: StepClusters,
   skip?: StepSkip,
   isRollbackTarget = true,
 ): void {
   const { revision, step: number } = record.status;
   const waivers = (step.checks ?? []).flatMap(({ name }) => findSkip(input.spec, number, revision!, name) ?? []);
-  const hasChanged = own.some(({ members }) => members.some(({ lastUpdate }) => lastUpdate?.revision === revision));
   const isMissed = (state: ClusterState) =>
     state.members.some(({ excluded }) => excluded === "Blocked") ||
     (!state.excluded && state.unreachableSince === undefined && !hasRolledOut(state, record.revision!.finishedAt));
   if (own.some(isMissed)) record.revision!.incomplete = true;
-  if (isRollbackTarget) record.setRollbackTarget(hasChanged || own.length === 0);
-  record.pass(skip ? [skip] : waivers);
+  if (isRollbackTarget) record.setRollbackTarget();
+  for (const { cluster } of own) {
+    if (records.get(cluster).failure?.step === number) records.get(cluster).failure = undefined;
+  }
+  const edits = input.changes?.filter((change) => isGateEdit(change) && change.at >= record.revision!.createdAt);
+  record.pass(skip ? [skip] : waivers, edits?.map(({ by, detail }) => `${by} ${detail}`));
 }
 
 /**
@@ -159,7 +209,7 @@ function update(
   const { passed } = record.status;
   const { finishedAt } = record.revision!;
   if (outdated.length > 0 && !mayUpdate(context)) return { reason: "Progressing", message: "", isStuck: true };
-  const gate = checkUpdate(context, outdated);
+  const gate = checkUpdate(context, [...outdated, ...active.filter((state) => isDelayed(context, state))]);
   if (gate) return gate;
   if (outdated.length > 0 || !(passed || isFinal)) {
     const unobserved = checkObserved([...earlier, ...active], finishedAt);
@@ -201,7 +251,7 @@ function update(
 /** Whether the step's revision may reach more clusters. With `onChange: Restart`, only the newest may pass a step. */
 export function mayUpdate({ input, record }: StepContext): boolean {
   const revision = record.revision!;
-  if (!record.mayRun(revision)) return false;
+  if (!record.mayDeploy()) return false;
   if (input.spec.strategy.onChange === "Queue") return true;
   return !input.isNewestUncertain && (record.status.passed === true || revision === input.progress.revisions[0]);
 }

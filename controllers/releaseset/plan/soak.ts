@@ -1,7 +1,7 @@
 /** Measures the soak period of a step, and applies the checks that run during it. @module */
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { findFailedCheck, readOpenChecks, waitForChecks } from "./checks.ts";
-import { formatClusters, getSoakMs, type StepContext } from "./context.ts";
+import { getSoakMs, type StepContext } from "./context.ts";
 import type { ClusterState, Verdict } from "./types.ts";
 
 /** The status records the soak time at this interval, or ten times during a short period. */
@@ -14,28 +14,19 @@ export function checkSoak(context: StepContext, healthy: readonly ClusterState[]
   const { input, step, record: { status } } = context;
   const durationMs = getSoakMs(step);
   if (durationMs === 0) return undefined;
-  const unobserved = healthy.filter(({ driftOutage }) => driftOutage !== undefined);
-  if (unobserved.length > 0) {
-    const message = `Waiting for the drift check of ${formatClusters(unobserved)}: ${unobserved[0]!.driftOutage}`;
-    return { reason: "WaitingForObserver", message };
-  }
-  const unsteady = healthy.filter(({ steadySince }) => steadySince === undefined);
-  if (unsteady.length > 0) {
-    delete status.soak;
-    const drifted = unsteady.filter(({ hasDrifted }) => hasDrifted);
-    const advice = "correct the drift, or exclude the fields with drift.ignore";
-    const message = `The soak period starts when ${formatClusters(drifted)} is in sync: ${advice}`;
-    return drifted.length > 0
-      ? { reason: "WaitingForClusters", message, isStuck: true }
-      : { reason: "Progressing", message: "" };
-  }
-
-  const latest = healthy.reduce((time, state) => Math.max(time, state.steadySince!), input.observedSince ?? 0);
-  const steadySince = rfc3339(latest);
-  // The period restarts whenever `steadySince` changes. One that an earlier version of Convoy started has none.
-  const isContinued = status.soak && (status.soak.steadySince ?? steadySince) === steadySince &&
-    !awaitsWallClock(context, status.soak.startedAt);
-  const soak = { ...isContinued ? status.soak! : { startedAt: rfc3339(input.now), seconds: 0 }, steadySince };
+  const latest = healthy.reduce((a, b) => b.steadySince! > a.steadySince! ? b : a);
+  const isAfterOutage = (input.observedSince ?? 0) > latest.steadySince!;
+  const steadySince = rfc3339(isAfterOutage ? input.observedSince! : latest.steadySince!);
+  const isSteady = (status.soak?.steadySince ?? steadySince) >= steadySince;
+  const isContinued = status.soak && isSteady && !awaitsWallClock(context, status.soak.startedAt);
+  const restart = isAfterOutage
+    ? "the health loop was down"
+    : latest.steadyCause && `${latest.cluster}: ${latest.steadyCause}`;
+  const isRestart = isAfterOutage || status.soak !== undefined ||
+    latest.steadySince! - latest.rolledOutAt! > END_TOLERANCE_MS;
+  const soak = isContinued
+    ? { ...status.soak!, steadySince }
+    : { startedAt: rfc3339(input.now), seconds: 0, steadySince, cause: isRestart && restart || undefined };
   const soakedMs = input.soakTimer.read(`${status.step} ${soak.startedAt} ${steadySince}`, soak.seconds * 1000);
   const isOver = soakedMs >= durationMs;
   const interval = Math.min(CHECKPOINT_MS, durationMs / 10);
@@ -45,7 +36,7 @@ export function checkSoak(context: StepContext, healthy: readonly ClusterState[]
 
   const period = { since: Date.parse(soak.startedAt), durationMs, isOver };
   const open = readOpenChecks(context, "Soak", status.revision!, healthy, period);
-  const failure = findFailedCheck(open);
+  const failure = findFailedCheck(open, healthy);
   if (failure) return failure;
   if (isOver && open.length === 0) return undefined;
   if (isOver) return { ...waitForChecks(open), isStuck: open.some(({ state }) => state !== "Pending") };
@@ -53,7 +44,8 @@ export function checkSoak(context: StepContext, healthy: readonly ClusterState[]
   if (!(Math.abs(Date.parse(status.soakEndsAt ?? "") - endsAt) <= END_TOLERANCE_MS)) {
     status.soakEndsAt = rfc3339(endsAt);
   }
-  const message = `Soaking until ${new Date(status.soakEndsAt!).toISOString()}`;
+  const message = `Soaking until ${new Date(status.soakEndsAt!).toISOString()}` +
+    (soak.cause ? ` (restarted: ${soak.cause})` : "");
   return { reason: "Soaking", message, requeueAt: endsAt };
 }
 
@@ -68,5 +60,5 @@ export function findLateCheckFailure(context: StepContext, healthy: readonly Clu
   const { soak, revision } = context.record.status;
   if (!soak || healthy.length === 0) return undefined;
   const period = { since: Date.parse(soak.startedAt), durationMs: getSoakMs(context.step), isOver: true };
-  return findFailedCheck(readOpenChecks(context, "Soak", revision!, healthy, period));
+  return findFailedCheck(readOpenChecks(context, "Soak", revision!, healthy, period), healthy);
 }

@@ -1,9 +1,10 @@
 /** Selects the revision of one step: a pin, a rollback, the one that it has started, or the next one. @module */
 import type { SetRevisionStatus } from "../../../shared/api/mod.ts";
-import { findApproval, findSkip, listActivePins, type StepPin } from "../../../shared/api/state/mod.ts";
+import { findApproval, findSkip, listActivePins, locatePin, type StepPin } from "../../../shared/api/state/mod.ts";
 import { getSoakMs, type StepContext } from "./context.ts";
-import { advancePin, advanceRollback } from "./forced.ts";
+import { advancePin, advanceRollback, assignRollbackTargets } from "./forced.ts";
 import { checkStart } from "./gates.ts";
+import { convertStepStatus, findCommonPass, revokePasses } from "./passes.ts";
 import { advanceRollout, mayUpdate } from "./rollout.ts";
 import { assignClusters } from "./step_clusters.ts";
 import type { StepClusters, Verdict } from "./types.ts";
@@ -15,6 +16,8 @@ export interface StepResult {
   /** What the step does with its revision. */
   running: Verdict | undefined;
   isPinned?: boolean;
+  /** By cluster, the revision that a rollback gives it in place of the step's. */
+  targets?: ReadonlyMap<string, string>;
   /** The next revision, if it waits at one of the step's gates. */
   waiting?: { revision: string; verdict: Verdict; clusters: StepClusters };
   /** How to deploy a queued revision, if the step keeps its own for a rollout or for a wait that has no timeout. */
@@ -22,8 +25,13 @@ export interface StepResult {
 }
 
 export function planStep(context: StepContext): StepResult {
-  const { input, record } = context;
+  const { input, record, records } = context;
   const { status } = record;
+  if (!input.progress.records || !status.revision || !status.passedRevision) {
+    const { own } = assignClusters(context, status.revision ?? input.progress.revisions[0]!.revision);
+    if (!input.progress.records) convertStepStatus(context, own);
+    else status.passedRevision = findCommonPass(context, own) ?? status.passedRevision;
+  }
   const pin = listActivePins(input, input.now).find(({ step }) => step === status.step);
   if (pin) return planPin(context, pin);
   if (status.trigger === "Pin") {
@@ -37,7 +45,11 @@ export function planStep(context: StepContext): StepResult {
   if (input.isRetryRequested) retry(context);
 
   let result = advance(context);
-  if (mustRollBack(context, result.running)) {
+  if (mustRollBack(result)) {
+    const failure = { revision: status.revision!, step: status.step, rolledBack: true };
+    for (const { cluster } of result.clusters.own) {
+      if (!records.isProven(cluster, failure.revision)) records.get(cluster).failure = failure;
+    }
     record.rollBack(
       result.running?.cause || result.running?.message || "It failed in a later step that uses these clusters",
     );
@@ -51,20 +63,38 @@ export function planStep(context: StepContext): StepResult {
 
   const { revision } = next;
   const clusters = assignClusters(context, revision);
+  if (repeatsFailure(context, revision, clusters)) {
+    if (status.trigger === "Rollback") status.failedRevision = revision;
+    else record.rollBack("It has the content of a revision that was rolled back", revision);
+    return advance(context);
+  }
   const verdict = findSkip(input.spec, status.step, revision) ? undefined : checkStart(context, revision, clusters);
   if (verdict) return { ...result, waiting: { revision, verdict, clusters } };
   const approval = context.step.approval === "Required" ? findApproval(input.spec, status.step, revision) : undefined;
-  // A failure stands if the new revision changes nothing on that cluster.
-  const unchanged = new Set(input.observe(revision).filter(({ current }) => current).map(({ cluster }) => cluster));
-  const failedClusters = status.failedClusters?.filter((cluster) => unchanged.has(cluster));
   record.start(revision, approval, clusters.own.length > 0);
-  status.failedClusters = failedClusters?.length ? failedClusters : undefined;
-  status.checks = status.checks?.filter((check) => check.revision === revision);
+  for (const { cluster } of clusters.own) {
+    if (records.get(cluster).failure?.rolledBack) records.get(cluster).failure = undefined;
+  }
+  // A failed check stands if the new revision changes nothing on the clusters.
+  const isUnchanged = status.soak && clusters.own.length > 0 && clusters.own.every(({ current }) => current);
+  status.checks = status.checks?.map((check) =>
+    isUnchanged && check.state === "Failed" ? { ...check, revision } : check
+  )
+    .filter((check) => check.revision === revision);
   return advance(context);
 }
 
+/** Whether a new revision changes nothing on the clusters that were rolled back. Only a user's request tries that again. */
+function repeatsFailure({ input, record, records }: StepContext, revision: string, { own }: StepClusters): boolean {
+  const { step, retrying, passedRevision } = record.status;
+  if (retrying || input.isRetryRequested || findSkip(input.spec, step, revision)) return false;
+  const failed = own.filter(({ cluster }) => records.get(cluster).failure?.rolledBack);
+  return failed.length > 0 && record.find(passedRevision)?.renderRef !== undefined &&
+    failed.every(({ cluster }) => records.hasFailed(cluster, revision));
+}
+
 function planPin(context: StepContext, pin: StepPin): StepResult {
-  const { record } = context;
+  const { record, records } = context;
   const { status } = record;
   const clusters = assignClusters(context, pin.revision);
   if (!record.find(pin.revision)?.renderRef) {
@@ -73,7 +103,11 @@ function planPin(context: StepContext, pin: StepPin): StepResult {
     return { context, clusters, running: { reason: "Failed", message }, isPinned: true };
   }
   if (status.trigger !== "Pin" || status.revision !== pin.revision) record.pin(pin, clusters.own.length > 0);
-  return { context, clusters, running: advancePin(context, clusters, pin), isPinned: true };
+  for (const { cluster } of clusters.own) {
+    records.revokeAfter(cluster, locatePin(pin, records.get(cluster).passed, record.revision!.sequence));
+  }
+  const assigned = pin.rollbackTo === undefined ? { clusters } : assignRollbackTargets(context, clusters);
+  return { context, ...assigned, running: advancePin(context, assigned.clusters, pin), isPinned: true };
 }
 
 function advance(context: StepContext): StepResult {
@@ -81,12 +115,9 @@ function advance(context: StepContext): StepResult {
   const { revision } = record;
   const clusters = assignClusters(context, (revision ?? input.progress.revisions[0]!).revision);
   if (!revision) return { context, clusters, running: undefined };
-  const isRollback = record.status.trigger === "Rollback";
-  return {
-    context,
-    clusters,
-    running: isRollback ? advanceRollback(context, clusters) : advanceRollout(context, clusters),
-  };
+  if (record.status.trigger !== "Rollback") return { context, clusters, running: advanceRollout(context, clusters) };
+  const assigned = assignRollbackTargets(context, clusters);
+  return { context, ...assigned, running: advanceRollback(context, assigned.clusters) };
 }
 
 /** Retries the newest revision after a rollback or a failed check. Retrying an older one would only delay the newer. */
@@ -99,7 +130,7 @@ function retry({ input, record: { status } }: StepContext): void {
 }
 
 /** Whether `onFailure: Rollback` applies. If a later step has rejected the revision on this step's clusters, it also withdraws the pass. */
-function mustRollBack(context: StepContext, running: Verdict | undefined): boolean {
+function mustRollBack({ context, running, clusters: { own } }: StepResult): boolean {
   const { input, record } = context;
   const { revision, passedRevision, previousRevision, passed, trigger } = record.status;
   if (input.spec.strategy.onFailure !== "Rollback" || input.spec.suspend || trigger !== "Promotion") return false;
@@ -112,7 +143,7 @@ function mustRollBack(context: StepContext, running: Verdict | undefined): boole
   );
   if (!hasFailedLater || !record.find(previousRevision)?.renderRef) return false;
   record.withdraw();
-  record.promote(false);
+  revokePasses(context, own, own);
   return true;
 }
 
@@ -192,7 +223,9 @@ function selectNext({ input, record, step }: StepContext): SetRevisionStatus | u
     return record.isNewer(id, own) && (isRetried || id !== status.failedRevision);
   };
   const eligible = (spec.strategy.onChange === "Queue" ? revisions : revisions.slice(0, 1))
-    .filter((candidate) => candidate.renderRef && record.mayRun(candidate) && isNewEnough(candidate.revision));
+    .filter((candidate) =>
+      candidate.renderRef && !candidate.discarded && record.mayRun(candidate) && isNewEnough(candidate.revision)
+    );
   const isRequested = ({ revision }: SetRevisionStatus) =>
     (step.approval === "Required" && findApproval(spec, status.step, revision)) ||
     findSkip(spec, status.step, revision);

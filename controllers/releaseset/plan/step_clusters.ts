@@ -1,21 +1,30 @@
 /** Decides which clusters belong to a step. @module */
+import { listActivePins } from "../../../shared/api/state/mod.ts";
 import { isLost, participates, resolveCount, type StepContext } from "./context.ts";
 import type { ClusterState, StepClusters } from "./types.ts";
 
-/** Gives the step the clusters that it selects and that no earlier step has, as far as `upTo` allows. */
+/** Gives the step the clusters that it selects and that no earlier step has, as far as `upTo` allows. A pinned step keeps its own. */
 export function assignClusters(context: StepContext, revision: string): StepClusters {
-  const { input, step, index, isFinal, taken } = context;
+  const { input, step, index, isFinal, taken, records } = context;
   const isSelected = (state: ClusterState) => state.excluded !== "Absent" && (isFinal || state.steps[index] === true);
   const all = input.observe(revision);
   const earlier = all.filter(({ cluster }) => taken.has(cluster));
   const rest = all.filter(({ cluster }) => !taken.has(cluster));
   const shared = earlier.filter(isSelected);
-  const candidates = rest.filter(isSelected);
-  const total = shared.length + candidates.length;
+  const total = shared.length + rest.filter(isSelected).length;
   const room = Math.max(0, resolveCount(step.upTo, total) - shared.length);
-  const own = new Set(
-    room < candidates.length ? chooseClusters(context, revision, shared, candidates, room) : candidates,
-  );
+  const pinned = new Set<number | undefined>(listActivePins(input, input.now).map((pin) => pin.step));
+  const candidates = rest.filter((state) => isSelected(state) && !pinned.has(records.get(state.cluster).step));
+  const choose = (): ClusterState[] => {
+    if (!pinned.has(index + 1)) {
+      return room < candidates.length ? chooseClusters(context, revision, shared, candidates, room) : candidates;
+    }
+    // A pin needs no evidence, so it replaces no cluster, and takes none from a later step to fill `upTo`.
+    const kept = rest.filter((state) => state.excluded !== "Absent" && records.get(state.cluster).step === index + 1);
+    const added = candidates.filter(({ cluster }) => step.upTo === "100%" || records.get(cluster).step === undefined);
+    return [...kept, ...added.slice(0, Math.max(0, room - kept.filter(isSelected).length))];
+  };
+  const own = new Set(choose());
   // A later step can have another revision, which would reach these clusters without passing this step's gates.
   const absent = rest.filter((state) => state.excluded === "Absent" && state.steps[index]);
   const hasRoomForAll = resolveCount(step.upTo, total + absent.length) >= total + absent.length;

@@ -12,7 +12,7 @@ import {
   participates,
 } from "./context.ts";
 import { hasFailed } from "./failures.ts";
-import { describeLagging } from "./lagging.ts";
+import { describeLagging, describeTargets, describeWithdrawn } from "./lagging.ts";
 import { mayUpdate } from "./rollout.ts";
 import type { StepResult } from "./step.ts";
 import { type ClusterState, type Reason, REASONS, type Verdict } from "./types.ts";
@@ -86,7 +86,14 @@ export function describeStep(result: StepResult, updates: Updates): void {
   const lagging = verdict === result.running ? undefined : describeLagging(result, updates);
   // A step that holds no later cluster back passes without the Releases that the set cannot write, but it has not succeeded.
   const blocked = state === "Done" && !findSkip(input.spec, status.step, revision) ? findBlockCause(own) : undefined;
-  const message = [verdict?.message, blocked, lagging, result.queueHint].filter(Boolean).join(". ");
+  const message = [
+    verdict?.message,
+    blocked,
+    describeWithdrawn(result),
+    describeTargets(result),
+    lagging,
+    result.queueHint,
+  ].filter(Boolean).join(". ");
   Object.assign(
     status,
     {
@@ -109,7 +116,18 @@ export function describeStep(result: StepResult, updates: Updates): void {
 }
 
 /** Returns the reason and the message of the set. It has succeeded only if every step is done with the newest revision. */
-export function summarize(
+export function summarize(results: readonly StepResult[], updates: Updates): Pick<Verdict, "reason" | "message"> {
+  const { reason, message } = selectHeadline(results, updates.unavailable);
+  const { input } = results[0]!.context;
+  const chosen = new Set(updates.chosen);
+  const empty = input.observe(input.progress.revisions[0]!.revision).filter(({ cluster, members }) =>
+    !chosen.has(cluster) && members.some(({ isMissing }) => isMissing)
+  );
+  const missing = empty.length > 0 ? `no Release yet on ${formatClusters(empty)}` : undefined;
+  return { reason, message: joinMessages(message, missing, ...results.map(describeWithdrawn)) };
+}
+
+function selectHeadline(
   results: readonly StepResult[],
   unavailable: readonly string[],
 ): Pick<Verdict, "reason" | "message"> {

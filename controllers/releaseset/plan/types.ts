@@ -3,6 +3,7 @@ import type {
   ReleaseSetSpec,
   ReleaseSetStatus,
   SetHistoryEntry,
+  SetRecord,
   SetRevisionStatus,
   StepStatus,
 } from "../../../shared/api/mod.ts";
@@ -28,9 +29,16 @@ export interface RolloutState {
   rolledOutAt?: number | undefined;
   /** `rolledOutAt` may describe an earlier Render, because the desired one is not reported as applied. */
   isUnconfirmed?: boolean | undefined;
-  /** Since when the Release has been reachable, rolled out, healthy and in sync. */
+  /** Since when the Release has been reachable, rolled out, in sync and free of faults. Routine activity is no fault. */
   steadySince?: number | undefined;
-  hasDrifted?: boolean | undefined;
+  /** What happened at `steadySince`, such as "container app of Pod web-1 restarted". */
+  steadyCause?: string | undefined;
+  /** Set until the health loop confirms that the started Pods have stayed up. It is the expected time of that. */
+  settlesAt?: number | undefined;
+  /** Why it is not known whether the Pods of the Render run and stay up. */
+  podsUnknown?: string | undefined;
+  /** How the live objects differ from the Render. `isInPods` means that a workload runs another Pod template. */
+  difference?: { message: string; isInPods: boolean } | undefined;
   unreachableSince?: number | undefined;
   /** Why the result of the health loop is stale, if it is. */
   healthOutage?: string | undefined;
@@ -52,7 +60,27 @@ export interface RolloutState {
   excluded?: "Held" | "Observing" | "Blocked" | "ClusterSuspended" | "Absent" | "Fetching" | undefined;
 }
 
+/** A workload of a Release's active Render that keeps Pods running. */
+export interface Workload {
+  kind: string;
+  name: string;
+  /** Whether it currently wants at least one Pod. */
+  hasPods: boolean;
+  /** A digest of its Pod template, if a rollout has created or changed that template and no Pod of it has run. */
+  untestedTemplate?: string | undefined;
+}
+
 export interface ReleaseEvidence extends Pick<RolloutState, "current" | "excluded" | "lastUpdate"> {
+  /** Identifies the spec that the revision gives the Release. */
+  digest?: string | undefined;
+  /** Whether the set has written that spec. Unlike `current`, it stays true if a user edits the Release. */
+  isGiven?: boolean | undefined;
+  isMissing?: boolean | undefined;
+  /** The Render that the Release has rolled out for its own spec. */
+  renderRef?: string | undefined;
+  /** Set until the Release has rolled out its own spec. Delayed means that something keeps that rollout from starting. */
+  rollout?: "Delayed" | "Running" | undefined;
+  workloads?: readonly Workload[] | undefined;
   /** Its last rollout succeeded, and there is no result yet for a later change of its spec, such as a pin of its inputs. */
   isResultStale?: boolean;
   item: string | undefined;
@@ -81,6 +109,9 @@ export interface Progress {
   /** The steps in the spec, followed by the final step. */
   steps: StepStatus[];
   history: SetHistoryEntry[];
+  /** Undefined if a version of Convoy without them wrote the status. */
+  records?: SetRecord[] | undefined;
+  finishedSequence?: number | undefined;
 }
 
 export interface PlanInput {
@@ -97,6 +128,12 @@ export interface PlanInput {
   progress: Progress;
   /** Compares the clusters with a revision. Each revision has the same clusters, sorted by name. */
   observe(revision: string): readonly ClusterState[];
+  /** The names in `spec.clusters.names` that match no usable Cluster. */
+  unknownClusters?: readonly string[];
+  /** The clusters that have left the set and still have a Release. They keep their records. */
+  formerClusters?: readonly string[];
+  /** Lists the workloads that a revision would give a Release, or returns undefined while it is being rendered. */
+  predictWorkloads?: ((member: ReleaseEvidence) => readonly Workload[] | undefined) | undefined;
   readCheck: CheckReader;
   soakTimer: SoakTimer;
   now: number;
@@ -152,6 +189,8 @@ export interface Verdict {
   isStuck?: boolean;
   /** The revision has failed for certain, so `onFailure: Rollback` applies. */
   isFinalFailure?: boolean;
+  /** The clusters whose content has failed. */
+  suspects?: readonly ClusterState[];
   /** When the next soak period or timeout ends, or the next window opens. */
   requeueAt?: number | undefined;
 }
@@ -181,6 +220,8 @@ export interface Assignment extends StepRevision {
 export interface Plan {
   /** Clusters whose Releases are updated in this reconcile. */
   toUpdate: string[];
+  /** By cluster, the revision from which its deleted or edited Releases are written again, while its step updates none. */
+  toRestore: ReadonlyMap<string, StepRevision>;
   /** By cluster. A cluster whose step has not started any revision has the newest one, and is not updated. */
   assignments: ReadonlyMap<string, Assignment>;
   progress: Progress;

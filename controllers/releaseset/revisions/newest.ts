@@ -6,13 +6,15 @@ import {
   type SetRevisionStatus,
   toCommitRevision,
 } from "../../../shared/api/mod.ts";
-import { readChanges } from "../../../shared/api/history/mod.ts";
+import { isGateEdit, readChanges } from "../../../shared/api/history/mod.ts";
+import { selectsCluster } from "../../../shared/api/releaseset/mod.ts";
+import { findRecord } from "../../../shared/api/state/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { sha256 } from "../../common/mod.ts";
 import type { PinnedRelease, SetRevision } from "../../common/release_set/mod.ts";
 import type { SetDeps } from "../deps.ts";
-import type { Progress } from "../plan/mod.ts";
+import { FINAL_STEP, type Progress, resolveCount } from "../plan/mod.ts";
 import { isImage } from "../sources/images.ts";
 
 type Sources = NonNullable<ReleaseSetStatus["sources"]>;
@@ -93,12 +95,15 @@ export function addRevision(
     const artifact = source.kind === "GitRepository" ? repositories.get(key)?.status?.artifact : undefined;
     return artifact?.commit && artifact.revision === source.revision ? { ...source, commit: artifact.commit } : source;
   });
-  const change = readChanges(set).findLast(({ trigger }) => trigger === "Creation" || trigger === "SpecChange");
+  const change = readChanges(set).findLast((one) =>
+    ["Creation", "SpecChange"].includes(one.trigger) && !isGateEdit(one)
+  );
   const isNewChange = change && progress.revisions.every((other) => (other.change?.id ?? -1) < change.id);
   const before = progress.revisions.find((other) => other.revision === revision);
   const added: SetRevisionStatus = {
     revision,
     createdAt: rfc3339(now),
+    sequence: (progress.revisions[0]?.sequence ?? 0) + 1,
     renderRef,
     ...(described.length > 0 && { sources: described }),
     ...(isNewChange && { change: { id: change.id, by: change.by, reason: change.reason } }),
@@ -130,21 +135,26 @@ export function noteSources(revision: SetRevisionStatus, sources: Sources): void
 }
 
 /**
- * Starts all steps again after their layout has changed. They can still return to the last revision that finished. The
- * unfinished ones are no longer retained, because their approvals and skips name steps that now have other clusters.
+ * Starts all steps again after their layout has changed. The clusters keep their records. No step starts an older revision,
+ * because its approvals and skips name steps that now have other clusters.
  */
-export function restartSteps({ spec }: ReleaseSet, progress: Progress): void {
-  const passedRevision = progress.revisions.find(({ finishedAt }) => finishedAt !== undefined)?.revision;
+export function restartSteps(set: ReleaseSet, progress: Progress, clusters: readonly Cluster[]): void {
+  const passedRevision = progress.revisions.find(({ finishedAt, withdrawn }) => finishedAt && !withdrawn)?.revision;
   for (const revision of progress.revisions) revision.passedSteps = 0;
-  for (const revision of progress.revisions.slice(1)) {
-    if (revision.revision === passedRevision) break;
-    delete revision.renderRef;
-  }
-  progress.steps = Array.from({ length: (spec.strategy.steps?.length ?? 0) + 1 }, (_, i) => ({
-    step: i + 1,
-    clusters: 0,
-    updated: 0,
-    state: "Pending",
-    passedRevision,
-  }));
+  for (const revision of progress.revisions.slice(1)) revision.discarded = true;
+  progress.records = progress.records?.map((record) =>
+    record.failure ? { ...record, failure: { ...record.failure, step: undefined } } : record
+  );
+  const taken = new Set<Cluster>();
+  progress.steps = [...set.spec.strategy.steps ?? [], FINAL_STEP].map((step, i) => {
+    const selected = clusters.filter((cluster) => selectsCluster(step.clusters, cluster));
+    const own = selected.slice(0, resolveCount(step.upTo, selected.length)).filter((cluster) => !taken.has(cluster));
+    for (const cluster of own) taken.add(cluster);
+    // A soak period moves with its clusters. It continues only if all of the step's have been steady for as long.
+    const { soak, checks } = own.values().map(({ metadata }) =>
+      progress.steps[(findRecord(set, metadata.name)?.step ?? 0) - 1]
+    )
+      .find((before) => before?.soak?.steadySince) ?? {};
+    return { step: i + 1, clusters: 0, updated: 0, state: "Pending", passedRevision, ...step.soak && { soak, checks } };
+  });
 }

@@ -15,11 +15,12 @@ const MAX_HISTORY = 60;
  * Drops old history entries and revisions. A retained revision keeps its `renderRef`, so it can still be deployed.
  * Other recent revisions stay in the status without it, so that the history can show their commits.
  */
-export function applyRetention(spec: ReleaseSetSpec, { revisions, steps, history }: Progress): Progress {
+export function applyRetention(spec: ReleaseSetSpec, progress: Progress): Progress {
+  const { revisions, steps, history, records = [] } = progress;
   const ids = revisions.map(({ revision }) => revision);
   const waitingFor = (index: number, current: string | undefined) =>
     revisions.slice(0, current === undefined ? undefined : Math.max(0, ids.indexOf(current)))
-      .filter(({ passedSteps, renderRef }) => passedSteps >= index && renderRef)
+      .filter(({ passedSteps, renderRef, discarded }) => passedSteps >= index && renderRef && !discarded)
       .slice(0, WAITING).map(({ revision }) => revision);
   const needsApproval = (index: number) => spec.strategy.steps?.[index]?.approval === "Required";
   const restorable = [
@@ -27,6 +28,13 @@ export function applyRetention(spec: ReleaseSetSpec, { revisions, steps, history
     ...[...new Set(history.map(({ revision }) => revision).reverse())].slice(0, DEPLOYED),
     ...revisions.filter(({ finishedAt }) => finishedAt).slice(0, 2).map(({ revision }) => revision),
     ...steps.flatMap((s) => [s.revision, s.nextRevision, s.passedRevision, s.previousRevision, s.failedRevision]),
+    ...records.map(({ failure }) => failure?.revision),
+    // What the clusters of each step passed last, and before that.
+    ...[...Map.groupBy(records, ({ step }) => step).values()].flatMap((own) =>
+      [0, 1].flatMap((age) =>
+        ids.filter((id) => own.some(({ passed }) => passed?.[age]?.revision === id)).slice(0, DEPLOYED)
+      )
+    ),
     ...spec.strategy.onChange === "Queue"
       ? steps.flatMap(({ revision }, i) =>
         needsApproval(i) ? waitingFor(i, revision) : waitingFor(i, revision).slice(0, 1)
@@ -45,7 +53,7 @@ export function applyRetention(spec: ReleaseSetSpec, { revisions, steps, history
   const changed = revisions.find(({ change }) => change)?.revision;
   const described = new Set([changed, ...ids.slice(0, DESCRIBED), ...keptHistory.map(({ revision }) => revision)]);
   return {
-    steps,
+    ...progress,
     history: keptHistory,
     revisions: revisions.flatMap((entry) => {
       const { renderRef: _, equalSourceRevisions: __, ...description } = entry;

@@ -1,10 +1,11 @@
 /** Keeps the revisions of one set: it records a new one, loads the retained ones and deletes the others. @module */
 import type { Cluster, ReleaseSet } from "../../../shared/api/mod.ts";
 import { listSteps } from "../../../shared/api/state/mod.ts";
+import { cloneJson } from "../../../shared/base/json/mod.ts";
 import { deleteRender } from "../../../shared/render/pipeline/mod.ts";
 import { loadRevision, type SetRevision } from "../../common/release_set/mod.ts";
 import type { SetDeps } from "../deps.ts";
-import type { Progress } from "../plan/mod.ts";
+import { numberRevisions, type Progress } from "../plan/mod.ts";
 import type { CurrentInputs } from "./current_inputs.ts";
 import { continuesLegacyRollout, convertLegacySteps } from "./legacy.ts";
 import {
@@ -33,8 +34,10 @@ export class RevisionStore {
   constructor(private readonly deps: SetDeps) {}
 
   async load(set: ReleaseSet): Promise<Revisions> {
-    const { revisions, history = [] } = set.status ?? {};
-    const progress = structuredClone({ revisions: revisions ?? [], history, steps: revisions ? listSteps(set) : [] });
+    const { revisions, history = [], records, finishedSequence } = set.status ?? {};
+    const copy = cloneJson({ revisions: revisions ?? [], history, steps: revisions ? listSteps(set) : [] });
+    const progress: Progress = { ...copy, records, finishedSequence };
+    numberRevisions(progress);
     const loaded = new Map<string, SetRevision>();
     for (const { revision: id, renderRef } of progress.revisions) {
       if (!renderRef) continue;
@@ -82,7 +85,7 @@ export class RevisionStore {
         ...steps.map((step) => step.finishedAt !== undefined),
         finishedAt !== undefined,
       ];
-    } else if (set.status?.stepLayout !== layout) restartSteps(set, progress);
+    } else if (set.status?.stepLayout !== layout) restartSteps(set, progress, clusters);
   }
 
   /** Keeps the newest revision, and notes that the current source revisions belong to it. */

@@ -40,6 +40,11 @@ export function readChanges(
   }
 }
 
+/** Whether a change of a ReleaseSet has removed or altered a gate, which `detail` then names. */
+export function isGateEdit({ trigger, detail }: Cause): boolean {
+  return trigger === "SpecChange" && detail !== undefined;
+}
+
 /** Returns a text such as ` by ann (incident 42)` for a paused object, or an empty one if its pause was not recorded. */
 export function describePauseRequest(object: Parameters<typeof readChanges>[0]): string {
   const { by, reason } = readChanges(object).findLast(({ trigger }) => trigger === "Pause") ?? {};

@@ -112,7 +112,7 @@ const step = z.object({
     "Number or percentage of the selected clusters that are updated when the step ends, including those of earlier steps.",
   ),
   soak: duration().optional().describe(
-    "How long the step's clusters must run the revision, healthy and in sync, before the next step starts.",
+    "How long the step's clusters must run the revision, healthy and in sync, before the next step starts. By default, new Pods must stay up for 30 seconds.",
   ),
   approval: z.enum(["None", "Required"]).default("None").describe(
     "If Required, the step starts only after it is approved with POST …/approve.",
@@ -143,6 +143,9 @@ const pin = withRules(
   z.object({
     step: stepNumber("Number of the pinned step, starting at 1."),
     revision: text(64).describe("A revision listed in status.revisions."),
+    rollbackTo: int(0).optional().describe(
+      "Set by a rollback. Each cluster gets the content that had passed on it at this sequence number, or else revision.",
+    ),
     reason: text(1024).optional().describe("Free-text reason for the pin."),
     expiresAt: time().optional().describe("Expiry time. By default there is none."),
     overrideFreeze: z.boolean().optional().describe("Whether frozen Clusters get the revision too."),

@@ -30,6 +30,9 @@ const committedSource = source.extend({ commit: commit() });
 const revision = z.object({
   revision: z.string().describe("Identifies the revision."),
   createdAt: time().describe("Time when the controller first saw the revision."),
+  sequence: int(0).optional().describe("Increases with each new revision, including a revert."),
+  withdrawn: z.boolean().optional().describe("Whether a step that it had passed keeps it from the later ones."),
+  discarded: z.boolean().optional().describe("Whether the steps were edited since. Only a pin or rollback deploys it."),
   renderRef: z.string().optional().describe("The Render that stores its inputs. Without one, it cannot be deployed."),
   sources: atomicList(committedSource).optional().describe("The revisions of its first 5 sources and 10 images."),
   equalSourceRevisions: atomicList(z.string()).optional().describe(
@@ -84,6 +87,7 @@ const step = z.object({
   soak: z.object({
     startedAt: time().describe("Time when the soak period started."),
     steadySince: time().optional().describe("Time when the last cluster of the step became healthy and in sync."),
+    cause: z.string().optional().describe("What restarted the period, if anything did."),
     seconds: int(0).describe("How long Convoy has observed the clusters since the start. It lags by up to 30 seconds."),
   }).optional().describe("Progress of the soak period."),
   outdated: z.object({
@@ -125,6 +129,31 @@ const historyEntry = z.object({
   message: z.string().optional().describe("The cause of a failure or rollback, or who skipped the step or a check."),
   startedAt: time().describe("Time when the step started."),
   finishedAt: time().optional().describe("Time of the result."),
+});
+
+const passedContent = z.object({
+  revision: z.string().describe("The last revision that passed with this content."),
+  first: int(0).describe("Sequence number of the first revision that passed with it."),
+  last: int(0).describe("Sequence number of the last one."),
+});
+
+const record = z.object({
+  clusters: z.record(z.string(), z.string()).describe(
+    "The clusters that share this record, each with the digests of the Renders and idle workloads that passed on it last.",
+  ),
+  step: int(1).optional().describe("The step that they belong to. They stay in it while it is pinned."),
+  joined: int(0).optional().describe("Sequence number of the first revision that was compared with them."),
+  passed: atomicList(passedContent).optional().describe("The last 5 different contents that passed, newest first."),
+  unproven: z.boolean().optional().describe("Whether they were given other content than the one that passed last."),
+  failure: z.object({
+    revision: z.string().describe("A revision with the content that failed."),
+    step: int(1).optional().describe("The step that the failure stops, by default their own."),
+    rolledBack: z.boolean().optional().describe("Whether the content was rolled back automatically."),
+  }).optional().describe("A failure from which they have not recovered."),
+  hold: z.object({
+    revisions: atomicList(z.string()).describe("The revisions that their Releases must not start to roll out."),
+    message: z.string().describe("The gate that is closed."),
+  }).optional().describe("Set if a gate has closed after their Releases were updated."),
 });
 
 /** The ReleaseSet controller is the only writer of this status. */
@@ -169,6 +198,8 @@ export const releaseSetStatus = z.object({
     "The revisions that a step, a pin or the history names, newest first.",
   ),
   history: atomicList(historyEntry).optional().describe("What each step has deployed, oldest first."),
+  records: atomicList(record).optional().describe("What has passed and failed on each cluster."),
+  finishedSequence: int(0).optional().describe("Sequence number of the last revision that passed every step."),
   itemsRevision: z.string().optional().describe("The revision of the repository that the items were last read from."),
   stepLayout: z.string().optional().describe("Digest of the clusters and upTo of the steps. A change restarts them."),
   lastSyncRequest: z.string().optional().describe("The last sync request that the controller has handled."),
@@ -204,5 +235,7 @@ export const releaseSetStatus = z.object({
 
 export type ReleaseSetStatus = z.output<typeof releaseSetStatus>;
 export type SetRevisionStatus = z.output<typeof revision>;
+export type SetRecord = z.output<typeof record>;
+export type PassedContent = z.output<typeof passedContent>;
 export type StepStatus = z.output<typeof step>;
 export type SetHistoryEntry = z.output<typeof historyEntry>;

@@ -34,6 +34,7 @@ const TABLE = {
   NotGranted: { status: "False", targetUnavailable: true },
   WaitingForSync: { status: "Unknown", holdsRender: true, endsApproval: true },
   Frozen: { status: "Unknown", holdsRender: true },
+  WaitingForPromotion: { status: "Unknown", holdsRender: true },
   WaitingForClusterWave: { status: "Unknown", holdsRender: true, waitsForReleases: true },
   WaitingForDependency: { status: "Unknown", holdsRender: true, waitsForReleases: true },
   DependencyCycle: { status: "False", holdsRender: true, waitsForReleases: true },

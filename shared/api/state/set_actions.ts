@@ -5,7 +5,8 @@ import type { SetRevisionStatus, StepStatus } from "../kinds/release_set_status.
 import { parseImageReference, removeImageName } from "../queries/images.ts";
 import { MIN_HASH_LENGTH, shortenRevisions } from "../queries/revision.ts";
 import type { Release, ReleaseSet } from "../kinds/types.ts";
-import { listActivePins, listSteps, parseStepRevision } from "./promotion.ts";
+import { listSteps, parseStepRevision } from "./promotion.ts";
+import { findRecord } from "./set_records.ts";
 
 type SetSteps = { spec: Pick<ReleaseSet["spec"], "strategy"> };
 type SetState = Pick<ReleaseSet, "spec" | "status">;
@@ -40,7 +41,8 @@ export function describeStep(set: SetSteps, step: number): string {
 
 /** Returns the step whose status names the cluster. */
 export function findClusterStep(set: Pick<ReleaseSet, "status">, cluster: string): number | undefined {
-  return listSteps(set).find(({ clusterNames }) => clusterNames?.includes(cluster))?.step;
+  return findRecord(set, cluster)?.step ??
+    listSteps(set).find(({ clusterNames }) => clusterNames?.includes(cluster))?.step;
 }
 
 /** Returns the step that a Release of the set belongs to, as far as the status and the Release's annotations show it. */
@@ -141,42 +143,6 @@ export function canReachStep(set: SetState, id: string, step: number): boolean {
     const last = status.trigger === "Pin" ? status.passedRevision : status.failedRevision ?? status.revision;
     return !isNewerRevision(set, last, id);
   });
-}
-
-/**
- * Returns the revision that a rollback pins: the last one that passed before the one that runs, so that repeating the
- * rollback goes further back. After an automatic rollback, it is the revision that the step has returned to. The result
- * can be pinned only if it has a `renderRef`.
- *
- * @param step by default all steps. No step then moves forward.
- * @param now in ms since the epoch
- */
-export function findRollbackTarget(
-  set: SetState,
-  step: number | undefined,
-  now: number,
-): SetRevisionStatus | undefined {
-  const pins = listActivePins(set, now);
-  const steps = listSteps(set).filter((status) => step === undefined ? status.ownClusters !== 0 : status.step === step);
-  const last = steps.at(-1);
-  if (!last || set.spec.items?.pullRequests) return undefined;
-  // The spec comes first, because the status may not show the last request yet.
-  const getPinned = (status: StepStatus): string | undefined => pins.find((pin) => pin.step === status.step)?.revision;
-  const getUndone = (status: StepStatus): string | undefined =>
-    getPinned(status) ?? (status.trigger === "Rollback" ? status.failedRevision : status.revision);
-  const { passedRevision, previousRevision } = last;
-  // The revisions between these two changed none of the step's clusters.
-  const isRedundant = (id: string): boolean =>
-    step !== undefined && previousRevision !== undefined && isNewerRevision(set, passedRevision, id) &&
-    isNewerRevision(set, id, previousRevision);
-  return set.status?.revisions?.find(({ revision: id, passedSteps }) =>
-    (id === passedRevision || id === previousRevision || passedSteps >= last.step && !isRedundant(id)) &&
-    steps.some((status) => isNewerRevision(set, getUndone(status), id)) &&
-    steps.every((status) => {
-      const current = getPinned(status) ?? status.revision;
-      return current === undefined || !isNewerRevision(set, id, current);
-    })
-  );
 }
 
 /** Returns the older revision that the step would go back to if its pin were removed or expired. */

@@ -110,6 +110,7 @@ export class ReleaseSetFixture {
       releases: informer(this.releases),
       clusters: informer(this.clusters),
       repositories: informer(this.repositories),
+      inventories: informer(new Cache()),
       grants: informer(new Cache()),
       listGrants: () => [],
       checks: { reader: () => (request) => this.readCheck(request), forget() {} },

@@ -3,15 +3,17 @@ import type { ComponentChildren, JSX } from "preact";
 import type { ReleaseSet, StepStatus } from "../../../../../shared/api/mod.ts";
 import {
   describeRevision,
+  describeRollbackExceptions,
   describeRollbackGap,
   describeStep,
-  findRollbackTarget,
   findUnpinDowngrade,
   getRevision,
   isNewerRevision,
   listActivePins,
   listShownSteps,
   listSteps,
+  planRollback,
+  type SetRollback,
 } from "../../../../../shared/api/state/mod.ts";
 import type { Action, Form } from "../actions/action_bar.tsx";
 import { ExpirySelect, readExpiry } from "../actions/expiry.tsx";
@@ -29,9 +31,9 @@ export function listPinActions(set: ReleaseSet, now: number): SetAction[] {
   // With `commits: Follow`, a revision contains no commit, so a rollback would undo none.
   const canRollBack = set.spec.strategy.commits !== "Follow";
   function rollBackOnce(step: number | undefined): SetAction[] {
-    const target = canRollBack ? findRollbackTarget(set, step, now) : undefined;
-    if (!target?.renderRef) return [];
-    const action = rollBack(set, step, target.revision);
+    const rollback = planRollback(set, step, now);
+    if (typeof rollback === "string") return [];
+    const action = rollBack(set, step, rollback.revision, rollback);
     return step === undefined
       ? [{ ...action, id: "rollback", location: "header", label: "Roll back all" }]
       : [{ ...action, id: `rollback/${step}`, location: `step/${step}`, label: "Roll back" }];
@@ -61,9 +63,14 @@ function listHistoryActions(set: ReleaseSet, { step, revision: current }: StepSt
   }));
 }
 
-function rollBack(set: ReleaseSet, step: number | undefined, revision: string): Omit<Action, "id" | "label"> {
+function rollBack(
+  set: ReleaseSet,
+  step: number | undefined,
+  revision: string,
+  rollback?: SetRollback,
+): Omit<Action, "id" | "label"> {
   return {
-    ...requestPin(set, step, () => revision),
+    ...requestPin(set, step, () => revision, { rollback }),
     title: `Roll back ${step === undefined ? "all steps" : describeStep(set, step)}`,
   };
 }
@@ -83,7 +90,7 @@ function pin(set: ReleaseSet, { step, revision: current }: StepStatus): SetActio
     </label>
   );
   return [{
-    ...requestPin(set, step, (form) => form.revision ?? initial, select),
+    ...requestPin(set, step, (form) => form.revision ?? initial, { select }),
     id: `pin/${step}`,
     location: `step/${step}`,
     label: "Pin",
@@ -96,7 +103,7 @@ function requestPin(
   set: ReleaseSet,
   step: number | undefined,
   getTarget: (form: Form) => string,
-  select?: ComponentChildren,
+  { select, rollback }: { select?: ComponentChildren; rollback?: SetRollback | undefined },
 ): Omit<Action, "id" | "label"> {
   const steps = listShownSteps(set).filter((status) => step === undefined || status.step === step);
   return {
@@ -117,13 +124,22 @@ function requestPin(
           <label class="check">
             <input type="checkbox" name="overrideFreeze" /> Also update frozen Clusters (needs a reason)
           </label>
-          {steps.map((status) => <Change key={status.step} set={set} status={status} to={getTarget(form)} />)}
+          {steps.map((status) => (
+            <Change
+              key={status.step}
+              set={set}
+              status={status}
+              to={rollback?.pins.find((pin) => pin.step === status.step)?.revision ?? getTarget(form)}
+            />
+          ))}
+          {rollback && describeRollbackExceptions(set, rollback).map((line) => <p key={line}>{line}</p>)}
         </>
       ),
     }),
     body: (form) => ({
       step,
       revision: getTarget(form),
+      rollback: rollback && true,
       reason: form.reason,
       expiresAt: readExpiry(form),
       overrideFreeze: form.overrideFreeze ? true : undefined,

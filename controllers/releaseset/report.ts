@@ -1,0 +1,80 @@
+/** Writes a set's status, with the previews that it refers to. @module */
+import { RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
+import { usesExpressions } from "../../shared/api/releaseset/mod.ts";
+import { updateStatus } from "../common/mod.ts";
+import type { SourcePins } from "../common/release_set/mod.ts";
+import type { Decision } from "./decide.ts";
+import type { SetDeps } from "./deps.ts";
+import { emitEvents } from "./events.ts";
+import type { Pass } from "./load.ts";
+import { recordOutage } from "./observe/observed_health.ts";
+import type { CurrentInputs, InputWait } from "./revisions/current_inputs.ts";
+import { digestInputs } from "./revisions/legacy.ts";
+import { applyRetention } from "./revisions/retention.ts";
+import { listPinnedArtifacts } from "./sources/pinned_artifacts.ts";
+import { nextStatus } from "./status.ts";
+import { addPendingChanges, listPendingInstalls } from "./upcoming.ts";
+
+export interface Report {
+  stored: ReleaseSet;
+  /** The pins in use. It is undefined while the inputs are being fetched, because their snapshots are not pinned yet. */
+  retained: readonly SourcePins[] | undefined;
+}
+
+export async function report(
+  deps: SetDeps,
+  pass: Pass,
+  newest: CurrentInputs | InputWait,
+  { fleet, plan, assigned, removals, unknownClusters, addedSince }: Decision,
+): Promise<Report> {
+  const { set, cache, revisions, now, signal } = pass;
+  const { heartbeats } = deps;
+  const inputs = "message" in newest ? undefined : newest;
+  const clusters = fleet.observe(plan.progress.revisions[0]!.revision);
+  const installs = listPendingInstalls(set, fleet, plan);
+  const steps = await cache.previews.update(set, addPendingChanges(set, fleet, plan), installs);
+  const progress = applyRetention(set.spec, { ...plan.progress, steps });
+  const retained = [
+    ...inputs ? [inputs.sources.pins] : [],
+    ...progress.revisions.flatMap(({ revision, renderRef }) => renderRef && revisions.loaded.get(revision)?.pins || []),
+  ];
+  const requested = "message" in newest ? newest.artifacts ?? [] : newest.sources.artifacts;
+  const status = nextStatus(set, {
+    plan: { ...plan, progress },
+    pinnedArtifacts: listPinnedArtifacts(requested, retained),
+    clusters,
+    assigned,
+    sources: inputs?.sources.sources ?? set.status?.sources ?? [],
+    inputsDigest: inputs && usesExpressions(set.spec) ? getInputsDigest(pass, inputs) : set.status?.inputs?.digest,
+    itemsRevision: inputs ? inputs.itemsRevision : set.status?.itemsRevision,
+    removal: fleet.removal,
+    addedSince,
+    pending: removals.pending,
+    unknownClusters,
+    sync: inputs || pass.sync?.error ? pass.sync : undefined,
+    wait: "message" in newest ? newest : undefined,
+    now,
+  });
+  const soaking = set.spec.strategy.onChange === "Queue" ? assigned : clusters;
+  if (heartbeats) recordOutage(heartbeats, status, plan, soaking.flatMap(({ members }) => members), now);
+  return { stored: await writeStatus(deps, set, status, signal), retained: inputs && retained };
+}
+
+export async function writeStatus(
+  deps: SetDeps,
+  set: ReleaseSet,
+  status: NonNullable<ReleaseSet["status"]>,
+  signal: AbortSignal,
+): Promise<ReleaseSet> {
+  const stored = await updateStatus(deps.client, RELEASE_SETS, set, status, signal);
+  if (stored !== set) deps.writeCache.record(stored);
+  emitEvents(deps.events, set, stored);
+  return stored;
+}
+
+/** Returns `status.inputs.digest`. It covers every Release, so it is computed only if the revision or the Clusters change. */
+function getInputsDigest({ cache, selected, revisions }: Pass, inputs: CurrentInputs): string {
+  const key = [revisions.progress.revisions[0]!.revision, ...selected.map(({ metadata }) => metadata.name)].join();
+  if (cache.inputsDigest?.key !== key) cache.inputsDigest = { key, value: digestInputs(inputs) };
+  return cache.inputsDigest.value;
+}

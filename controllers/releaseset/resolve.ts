@@ -1,0 +1,45 @@
+/** Turns a set's current inputs into its newest revision. @module */
+import { listActivePins } from "../../shared/api/state/mod.ts";
+import { equalJson } from "../../shared/base/json/mod.ts";
+import { findParentWait } from "../common/parent/mod.ts";
+import { getSourceArtifact } from "../common/source_use/mod.ts";
+import type { SetDeps } from "./deps.ts";
+import type { Pass } from "./load.ts";
+import type { CurrentInputs, InputWait } from "./revisions/current_inputs.ts";
+import { digestLayout } from "./revisions/newest.ts";
+
+/** Records a new revision if the inputs have changed. Returns undefined if the attempt is to be repeated shortly. */
+export async function resolveNewest(
+  deps: SetDeps,
+  { set, cache, selected, revisions, now, signal }: Pass,
+): Promise<CurrentInputs | InputWait | undefined> {
+  const { stepLayout = digestLayout(set), sources = [] } = set.status ?? {};
+  const lastStep = (set.spec.strategy.steps?.length ?? 0) + 1;
+  if (listActivePins(set, now).some(({ step }) => step > lastStep || stepLayout !== digestLayout(set))) {
+    const message = "spec.strategy.steps has changed since a step was pinned, or has no such step, so the pin may " +
+      "mean other clusters now: revert that change, or run convoy unpin";
+    return { reason: "PinOutdated", message };
+  }
+  const inputs = await cache.inputs.read(deps, set, selected, signal);
+  if ("message" in inputs) return inputs;
+  const isNew = cache.store.isNew(set, revisions, inputs, selected);
+  // A commit that changes no files can still change the set, and `status.sources` would report it as rolled out.
+  if (inputs.child && (isNew || !equalJson(inputs.sources.sources, sources))) {
+    const wait = await findParentWait({ ...deps, signal }, inputs.child);
+    if (wait && !wait.isBrief) return { reason: "WaitingForSource", message: wait.message };
+    // The pins must not come from a commit that arrived after the one that was checked.
+    const hasMoved = inputs.child.reads.some(({ use, revision }) =>
+      getSourceArtifact(use, deps)?.revision !== revision
+    );
+    if (wait || hasMoved) return undefined;
+  }
+  if (isNew) await cache.store.add(set, revisions, inputs, selected);
+  else cache.store.keep(revisions, inputs);
+  return inputs;
+}
+
+/** Whether the steps can continue with the stored revisions while a new one cannot be recorded, so that a rollback works. */
+export function canContinue({ set, revisions: { progress, loaded } }: Pass): boolean {
+  return loaded.has(progress.revisions[0]?.revision ?? "") &&
+    set.status?.stepLayout === digestLayout(set) && set.status.restoreRevision === undefined;
+}

@@ -1,0 +1,60 @@
+/** Predicts which workloads have Pods in a Release's next revision. The planner asks only if a canary ran none. @module */
+import type { ReleaseSet } from "../../shared/api/mod.ts";
+import { isObject } from "../../shared/base/json/mod.ts";
+import type { Unstructured } from "../../shared/kube/client/mod.ts";
+import type { InstallRenderer } from "../common/release_set/mod.ts";
+import { releaseName } from "./names.ts";
+import type { ObservedMember } from "./observe/members.ts";
+import type { Workload } from "./plan/mod.ts";
+
+interface Manifest extends Pick<Workload, "kind" | "name"> {
+  replicas: unknown;
+}
+
+export class WorkloadPreviews {
+  /** By the ID of the request. The value is undefined while the render runs. */
+  readonly #results = new Map<string, Manifest[] | undefined>();
+  readonly #used = new Set<string>();
+
+  constructor(private readonly renderer: InstallRenderer | undefined, private readonly setKey: string) {}
+
+  /** Returns undefined while the render runs. If it fails, the Release's present workloads stand in. */
+  predict(
+    set: ReleaseSet,
+    { cluster, item, content, workloads = [] }: ObservedMember,
+  ): readonly Workload[] | undefined {
+    if (!this.renderer || !content) return workloads;
+    const name = releaseName(set.metadata.name, cluster, item);
+    const id = `${name} ${content.digest}`;
+    this.#used.add(id);
+    if (!this.#results.get(id)) {
+      this.#results.set(id, undefined);
+      const result = this.renderer.poll({ set, id, name, item, content });
+      if (!result || "error" in result) return result && workloads;
+      this.#results.set(id, result.value.objects.flatMap(readManifest));
+      this.renderer.remove(this.setKey, id);
+    }
+    return this.#results.get(id)!.map(({ kind, name, replicas }) => {
+      const live = workloads.find((other) => other.kind === kind && other.name === name);
+      // Only the cluster can tell whether a DaemonSet selects a node.
+      return {
+        kind,
+        name,
+        hasPods: typeof replicas === "number" ? replicas > 0 : live?.hasPods ?? kind !== "DaemonSet",
+      };
+    });
+  }
+
+  /** Drops the predictions that nothing has asked for since the last call. */
+  deleteUnused(): void {
+    for (const id of this.#results.keys().filter((id) => !this.#used.has(id))) {
+      this.renderer?.remove(this.setKey, id);
+      this.#results.delete(id);
+    }
+    this.#used.clear();
+  }
+}
+
+function readManifest({ kind = "", metadata: { name }, spec }: Unstructured): Manifest[] {
+  return isObject(spec) && spec["template"] ? [{ kind, name, replicas: spec["replicas"] }] : [];
+}

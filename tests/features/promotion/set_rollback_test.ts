@@ -1,0 +1,79 @@
+/** What a cluster has passed or is pinned to outlasts new revision IDs, edits of the steps and changes of their members. */
+import assert from "node:assert/strict";
+import { CANARY, Incident, PROD } from "./incident.ts";
+
+const ROLLBACK = "rollback releaseset/web --step prod --wait";
+
+Deno.test("a commit for the canary during production's soak does not make a rollback go back further", async () => {
+  await using set = await Incident.start({ steps: [CANARY, { ...PROD, soak: "1m" }] });
+  await set.rollOut("2");
+  await set.commit("3");
+  await set.expect(45, "3 3 3", /^Soaking/);
+  await set.rollOut("4", "a");
+  await set.run(ROLLBACK);
+  await set.expect(0, "4 2 2");
+  await set.run(ROLLBACK);
+  await set.expect(0, "4 1 1");
+  assert.match(await set.run(ROLLBACK, 1), /no earlier revision has passed it/);
+});
+
+Deno.test("a rollback passes over edits and commits that changed nothing on the clusters", async () => {
+  await using set = await Incident.start();
+  await set.rollOut("2");
+  await set.edit({ strategy: { steps: [CANARY, { ...PROD, clusters: { names: [..."bcd"] } }] } });
+  await set.commitFiles({ "b/README.md": "Notes" });
+  await set.expect(20, "2 2 2", /^Succeeded/);
+  await set.run(ROLLBACK);
+  await set.expect(0, "2 1 1");
+});
+
+Deno.test("a rollback returns each cluster to its own previous content", async () => {
+  await using set = await Incident.start();
+  await set.run("pause web-c");
+  await set.rollOut("2");
+  await set.rollOut("3");
+  await set.run("unpause web-c");
+  await set.expect(60, "3 3 3");
+  await set.rollOut("4", "b");
+  assert.match(await set.run(ROLLBACK), /c: not affected by the last change/);
+  await set.expect(0, "3 3 3");
+  assert.match(await set.run(ROLLBACK), /c: returns to/);
+  await set.expect(0, "3 2 1");
+});
+
+Deno.test("a cluster of a pinned step does not replace a paused canary", async () => {
+  await using set = await Incident.start({ steps: [{ upTo: 1 }, { name: "prod" }] });
+  await set.rollOut("2");
+  await set.run(ROLLBACK);
+  await set.run("pause web-a");
+  await set.commit("3");
+  await set.expect(60, "2 1 1", /^WaitingForClusters.*web-a is paused/);
+});
+
+Deno.test("an automatic rollback outlasts a pin, an edit of the steps and a commit for other clusters", async () => {
+  await using set = await Incident.start({ onFailure: "Rollback" });
+  await set.commit("2-crash-8s");
+  await set.expect(40, "1 1 1", /^RolledBack/);
+  await set.run("rollback releaseset/web --wait");
+  await set.run("unpin releaseset/web");
+  await set.expect(5, "1 1 1", /^RolledBack.*convoy sync tries again/);
+  await set.edit({ strategy: { steps: [CANARY] } });
+  await set.expect(0, "1 1 1", /^RolledBack/);
+  await set.commit("3", "b");
+  await set.expect(0, "1 1 1", /^RolledBack/);
+  await set.run("sync releaseset/web");
+  await set.expect(5, "2-crash-8s 1 1");
+  await set.rollOut("4");
+  await set.expect(0, "4 4 4");
+});
+
+Deno.test("a deleted Release is recreated while the canary is rolled back", async () => {
+  await using set = await Incident.start();
+  await set.rollOut("2");
+  await set.run("rollback releaseset/web --step canary --wait");
+  await set.run("pause releaseset/web");
+  await set.deleteRelease("b");
+  await set.expect(20, "1 - 2", /no Release yet on b/);
+  await set.run("unpause releaseset/web");
+  await set.expect(20, "1 2 2", /^Pinned/);
+});
