@@ -114,6 +114,10 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       return [step("diff", "show the change that failed", " --revision next"), sync("try it again", " --wait", next)];
     case "RollbackFailed":
       return [step("tree", "show each object and its Pods"), step("history", "find a revision to pin")];
+    case "WaitingForPromotion": {
+      const command = `convoy status releaseset/${release.metadata.labels?.[RELEASE_SET]}${flag(namespace)}`;
+      return [{ command, purpose: "show the gate that holds it" }];
+    }
     case "DependencyCycle":
     case "WaitingForDependency":
     case "WaitingForClusterWave":

@@ -1,6 +1,6 @@
 /** Suggests the commands that let a ReleaseSet continue. @module */
 import type { ReleaseSet, StepStatus } from "../../shared/api/mod.ts";
-import { findStep, isCurrent, listSteps, planRollback } from "../../shared/api/state/mod.ts";
+import { findClusterStep, findStep, isCurrent, listSteps, planRollback } from "../../shared/api/state/mod.ts";
 import type { NextStep } from "./next_steps.ts";
 import { getRolloutCondition } from "../set/progress.ts";
 
@@ -21,7 +21,11 @@ export function suggestSetCommands(set: ReleaseSet, now: number): SetCommand[] {
     return [{ command: `convoy unpin ${target}`, purpose: "or undo the change of the steps" }];
   }
   const rank = ({ reason }: StepStatus): number => reason === condition!.reason ? 0 : 1;
-  const all = listSteps(set).sort((a, b) => rank(a) - rank(b)).flatMap((step) => suggestForStep(set, step, now));
+  // A step that was skipped, or that continues after failures, is done although a cluster has failed.
+  const failed = set.status?.problems?.map(({ cluster }) => findClusterStep(set, cluster)) ?? [];
+  const isOver = condition!.reason === "Failed" && listSteps(set).every(({ state }) => state === "Done");
+  const steps = listSteps(set).map((one) => isOver && failed.includes(one.step) ? { ...one, reason: "Failed" } : one);
+  const all = steps.sort((a, b) => rank(a) - rank(b)).flatMap((step) => suggestForStep(set, step, now));
   return all.filter(({ command }, index) => all.findIndex((other) => other.command === command) === index);
 }
 
@@ -62,7 +66,7 @@ function suggestForStep(set: ReleaseSet, status: StepStatus, now: number): SetCo
     case "ClustersLost":
       return status.trigger === "Pin"
         ? [tree, run("unpin", flag, "end the pin that has failed")]
-        : [tree, ...rollBack.length > 0 ? rollBack : [skip]];
+        : [tree, ...rollBack.length > 0 || status.passed ? rollBack : [skip]];
     case "WaitingForClusters":
     case "ClustersUnreachable":
       return [tree, skip];

@@ -83,15 +83,13 @@ export class Fleet {
   #observeMembers(id: string): ReturnType<typeof observeMembers> {
     const revision = this.revisions.get(id);
     const newest = this.revisions.get(this.input.revisions[0]!)!;
-    const all = this.input.clusters.map(({ object }) => object);
-    const unfit = revision && revision !== newest &&
-      findUnfitClusters(revision, newest, all, this.#listJoined(id, all));
+    const deploying = new Set(this.input.releases.flatMap(({ spec }) => spec.observeOnly ? [] : spec.cluster.name));
+    const unfit = revision && revision !== newest ? this.#findUnfit(id, deploying) : undefined;
     const message = revision
       ? `Revision ${id} lacks the settings that were added for this cluster: deploy or pin a newer one`
       : `Revision ${id} is not retained, or its Render is damaged: deploy or pin another one`;
-    const deploying = new Set(this.input.releases.flatMap(({ spec }) => spec.observeOnly ? [] : spec.cluster.name));
     return observeMembers(this.input, (cluster): readonly PinnedRelease[] => {
-      if (revision && !(unfit && unfit.has(cluster))) return revision.resolveCluster(cluster);
+      if (revision && !unfit?.has(cluster)) return revision.resolveCluster(cluster);
       // A cluster on which the set has deployed nothing just waits for a newer revision.
       if (revision && !deploying.has(cluster.metadata.name)) return [];
       return newest.resolveCluster(cluster).map(({ item }) => ({
@@ -101,15 +99,24 @@ export class Fleet {
     });
   }
 
-  /** Returns the Clusters that joined the set after a revision was superseded, and have never been given it. */
-  #listJoined(id: string, all: readonly Cluster[]): Set<Cluster> {
+  /** Returns the Clusters that joined after a revision was superseded, and that need an edit which it lacks. */
+  #findUnfit(id: string, deploying: ReadonlySet<string>): Set<Cluster> {
     const { revisions = [], records } = this.progress ?? {};
     const { sequence = Infinity } = revisions.find(({ revision }) => revision === id) ?? {};
-    const known = new Set(
-      records?.flatMap(({ clusters, joined = 0 }) => joined <= sequence ? Object.keys(clusters) : []) ??
-        this.input.releases.map(({ spec }) => spec.cluster.name),
+    const joined = new Map<string, number>(
+      records?.flatMap(({ clusters, joined = 0 }) => Object.keys(clusters).map((name) => [name, joined] as const)) ??
+        this.input.releases.map(({ spec }) => [spec.cluster.name, 0]),
     );
-    return new Set(all.filter(({ metadata }) => !known.has(metadata.name)));
+    const all = this.input.clusters.map(({ object }) => object);
+    const late = all.filter(({ metadata }) => (joined.get(metadata.name) ?? Infinity) > sequence);
+    // Once a cluster is deployed, further edits for it go through the steps like any other change.
+    const groups = Map.groupBy(late, ({ metadata: { name } }) => {
+      const first = revisions.findLast((one) => this.revisions.has(one.revision) && one.sequence! >= joined.get(name)!);
+      return this.revisions.get((deploying.has(name) && first || revisions[0]!).revision)!;
+    });
+    return new Set(
+      groups.entries().flatMap(([newer, own]) => findUnfitClusters(this.revisions.get(id)!, newer, all, new Set(own))),
+    );
   }
 
   #findRemovedItems(clusters: readonly ObservedCluster[], unmatched: readonly Release[]): RemovedItems {

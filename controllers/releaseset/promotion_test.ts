@@ -706,7 +706,8 @@ Deno.test("ReleaseSet: another namespace of Clusters, which a CRD does not rejec
   const refreshCache = set.refreshCache.bind(set);
   set.refreshCache = async () => {
     await refreshCache();
-    set.sets.list()[0]!.spec.clusters.namespace = NS;
+    const cached = set.sets.list()[0]!;
+    cached.spec = { ...cached.spec, clusters: { ...cached.spec.clusters, namespace: NS } };
   };
   await set.applyClusters(["r"], { env: "prod" });
   await set.settle();

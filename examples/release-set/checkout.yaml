@@ -51,3 +51,4 @@ spec:
         clusters:
           names: [south, west]
         approval: Required
+        soak: 1s # Keeps the demo short. By default, new Pods must stay up for 30 seconds.

@@ -11,6 +11,7 @@ import type { ObservedMember } from "../observe/members.ts";
 import {
   checkUpdate,
   ClusterRecords,
+  copyDefined,
   describeStep,
   FINAL_STEP,
   hasRolledOut,
@@ -57,8 +58,7 @@ export function planEnvironments(stored: PlanInput, fleet: Fleet, selection: Pul
     toUpdate,
     toRestore: new Map(),
     assignments: new Map(own.map(({ cluster }) => [cluster, { step: 1, revision, next: undefined, isStepRunning }])),
-    // Fields are cleared by setting them to undefined, which the stored form omits.
-    progress: JSON.parse(JSON.stringify(progress)),
+    progress: copyDefined(progress),
     status: REASONS[reason],
     reason,
     message: [record.status.message, overflow].filter(Boolean).join("; "),

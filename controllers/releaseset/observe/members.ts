@@ -26,7 +26,7 @@ import type { ReleaseEvidence, RolloutState } from "../plan/mod.ts";
 import { type MemberState, readMemberState, readReachability } from "./member_state.ts";
 
 /** The desired and the live state of one Release of the set. */
-export interface ObservedMember extends RolloutState, ReleaseEvidence {
+export interface ObservedMember extends RolloutState, ReleaseEvidence, Partial<Pick<MemberState, "isHeld" | "cause">> {
   /** Identifies the Release within the set. */
   key: string;
   /** How many revisions are newer than that of `lastUpdate`. */
@@ -144,9 +144,9 @@ function createMember(
   steps: readonly boolean[],
   live: Release | undefined,
 ): ObservedMember {
-  const key = memberKey(cluster, item);
+  // Adding this many fields later would make V8 store the object as a dictionary, which is slow to read and copy.
   return {
-    key,
+    key: memberKey(cluster, item),
     cluster,
     item,
     steps,
@@ -156,6 +156,28 @@ function createMember(
     age: Infinity,
     live,
     isMissing: !live,
+    unreachableSince: undefined,
+    isFrozen: undefined,
+    digest: undefined,
+    isFailureFinal: undefined,
+    rolledOutAt: undefined,
+    isUnconfirmed: undefined,
+    steadySince: undefined,
+    steadyCause: undefined,
+    settlesAt: undefined,
+    podsUnknown: undefined,
+    stall: undefined,
+    stallCause: undefined,
+    difference: undefined,
+    workloads: undefined,
+    doubt: undefined,
+    restore: undefined,
+    isRejected: undefined,
+    lastUpdate: undefined,
+    healthOutage: undefined,
+    driftOutage: undefined,
+    isGiven: undefined,
+    changesOrder: undefined,
   };
 }
 
@@ -239,8 +261,8 @@ function observeRelease(
     memberStates.set(live, cached = { state: readMemberState(live, now, inventory), inventory });
   }
   const { state } = cached;
-  const { isHeld, cause, ...rollout } = state;
-  Object.assign(member, rollout);
+  const { isHeld, cause } = state;
+  Object.assign(member, state);
   const result = findCondition(live.status?.conditions, "RolloutSucceeded");
   member.isResultStale = result?.status === "True" && result.observedGeneration !== live.metadata.generation;
   member.healthOutage = heartbeats?.describeStale("health", live);
@@ -269,7 +291,7 @@ function observeRelease(
 function observeRollout(member: ObservedMember, isJustWritten: boolean): void {
   const { live, rolledOutAt, isUnconfirmed, stall, awaitsSync, excluded, unreachableSince } = member;
   if (rolledOutAt !== undefined && !isUnconfirmed) {
-    member.renderRef = live?.status?.renderRef;
+    if (!member.doubt) member.renderRef = live?.status?.renderRef;
     return;
   }
   const { startedAt = "" } = live?.status?.history?.at(-1) ?? {};

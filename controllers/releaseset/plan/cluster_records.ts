@@ -112,6 +112,7 @@ export class ClusterRecords {
     const { progress: { revisions }, observe, formerClusters = [] } = this.input;
     const selected = new Set(observe(revisions[0]!.revision).map(({ cluster }) => cluster));
     const oldest = revisions.findLast(({ renderRef }) => renderRef)?.sequence ?? 0;
+    const valid = new Set(revisions.flatMap(({ revision, withdrawn }) => withdrawn ? [] : revision));
     const groups = new Map<string, SetRecord>();
     for (const name of [...selected, ...formerClusters.filter((name) => this.#records.has(name)).sort()]) {
       const { step, joined = 0, passed, unproven, failure, hold, digests } = this.get(name);
@@ -122,7 +123,8 @@ export class ClusterRecords {
         passed: passed.length > 0 ? passed.map(({ revision, first, last }) => ({ revision, first, last })) : undefined,
         unproven: unproven || undefined,
         failure: failure && { revision: failure.revision, step: failure.step, rolledBack: failure.rolledBack },
-        hold,
+        // A cluster that has left the set has no gates, but must not start a withdrawn revision.
+        hold: selected.has(name) || hold?.revisions.some((id) => !valid.has(id)) ? hold : undefined,
       });
       if (!groups.has(text)) groups.set(text, { clusters: {}, ...JSON.parse(text) });
       groups.get(text)!.clusters[name] = digests;

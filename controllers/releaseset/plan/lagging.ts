@@ -40,7 +40,7 @@ export function describeLagging(result: StepResult, updates: Updates): string | 
 export function describeWithdrawn({ context, clusters, isPinned }: StepResult): string | undefined {
   const { input, record, index } = context;
   if (isPinned || !input.progress.revisions.some(({ withdrawn }) => withdrawn)) return undefined;
-  const mayDeploy = record.mayDeploy() || record.status.trigger === "Rollback";
+  const mayDeploy = record.mayDeploy();
   const isWithdrawn = ({ lastUpdate, rollout, isGiven, deploys }: ReleaseEvidence): boolean => {
     const revision = record.find(lastUpdate?.revision);
     return revision?.withdrawn === true && revision.passedSteps < index && deploys && rollout !== "Delayed" &&

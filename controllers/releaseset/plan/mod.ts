@@ -5,7 +5,7 @@ export { ClusterRecords } from "./cluster_records.ts";
 export { describeUnknownClusters } from "./evidence.ts";
 export { needsRestore } from "./restores.ts";
 export { checkUpdate } from "./gates.ts";
-export { FINAL_STEP, planRollout } from "./plan.ts";
+export { copyDefined, FINAL_STEP, planRollout } from "./plan.ts";
 export { numberRevisions, StepRecord } from "./record.ts";
 export { describeStep } from "./summary.ts";
 export { SoakTimer } from "./soak_timer.ts";

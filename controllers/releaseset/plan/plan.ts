@@ -3,7 +3,6 @@
  * evidence for one revision, so a crash, a stale cache or a hold can delay a step but never skip one.
  * @module
  */
-import { cloneJson } from "../../../shared/base/json/mod.ts";
 import { selectUpdates } from "./budget.ts";
 import { ClusterRecords } from "./cluster_records.ts";
 import { recordHolds } from "./holds.ts";
@@ -42,8 +41,7 @@ export function planRollout(stored: PlanInput): Plan {
     toUpdate: updates.chosen,
     toRestore: new Map(results.flatMap(listRestores)),
     assignments: new Map(results.flatMap(listAssignments)),
-    // Fields are cleared by setting them to undefined, which the stored form omits.
-    progress: { ...JSON.parse(JSON.stringify({ ...progress, records: undefined })), records: records.toStatus() },
+    progress: { ...copyDefined({ ...progress, records: undefined }), records: records.toStatus() },
     status: REASONS[reason],
     reason,
     message,
@@ -51,9 +49,18 @@ export function planRollout(stored: PlanInput): Plan {
   };
 }
 
+/** Fields are cleared by setting them to undefined, which the stored form omits. */
+export function copyDefined<T>(value: T): T {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(copyDefined) as T;
+  const copy = {} as T;
+  for (const key in value) if (value[key] !== undefined) copy[key] = copyDefined(value[key]);
+  return copy;
+}
+
 /** Returns a copy that has one status for each step. */
 function copyProgress({ records, ...stored }: Progress, steps: readonly StepSpec[]): Progress {
-  const progress: Progress = { ...cloneJson(stored), records };
+  const progress: Progress = { ...copyDefined(stored), records };
   numberRevisions(progress);
   progress.steps = steps.map(({ name }, i) => ({
     ...progress.steps[i] ?? { clusters: 0, updated: 0, state: "Pending" },

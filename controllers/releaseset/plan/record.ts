@@ -188,7 +188,9 @@ export class StepRecord {
     }
     delete status.failedRevision;
     this.#switchTo(passedRevision, "Unpin", entry);
-    status.passed = passedRevision !== undefined;
+    // Neither does it restore a pass that was taken back.
+    status.passed = this.revision !== undefined &&
+      (this.revision.passedSteps > this.index || !!this.revision.discarded);
     status.approvedRevision = passedRevision;
   }
 
@@ -204,7 +206,6 @@ export class StepRecord {
   }
 
   #withdraw(revision: SetRevisionStatus): void {
-    if (revision.passedSteps <= this.index && !revision.discarded) return;
     revision.withdrawn = true;
     if (revision.sequence! <= (this.progress.finishedSequence ?? 0)) {
       this.progress.finishedSequence = revision.sequence! - 1;

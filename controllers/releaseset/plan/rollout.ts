@@ -253,5 +253,7 @@ export function mayUpdate({ input, record }: StepContext): boolean {
   const revision = record.revision!;
   if (!record.mayDeploy()) return false;
   if (input.spec.strategy.onChange === "Queue") return true;
-  return !input.isNewestUncertain && (record.status.passed === true || revision === input.progress.revisions[0]);
+  const { passed, trigger } = record.status;
+  return !input.isNewestUncertain &&
+    (passed === true || trigger === "Unpin" || revision === input.progress.revisions[0]);
 }

@@ -1,7 +1,7 @@
 /** Describes the state of each step, and derives the set's `RolloutSucceeded` condition from them. @module */
 import type { StepStatus } from "../../../shared/api/mod.ts";
 import { describeStep as formatStep, findApproval, findSkip } from "../../../shared/api/state/mod.ts";
-import { formatCount } from "../../../shared/base/format/mod.ts";
+import { formatCount, formatNames } from "../../../shared/base/format/mod.ts";
 import type { Updates } from "./budget.ts";
 import {
   describeRestoreBlock,
@@ -204,9 +204,11 @@ function conclude(results: readonly StepResult[]): Pick<Verdict, "reason" | "mes
   }
   if (observing > 0) suffix += `; ${formatCount(observing, "cluster")} only observed (observeOnly)`;
   if (active.length === 0) {
+    const holds = all.flatMap(({ members }) => members).flatMap(({ doubt }) => doubt ?? []);
+    const advice = holds.length > 0 ? `: ${formatNames(holds)}; end that with convoy unpause, unpin or resume` : "";
     return observing > 0
       ? { reason: "ObserveOnly", message: `Nothing is applied${suffix}` }
-      : { reason: "ClustersUnreachable", message: `No reachable cluster is updated${suffix}` };
+      : { reason: "ClustersUnreachable", message: `No reachable cluster is updated${suffix}${advice}` };
   }
   const outdated = unreachable.filter(({ excluded, current }) => !excluded && !current).length;
   const message = `Rolled out to ${formatCount(active.length, "cluster")}${suffix}`;

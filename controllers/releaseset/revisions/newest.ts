@@ -23,15 +23,19 @@ const MAX_SOURCES = 5;
 const MAX_IMAGES = 10;
 const MAX_EQUAL_REVISIONS = 10;
 
+const layouts = new WeakMap<ReleaseSet["spec"], string>();
+
 /**
  * Returns a digest of the layout, which is the part of the spec that assigns clusters to steps. A change restarts the
  * rollout at step 1. The names, soak periods, approvals and checks of steps are not part of it.
  */
 export function digestLayout({ spec }: ReleaseSet): string {
+  if (layouts.has(spec)) return layouts.get(spec)!;
   const steps = (spec.strategy.steps ?? []).map(({ clusters, upTo }) => [clusters, upTo]);
   // Convoy's API server rejects a change of the namespace, but a kube-apiserver with Convoy's CRDs does not.
   const { namespace } = spec.clusters;
-  return sha256(canonicalJson(namespace === undefined ? steps : [namespace, steps])).slice(0, 12);
+  layouts.set(spec, sha256(canonicalJson(namespace === undefined ? steps : [namespace, steps])).slice(0, 12));
+  return layouts.get(spec)!;
 }
 
 /**

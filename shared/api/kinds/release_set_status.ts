@@ -31,7 +31,9 @@ const revision = z.object({
   revision: z.string().describe("Identifies the revision."),
   createdAt: time().describe("Time when the controller first saw the revision."),
   sequence: int(0).optional().describe("Increases with each new revision, including a revert."),
-  withdrawn: z.boolean().optional().describe("Whether a step that it had passed keeps it from the later ones."),
+  withdrawn: z.boolean().optional().describe(
+    "Whether a failure, drift or a pin in one step keeps it from the later ones.",
+  ),
   discarded: z.boolean().optional().describe("Whether the steps were edited since. Only a pin or rollback deploys it."),
   renderRef: z.string().optional().describe("The Render that stores its inputs. Without one, it cannot be deployed."),
   sources: atomicList(committedSource).optional().describe("The revisions of its first 5 sources and 10 images."),
