@@ -30,6 +30,8 @@ import { createWaveReporter } from "./waves.ts";
 
 /** The time that the health loop gets to notice that a sync has undone manual changes, which starts no rollout. */
 const REASSESS_MS = 2_000;
+/** The time that degraded objects get to recover after such a sync. */
+const RECOVER_MS = 15_000;
 const NO_FETCH_HINT = "or use --no-fetch to reapply the current revision";
 
 export interface Expectation {
@@ -73,11 +75,11 @@ export function waitForRollout(
     const result = options.evaluateFirst?.(release) ?? await evaluate(source, children, signal);
     if ("done" in result) {
       const unhealthy = [release, ...children].map(checkHealth).find(Boolean);
-      if (unhealthy) return unhealthy;
       rolledOutAt ??= options.clock.monotonic();
-      if (undoesDrift && options.clock.monotonic() - rolledOutAt < REASSESS_MS) {
-        return { pending: "the health of the corrected objects is being assessed" };
+      if (undoesDrift && options.clock.monotonic() - rolledOutAt < (unhealthy ? RECOVER_MS : REASSESS_MS)) {
+        return { pending: unhealthy?.pending ?? "the health of the corrected objects is being assessed" };
       }
+      if (unhealthy) return unhealthy;
       const subject = options.isSetMember ? `Release ${keyOf(release)}: ` : "";
       for (const text of [source?.pauseWarning, ...stale, ...await readWarnings(client, release, children, signal)]) {
         if (text) options.report?.(`warning: ${subject}${text}`);

@@ -13,10 +13,7 @@ export async function readWarnings(
   children: readonly Release[],
   signal: AbortSignal,
 ): Promise<string[]> {
-  const read = async (from: Release): Promise<string[]> =>
-    [await describeUnpruned(client, from, signal), describeCurrentProblem(from, "Healthy")].flatMap((text) =>
-      text ?? []
-    );
+  const read = async (from: Release): Promise<string[]> => [await describeUnpruned(client, from, signal) ?? []].flat();
   const warnings = [...listWarnings(release), ...await read(release)];
   for (const child of children) {
     for (const text of await read(child)) warnings.push(`Release ${keyOf(child)}: ${text}`);

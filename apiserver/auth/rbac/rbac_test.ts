@@ -130,6 +130,7 @@ const PERMISSIONS: Record<string, { may: string[]; mayNot: string[] }> = {
   },
   "convoy:observer": {
     may: [
+      "watch convoy/releasesets",
       "watch convoy/healthrules",
       "watch convoy/releases",
       "patch convoy/releases/status",

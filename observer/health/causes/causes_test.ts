@@ -65,6 +65,8 @@ async function addPod(env: ObserverEnvironment, owner: Manifest, name: string, s
 
 const entry = async (env: ObserverEnvironment) => (await env.inventory("shop")).inventory![0]!;
 const reads = (env: ObserverEnvironment) => env.nonWatchRequests.filter((r) => /(pods|events|replicasets)$/.test(r));
+const untilStable = (env: ObserverEnvironment) =>
+  env.until("stable Pods", async () => (await entry(env)).pods?.phase === "Stable", 1_000);
 const untilMessage = (env: ObserverEnvironment, pattern: RegExp) =>
   env.until(
     `${pattern}`,
@@ -82,7 +84,7 @@ async function assertUnchangedByRestart(env: ObserverEnvironment): Promise<void>
 
 Deno.test("a crash loop of the newest revision is reported once, and cleared on recovery", async () => {
   await using env = await deploy(web, unavailable);
-  await addPod(env, await addReplicaSet(env, "9"), "old", crashing(1));
+  const old = await addPod(env, await addReplicaSet(env, "9"), "old", crashing(1));
   const set = await addReplicaSet(env, "10");
   await untilMessage(env, /0 of 1/);
   await env.until("a search", () => reads(env).length > 1, 500);
@@ -97,8 +99,11 @@ Deno.test("a crash loop of the newest revision is reported once, and cleared on 
   assert.deepEqual(await env.inventory("shop"), before);
   assert.deepEqual(env.events, [`Unhealthy: Deployment t1/web: ${before.inventory![0]!.cause}`]);
 
+  await env.target.delete(getResource(old), old.metadata);
+  await env.setObjectStatus(pod, { containerStatuses: [], conditions: [{ type: "Ready", status: "True" }] });
   await env.setObjectStatus(web, availableStatus(1, 1));
   await env.untilCondition("shop", "Healthy", "True/Healthy");
+  await untilStable(env);
   env.requests.length = 0;
   await env.advance(60_000, 5_000);
   assert.deepEqual([reads(env), (await entry(env)).cause], [[], undefined]);
@@ -150,7 +155,8 @@ Deno.test("an admission error is not quoted if the Release renders Secret data",
 Deno.test("Degraded and its cause survive a restart, but do not apply to a recreated workload", async () => {
   await using env = await deploy(statefulSet, availableStatus(1, 1));
   await env.untilCondition("shop", "Healthy", "True/Healthy");
-  assert.deepEqual(reads(env), []);
+  await untilStable(env);
+  assert.deepEqual(reads(env), Array(2).fill("GET /api/v1/namespaces/t1/pods"));
   await addPod(env, statefulSet, "web-0", crashing(2));
   await env.setObjectStatus(statefulSet, unavailable);
   await untilMessage(env, /exit code 2/);

@@ -2,7 +2,7 @@
 import { durationMs, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { keepsPodsRunning } from "../../../shared/api/state/mod.ts";
 import { type Clock, forEachLimit, rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { type CompiledHealthRules, isIgnored } from "../../../shared/cluster/health/mod.ts";
+import { assess, type CompiledHealthRules, isIgnored } from "../../../shared/cluster/health/mod.ts";
 import { type Target, unconfined } from "../../../shared/cluster/target/mod.ts";
 import { type Informer, StatusError } from "../../../shared/kube/client/mod.ts";
 import { entryId, isObserved } from "../../../shared/status/inventory/mod.ts";
@@ -43,7 +43,11 @@ async function trackWorkload(ctx: PodContext, result: EntryResult): Promise<numb
     return Infinity;
   }
   const wanted = readWantedPods(object);
-  if (!wanted || isIgnored(object) || ctx.rules.covers(entry.group, entry.kind)) {
+  const isHealthy = state === "Healthy" || state === "Suspended";
+  const builtIn = ctx.rules.covers(entry.group, entry.kind) ? assess(object).state : state;
+  // A custom rule may accept a workload whose Pods are not ready.
+  const isTolerated = isHealthy && builtIn !== "Healthy" && builtIn !== state && known?.phase !== "Settling";
+  if (!wanted || isIgnored(object) || isTolerated) {
     delete cached.pods;
     return Infinity;
   }
@@ -60,7 +64,9 @@ async function trackWorkload(ctx: PodContext, result: EntryResult): Promise<numb
   const after = await tracker.update(workload);
   const { fault, startedBy, isRoutine } = tracker.facts;
   const staysDegraded = state === "Degraded" && entry.state === "Degraded" && !entry.pods?.isRoutine;
-  result.pods = markRoutine(tracker.facts, isRoutine === true && !staysDegraded);
+  // A custom rule, or the analysis of an Argo Rollout, can find a problem that no Pod shows.
+  const hasOtherCause = builtIn === "Healthy" || (state === "Degraded" && entry.kind === "Rollout");
+  result.pods = markRoutine(tracker.facts, isRoutine === true && !staysDegraded && !hasOtherCause);
   if (fault && startedBy) {
     result.state = "Degraded";
     result.message = result.message ? `${result.message}; ${fault}` : fault;

@@ -1,6 +1,12 @@
 /** End-to-end tests of the basic Release workflow and the four conditions. */
 import assert from "node:assert/strict";
-import { type Release, RELEASE_INVENTORIES, RELEASES, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
+import {
+  type Release,
+  RELEASE_INVENTORIES,
+  type ReleaseInventory,
+  RELEASES,
+  SYNC_REQUESTED_AT,
+} from "../../../shared/api/mod.ts";
 import { hasReason, type KubeObject, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { configMap, deployment, namespace } from "../../harness/manifests.ts";
@@ -13,6 +19,7 @@ import {
   startSystem,
   type System,
 } from "../../harness/system.ts";
+import { startVirtualSystem } from "../../harness/virtual_system.ts";
 
 const WEB = {
   "web/ns.yaml": namespace(),
@@ -74,9 +81,13 @@ Deno.test("a manual edit sets only InSync to False, is recorded in the inventory
   target.close();
 });
 
-Deno.test("a failing Deployment sets Healthy to False and changes no other condition", async () => {
-  await using system = await startSystem({ delays: { progressDeadline: 30 } });
+Deno.test("a Deployment that fails later sets Healthy to False and changes no other condition", async () => {
+  await using system = await startVirtualSystem({ delays: { progressDeadline: 30 } });
   const before = await deployWeb(system);
+  await eventually(async () => {
+    const { inventory } = await system.client.get<ReleaseInventory>(RELEASE_INVENTORIES, before.metadata);
+    return inventory?.some(({ pods }) => pods?.phase === "Stable");
+  }, { timeout: 60_000, every: 1_000, on: "the Pods have stayed up" });
   system.cluster().faults.set({ crash: [{ kind: "Deployment", name: "web" }] });
   const broken = await system.until("web", (r) => hasCondition(r, "Healthy", "False", "Degraded"), "Healthy=False");
   for (const type of ["Applied", "InSync", "RolloutSucceeded"]) {

@@ -214,6 +214,12 @@ testFleet("an early crash rolls a Release back past every Render with those Pods
   assert.equal(await readResults(fleet), "Succeeded Failed Failed Succeeded");
 });
 
+testFleet("a custom health rule for the workload does not hide an early crash", app("1-restart-8s"), async (fleet) => {
+  const healthy = "object.?status.?readyReplicas.orValue(0) > 0";
+  await installRelease(fleet, { healthRules: [{ group: "apps", kind: "Deployment", healthy }] });
+  assert.match(await fleet.describe(RELEASES, "web", "RolloutSucceeded"), /^Failed: .*OOMKilled/);
+});
+
 testFleet("an early crash runs the failure hook, and no other hook again", app("1"), async (fleet) => {
   await installRelease(fleet);
   await fleet.commit({

@@ -137,9 +137,8 @@ Deno.test("wait reports the result of the given commit, not that of the previous
   const target = await system.cluster().client();
   await target.delete(CONFIG_MAPS, { namespace: NS, name: "web" }).finally(() => target.close());
   await system.until("web", (release) => hasCondition(release, "Healthy", "False"), "the deletion is noticed");
-  const late = await convoy("wait", "web");
-  assertDeployed(late, await system.repository.head());
-  assert.match(late.err, /warning: the rollout succeeded, but Healthy was last reported as False/);
+  assertFailed(await convoy("wait", "web"), /Release "web" is not healthy: Degraded: .*ConfigMap/);
+  assertDeployed(await convoy("sync", "web", "--wait"), await system.repository.head());
 
   await convoy("pin", "web");
   assertFailed(await push({ "web/a.yaml": settings("3") }), /is pinned to main@/);
