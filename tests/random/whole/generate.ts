@@ -3,7 +3,8 @@ import type { Random } from "../history/random.ts";
 import { ACTIONS } from "./actions/mod.ts";
 import type { SET_TRAITS, Trait } from "./model/app.ts";
 import type { ReleaseModel } from "./model/release.ts";
-import type { Script } from "./script.ts";
+import { FEATURES, shuffle } from "./pairs.ts";
+import { parseScript, type Script } from "./script.ts";
 import type { World } from "./world.ts";
 
 const SLEEP_SECONDS = [0, 0, 0, 1, 1, 3, 3, 8, 18, 18, 40];
@@ -20,6 +21,7 @@ const CHANCES: Partial<Record<Trait, number>> = {
   orphan: 0.1,
   manual: 0.2,
   observe: 0.05,
+  scaled: 0.15,
   correct: 0.25,
   remediate: 0.15,
   depends: 0.4,
@@ -65,6 +67,9 @@ const SET_CHANCES: Record<typeof SET_TRAITS[number], number> = {
   filed: 0.05,
   retain: 0.15,
   guarded: 0.2,
+  folders: 0.25,
+  late: 0.08,
+  settling: 0.4,
 };
 
 /** Half of the seeds take most steps from one of these lists, which makes long interactions of few features likely. */
@@ -82,6 +87,7 @@ const SET_THEMES = [
   ["commit", "commit", "quota", "quota", "narrow", "narrow", "relabel", "relabel", "approve", "waitset", "plan"],
   ["commit", "stream", "fail", "review", "reviewset", "approve", "waitset", "rollbackset", "endpoint", "close"],
   ["commit", "commit", "layout", "layout", "narrow", "approve", "pinstep", "spike", "gap", "configmap", "option"],
+  ["commit", "commit", "promote", "repair", "override", "edit", "block", "drop", "rollbackset", "pauseset", "undo"],
   ["plan", "plan", "plan", "plan", "approve", "pinstep", "pauseset", "narrow", "configmap", "option", "freeze"],
 ];
 
@@ -137,10 +143,12 @@ export function* generateSteps(
   const enabled = groups.filter((group) => !group || random.chance(group === "restore" ? 0.15 : 0.35));
   const names = Object.entries(ACTIONS).filter(([, { group }]) => enabled.includes(group))
     .flatMap(([name, { weight }]) => Array<string>(weight).fill(name));
-  const hasSoak = world.apps.some((app) => app.has("soak"));
+  const hasSoak = world.apps.some((app) => app.has("soak") || app.has("settling"));
   const chosen = chooseTheme(world, random);
   const theme = chosen ? [...chosen, ...world.apps.some((app) => app.has("tagged")) ? ["tag", "tag"] : []] : names;
-  if (random.chance(0.9)) yield ["sleep", String(Math.min(hasSoak ? 55 : 18, Math.max(18, maxSleepSeconds)))];
+  if (random.chance(0.9)) {
+    yield ["sleep", String(Math.min(hasSoak ? 70 : world.has("set") ? 30 : 18, Math.max(18, maxSleepSeconds)))];
+  }
   let follower: string | undefined;
   let focus = world.releases;
   for (let done = 0; done < actions;) {
@@ -155,5 +163,29 @@ export function* generateSteps(
     if (!follower && world.expectations.length > 0 && random.chance(0.7)) yield ["await"];
     const seconds = Math.min(random.pick(follower ? SLEEP_SECONDS.slice(0, -3) : SLEEP_SECONDS), maxSleepSeconds);
     if (seconds > 0) yield ["sleep", String(seconds)];
+  }
+}
+
+/** Declares the set `a` with the traits of the features, and with some that exclude none of them. */
+export function generateFeatureApp(random: Random, features: readonly string[]): Script {
+  const others = chooseTraits(random, { helm: 0.15, hook: 0.15, correct: 0.2, upto: 0.3, serial: 0.2, settling: 0.3 });
+  return [["app", "a", "set", ...new Set([...features.flatMap((name) => FEATURES[name]!.traits ?? []), ...others])]];
+}
+
+/** Uses each feature once, in a random order, on a set that has rolled out two versions. */
+export function* generateFeatureSteps(world: World, random: Random, features: readonly string[]): Iterable<string[]> {
+  const shuffled = shuffle(random, features).map((name) => FEATURES[name]!)
+    .sort((a, b) => Number(b.isFirst ?? false) - Number(a.isFirst ?? false));
+  yield* [["promote", "a"], ["commit", "a:own"], ["promote", "a"]];
+  for (const scripts of shuffled.map(({ scripts }) => scripts).filter((scripts) => scripts !== undefined)) {
+    for (const [name, ...given] of parseScript(random.pick(scripts))) {
+      const args = given.length > 0 ? given : ACTIONS[name!]!.choose(world, random, world.releases);
+      if (args) yield [name!, ...args];
+    }
+    // Without new commits and the end of some holds, the later features would meet a set that stands still.
+    const endings = Object.values(ACTIONS).flatMap(({ finish }) => finish?.(world) ?? []);
+    if (random.chance(0.3)) yield ["commit", "a:own"];
+    yield ["sleep", String(random.pick([1, 3, 8, 18, 40]))];
+    yield* endings.filter(() => random.chance(0.3));
   }
 }

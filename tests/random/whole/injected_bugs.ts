@@ -121,6 +121,18 @@ export const INJECTED_BUGS: Record<string, InjectedBug> = {
     script: "app a soak; sleep 45",
     rule: /^(hold\/promotion\/evidence|claim\/ReleaseSet\/passed)$/,
   },
+  "unsettled-pods": {
+    description: "a step passes before its Pods have stayed up",
+    tamper: misread('"phase":"Settling"', '"phase":"Stable"'),
+    script: "app a settling; sleep 18",
+    rule: /^(hold\/promotion\/evidence|claim\/ReleaseSet\/passed)$/,
+  },
+  "ignored-withdrawal": {
+    description: "a Release that had to wait starts a revision that was withdrawn meanwhile",
+    tamper: misread('"hold":{"revisions":["', "$&0"),
+    script: "app a set; promote a; block a-c2; commit a:own; sleep 18; rollbackset a 1; sleep 3; block a-c2; sleep 3",
+    rule: /^hold\/setHold$/,
+  },
   "ignored-approval": {
     description: "a step starts without its approval",
     tamper: misread('"approval":"Required"', '"approval":"None"'),
@@ -160,7 +172,7 @@ export const INJECTED_BUGS: Record<string, InjectedBug> = {
   "starved-step": {
     description: "frequent commits starve the last step",
     tamper: misread('"onChange":"Queue"', '"onChange":"Restart"'),
-    script: "app a soak queue; sleep 55; stream a",
+    script: "app a soak queue; promote a; stream a",
     rule: /^progress\/queue$/,
   },
   "stale-images": {

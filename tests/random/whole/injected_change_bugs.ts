@@ -25,7 +25,7 @@ export const CHANGE_BUGS: Record<string, InjectedBug> = {
   "unplanned-render": {
     description: "a plan names another Render than the merge produces",
     tamper: misreport("diff", '"renderRef":"', "$&0"),
-    script: "app a set; sleep 18; plan a:own",
+    script: "app a set; sleep 30; plan a:own",
     rule: /^plan\/render$/,
   },
   "unplanned-input": {

@@ -4,13 +4,16 @@ import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { InvalidArgumentError, Option } from "commander";
 import { createCommand, integerAtLeast } from "../../../scripts/command.ts";
+import { Random } from "../history/random.ts";
 import { INJECTED_BUGS } from "./injected_bugs.ts";
-import { type RunOptions, type RunResult, runScript, runSeed } from "./run.ts";
+import { listMissedPairs, listPairs, planRuns } from "./pairs.ts";
+import { runFeatures, type RunOptions, type RunResult, runScript, runSeed } from "./run.ts";
 import { formatScript, parseScript } from "./script.ts";
 import { shrink } from "./shrink.ts";
 
 interface Options {
   seeds: number[];
+  pairs: number;
   jobs: number;
   replay?: string;
   trace?: boolean;
@@ -19,7 +22,8 @@ interface Options {
   inject?: string;
   seconds?: number;
   countsTo?: string;
-  worker?: boolean;
+  /** The seeds that this process runs for its parent. */
+  worker?: number[];
 }
 
 interface Report extends RunResult {
@@ -47,9 +51,11 @@ function printResult(title: string, { script, failure }: RunResult): void {
 
 async function runWorker(options: Options, runOptions: RunOptions): Promise<void> {
   const end = performance.now() + (options.seconds ?? Infinity) * 1000;
-  for (const seed of options.seeds) {
+  const planned = planRuns(new Random(options.seeds[0]!), options.pairs);
+  for (const seed of options.worker!) {
     if (performance.now() > end) return;
-    const result = await runSeed(seed, runOptions);
+    const features = planned[options.seeds.indexOf(seed)];
+    const result = await (features ? runFeatures(seed, features, runOptions) : runSeed(seed, runOptions));
     console.log(
       JSON.stringify({ seed, ...result.failure && options.shrink ? await shrink(result, runOptions) : result }),
     );
@@ -73,7 +79,6 @@ async function runSeeds({ seeds, jobs, seconds = Infinity }: Options): Promise<R
           import.meta.filename!,
           ...Deno.args,
           "--worker",
-          "--seeds",
           batch.join(),
           ...limit,
         ],
@@ -112,6 +117,7 @@ const options = createCommand(
       "1-500",
     ),
   )
+  .option("--pairs <N>", "number of the first seeds whose features are chosen to cover all pairs", integerAtLeast(0), 0)
   .option("--jobs <N>", "number of processes", integerAtLeast(1), availableParallelism())
   .option("--seconds <N>", "time after which no further seed is started (default: no limit)", integerAtLeast(1))
   .option("--replay <SCRIPT>", "script to run instead of seeds, with semicolons between its lines")
@@ -120,7 +126,7 @@ const options = createCommand(
   .option("--ignore <PATTERN>", "regular expression for the rules whose violations are ignored")
   .addOption(new Option("--inject <NAME>", "deliberate bug to enable").choices(Object.keys(INJECTED_BUGS)))
   .option("--counts-to <FILE>", "file that receives the counts of passed and failed seeds as JSON")
-  .addOption(new Option("--worker").hideHelp())
+  .addOption(new Option("--worker <LIST>").argParser(parseSeeds).hideHelp())
   .parse(Deno.args, { from: "user" }).opts<Options>();
 const runOptions = {
   ignore: options.ignore ? new RegExp(options.ignore) : undefined,
@@ -136,6 +142,11 @@ const results: RunResult[] = options.replay
 if (options.replay) printResult("The script", results[0]!);
 for (const name of [...new Set(results.flatMap(({ counts }) => Object.keys(counts)))].sort()) {
   console.log(`${name}: ${results.reduce((sum, { counts }) => sum + (counts[name] ?? 0), 0)}`);
+}
+if (!options.replay) {
+  const missed = listMissedPairs(results.map(({ script }) => script));
+  const names = missed.length > 0 ? `: ${missed.join(", ")}` : "";
+  console.log(`missed ${missed.length} of ${listPairs().length} pairs of features${names}`);
 }
 const failed = results.filter(({ failure }) => failure).length;
 const counts = { passed: results.length - failed, failed, skipped: 0 };

@@ -8,7 +8,7 @@ import { checkExpectations } from "./checks/expectations.ts";
 import { checkChanges } from "./checks/holds.ts";
 import { checkImages } from "./checks/images.ts";
 import { checkLiveReads } from "./checks/live_reads.ts";
-import { checkMember } from "./checks/members.ts";
+import { checkMember, recordPass } from "./checks/members.ts";
 import { checkPredictions } from "./checks/predictions.ts";
 import { checkStored, checkSubresources, checkText } from "./checks/secrets.ts";
 import { checkSetStatus, probeSet } from "./checks/set_status.ts";
@@ -126,6 +126,7 @@ export class Oracle {
       this.#conditionsReadAt = world.now;
       checkClaims(world, readConditions(world));
       for (const release of world.releases) checkImages(world, release);
+      for (const release of world.releases) recordPass(world, release);
       for (const app of world.apps) checkSetStatus(world, app, world.readSet(app) ?? {});
     }
     const due = this.#claims.filter(({ madeAt }) => madeAt + lagMs <= world.now);
@@ -198,7 +199,7 @@ function describeUpdate(release: Release | undefined): string {
   const { source, render, observeOnly } = release?.spec ?? {};
   return JSON.stringify([
     source,
-    render,
+    { ...render, kustomize: render?.kustomize?.images },
     observeOnly,
     release?.metadata.annotations?.[ROLLOUT],
   ]);

@@ -5,44 +5,44 @@ import { parseScript } from "./script.ts";
 
 const SCRIPTS = {
   "a restored Release is not Applied without an object that was pruned after the backup":
-    "app b set; sleep 18; backup; commit b:extra; sleep 18; restore",
+    "app b set; sleep 30; backup; commit b:extra; sleep 30; restore",
   "a cluster wave does not wait for a child that its parent is about to prune":
     "app a child; app c wave child; remove a",
   "a wait does not accept a commit for a set's Release that was rolled back to an earlier template":
-    "app b set child; sleep 18; option b; sleep 40; rollback b-c2; sleep 18; wait b-c2",
+    "app b set child; sleep 30; option b; sleep 40; rollback b-c2; sleep 30; wait b-c2",
   "a wait does not accept a commit whose change to a child set is still blocked":
-    "app a set child; sleep 18; remove a; wait a-c1",
+    "app a set child; sleep 30; remove a; wait a-c1",
   "a sync after a restore approves the waiting Render":
     "app a manual; sleep 3; backup; sync a; sleep 8; restore; sleep 3",
   "a prune does not wait for a takeover that depends on it":
     "app a; app b depends observe; sleep 8; pause a; observe b; commit a:extra",
   "a step without a soak period finishes after the clock is set back":
-    "app a approval; sleep 18; clock 3600; approve a; sleep 8",
+    "app a approval settling; sleep 45; clock 3600; approve a; sleep 8",
   "a set deletes an unmatched Release after the clock is set back":
-    "app a set; sleep 18; narrow a; clock 3600; sleep 18",
+    "app a set; sleep 30; narrow a; clock 3600; sleep 30",
   "rolling back a failed canary keeps the failed revision from the other clusters":
-    "app a set; sleep 18; commit a:image; sleep 30; rollback a-c1; sleep 18",
-  "a held canary holds commits back from the other clusters": "app a set; sleep 18; pause a-c1; commit a:own; sleep 18",
+    "app a set; sleep 30; commit a:image; sleep 30; rollback a-c1; sleep 30",
+  "a held canary holds commits back from the other clusters": "app a set; sleep 30; pause a-c1; commit a:own; sleep 30",
   "holding the Releases of a step keeps its approval":
     "app a approval; sleep 18; approve a; sleep 18; pause a-c2; commit a:own; sleep 18; unpause a-c2; sleep 18",
   "the diff of a first promotion shows what is then installed": "app a approval; sleep 18; reviewset a",
   "a changed ConfigMap goes through the steps":
     "app a approval configmap; sleep 18; approve a; sleep 18; configmap a; sleep 3",
   "dependsOn orders an upgrade between two sets":
-    "app a approval; app b set depends; sleep 18; approve a; sleep 40; commit a:own b:own; sleep 40",
+    "app a approval; app b set depends; sleep 30; approve a; sleep 40; commit a:own b:own; sleep 40",
   "a set's Release prunes while a Release with computed names is up to date at another commit":
-    "app a set; app b set helm; sleep 30; commit a:extra; sleep 18",
+    "app a set; app b set helm; sleep 30; commit a:extra; sleep 30",
   "a set's Release deploys its revision after the sibling that applies its values has a newer commit":
     "app a approval sibling; app b; sleep 18; commit b:own; sleep 3; approve a; sleep 18",
-  "a set updates a Release whose pin has expired": "app a set; sleep 18; pin a-c1 applied 10; sleep 18; commit a:own",
+  "a set updates a Release whose pin has expired": "app a set; sleep 30; pin a-c1 applied 10; sleep 30; commit a:own",
   "renaming the directory of a chart item does not uninstall the chart":
     "app a item; sleep 30; commit a:rename; sleep 60",
   "an edit that makes a set observe-only and drops a cluster uninstalls nothing":
     "app a set; sleep 30; narrow a observe; sleep 40",
   "a child set that follows its source does not combine the files of a commit with an earlier template":
-    "app a follow child; sleep 18; commit a:own a:option",
+    "app a follow child; sleep 30; commit a:own a:option",
   "a rollout with a hook times out after the clock is set back":
-    "app a hook queue; sleep 18; commit a:hook; sleep 1; clock 3600; sleep 3; commit a:image; sleep 8",
+    "app a hook queue; sleep 30; commit a:hook; sleep 1; clock 3600; sleep 3; commit a:image; sleep 8",
   "a check during the soak ends after the clock is set back": "app a checked prometheus; sleep 8; clock 3600",
   "the errors of a newer revision do not fail the check of the one that a revert brings back":
     "app a checked delayed; sleep 14; commit a:own; sleep 14; commit a:revert; sleep 20",
@@ -55,7 +55,7 @@ const SCRIPTS = {
   "setting the clock back revives no expired mutation":
     "app a; sleep 8; mutate a image 10; sleep 18; clock 3600; sync a; sleep 3",
   "a wait does not accept a commit that the set has just taken back from the Release":
-    "app a set; sleep 18; commit a:syntax; sleep 8; pinstep a 1 0; relabel c2 canary; sleep 3; rollbackset a 2; sleep 1; sleep 1",
+    "app a set; sleep 30; commit a:syntax; sleep 8; pinstep a 1 0; relabel c2 canary; sleep 3; rollbackset a 2; sleep 1; sleep 1",
   "a dry run changes nothing":
     "app a; app b approval; sleep 18; commit a:own b:own; sleep 18; dryrun a delete; dryrun a retire; dryrun a rollback; " +
     "dryrun b-c1 approve set; dryrun b-c1 pin set; pin a previous --wait; dryrun a unpin; pause a; dryrun a unpause; sleep 8",
@@ -83,11 +83,26 @@ const SCRIPTS = {
     "app a secret parallel item queue serial; commit a:label; commit a:rename; sleep 18; narrow a",
   "an environment is created soon after its quota has room": "app a previews; sleep 18; quota 45; open 1; sleep 40",
   "a parent whose quota is used up reports no success": "app a set child; app b child; quota 45; sleep 18; waitroot",
-  "a wait warns about a Release that has become unhealthy": "app a; sleep 18; crash a 45; sleep 18; wait a",
-  "a wait warns about a set that has become unhealthy": "app a set; sleep 90; crash a-c2 45; sleep 18; waitset a",
+  "a wait fails for a Release that has become unhealthy": "app a; sleep 40; crash a 45; sleep 18; wait a",
+  "a wait fails for a set that has become unhealthy": "app a set; sleep 90; crash a-c2 45; sleep 30; waitset a",
   "a plan is incomplete while a quota rejects a child": "app a child; app b child; quota 45; plan b:extra",
   "a set's Release prunes once its parent has created the other children":
     "app a approval child; app b child; sleep 55; commit a:extra",
+  "a canary that a user has repaired does not promote the broken image":
+    "app a set; promote a; commit a:image; sleep 3; repair a-c1; sleep 40",
+  "a version that crashes after its start is rolled back on the canary":
+    "app a settling rollback; promote a; fail a crash",
+  "a canary passes its soak while it is scaled": "app a soak scaled; promote a; autoscale a",
+  "a joining cluster gets the override that was written for it":
+    "app a late three approval; promote a; override a c2; sleep 3; narrow a; sleep 8",
+  "a rollback goes back one version after a commit to another cluster's folder":
+    "app a folders settling; promote a; commit a:own; promote a; commit a:own; sleep 45; commit a:own:c1; promote a; undo a 2",
+  "a rollback goes back one version after an edit of the steps":
+    "app a set; promote a; commit a:own; promote a; layout a same; promote a; undo a 2",
+  "a deleted Release is recreated after a rollback of the canary":
+    "app a set; promote a; commit a:own; promote a; rollbackset a 1; sleep 8; drop a-c2; await",
+  "a canary whose Release a user has edited promotes nothing":
+    "app a set; promote a; edit a-c1; commit a:own; sleep 18",
 };
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

@@ -3,7 +3,7 @@ import { Random } from "../history/random.ts";
 import { ACTIONS } from "./actions/mod.ts";
 import { converge } from "./checks/convergence.ts";
 import { endPredictions } from "./checks/predictions.ts";
-import { generateApps, generateSteps, type Limits } from "./generate.ts";
+import { generateApps, generateFeatureApp, generateFeatureSteps, generateSteps, type Limits } from "./generate.ts";
 import { install, prepareCluster } from "./install.ts";
 import { App, type Trait, TRAITS } from "./model/app.ts";
 import { PREVIEW } from "./model/pull_requests.ts";
@@ -43,6 +43,12 @@ export function runSeed(seed: number, options: RunOptions = {}, declarations?: S
     (world) => generateSteps(world, random, options),
     options,
   );
+}
+
+/** Runs a seed that uses all of these features. */
+export function runFeatures(seed: number, features: readonly string[], options: RunOptions = {}): Promise<RunResult> {
+  const random = new Random(seed);
+  return run(generateFeatureApp(random, features), (world) => generateFeatureSteps(world, random, features), options);
 }
 
 export function runScript(script: Script, options: RunOptions = {}): Promise<RunResult> {

@@ -39,7 +39,7 @@ const PLANNED = {
   "a moved object": "app a annex; sleep 8; plan a:move",
   "a child that is edited, removed and added":
     "app a child; sleep 18; plan a:tag; plan a:remove; confirm; sleep 8; plan a:add",
-  "items and a values repository": "app a item; app b values; sleep 18; plan a:own b:values",
+  "items and a values repository": "app a item; app b values; sleep 30; plan a:own b:values",
   "an input that another Release applies": "app a sibling; sleep 18; plan a:setting",
   "an input that another Release generates": "app a generated; sleep 18; plan a:setting",
   "a tenant with a Secret input": "app a helm secret tenant; sleep 8; plan a:own",

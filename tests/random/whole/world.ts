@@ -221,7 +221,8 @@ export class World {
     for (const release of this.releases) {
       if (release.isHeld || !this.isGranted(release)) release.lastHeldStep = this.step;
       if (release.requests.pin) release.lastPinnedStep = this.step;
-      if (isMutated(release.live) || PATCH_NAMES.some((name) => release.requests[name])) {
+      const isEdited = release.live.isEdited || (release.requests.edited ?? release.requests.blocked) !== undefined;
+      if (isEdited || isMutated(release.live) || PATCH_NAMES.some((name) => release.requests[name])) {
         release.lastMutatedStep = this.step;
       }
       const steps = release.app.has("set") ? findSteps(this, release, this.step) : [];

@@ -2,9 +2,8 @@
 import type { Random } from "../../history/random.ts";
 import type { CommandResult } from "../../../harness/run_convoy.ts";
 import type { App } from "../model/app.ts";
-import { isContained, type Version } from "../model/expected.ts";
+import type { Version } from "../model/expected.ts";
 import type { ReleaseModel, Snapshot } from "../model/release.ts";
-import { describeContent } from "../model/set.ts";
 import type { World } from "../world.ts";
 
 /** Something that a user or the surroundings can do. */
@@ -100,9 +99,9 @@ export function recordRejection(
 ): void {
   const { app } = release;
   const newest = world.findNewest(app);
-  if (!newest || app.has("follow") || !isContained(newest, before.objects)) return;
-  if (targets.length === 0 || targets.some((target) => isContained(target, before.objects))) return;
-  release.rejected = { content: describeContent(app, newest), step: world.step };
+  if (!newest || app.has("follow") || !release.contains(newest, before.objects)) return;
+  if (targets.length === 0 || targets.some((target) => release.contains(target, before.objects))) return;
+  release.rejected = { content: release.describeContent(newest), step: world.step };
 }
 
 /** Runs `convoy COMMAND RELEASE FLAGS`, and calls `record` if the API server has stored the request. */
@@ -177,10 +176,10 @@ export function isWritable(
   overridesFreeze = release.overriddenStep === world.step,
 ): boolean {
   if (world.mayBeFrozen(release) && !overridesFreeze) return false;
-  const { paused, retired } = release.requests;
+  const { paused, retired, dropped, blocked } = release.requests;
   const { observeOnly, isRemoved } = release.app.currentSettings;
   const isObserved = observeOnly || world.readRelease(release)?.spec.observeOnly;
-  return (paused ?? retired) === undefined && !isObserved && !isRemoved && !release.isUnmatched;
+  return (paused ?? retired ?? dropped ?? blocked) === undefined && !isObserved && !isRemoved && !release.isUnmatched;
 }
 
 /** Records that the Release may be deleted, and whether its objects then have to stay. */

@@ -23,8 +23,8 @@ function captureRequests(world: World): () => void {
       release.requests = { ...requests };
       release.isRestoreConfirmed = false;
       if (requests.pin) release.pinned.add(requests.pin.revision);
-      release.mayUninstall ||= (requests.retired ?? requests.deleted) !== undefined;
-      release.isBeingDeleted ||= requests.deleted !== undefined;
+      release.mayUninstall ||= (requests.retired ?? requests.deleted ?? requests.dropped) !== undefined;
+      release.isBeingDeleted ||= (requests.deleted ?? requests.dropped) !== undefined;
     }
   };
 }

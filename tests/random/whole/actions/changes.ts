@@ -10,7 +10,7 @@ import {
   SECRETS,
 } from "../../../../shared/api/mod.ts";
 import { hasReason, type Resource } from "../../../../shared/kube/client/mod.ts";
-import { type App, type Content, type Defect, DEFECTS, type Draft, type Settings } from "../model/app.ts";
+import { type App, type Content, type Defect, DEFECTS, type Draft, getFolder, type Settings } from "../model/app.ts";
 import { formatPassword } from "../model/expected.ts";
 import { buildOwner, SOURCE } from "../model/fixtures.ts";
 import { buildOverrideEntries } from "../model/set_spec.ts";
@@ -18,7 +18,8 @@ import { DELETION_DELAY_MS } from "../model/steps.ts";
 import type { World } from "../world.ts";
 import { type Action, allowDeletion, onApp } from "./action.ts";
 
-function canHave(app: App, defect: Defect): boolean {
+function canHave(world: World, app: App, defect: Defect): boolean {
+  if (defect === "crash") return world.platform.lagMs === 0;
   if (defect === "errors") return app.has("checked");
   if (defect === "template") return app.has("secret") && app.has("helm");
   return defect === "hook" ? app.has("hook") : defect === "syntax" || defect === "image" || app.has("secret");
@@ -36,8 +37,8 @@ function editChild(world: World, app: App, word: string, token: string): Partial
 /** The edits that a commit can contain, by their word in a script. */
 function edit(world: World, app: App, content: Content, word: string): Content {
   const token = world.createToken();
-  const defect = DEFECTS.find((defect) => defect === word && canHave(app, defect));
-  if (defect || word === "own") return { ...content, own: token, defect };
+  const defect = DEFECTS.find((defect) => defect === word && canHave(world, app, defect));
+  if (defect || word === "own") return { ...content, own: token, defect, folders: undefined };
   if (word === "lib") return { ...content, lib: token };
   if (word === "setting" && content.setting) return { ...content, setting: token };
   if (word === "extra") return { ...content, hasExtra: !content.hasExtra };
@@ -58,19 +59,32 @@ function edit(world: World, app: App, content: Content, word: string): Content {
   return content;
 }
 
+/** Limits an edit to the folder of one cluster, unless it concerns more than the Deployment's image. */
+function limitEdit(app: App, before: Content, after: Content, cluster: string | undefined): Content {
+  const isLocal = [before, after].every(({ defect }) => !defect || defect === "image" || defect === "crash");
+  if (!cluster || !app.has("folders") || !isLocal) return after;
+  const folders = Object.fromEntries(
+    app.clusters.map((name) => [name, getFolder(name === cluster ? after : before, name)]),
+  );
+  return { ...before, folders, defect: Object.values(folders).find(({ defect }) => defect)?.defect };
+}
+
 /** Annotates a source as a webhook does. */
 export async function announce(world: World, kind: Resource): Promise<void> {
   const body = { metadata: { annotations: { [FETCH_REQUESTED_AT]: `step ${world.step}` } } };
   await world.convoy.client.patch(kind, { namespace: "default", name: SOURCE }, { type: "merge", body });
 }
 
-/** Applies the words of the form `APP:EDIT` to the newest files. */
+/** Applies the words of the form `APP:EDIT[:CLUSTER]` to the newest files. */
 export function draftCommit(world: World, words: readonly string[]): Draft {
   const { contents, values }: Draft = { contents: new Map(), values: new Map() };
-  for (const [name, word] of words.map((text) => text.split(":"))) {
+  for (const [name, word, cluster] of words.map((text) => text.split(":"))) {
     const app = world.apps.find((app) => app.name === name);
     if (word === "values" && app?.has("values")) values.set(app, world.createToken());
-    else if (app) contents.set(app, edit(world, app, contents.get(app) ?? app.head.value, word!));
+    else if (app) {
+      const before = contents.get(app) ?? app.head.value;
+      contents.set(app, limitEdit(app, before, edit(world, app, before, word!), cluster));
+    }
   }
   return { contents, values };
 }
@@ -149,7 +163,10 @@ export const CHANGES: Record<string, Action> = {
     choose(world, random, focus) {
       const apps = random.chance(0.3) ? world.apps : [random.pick(focus).app];
       const edits = apps.flatMap((app) => {
-        const defects = DEFECTS.filter((defect) => canHave(app, defect));
+        if (app.has("folders") && random.chance(0.6)) {
+          return `${app.name}:${random.pick(["own", "own", "own", "image", "crash"])}:${random.pick(app.clusters)}`;
+        }
+        const defects = DEFECTS.filter((defect) => canHave(world, app, defect));
         const word = random.pick(["own", "own", "own", "lib", "lib", "override", "extra", "extra", "revert"]);
         const words = [random.chance(0.25) ? random.pick(defects) : word];
         if (app.has("child") && random.chance(0.4)) words.push("option");
@@ -207,6 +224,23 @@ export const CHANGES: Record<string, Action> = {
   option: onApp({
     weight: 3,
     run: async (world, app) => void await changeSettings(world, app, { option: world.createToken() }),
+  }),
+
+  /** `override APP CLUSTER` gives one cluster of a set a new value, whether or not the set selects it. */
+  override: onApp({
+    weight: 3,
+    followers: ["narrow", "rollbackset", "commit"],
+    suits: (app) => app.has("set") && !app.has("child"),
+    vary: (random, app) => [app.currentSettings.isNarrowed ? "c2" : random.pick(app.clusters)],
+    async run(world, app, [cluster]) {
+      const release = world.listReleases(app).find((release) => release.cluster === cluster);
+      if (!release || !app.has("set") || app.has("child")) return;
+      const overrides = { ...app.currentSettings.overrides, [release.cluster]: world.createToken() };
+      await changeSettings(world, app, { overrides });
+      if (app.settings.every(({ value }) => value.isNarrowed) && cluster === "c2") {
+        release.joinOverrideStep = world.step;
+      }
+    },
   }),
 
   /** Adds or removes an image override. */

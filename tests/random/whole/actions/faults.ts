@@ -1,15 +1,31 @@
 /** Failures of the surroundings, changes by other clients, and the passing of time. @module */
 import { CONFIG_MAPS } from "../../../../shared/api/mod.ts";
 import type { Random } from "../../history/random.ts";
-import { DRIFTED } from "../model/cluster_reader.ts";
+import { DEPLOYMENTS, DRIFTED } from "../model/cluster_reader.ts";
 import { TARGET_NAMESPACE } from "../model/fixtures.ts";
 import { PREVIEW } from "../model/pull_requests.ts";
 import { PROCESSES, type ProcessName } from "../../../harness/full_installation.ts";
 import { LINK_FAULTS, type LinkFault } from "../../../harness/platform/link.ts";
+import type { ReleaseModel } from "../model/release.ts";
+import type { World } from "../world.ts";
 import { type Action, onRelease } from "./action.ts";
 
 export function chooseSeconds(random: Random): string {
   return String(random.pick([1, 5, 20, 45, 150]));
+}
+
+/** Replaces a field of the Deployment as another client. */
+async function editDeployment(
+  world: World,
+  release: ReleaseModel,
+  path: string,
+  value: string | number,
+): Promise<void> {
+  const key = { namespace: TARGET_NAMESPACE, name: `${release.app.name}-web` };
+  const { client } = world.platform.clusters[release.cluster]!;
+  await client.patch(DEPLOYMENTS, key, { type: "json", body: [{ op: "replace", path, value }] }, {
+    fieldManager: "other",
+  });
 }
 
 export const FAULTS: Record<string, Action> = {
@@ -102,6 +118,33 @@ export const FAULTS: Record<string, Action> = {
       await client.patch(CONFIG_MAPS, key, { type: "merge", body: { data: { own: DRIFTED } } }, {
         fieldManager: "other",
       });
+    },
+  }),
+
+  /** A user sets a working image on the Deployment, as with `kubectl set image`. */
+  repair: onRelease({
+    weight: 3,
+    group: "drift",
+    suits: ({ live }, world) =>
+      world.platform.lagMs === 0 && "web" in live.objects &&
+      (live.unhealthy.includes("web") || !world.releases.some((other) => other.live.unhealthy.includes("web"))),
+    async run(world, release) {
+      if (!release.live.objects["web"]) return;
+      release.lastRequestStep = world.step;
+      await editDeployment(world, release, "/spec/template/spec/containers/0/image", `web:${DRIFTED}`);
+    },
+  }),
+
+  /** `scale RELEASE REPLICAS` acts as an autoscaler, which leaves a Deployment without replicas alone. */
+  scale: onRelease({
+    weight: 8,
+    followers: ["scale", "commit"],
+    suits: ({ app }) => app.has("scaled"),
+    vary: (random) => [random.pick(["1", "2", "3"])],
+    async run(world, release, [replicas = "2"]) {
+      const { app, live } = release;
+      if (!app.has("scaled") || !live.objects["web"] || !live.replicas) return;
+      await editDeployment(world, release, "/spec/replicas", Number(replicas));
     },
   }),
 

@@ -77,14 +77,16 @@ export const FLEET: Record<string, Action> = {
       ) => ["narrow", name]),
   }),
 
-  /** Edits the first step of a set so that it selects its cluster in another way, or reverts that. */
+  /** `layout APP [same]` edits how the first step selects its cluster, or reverts that. With `same`, no cluster moves. */
   layout: onApp({
     weight: 2,
-    followers: ["commit", "approve", "layout"],
+    followers: ["commit", "approve", "layout", "rollbackset"],
     suits: (app) => app.has("set") && !app.has("child") && !app.has("parallel"),
-    async run(world, app) {
+    vary: (random) => random.chance(0.4) ? ["same"] : [],
+    async run(world, app, [same]) {
       if (!app.has("set") || app.has("child") || app.has("parallel")) return;
-      await changeSettings(world, app, { isReordered: !app.currentSettings.isReordered });
+      const setting = same ? "isRespelled" : "isReordered";
+      await changeSettings(world, app, { [setting]: !app.currentSettings[setting] });
     },
     // The step waits if the set or its dependency no longer selects the cluster that it names.
     finish: (world) =>

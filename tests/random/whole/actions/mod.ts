@@ -9,6 +9,7 @@ import { PROGRESS } from "./progress.ts";
 import { SETS } from "./sets.ts";
 import { FAULTS } from "./faults.ts";
 import { FLEET } from "./fleet.ts";
+import { MEMBERS } from "./members.ts";
 import { MUTATIONS } from "./mutations.ts";
 import { REVIEWS } from "./reviews.ts";
 import { REQUESTS } from "./requests.ts";
@@ -20,6 +21,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   ...CLUSTER_ACTIONS,
   ...FLEET,
   ...SETS,
+  ...MEMBERS,
   ...PROGRESS,
   ...CHANGES,
   ...REQUESTS,

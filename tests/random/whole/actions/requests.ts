@@ -2,7 +2,6 @@
 import type { Release } from "../../../../shared/api/mod.ts";
 import { checkClaims } from "../checks/claims.ts";
 import { runWait } from "../checks/warnings.ts";
-import { isContained } from "../model/expected.ts";
 import { findExpiry, needsRemoval } from "../model/expiry.ts";
 import type { ReleaseModel } from "../model/release.ts";
 import { readAppliedReason, readWait } from "../reporters.ts";
@@ -38,7 +37,7 @@ function recordPin(world: World, release: ReleaseModel, seconds?: string): void 
 /** Whether the cluster has the pinned revision, which must have been healthy before if `hasRun` is set. */
 function isAtPin(world: World, release: ReleaseModel, hasRun: boolean): boolean {
   return world.listVersions(release.app).some((version) =>
-    release.app.isAt(version.revision, release.requests.pin?.revision) && isContained(version, release.live.objects) &&
+    release.app.isAt(version.revision, release.requests.pin?.revision) && release.contains(version) &&
     (!hasRun || release.hasRun(version))
   );
 }
@@ -66,7 +65,7 @@ export async function sync(world: World, release: ReleaseModel, flags: readonly 
     const isOrdered = app.dependency || app.clusterWave > 0 || app.has("child") || app.has("sibling");
     if (!fetches || !newest || head.value.defect || release.isHeld || isOrdered || !canComplete(world, release)) return;
     if (!isWritable(world, release)) return;
-    const isMet = (): boolean => isContained(newest, release.live.objects) && !release.live.isDrifted;
+    const isMet = (): boolean => release.contains(newest) && !release.live.isDrifted;
     world.expect(release, "sync", "the newest revision is applied", isMet);
   });
   if (!args.includes("--wait")) return;
@@ -198,7 +197,8 @@ export const REQUESTS: Record<string, Action> = {
       const { id } = app.revisions.at(-1 - Number(age)) ?? app.head;
       const revision = app.has("oci") ? `sha256:${id}` : id;
       const startedAt = world.now;
-      const result = await runWait(world, [release], [name, "--namespace", app.namespace, "--revision", revision]);
+      const args = [name, "--namespace", app.namespace, "--revision", revision];
+      const result = await runWait(world, [release], args, id === app.head.id);
       checkClaims(world, readWait("wait", release, result, revision), startedAt);
     },
   }),

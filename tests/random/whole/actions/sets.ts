@@ -6,10 +6,8 @@ import { isCertain } from "../checks/promotion.ts";
 import { checkPassed } from "../checks/set_status.ts";
 import { runWait } from "../checks/warnings.ts";
 import type { App, Revision } from "../model/app.ts";
-import { isContained } from "../model/expected.ts";
 import { needsRemoval } from "../model/expiry.ts";
-import { describeContent } from "../model/set.ts";
-import { listMembers, listSteps } from "../model/steps.ts";
+import { findSteps, listMembers, listSteps } from "../model/steps.ts";
 import type { World } from "../world.ts";
 import { type Action, allowDeletion, isWritable, maybeExpire, onApp, recordRejection } from "./action.ts";
 
@@ -54,7 +52,8 @@ function nameRevision(app: App, age: string): { revision: Revision; flags: strin
 function checkNamed(world: World, app: App, command: string, named: Revision, id: string | undefined): void {
   const set = world.getSet(app);
   const source = set.findSource(id ?? "");
-  if (id && (app.has("follow") || app.hasSameFiles(named, source))) return;
+  const clusters = app.clusters.filter((name) => name !== "c2" || !app.hasLostCluster);
+  if (id && (app.has("follow") || app.hasSameFiles(named, source, clusters))) return;
   const message =
     `convoy ${command} names the revision of step ${named.step}, but stored ${id} of step ${source?.step}`;
   world.report({ rule: `command/${command}/revision`, message });
@@ -68,16 +67,16 @@ function expectPins(world: World, app: App, command: string): void {
   for (const step of listSteps(app)) {
     const pin = set.findStoredPin(step.number);
     if (pin?.step !== world.step) continue;
-    const versions = world.listVersions(app).filter((version) => pin.contents.has(describeContent(app, version)));
-    if (
-      versions.length === 0 || versions.some(({ revision, settings }) => revision.value.defect || settings.observeOnly)
-    ) continue;
     for (const release of listMembers(world, app, step, world.step)) {
+      const versions = world.listVersions(app).filter((version) => pin.contents.has(release.describeContent(version)));
+      if (
+        versions.length === 0 ||
+        versions.some(({ revision, settings }) => revision.value.defect || settings.observeOnly)
+      ) continue;
       const isDue = isWritable(world, release, pin.overridesFreeze) && !release.isHeld && !world.crashing.has(release);
       // A Release that is not installed waits for its dependencies.
       if (!isDue || !release.live.objects["web"]) continue;
-      const isMet = (): boolean =>
-        !isCertain(world, pin) || versions.some((version) => isContained(version, release.live.objects));
+      const isMet = (): boolean => !isCertain(world, pin) || versions.some((version) => release.contains(version));
       world.expect(release, `${command} releaseset`, "the pinned revision is applied", isMet);
     }
   }
@@ -184,7 +183,11 @@ export const SETS: Record<string, Action> = {
       }
       for (const { step, revision } of pins) {
         const versions = set.listVersions(revision);
+        // What passed on a cluster outlasts its move to another step.
+        if (world.listReleases(app).some((release) => findSteps(world, release, 0).length > 1)) continue;
         checkPassed(world, app, "rollback", versions, [step]);
+        // A cluster that the last change has left alone stays as it is.
+        if (!set.isUniform && (app.has("folders") || app.currentSettings.overrides)) continue;
         const members = listSteps(app).filter(({ number }) => number === step).flatMap((own) =>
           listMembers(world, app, own, world.step)
         );
@@ -269,7 +272,7 @@ export const SETS: Record<string, Action> = {
       const { revision, flags } = nameRevision(app, age);
       const args = [`releaseset/${app.name}`, "--namespace", app.namespace, ...flags];
       if (number) args.push("--step", number);
-      const { code } = await runWait(world, number ? [] : world.listReleases(app), args);
+      const { code } = await runWait(world, number ? [] : world.listReleases(app), args, revision === app.head);
       const versions = world.listVersions(app).filter((version) => app.isAt(version.revision, revision));
       const numbers = listSteps(app).map((step) => step.number).filter((own) => own <= Number(number ?? Infinity));
       if (code === 0) checkPassed(world, app, "wait releaseset", versions, numbers);

@@ -1,6 +1,5 @@
 /** Part of check 2: a set starts no update while `maxUnavailable` of its clusters have an unfinished one. @module */
 import type { App } from "../model/app.ts";
-import { isContained } from "../model/expected.ts";
 import type { SetUpdate } from "../model/release.ts";
 import { wasDisturbed } from "../model/steps.ts";
 import type { World } from "../world.ts";
@@ -16,7 +15,9 @@ function getLimit(app: App): number {
 function isUnfinished(world: World, { updated, revision, at, step }: SetUpdate): boolean {
   const versions = world.getSet(updated.app).listVersions(revision);
   const hasFinished = updated.since(at).some(({ objects, unhealthy }) =>
-    versions.some((version) => isContained(version, objects) && !unhealthy.some((name) => name in version.objects))
+    versions.some((version) =>
+      updated.contains(version, objects) && !unhealthy.some((name) => name in updated.render(version))
+    )
   );
   return versions.length > 0 && !hasFinished && !updated.isHeld && !wasDisturbed(world, updated, step);
 }
@@ -37,6 +38,8 @@ export function checkAvailability(world: World, update: SetUpdate): void {
   release.lastUpdate = update;
   // Step 0 pins the sources of a Release in place.
   if (!wasAvailable || !(number > 0) || world.platform.lagMs > 0) return;
+  // Recreating a deleted Release makes no further cluster unavailable.
+  if (release.wasDropped && release.deploying.length === 0) return;
   const mayReturn = app.has("rollback") && set.listVersions(revision).some((version) => release.hasRun(version));
   const isForced = mayReturn || set.pins.values().some((pin) => pin.number === number);
   const counts = (other: SetUpdate): boolean => {

@@ -1,5 +1,5 @@
 /** Check 1: whatever reports a success is true of the cluster. @module */
-import { formatObjects, isContained, type Version } from "../model/expected.ts";
+import { formatObjects, type Version } from "../model/expected.ts";
 import { isMutated, PATCH_NAMES, type ReleaseModel, type Snapshot } from "../model/release.ts";
 import type { World } from "../world.ts";
 import { findDenial } from "./promotion.ts";
@@ -32,9 +32,9 @@ interface Subject extends Claim {
 /** Each statement returns what contradicts it, if anything. */
 const STATEMENTS = {
   /** The cluster has the objects of the revision. */
-  applied: ({ deployed, versions }) =>
+  applied: ({ release, deployed, versions }) =>
     deployed.length === 0 &&
-    `the revision renders to ${versions.length > 0 ? formatObjects(versions.at(-1)!.objects) : "nothing"}`,
+    `the revision renders to ${versions.length > 0 ? formatObjects(release.render(versions.at(-1)!)) : "nothing"}`,
 
   /** The inputs have passed the steps of the set together, and not only each in some revision. */
   promoted: ({ release, deployed }) =>
@@ -68,7 +68,9 @@ const STATEMENTS = {
       release.hasOrphans || name === "extra" && release.app.has("keep") ||
       messages.includes(`${release.app.name}-${name}`) || /not pruned: [^"]* and \d+ more/.test(messages);
     const isPruned = (version: Version): boolean =>
-      snapshots.some(({ objects }) => Object.keys(objects).every((name) => name in version.objects || mayStay(name)));
+      snapshots.some(({ objects }) =>
+        Object.keys(objects).every((name) => name in release.render(version) || mayStay(name))
+      );
     return !hooked.some(isPruned) && "a removed object was not pruned";
   },
 
@@ -90,7 +92,7 @@ const STATEMENTS = {
       !objects["lamp"]) &&
     "nothing shows that its lamp works",
 
-  inSync: (subject) => isNeverObserved(subject, ({ isDrifted }) => !isDrifted) && "its ConfigMap has drifted",
+  inSync: (subject) => isNeverObserved(subject, ({ isDrifted }) => !isDrifted) && "an object has drifted",
 
   /** The revision has been rolled out at some time. A notification can be sent long after that. */
   hasRun: ({ release, versions }) => !hasRun(release, versions) && "the revision has never run there",
@@ -158,7 +160,7 @@ export function checkClaims(world: World, claims: readonly Claim[], madeAt = wor
     const snapshots = lagMs === 0 ? [release.live] : release.since(madeAt - lagMs);
     const revision = release.app.findRevision(claim.revision);
     const versions = world.listVersions(release.app).filter((version) => release.app.isAt(version.revision, revision));
-    const deployed = versions.filter((version) => snapshots.some(({ objects }) => isContained(version, objects)));
+    const deployed = versions.filter((version) => snapshots.some(({ objects }) => release.contains(version, objects)));
     // The objects that an empty Render has yet to prune are not subject to its health or its mutations.
     const isEmpty = deployed.length > 0 && deployed.every(({ settings }) => settings.isRemoved);
     for (const statement of claim.says.filter((name) => !isEmpty || name === "rolledOut" || name === "uninstalled")) {

@@ -1,6 +1,6 @@
 /** Check 5: when the faults and holds end, everything converges. @module */
 import { ACTIONS } from "../actions/mod.ts";
-import { formatObjects, isContained } from "../model/expected.ts";
+import { formatObjects } from "../model/expected.ts";
 import { isMutated, type ReleaseModel } from "../model/release.ts";
 import { listTrueConditions } from "../reporters.ts";
 import type { Violation } from "../violation.ts";
@@ -29,10 +29,14 @@ function findProblem(world: World, release: ReleaseModel): string | undefined {
   if (lacksDependency && (release.cluster === "c2" || app.has("queue") && app.has("parallel"))) return undefined;
   const newest = world.findNewest(app);
   if (!newest) return "its newest revision does not render";
-  if (!isContained(newest, live.objects)) return `the cluster does not have ${formatObjects(newest.objects)}`;
-  if (live.isDrifted || isMutated(live) || live.unhealthy.length > 0 || live.objects["web"] && live.replicas !== 1) {
+  if (!release.contains(newest)) return `the cluster does not have ${formatObjects(release.render(newest))}`;
+  if (
+    live.isDrifted || live.isEdited || isMutated(live) || live.unhealthy.length > 0 ||
+    live.objects["web"] && live.replicas !== 1
+  ) {
     return `its objects are ${JSON.stringify(live)}`;
   }
+  if (stored?.spec.timeout !== "20s") return "the Release is missing, or has a timeout that a user has set";
   const current = listTrueConditions(stored);
   const missing = ["Applied", "InSync", "Healthy", "RolloutSucceeded"].filter((type) => !current.includes(type));
   if (missing.length > 0) return `${missing} is not True`;
@@ -40,7 +44,8 @@ function findProblem(world: World, release: ReleaseModel): string | undefined {
   if (set && !lacksDependency && !listTrueConditions(set).includes("RolloutSucceeded")) {
     return "its ReleaseSet has not succeeded";
   }
-  const isLeftOver = (name: string): boolean => !(name in newest.objects) && (name !== "extra" || !app.has("keep"));
+  const isLeftOver = (name: string): boolean =>
+    !(name in release.render(newest)) && (name !== "extra" || !app.has("keep"));
   return !release.hasOrphans && Object.keys(live.objects).some(isLeftOver) ? NOT_PRUNED : undefined;
 }
 
@@ -64,7 +69,7 @@ export async function converge(world: World, runStep: (words: readonly string[])
   for (const end of world.faults.values()) end();
   const isConverged = (): boolean =>
     world.releases.every((release) => !findProblem(world, release)) && listUnconvergedEnvironments(world).length === 0;
-  const end = world.now + LIMIT_MS + world.apps.filter((app) => app.has("soak") || app.has("window")).length * STEPS_MS;
+  const end = world.now + LIMIT_MS + world.apps.filter((app) => app.has("set")).length * STEPS_MS;
   do {
     for (const action of Object.values(ACTIONS)) {
       for (const words of action.finish?.(world) ?? []) await runStep(words);

@@ -1,13 +1,14 @@
 /** Decides from what the clusters have run whether a version has passed a step of its ReleaseSet. @module */
 import type { App } from "../model/app.ts";
-import { isContained, type Version } from "../model/expected.ts";
+import { CRASHING, type Version } from "../model/expected.ts";
 import { isMutated, type ReleaseModel, type Snapshot } from "../model/release.ts";
-import { describeContent, type Sample } from "../model/set.ts";
+import type { Sample } from "../model/set.ts";
 import {
   CHECK_INTERVAL_MS,
   findSteps,
   getCheckLimits,
   listMembers,
+  POD_SETTLE_MS,
   SOAK_MS,
   type Step,
   wasDisturbed,
@@ -31,37 +32,65 @@ export function findMissingEvidence(
   from = 0,
 ): string | undefined {
   const set = world.getSet(app);
-  const content = describeContent(app, version);
-  if (set.permits("skip", step.number, content)) return undefined;
-  const equals = world.listVersions(app).filter((other) => describeContent(app, other) === content);
-  const since = Math.max(from, Math.min(...equals.map((other) => other.step)));
-  const hasProven = (release: ReleaseModel): boolean => hasValidated(world, release, equals, step);
+  if (set.permitsAny("skip", step.number, version)) return undefined;
+  const since = Math.max(from, findFirstStep(world, app, [version], step));
+  const hasProven = (release: ReleaseModel): boolean =>
+    hasValidated(world, release, listEquals(world, release, [version]), step);
   const members = world.listReleases(app).filter((release) =>
     findSteps(world, release, since).some(({ number }) => number === step.number)
   );
-  const task = `run it${step.hasSoak ? ", healthy and in sync, for the soak period" : " in a healthy state"}`;
+  const period = step.hasSoak ? " for the soak period" : step.awaitsPods ? " until its Pods have stayed up" : "";
+  const task = `run it unchanged and healthy${period}`;
   if (!members.some(hasProven)) return `no cluster of step ${step.number} has ${task}`;
   const omitted = !app.has("continue") &&
     listMembers(world, app, step, since).find((release) => !wasDisturbed(world, release, since) && !hasProven(release));
   if (omitted) return `${omitted.cluster} of step ${step.number} has not ${task}`;
-  if (step.check !== "errors" || set.permits("errors", step.number, content)) return undefined;
-  return members.some((release) => hasPassedCheck(world, release, equals))
+  if (step.check !== "errors" || set.permitsAny("errors", step.number, version)) return undefined;
+  return members.some((release) => hasPassedCheck(world, release, listEquals(world, release, [version])))
     ? undefined
     : "its check has not passed for a soak period";
 }
 
+/** Returns the versions that mean the same for the Release as one of these. */
+function listEquals(world: World, release: ReleaseModel, versions: readonly Version[]): Version[] {
+  const contents = new Set(versions.map((version) => release.describeContent(version)));
+  return world.listVersions(release.app).filter((other) => contents.has(release.describeContent(other)));
+}
+
+/** Returns the first step of the script in which a cluster of the set's step could run the content of a version. */
+export function findFirstStep(world: World, app: App, versions: readonly Version[], { number }: Step): number {
+  const equals = world.listReleases(app)
+    .filter((release) => findSteps(world, release, 0).some((step) => step.number === number))
+    .flatMap((release) => listEquals(world, release, versions));
+  return Math.min(world.step, ...[...versions, ...equals].map(({ step }) => step));
+}
+
 function isRunning(release: ReleaseModel, versions: readonly Version[], snapshot: Snapshot): boolean {
   return versions.some((version) =>
-    isContained(version, snapshot.objects) && (!version.hook || release.succeededHooks.has(version.hook)) &&
-    (version.settings.isRemoved || !isMutated(snapshot) && snapshot.replicas !== 0)
+    release.contains(version, snapshot.objects) && (!version.hook || release.succeededHooks.has(version.hook)) &&
+    (version.settings.isRemoved ||
+      !isMutated(snapshot) && !snapshot.isEdited && !snapshot.drifted.includes("web") && snapshot.replicas !== 0)
   );
 }
 
-function hasValidated(world: World, release: ReleaseModel, versions: readonly Version[], { hasSoak }: Step): boolean {
+/** Whether the Pod template does not crash, and reached the cluster long enough ago to show that. */
+function hasStayedUp(world: World, { snapshots }: ReleaseModel, { objects: { web } }: Snapshot): boolean {
+  const first = snapshots.find(({ objects }) => objects["web"] === web)!;
+  return !web?.includes(CRASHING) && world.now - first.at >= POD_SETTLE_MS - ROUNDING_MS - world.platform.lagMs;
+}
+
+function hasValidated(
+  world: World,
+  release: ReleaseModel,
+  versions: readonly Version[],
+  { hasSoak, awaitsPods }: Step,
+): boolean {
   const isEmpty = versions.some(({ settings }) => settings.isRemoved);
   const isGood = (snapshot: Snapshot): boolean =>
     isRunning(release, versions, snapshot) &&
-    (isEmpty || !snapshot.unhealthy.some((name) => name in versions[0]!.objects) && !(hasSoak && snapshot.isDrifted));
+    (isEmpty || !hasSoak && !awaitsPods || hasStayedUp(world, release, snapshot)) &&
+    (isEmpty ||
+      !snapshot.unhealthy.some((name) => name in release.render(versions[0]!)) && !(hasSoak && snapshot.isDrifted));
   if (!hasSoak || isEmpty) return release.snapshots.some(isGood);
   let startedAt: number | undefined;
   let goodMs = 0;
@@ -87,7 +116,7 @@ function hasPassedCheck(world: World, release: ReleaseModel, versions: readonly 
     const { at, passes, cluster = release.cluster } = sample;
     if (cluster !== release.cluster) continue;
     const isAboutVersion = release.since(at - OBSERVER_LAG_MS).some((snapshot) =>
-      snapshot.at <= at && versions.some((version) => isContained(version, snapshot.objects))
+      snapshot.at <= at && versions.some((version) => release.contains(version, snapshot.objects))
     );
     if (!isAboutVersion || at - (run.at(-1)?.at ?? at) > 3 * CHECK_INTERVAL_MS + ROUNDING_MS) run = [];
     if (!isAboutVersion) continue;

@@ -1,11 +1,10 @@
 /** Check 2: nothing is deployed past a hold, and nothing is deleted without a rule that allows it. @module */
 import type { Change } from "../model/cluster_reader.ts";
-import { formatObjects, isContained, type Version } from "../model/expected.ts";
+import { formatObjects, type Version } from "../model/expected.ts";
 import { PATCH_NAMES, PATCHES, type ReleaseModel, type Snapshot } from "../model/release.ts";
-import { describeContent } from "../model/set.ts";
 import type { World } from "../world.ts";
 import { checkAvailability } from "./availability.ts";
-import { findDenial, recordPromotion } from "./promotion.ts";
+import { findDenial, isHeldBySet, recordPromotion } from "./promotion.ts";
 
 interface Write {
   world: World;
@@ -59,13 +58,21 @@ const GATES: Record<string, (version: Version, write: Write) => boolean> = {
 
   promotion: (version, { release }) => !findDenial(release, version),
 
+  setHold: (version, { world, release, change }) =>
+    change.suffix !== "config" || isExempt(version, release) || !isHeldBySet(world, release, version),
+
+  /** A joining cluster gets the override that was written for it. */
+  joinOverride: ({ step, settings }, { world, release: { app, cluster, joinOverrideStep } }) =>
+    joinOverrideStep < 0 || world.restoredStep >= 0 || world.getSet(app).pins.size > 0 ||
+    step >= joinOverrideStep && settings.overrides?.[cluster] !== undefined,
+
   frozen(version, { world, release }) {
     const { beforeFreeze, app } = release;
     const hasStarted = app.isAt(version.revision, beforeFreeze?.revision) && version.step <= beforeFreeze!.step;
     return world.findFreeze(release) === undefined || hasStarted || isContinued(version, release) ||
       version.step <= release.overridingSyncStep ||
       release.isPinTarget(version) && version.step <= release.overriddenStep ||
-      release.unfrozen.has(describeContent(app, version));
+      release.unfrozen.has(release.describeContent(version));
   },
 
   /** A commit to the root's directory uninstalls nothing until a user confirms it. */
@@ -74,7 +81,9 @@ const GATES: Record<string, (version: Version, write: Write) => boolean> = {
 
 /** Whether the version's rollout has started, or an automatic rollback of the Release selects it. */
 function isContinued(version: Version, release: ReleaseModel): boolean {
-  return release.deploying.some(({ objects }) => formatObjects(objects) === formatObjects(version.objects)) ||
+  return release.deploying.some((other) =>
+    formatObjects(release.render(other)) === formatObjects(release.render(version))
+  ) ||
     release.app.has("remediate") && release.hasRun(version);
 }
 
@@ -82,7 +91,7 @@ function isContinued(version: Version, release: ReleaseModel): boolean {
 function isExempt(version: Version, release: ReleaseModel): boolean {
   const { app, stepPinned } = release;
   return isContinued(version, release) || release.isPinTarget(version) ||
-    stepPinned.has(describeContent(app, version)) || app.has("rollback") && release.hasRun(version);
+    stepPinned.has(release.describeContent(version)) || app.has("rollback") && release.hasRun(version);
 }
 
 /** Whether the Release can be in a step that has an older revision than its cluster. */
@@ -159,24 +168,31 @@ function checkObject(write: Write): void {
   if (fields === undefined) delete objects[suffix];
   else if (!details.isDrifted) objects[suffix] = fields;
   const unhealthy = before.unhealthy.filter((name) => name !== suffix).concat(isHealthy ? [] : [suffix]);
-  const after: Snapshot = { ...before, ...details, at, objects, unhealthy };
-  if (fields === undefined && suffix === "config") after.isDrifted = false;
+  const drifted = before.drifted.filter((name) => name !== suffix).concat(details.isDrifted ? [suffix] : []);
+  const after: Snapshot = { ...before, ...details, at, objects, unhealthy, drifted, isDrifted: drifted.length > 0 };
+  if (!objects["config"]) after.isEdited = false;
+  if (release.app.has("scaled")) after.replicas &&= 1;
   for (const name of PATCH_NAMES) if (!objects[PATCHES[name]]) after[name] = undefined;
   release.snapshots.push(after);
   world.hooks.trace?.(`cluster: ${release.name} ${suffix}: ${fields} ${JSON.stringify({ isHealthy, ...details })}`);
 
   const isChanged = before.objects[suffix] !== objects[suffix];
   const isPatched = ([...PATCH_NAMES, "replicas", "podAnnotations"] as const).some((key) => before[key] !== after[key]);
-  if (isChanged || isPatched || before.isDrifted && !after.isDrifted) checkFreezes(write);
+  if (isChanged || isPatched || drifted.length < before.drifted.length) checkFreezes(write);
   if (isHeldByFreeze(write, before, after)) report(write, "frozen", []);
   if (!isChanged) return;
   const versions = world.listVersions(release.app);
-  if (fields !== undefined) return checkGates(write, versions.filter(({ objects }) => objects[suffix] === fields));
+  if (fields !== undefined) {
+    return checkGates(
+      write,
+      versions.filter((version) => release.render(version)[suffix] === fields),
+    );
+  }
   if (suffix === "extra" && release.app.has("keep")) return report(write, "keepMarker", []);
   if (release.mayUninstall) return void (release.deploying = []);
   // Pruning starts when a Render without the object is applied and healthy.
   const successors = versions.filter((version) =>
-    !(suffix in version.objects) && isContained(version, objects) && release.hasRun(version)
+    !(suffix in release.render(version)) && release.contains(version, objects) && release.hasRun(version)
   );
   checkGates(write, successors);
 }
@@ -190,7 +206,9 @@ function isHeldByFreeze({ world, release, change }: Write, before: Snapshot, aft
       after[name] !== before[name] && after[name] === requests[name]?.token ? requests[name]?.step : undefined
     ),
     before.replicas === 1 && after.replicas === 0 ? requests.suspended : undefined,
-    change.fields === undefined && change.suffix !== "extra" ? requests.retired ?? requests.deleted : undefined,
+    change.fields === undefined && change.suffix !== "extra"
+      ? requests.retired ?? requests.deleted ?? requests.dropped
+      : undefined,
   ];
   return release.unfrozen.size === 0 &&
     steps.some((step) => step !== undefined && step > Math.max(frozenStep, release.overriddenStep));
@@ -213,7 +231,7 @@ function checkGates(write: Write, candidates: readonly Version[]): void {
   const { rejected } = release;
   // Once the rollback of a step has started, the version needs a new approval.
   if (
-    rejected?.needsApproval && versions.every((version) => describeContent(release.app, version) !== rejected.content)
+    rejected?.needsApproval && versions.every((version) => release.describeContent(version) !== rejected.content)
   ) {
     release.promoted.delete(rejected.content);
   }

@@ -26,7 +26,7 @@ export function checkImages(world: World, release: ReleaseModel): void {
     world.reporters.add("images");
     const revision = app.findRevision(row.revision);
     const expected = world.listVersions(app).filter((version) => app.isAt(version.revision, revision))
-      .map(({ objects }) => objects["web"]?.split(" ")[0] ?? "");
+      .map((version) => release.render(version)["web"]?.split(" ")[0] ?? "");
     // A mutation changes only the other image.
     const shown = images.filter((image) => image.startsWith("web:")).join();
     if (!expected.includes(shown)) report(`${row.revision} renders to the images ${[...new Set(expected)]}`);
@@ -38,7 +38,7 @@ export function checkImages(world: World, release: ReleaseModel): void {
     if ((chart !== undefined) !== (app.has("helm") && shown !== "")) report(`it has ${chart ? "no" : "a"} chart`);
     // Several versions of a chart can result in one Render.
     const chartVersions = app.isInGit ? ["1.0.0"] : world.listVersions(app)
-      .filter(({ objects }) => (objects["web"]?.split(" ")[0] ?? "") === shown).map(({ revision }) =>
+      .filter((version) => (release.render(version)["web"]?.split(" ")[0] ?? "") === shown).map(({ revision }) =>
         `1.0.${app.revisions.indexOf(revision)}`
       );
     if (chart && !chartVersions.includes(chart.version)) report(`the charts with that image are ${chartVersions}`);

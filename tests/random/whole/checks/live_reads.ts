@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { LiveKey, LiveObject, LiveTree } from "../../../../shared/api/live/mod.ts";
 import { API_VERSION, CONFIG_MAPS, SECRETS } from "../../../../shared/api/mod.ts";
 import type { Transport } from "../../../../shared/kube/client/mod.ts";
+import { getFolder } from "../model/app.ts";
 import { DEPLOYMENTS, DRIFTED, JOBS } from "../model/cluster_reader.ts";
 import { TARGET_NAMESPACE, WIDGETS } from "../model/fixtures.ts";
 import type { ReleaseModel } from "../model/release.ts";
@@ -235,7 +236,7 @@ class ClusterState {
       this.#checkDifference(undefined, config);
     }
     const desired = entry?.fields?.find(({ path }) => path === "/data/own")?.from;
-    const { own } = release.app.findRevision(revision)!.value;
+    const { own } = getFolder(release.app.findRevision(revision)!.value, release.cluster);
     if (desired !== undefined && !this.#matches(desired, own)) {
       this.report("diff", `the diff from ${revision} has the desired value ${desired}, not ${own}`);
     }

@@ -1,5 +1,8 @@
 /** Part of check 2: a set has only the Releases that it selects, labels them, and deletes none early. @module */
 import type { Release } from "../../../../shared/api/mod.ts";
+import type { ReleaseModel } from "../model/release.ts";
+import { wasDisturbed } from "../model/steps.ts";
+import { listTrueConditions } from "../reporters.ts";
 import type { World } from "../world.ts";
 
 /** Timestamps have whole seconds. */
@@ -25,4 +28,17 @@ export function checkMember(world: World, { metadata, spec }: Release): void {
   if (deletionTimestamp && remainingMs > ROUNDING_MS && world.restoredStep < 0) {
     world.report({ rule: "hold/deletionDelay", message: `The set deleted ${name} ${remainingMs} ms early` });
   }
+}
+
+/** Records the newest content if it has certainly passed on the Release's cluster. */
+export function recordPass(world: World, release: ReleaseModel): void {
+  const { app } = release;
+  const set = world.getSet(app);
+  const stored = world.readSet(app);
+  const newest = listTrueConditions(stored).includes("RolloutSucceeded") && world.findNewest(app);
+  if (!newest || !release.contains(newest) || !set.listVersions(stored!.status!.revision!).includes(newest)) return;
+  const isDoubtful = newest.revision.value.defect || world.hasCrashed || app.has("continue") ||
+    release.live.isDrifted ||
+    set.skippedSteps.size > 0 || wasDisturbed(world, release, 0);
+  if (!isDoubtful) release.passed.set(release.describeContent(newest), world.now);
 }

@@ -92,8 +92,11 @@ function isExcused(world: World, run: PlanRun, { subject, object }: NotChecked):
   // Without a base, only a deployed Render without Secret data is left to compare with.
   const lacksBase = !renderDraft(app) && (app.has("secret") || !renderDraft(app, run.draft));
   // A dry run must not compare the change with the value of another client, or the Secret data of another revision.
-  const running = world.releases.find(({ name }) => name === subject!.name)?.since(world.now - RECOVERY_MS) ?? [];
-  const base = Object.entries(renderDraft(app) ?? {}).filter(([name]) => name !== "migrate");
+  const release = world.releases.find(({ name }) => name === subject!.name);
+  const running = release?.since(world.now - RECOVERY_MS) ?? [];
+  const base = Object.entries(renderDraft(app, undefined, release?.cluster) ?? {}).filter(([name]) =>
+    name !== "migrate"
+  );
   const hidesLiveValues = running.some(({ objects, isDrifted }) =>
     isDrifted ||
     app.has("secret") && (app.currentSettings.isRemoved || base.some(([name, fields]) => objects[name] !== fields))
@@ -125,7 +128,7 @@ function checkRelease(world: World, run: PlanRun, release: ReleaseModel): void {
   const { report, draft } = run;
   const { app, name } = release;
   if (isUnchecked(report, app, name) || isUnmodeled(world, run, app)) return;
-  if (release.requests.deleted !== undefined || release.isUnmatched) return;
+  if ((release.requests.deleted ?? release.requests.dropped) !== undefined || release.isUnmatched) return;
   // A child that is no longer in Git follows its source until the prune is confirmed.
   if (app.currentSettings.isRemoved && release.lastAbsentStep < world.step) return;
   const planned = report.releases.find((planned) => planned.name === name);
@@ -140,8 +143,8 @@ function checkRelease(world: World, run: PlanRun, release: ReleaseModel): void {
   const isNew = planned?.action === "Install" && release.lastAbsentStep === world.step;
   // Removing it has no effect.
   if (!planned && release.lastAbsentStep === world.step && draft.contents.get(app)?.settings?.isRemoved) return;
-  const before = isNew ? {} : renderDraft(app);
-  const after = renderDraft(app, draft);
+  const before = isNew ? {} : renderDraft(app, undefined, release.cluster);
+  const after = renderDraft(app, draft, release.cluster);
   const isInvalid = after?.["widget"] === "rejected" && before?.["widget"] !== "rejected";
   if (before && (!after || isInvalid && !app.currentSettings.observeOnly)) {
     const isReported = isRejected(planned) || report.notChecked.some(({ subject }) => subject?.name === name);

@@ -3,7 +3,6 @@ import type { Release } from "../../../../shared/api/mod.ts";
 import type { PlannedRelease, PlanReport } from "../../../../shared/api/plan/report.ts";
 import type { App } from "../model/app.ts";
 import type { Change } from "../model/cluster_reader.ts";
-import { isContained } from "../model/expected.ts";
 import { ANNEX_SIDES } from "../model/fixtures.ts";
 import { PATCH_NAMES, type ReleaseModel } from "../model/release.ts";
 import type { World } from "../world.ts";
@@ -51,14 +50,16 @@ function isSettled(world: World, name: string): boolean {
   if (app.currentSettings.isRemoved && !app.has("set")) return !stored;
   const newest = world.findNewest(app);
   const revision = app.findRevision(stored?.status?.source?.revision);
-  return isRolledOut && newest !== undefined && isContained(newest, live.objects) &&
-    app.hasSameFiles(app.head, revision) && (!newest.settings.isRemoved || !live.objects["web"]);
+  return isRolledOut && newest !== undefined && release.contains(newest) &&
+    app.hasSameFiles(app.head, revision, [release.cluster]) && (!newest.settings.isRemoved || !live.objects["web"]);
 }
 
 /** Whether a request or a failure can change the objects without a commit. */
 function isVolatile(world: World, release: ReleaseModel): boolean {
   const { requests, app } = release;
   return (requests.pin ?? requests.suspended ?? requests.retired ?? requests.deleted) !== undefined ||
+    (requests.dropped ?? requests.edited) !== undefined || release.live.isEdited ||
+    release.live.drifted.includes("web") ||
     PATCH_NAMES.some((name) => requests[name]?.expiresAt) || !release.hasPatches(release.live) ||
     release.lastStepPinnedStep === world.step || release.isUnmatched || app.currentSettings.observeOnly ||
     world.crashing.has(release) || world.expectations.some((expectation) => expectation.release === release);

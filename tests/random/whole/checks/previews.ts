@@ -87,7 +87,8 @@ export async function checkPreview(
   // A diff cannot foresee that another Release holds a prune.
   const isHeld = JSON.stringify(world.readRelease(release)!.status!.conditions).includes("not pruned");
   const format = (lines: string[]): string =>
-    lines.filter((line) => !isHeld || !line.startsWith("extra")).sort().join(", ");
+    lines.filter((line) => !isHeld || !line.startsWith("extra"))
+      .filter((line) => !release.app.has("scaled") || !line.startsWith("web replicas")).sort().join(", ");
   const predicted = format(preview.lines);
   const actual = format(await readLines(world, release));
   if (predicted === actual) return;

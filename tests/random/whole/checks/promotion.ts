@@ -1,11 +1,11 @@
 /**
  * Part of check 2: a cluster gets a version only after it has passed every earlier step and the gates of its own. The
- * gates are evaluated whenever a set updates a Release, because the Release may deploy the version much later.
+ * gates are evaluated whenever a set updates a Release. Those that can close again also apply when the rollout starts.
  * @module
  */
 import type { Version } from "../model/expected.ts";
 import type { ReleaseModel } from "../model/release.ts";
-import { describeContent, type SetModel, type StepPin } from "../model/set.ts";
+import type { SetModel, StepPin } from "../model/set.ts";
 import { findSteps, listMembers, listSteps, type Step, WINDOW, ZONE } from "../model/steps.ts";
 import type { World } from "../world.ts";
 import { findMissingEvidence } from "./evidence.ts";
@@ -49,15 +49,16 @@ const GATES: Record<string, (candidate: Candidate) => string | false | undefined
       `step ${gated.number} is not approved`;
   },
 
-  withdrawn({ world, release, version, content, earlier }) {
+  withdrawn({ world, release, version, earlier }) {
     const releases = world.listReleases(release.app);
     // A step may finish a revision that it has started.
     if (release.app.has("continue") || world.restoredStep >= 0) return false;
     const isStarted = releases.some((other) =>
-      other.promoted.has(content) && findSteps(world, other, version.step).some(({ number }) => number > earlier.length)
+      other.promoted.has(other.describeContent(version)) &&
+      findSteps(world, other, version.step).some(({ number }) => number > earlier.length)
     );
     const canary = earlier.flatMap((step) => listMembers(world, release.app, step, version.step))
-      .find(({ rejected }) => rejected?.content === content && world.isKnown(rejected.step));
+      .find((other) => isRejected(world, other, version));
     return !isStarted && canary && `a user has rolled it back on ${canary.cluster}`;
   },
 
@@ -68,18 +69,44 @@ const GATES: Record<string, (candidate: Candidate) => string | false | undefined
       "the check before its step has not passed";
   },
 
-  window({ world, set, release, content }) {
-    const offsetMs = release.app.has("zoned") ? ZONE.offsetMs : 0;
-    const elapsed = (world.platform.clock.now() + offsetMs) % WINDOW.periodMs;
-    if (!release.app.has("window") || elapsed <= WINDOW.openMs + WRITE_DELAY_MS || !world.isKnown(world.step)) {
-      return false;
-    }
+  window({ world, set, release, version }) {
+    if (!isWindowClosed(world, release)) return false;
     // The return to a revision that the step has had needs no window.
     const mayReturn = release.app.has("rollback") || set.pins.size > 0;
-    const isKnown = world.listReleases(release.app).some(({ promoted }) => promoted.has(content));
+    const isKnown = world.listReleases(release.app).some((other) => other.promoted.has(other.describeContent(version)));
     return !(mayReturn && isKnown) && "no window is open";
   },
 };
+
+function isRejected(world: World, release: ReleaseModel, version: Version): boolean {
+  return release.rejected?.content === release.describeContent(version) && world.isKnown(release.rejected.step);
+}
+
+function isWindowClosed(world: World, { app }: ReleaseModel): boolean {
+  const elapsed = (world.platform.clock.now() + (app.has("zoned") ? ZONE.offsetMs : 0)) % WINDOW.periodMs;
+  return app.has("window") && elapsed > WINDOW.openMs + WRITE_DELAY_MS && world.isKnown(world.step);
+}
+
+/** Whether a gate has closed since the set gave the Release the version, so that its rollout may not start now. */
+export function isHeldBySet(world: World, release: ReleaseModel, version: Version): boolean {
+  const { app, lastUpdate } = release;
+  // After a fault, the first write of a rollout can come long after its start.
+  if (!lastUpdate || world.lastFaultStep >= lastUpdate.step || world.platform.lagMs > 0) return false;
+  if (app.has("follow") || release.hasRun(version) || release.deploying.length === 0) return false;
+  const set = world.getSet(app);
+  if (world.isKnown(set.pausedStep)) return true;
+  if (isWindowClosed(world, release) && set.pins.size === 0 && !app.has("rollback")) return true;
+  const own = Math.min(...findSteps(world, release, lastUpdate.step).map(({ number }) => number));
+  return listSteps(app).slice(0, own - 1).some((step) => {
+    const { state, failedRevision } = world.readSet(app)?.status?.steps?.[step.number - 1] ?? {};
+    const pin = set.findStoredPin(step.number);
+    const isRolledBack = state === "RolledBack" && failedRevision === lastUpdate.revision ||
+      listMembers(world, app, step, version.step).some((other) =>
+        isRejected(world, other, version) && other.rejected!.step === pin?.step
+      );
+    return isRolledBack && !set.skippedSteps.has(step.number);
+  });
+}
 
 /** Whether the controller knows the pin, which has never expired. */
 export function isCertain(world: World, pin: StepPin): boolean {
@@ -111,7 +138,7 @@ export function recordPromotion(world: World, release: ReleaseModel): void {
   const listOwn = (version: Version): Step[] =>
     findSteps(world, release, app.has("upto") ? version.step : world.lastKnownStep + 1);
   for (const version of world.listVersions(app)) {
-    const content = describeContent(app, version);
+    const content = release.describeContent(version);
     const pins = listOwn(version).flatMap((step) => listPossiblePins(world, set, step)).filter(({ contents }) =>
       contents.has(content)
     );
@@ -136,7 +163,7 @@ export function recordPromotion(world: World, release: ReleaseModel): void {
 
 /** Returns the gate that the version has not passed for the Release, if there is one. */
 export function findDenial(release: ReleaseModel, version: Version): { gate: string; reason: string } | undefined {
-  const content = describeContent(release.app, version);
+  const content = release.describeContent(version);
   if (!release.app.has("set") || release.promoted.has(content)) return undefined;
   return release.denials.get(content) ??
     { gate: "bypass", reason: "the set has not updated the Release since it appeared" };

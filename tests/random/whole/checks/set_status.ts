@@ -8,7 +8,7 @@ import { findSteps, listMembers, listSteps, wasDisturbed } from "../model/steps.
 import { readState } from "../reporters.ts";
 import type { World } from "../world.ts";
 import { checkClaims } from "./claims.ts";
-import { findMissingEvidence, hasFailedCheck } from "./evidence.ts";
+import { findFirstStep, findMissingEvidence, hasFailedCheck } from "./evidence.ts";
 
 /** Checks a report that one of the versions has passed the steps with these numbers. */
 export function checkPassed(
@@ -24,14 +24,15 @@ export function checkPassed(
   if (versions.some(({ settings }) => settings.observeOnly)) return;
   if (world.listReleases(app).some(({ lastObservedStep }) => lastObservedStep >= since)) return;
   for (const step of listSteps(app).filter(({ number }) => numbers.includes(number))) {
-    const members = listMembers(world, app, step, since);
+    const first = Math.min(since, findFirstStep(world, app, versions, step));
+    const members = listMembers(world, app, step, first);
     if (members.every((release) => release.cluster === "c2" && app.hasLostCluster)) continue;
     // A mutated Release proves nothing for later clusters, but it can finish the last step.
     const isLast = listSteps(app).slice(step.number).every((later) =>
-      listMembers(world, app, later, since).length === 0
+      listMembers(world, app, later, first).length === 0
     );
     const isMutatedRun = (release: ReleaseModel): boolean =>
-      release.lastMutatedStep >= since && versions.some((version) => release.hasRun(version));
+      release.lastMutatedStep >= first && versions.some((version) => release.hasRun(version));
     if (
       isLast &&
       world.listReleases(app).some((release) =>
@@ -53,7 +54,7 @@ export function checkPassed(
 
 /** Checks a report that the check during the soak has failed for one of the versions. */
 function checkFailed(world: World, app: App, reporter: string, versions: readonly Version[]): void {
-  if (hasFailedCheck(world, app, Math.min(world.step, ...versions.map(({ step }) => step)))) return;
+  if (hasFailedCheck(world, app, findFirstStep(world, app, versions, listSteps(app)[0]!))) return;
   const message = `${reporter} reports that the check of ${app.name} has failed, but too few samples have failed`;
   world.report({ rule: `claim/${reporter}/checkFailed`, message });
 }

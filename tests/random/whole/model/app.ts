@@ -19,6 +19,7 @@ export const TRAITS = {
   orphan: "has the deletion policy Orphan",
   manual: "starts with manual sync",
   observe: "starts as observe-only",
+  scaled: "leaves the number of replicas to an autoscaler",
   correct: "corrects drift",
   remediate: "retries a failed rollout and then rolls it back",
   depends: "depends on the previous application",
@@ -56,6 +57,9 @@ export const TRAITS = {
   filed: "is a ReleaseSet whose item is a file",
   retain: "is a ReleaseSet that keeps unmatched Releases",
   guarded: "is a ReleaseSet whose every deletion needs an approval",
+  folders: "is a ReleaseSet with a folder for each cluster",
+  late: "is a ReleaseSet that starts without the second cluster",
+  settling: "is a ReleaseSet whose steps wait for their Pods by default, instead of having a soak period of one second",
   child: "is kept in Git and applied by the root Release",
   tenant: "is in another namespace and needs a Grant",
   annex: "has two more Releases, between which a commit can move an object",
@@ -101,10 +105,16 @@ export const SET_TRAITS = [
   "filed",
   "retain",
   "guarded",
+  "folders",
+  "late",
+  "settling",
 ] as const satisfies Trait[];
 
-/** The ways in which a revision can be wrong. `errors` is healthy but fails a check. The last three quote the Secret input. */
-export const DEFECTS = ["syntax", "image", "errors", "hook", "template", "label", "status"] as const;
+/**
+ * The ways in which a revision can be wrong. `crash` is ready for eight seconds at a time. `errors` is healthy but fails
+ * a check. The last three quote the Secret input.
+ */
+export const DEFECTS = ["syntax", "image", "crash", "errors", "hook", "template", "label", "status"] as const;
 export type Defect = typeof DEFECTS[number];
 
 /** The parts of a spec that a script can change. */
@@ -119,6 +129,10 @@ export interface Settings {
   isNarrowed?: boolean;
   /** A set whose first step names the second cluster, or has its `upTo` as a percentage. */
   isReordered?: boolean;
+  /** A set whose first step has another selector for the same clusters. */
+  isRespelled?: boolean;
+  /** The values with which the overrides of a set replace `option`, by cluster. */
+  overrides?: Readonly<Record<string, string>>;
 }
 
 /** An application's files. Each string is a unique token that reappears in the rendered objects. */
@@ -133,11 +147,20 @@ export interface Content {
   hasExtra: boolean;
   /** Whether the object of the annex is in its second Release. */
   isMoved?: boolean;
+  /** With `folders`, the defect of any of them. */
   defect?: Defect | undefined;
+  /** The values for each cluster, if a commit has changed the folder of only one. The hook is the same in all. */
+  folders?: Readonly<Record<string, Folder>> | undefined;
   /** The name of the application's directory. */
   directory: string;
   /** The spec of a child, which is part of the same commit. */
   settings?: Settings;
+}
+
+type Folder = Pick<Content, "own" | "defect">;
+
+export function getFolder({ own, defect, folders }: Content, cluster: string): Folder {
+  return folders?.[cluster] ?? { own, defect };
 }
 
 /** Changes that are not published yet. */
@@ -179,6 +202,8 @@ export class App {
       if (traits.has(trait)) others.forEach((other) => traits.delete(other));
     };
     if (SET_TRAITS.some((trait) => traits.has(trait))) traits.add("set");
+    exclude("folders", "item", "listed", "filed", "child", "sibling", "values", "chart", "oci", "follow");
+    exclude("child", "late");
     exclude("parallel", "approval", "staged", "implicit", "upto", "soak", "checked", "gated");
     exclude("checked", "upto", "follow");
     exclude("staged", "upto");
@@ -212,7 +237,7 @@ export class App {
       (!last.has("set") || this.has("set") && (last.has("three") || !this.has("three")));
     this.dependency = traits.has("depends") && mayDepend ? last : undefined;
     const value = { option: "v0", observeOnly: traits.has("observe"), isManual: traits.has("manual") };
-    this.settings = [{ value, step: 0 }];
+    this.settings = [{ value: { ...value, isNarrowed: traits.has("late") }, step: 0 }];
   }
 
   has(trait: Trait): boolean {
@@ -230,8 +255,8 @@ export class App {
 
   /** The steps of the script that changed which clusters the steps of its set select. */
   get layoutEdits(): number[] {
-    return this.settings.filter(({ value }, i) => !value.isReordered !== !this.settings[i - 1]?.value.isReordered)
-      .map(({ step }) => step);
+    const layouts = this.settings.map(({ value }) => [!value.isReordered, !value.isRespelled].join());
+    return this.settings.filter((_, i) => i > 0 && layouts[i] !== layouts[i - 1]).map(({ step }) => step);
   }
 
   get isInGit(): boolean {
@@ -271,11 +296,11 @@ export class App {
     return revision.step >= named.step && this.hasSameFiles(revision, named);
   }
 
-  /** Whether the application's own files are equal in both revisions. */
-  hasSameFiles(revision: Revision, other: Revision | undefined): boolean {
+  /** Whether the application's own files for the clusters are equal in both revisions. */
+  hasSameFiles(revision: Revision, other: Revision | undefined, clusters = this.clusters): boolean {
     const describe = ({ value }: Revision): string =>
       value.defect === "syntax" || value.defect === "template" ? value.defect : JSON.stringify([
-        value.own,
+        clusters.map((cluster) => getFolder(value, cluster).own),
         this.has("values") || (value.override ?? value.lib),
         value.hasExtra,
         value.directory,

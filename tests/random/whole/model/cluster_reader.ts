@@ -13,7 +13,7 @@ export const DEPLOYMENTS = {
   namespaced: true,
 };
 export const JOBS = { group: "batch", version: "v1", plural: "jobs", kind: "Job", namespaced: true };
-/** The value with which another client overwrites a field of the ConfigMap. */
+/** The value with which another client overwrites a field of the ConfigMap, or the tag of the image. */
 export const DRIFTED = "drifted";
 
 /** The fields that the oracle reads, of all kinds together. */
@@ -99,7 +99,8 @@ function describe(
   const isObserved = status.observedGeneration === metadata.generation;
   if (suffix === "config") {
     const fields = [data["own"], data["lib"], data["option"], data["setting"]].join(" ");
-    return { fields, isHealthy: true, details: { configPatch: data["hotfix"], isDrifted: data["own"] === DRIFTED } };
+    const details = { configPatch: data["hotfix"], isDrifted: data["own"] === DRIFTED, isEdited: "edited" in data };
+    return { fields, isHealthy: true, details };
   }
   // The suffix of a generated ConfigMap is its hash.
   if (metadata.name.includes("-input-")) return { fields: data["setting"], isHealthy: true, details: {} };
@@ -118,6 +119,7 @@ function describe(
   const counts = [status.replicas, status.updatedReplicas, status.availableReplicas];
   const isHealthy = isObserved && counts.every((count = 0) => count === spec.replicas);
   const details = {
+    isDrifted: main!.image === `web:${DRIFTED}`,
     replicas: spec.replicas,
     podAnnotations: JSON.stringify(annotations),
     imagePatch: side?.image === "side:v0" ? undefined : String(side?.image).replace("side:", ""),

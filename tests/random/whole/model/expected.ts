@@ -3,7 +3,7 @@
  * engine, no cache and no other code of Convoy.
  * @module
  */
-import type { App, Draft, Entry, Revision, Settings } from "./app.ts";
+import { type App, type Draft, type Entry, getFolder, type Revision, type Settings } from "./app.ts";
 
 /** The objects of an application by the suffix of their name, each reduced to the fields that its inputs determine. */
 export type Objects = Readonly<Record<string, string>>;
@@ -20,10 +20,14 @@ export interface Version {
   tag: string;
   /** The step from which all inputs existed. */
   step: number;
-  objects: Objects;
+  /** The objects for each cluster. */
+  renders: Readonly<Record<string, Objects>>;
   /** The image of the PreApply Job. */
   hook: string | undefined;
 }
+
+/** The tag of an image whose simulated containers exit eight seconds after each start. */
+export const CRASHING = "bad-crash-8s";
 
 /** Has characters that Go's JSON encoder escapes. */
 export function formatPassword(token: string): string {
@@ -64,14 +68,14 @@ function failsToRender({ value: { defect } }: Revision, { isRemoved }: Settings)
 }
 
 /** Returns the objects and the hook for the newest inputs with the draft on top, unless they fail to render. */
-export function renderDraft(app: App, draft?: Draft): Objects | undefined {
+export function renderDraft(app: App, draft?: Draft, cluster = app.clusters[0]!): Objects | undefined {
   const revision = { ...app.head, value: draft?.contents.get(app) ?? app.head.value };
   const settings = { value: revision.value.settings ?? app.currentSettings, step: 0 };
   if (failsToRender(revision, settings.value)) return undefined;
   const values = { value: draft?.values.get(app) ?? app.values.at(-1)!.value, step: 0 };
   const inputs = { configMap: app.configMap.at(-1)!, secret: app.secret.at(-1)!, values, tag: listTags(app).at(-1)! };
-  const { objects, hook } = render(app, revision, settings, inputs, true);
-  return { ...objects, ...hook && { migrate: hook } };
+  const { renders, hook } = render(app, revision, settings, inputs, true);
+  return { ...renders[cluster], ...hook && { migrate: hook } };
 }
 
 function render(
@@ -85,15 +89,22 @@ function render(
   const shared = app.has("values") ? inputs.values.value : override ?? lib;
   const password = formatPassword(inputs.secret.value);
   const followed = app.has("tagged") ? ` ${inputs.tag.value}` : "";
-  const objects: Record<string, string> = {
-    config: [own, shared, settings.option, setting ?? inputs.configMap.value].join(" "),
-    web: `web:${settings.imageTag ?? (defect === "image" ? "broken" : own)} ${own}${followed}`,
-  };
-  if (hasExtra) objects["extra"] = own;
-  if (app.has("unverified")) objects["lamp"] = own;
-  if (app.has("secret")) objects["secret"] = password;
-  // The cluster rejects the label, so this object is never as expected.
-  if (app.has("secret")) objects["widget"] = defect === "label" ? "rejected" : `${password} ${own}`;
+  function renderFor(cluster: string): Objects {
+    const { own, defect } = getFolder(revision.value, cluster);
+    const tag = defect === "image" ? "broken" : defect === "crash" ? CRASHING : own;
+    const objects: Record<string, string> = {
+      config: [own, shared, settings.overrides?.[cluster] ?? settings.option, setting ?? inputs.configMap.value].join(
+        " ",
+      ),
+      web: `web:${settings.imageTag ?? tag} ${own}${followed}`,
+    };
+    if (hasExtra) objects["extra"] = own;
+    if (app.has("unverified")) objects["lamp"] = own;
+    if (app.has("secret")) objects["secret"] = password;
+    // The cluster rejects the label, so this object is never as expected.
+    if (app.has("secret")) objects["widget"] = defect === "label" ? "rejected" : `${password} ${own}`;
+    return objects;
+  }
   const hasHook = app.has("hook") && !settings.isRemoved;
   return {
     revision,
@@ -102,14 +113,9 @@ function render(
     values: inputs.values.value,
     tag: inputs.tag.value,
     step: Math.max(revision.step, step, ...Object.values(inputs).map((input) => input.step)),
-    objects: settings.isRemoved ? {} : objects,
+    renders: Object.fromEntries(app.clusters.map((name) => [name, settings.isRemoved ? {} : renderFor(name)])),
     hook: hasHook ? `migrate:${defect === "hook" ? "broken" : own} ${own}${followed}` : undefined,
   };
-}
-
-/** Whether all objects of the version are among `objects`. */
-export function isContained(version: Version, objects: Objects): boolean {
-  return Object.entries(version.objects).every(([name, fields]) => objects[name] === fields);
 }
 
 export function formatObjects(objects: Objects): string {

@@ -1,7 +1,8 @@
 /** Builds the files and the specs of the applications. `expected.ts` states separately what they render to. @module */
 import { API_VERSION } from "../../../../shared/api/mod.ts";
 import type { KubeObject, Resource } from "../../../../shared/kube/client/mod.ts";
-import type { App, Content, Draft, Settings } from "./app.ts";
+import { type App, type Content, type Draft, getFolder, type Settings } from "./app.ts";
+import { CRASHING } from "./expected.ts";
 import { buildSetSpec } from "./set_spec.ts";
 
 export type Files = Record<string, string>;
@@ -39,19 +40,21 @@ export const WIDGET_DEFINITION = {
 const json = JSON.stringify;
 
 /** Returns a pod template. With the tag `broken`, a simulated cluster cannot pull it and a real one cannot schedule it. */
-function buildPod(app: App, name: string, own: string, isBroken: boolean, labels: object, spec: object = {}): object {
-  const containers = [{ name, image: `${name}:${isBroken ? "broken" : own}` }];
+function buildPod(app: App, name: string, own: string, tag: string, labels: object, spec: object = {}): object {
+  const containers = [{ name, image: `${name}:${tag}` }];
   // Mutations change only this container, so the other one still shows the revision.
   if (name === "web") containers.push({ name: "side", image: "side:v0" });
   if (app.has("tagged")) containers.push({ name: "agent", image: "agent:unselected" });
   return {
     metadata: { labels, annotations: { own } },
-    spec: { containers, ...spec, ...isBroken && { nodeSelector: { missing: "true" } } },
+    spec: { containers, ...spec, ...tag === "broken" && { nodeSelector: { missing: "true" } } },
   };
 }
 
 /** Returns the manifests, with each input written as the renderer's expression for it. */
-function buildManifests(app: App, { own, lib, hasExtra, defect }: Content): object[] {
+function buildManifests(app: App, content: Content, cluster: string): object[] {
+  const { lib, hasExtra } = content;
+  const { own, defect } = getFolder(content, cluster);
   const isChart = app.has("helm");
   const input = (name: string): string => isChart ? `{{ .Values.${name} }}` : `\${${name}}`;
   const object = (apiVersion: string, kind: string, suffix: string, fields: object, metadata: object = {}) => {
@@ -65,10 +68,17 @@ function buildManifests(app: App, { own, lib, hasExtra, defect }: Content): obje
     setting: app.has("configmap") || app.has("sibling") ? input("setting") : "v0",
   };
   const labels = { app: app.name };
-  const template = buildPod(app, "web", own, defect === "image", labels);
+  const template = buildPod(
+    app,
+    "web",
+    own,
+    defect === "image" ? "broken" : defect === "crash" ? CRASHING : own,
+    labels,
+  );
+  const replicas = !app.has("scaled") && { replicas: 1 };
   const manifests = [
     object("v1", "ConfigMap", "config", { data }),
-    object("apps/v1", "Deployment", "web", { spec: { replicas: 1, selector: { matchLabels: labels }, template } }),
+    object("apps/v1", "Deployment", "web", { spec: { ...replicas, selector: { matchLabels: labels }, template } }),
   ];
   if (hasExtra) {
     const annotations = {
@@ -79,7 +89,8 @@ function buildManifests(app: App, { own, lib, hasExtra, defect }: Content): obje
   }
   if (app.has("unverified")) manifests.push(object("demo.example/v1", "Widget", "lamp", { spec: { own } }));
   if (app.has("hook")) {
-    const spec = { template: buildPod(app, "migrate", own, defect === "hook", {}, { restartPolicy: "Never" }) };
+    const tag = defect === "hook" ? "broken" : content.own;
+    const spec = { template: buildPod(app, "migrate", content.own, tag, {}, { restartPolicy: "Never" }) };
     const annotations = { "convoy.kumodo.io/hook": "PreApply" };
     manifests.push(object("batch/v1", "Job", "migrate", { spec }, { annotations }));
   }
@@ -94,16 +105,21 @@ function buildManifests(app: App, { own, lib, hasExtra, defect }: Content): obje
   return manifests;
 }
 
-function getPath(app: App, { directory }: Content): string {
+function getPath(app: App, { directory }: Content, cluster: string): string {
+  if (app.has("folders")) return `apps/${directory}-${cluster}`;
   return app.has("item") ? `items/${app.name}/${directory}` : `apps/${directory}`;
 }
 
 /** Returns the files of an application, relative to the root of its source. */
 export function buildFiles(app: App, content: Content, chartVersion = "1.0.0"): Files {
+  return Object.assign({}, ...app.clusters.map((cluster) => buildFolder(app, content, chartVersion, cluster)));
+}
+
+function buildFolder(app: App, content: Content, chartVersion: string, cluster: string): Files {
   const { lib, override, defect } = content;
-  const manifests = buildManifests(app, content);
+  const manifests = buildManifests(app, content, cluster);
   const documents = defect === "syntax" ? "a: [" : manifests.map((manifest) => json(manifest)).join("\n---\n");
-  const path = app.has("chart") ? "" : `${getPath(app, content)}/`;
+  const path = app.has("chart") ? "" : `${getPath(app, content, cluster)}/`;
   const shared = `lib/${app.name}`;
   if (app.has("helm")) {
     return {
@@ -200,7 +216,9 @@ function buildRender(app: App, settings: Settings): object {
 export function buildOwner(app: App, settings: Settings): KubeObject {
   const { name, namespace, dependency } = app;
   const shared = app.has("tenant") && { namespace: "default" };
-  const path = app.has("item") ? "${{ item.path }}" : `apps/${name}`;
+  const path = app.has("item")
+    ? "${{ item.path }}"
+    : `apps/${name}` + (app.has("folders") ? "-${{ cluster.name }}" : "");
   const source = app.has("chart")
     ? { chart: { registry: SOURCE, name, version: "1.x" } }
     : app.has("oci")

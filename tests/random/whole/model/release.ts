@@ -1,6 +1,6 @@
 /** What users requested for one Release, and what its cluster has contained. @module */
 import type { App, Revision } from "./app.ts";
-import { isContained, type Objects, type Version } from "./expected.ts";
+import { formatObjects, type Objects, type Version } from "./expected.ts";
 
 /** The mutations that a Release can have together, each with the object that it patches. */
 export const PATCHES = { configPatch: "config", imagePatch: "web", envPatch: "web" } as const;
@@ -26,6 +26,12 @@ export interface Requests extends TemporaryRequests {
   suspended?: number | undefined;
   retired?: number | undefined;
   deleted?: number | undefined;
+  /** The deletion of a set's Release, which the set then recreates. */
+  dropped?: number | undefined;
+  /** A dependency on a missing Release that a user has added to a set's Release. */
+  blocked?: number | undefined;
+  /** A patch that a user has added to the render of a set's Release. */
+  edited?: number | undefined;
 }
 
 /** The application's objects on the cluster from a point in time, with the token of each mutation. */
@@ -35,8 +41,12 @@ export interface Snapshot extends Partial<Record<Patch, string | undefined>> {
   /** The objects as Convoy last wrote them. */
   objects: Objects;
   unhealthy: readonly string[];
-  /** Whether another client has since changed the ConfigMap. */
+  /** The objects that another client has since changed, and whether there are any. */
+  drifted: readonly string[];
   isDrifted: boolean;
+  /** Whether the objects have the patch that a user has added to the Release. */
+  isEdited?: boolean;
+  /** Any positive number that an autoscaler sets counts as 1. */
   replicas: number | undefined;
   /** The annotations of the pod template, which a restart changes. */
   podAnnotations: string | undefined;
@@ -60,6 +70,7 @@ const EMPTY: Snapshot = {
   at: -Infinity,
   objects: {},
   unhealthy: [],
+  drifted: [],
   isDrifted: false,
   replicas: undefined,
   podAnnotations: undefined,
@@ -91,14 +102,20 @@ export class ReleaseModel {
   /** The last step in which the Release was missing, retired or being deleted. */
   lastAbsentStep = -1;
   hasExisted = false;
+  /** Whether a user has ever deleted this Release of a set. */
+  wasDropped = false;
+  /** The step that wrote an override for the cluster while it was not in the set. */
+  joinOverrideStep = -1;
   /** The last step in which the Release was pinned. */
   lastPinnedStep = -1;
   /** The last step in which its step of a set was pinned. */
   lastStepPinnedStep = -1;
-  /** The last step in which the Release had a mutation. */
+  /** The last step in which the Release had a mutation, or a field that a user added to what its set writes. */
   lastMutatedStep = -1;
   /** The contents that had passed all gates of the Release's set at one of the set's updates of the Release. */
   readonly promoted = new Set<string>();
+  /** The contents with which its set has reported a success, and when it last did so. */
+  readonly passed = new Map<string, number>();
   /** The gate that each other content had not passed at the last update. */
   readonly denials = new Map<string, { gate: string; reason: string }>();
   /** The contents that a pin of its step has selected, and those whose pin overrides a freeze. */
@@ -148,9 +165,10 @@ export class ReleaseModel {
 
   /** Whether a request keeps the Release from following its source. */
   get isHeld(): boolean {
-    const { paused, suspended, retired, deleted, pin } = this.requests;
+    const { paused, suspended, retired, deleted, dropped, blocked, pin } = this.requests;
     const { observeOnly, isRemoved } = this.app.currentSettings;
-    return (paused ?? suspended ?? retired ?? deleted ?? pin) !== undefined || observeOnly || isRemoved === true ||
+    return (paused ?? suspended ?? retired ?? deleted ?? dropped ?? blocked ?? pin) !== undefined || observeOnly ||
+      isRemoved === true ||
       this.isUnmatched;
   }
 
@@ -177,10 +195,28 @@ export class ReleaseModel {
     return this.snapshots.slice(this.snapshots.findLastIndex(({ at }) => at < time));
   }
 
+  /** Returns the objects of the version for this cluster. */
+  render(version: Version): Objects {
+    return version.renders[this.cluster]!;
+  }
+
+  /** Whether all objects of the version are among `objects`. */
+  contains(version: Version, objects = this.live.objects): boolean {
+    return Object.entries(this.render(version)).every(([name, fields]) => objects[name] === fields);
+  }
+
+  /** Identifies what has to pass the steps. Versions with equal contents are interchangeable on this cluster. */
+  describeContent(version: Version): string {
+    const { hook, settings: { option, overrides, imageTag, isRemoved } } = version;
+    return this.app.has("follow") && !isRemoved
+      ? `${this.cluster} ${overrides?.[this.cluster] ?? option} ${imageTag}`
+      : `${this.cluster} ${formatObjects(this.render(version))} ${hook}`;
+  }
+
   /** Whether all objects of the version have ever been on the cluster and healthy together. */
   hasRun(version: Version): boolean {
     return this.snapshots.some(({ objects, unhealthy }) =>
-      isContained(version, objects) && !unhealthy.some((name) => name in version.objects)
+      this.contains(version, objects) && !unhealthy.some((name) => name in this.render(version))
     );
   }
 }

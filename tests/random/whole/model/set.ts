@@ -2,7 +2,8 @@
 import type { ReleaseSet } from "../../../../shared/api/mod.ts";
 import type { World } from "../world.ts";
 import type { App, Revision } from "./app.ts";
-import { formatObjects, type Version } from "./expected.ts";
+import type { Version } from "./expected.ts";
+import { listMembers, listSteps } from "./steps.ts";
 
 export interface StepPin {
   /** The number of the set's step. */
@@ -28,13 +29,6 @@ export interface Sample {
   isWarmUp?: boolean;
 }
 
-/** Identifies what has to pass the steps. Versions with equal contents are interchangeable. */
-export function describeContent(app: App, { objects, hook, settings }: Version): string {
-  return app.has("follow") && !settings.isRemoved
-    ? `${settings.option} ${settings.imageTag}`
-    : `${formatObjects(objects)} ${hook}`;
-}
-
 export class SetModel {
   /** All pins that the set has had. */
   readonly pins = new Map<string, StepPin>();
@@ -56,9 +50,26 @@ export class SetModel {
 
   constructor(private readonly world: World, readonly app: App) {}
 
+  /** Whether each step has always had one and the same cluster, so that both have the same history. */
+  get isUniform(): boolean {
+    const { app, world } = this;
+    const steps = listSteps(app);
+    return !app.hasLostCluster && steps.length === app.clusters.length &&
+      steps.every((step) => listMembers(world, app, step, 0).length === 1);
+  }
+
   /** @param kind `approval`, `skip`, or the name of a waived check */
   permits(kind: string, step: number, content: string): boolean {
     return this.#permissions.has(`${kind} ${step} ${content}`);
+  }
+
+  /** Whether the permission covers what the version means for any cluster. */
+  permitsAny(kind: string, step: number, version: Version): boolean {
+    return this.#listContents(version).some((content) => this.permits(kind, step, content));
+  }
+
+  #listContents(version: Version): string[] {
+    return this.world.listReleases(this.app).map((release) => release.describeContent(version));
   }
 
   /** Returns true only for the first call with these arguments. */
@@ -107,7 +118,7 @@ export class SetModel {
     this.pausedStep = spec.suspend ? this.pausedStep ?? step : undefined;
     const { step: last, steps = [], skips = [] } = spec.approvals ?? {};
     const listContents = (id: string): string[] =>
-      this.listVersions(id).map((version) => describeContent(this.app, version));
+      this.listVersions(id).flatMap((version) => this.#listContents(version));
     const permit = (kind: string, entry: { step: number; revision: string }): void =>
       listContents(entry.revision).forEach((content) => this.#permissions.add(`${kind} ${entry.step} ${content}`));
     for (const entry of [...steps, ...last ? [last] : []]) permit("approval", entry);
@@ -119,11 +130,18 @@ export class SetModel {
       const id = JSON.stringify(pin);
       if (before.includes(id)) return id;
       permit("approval", pin);
+      // A rollback gives each cluster its own earlier content.
+      const earlier = pin.rollbackTo === undefined
+        ? []
+        : this.world.listReleases(this.app).flatMap((release) =>
+          this.world.listVersions(this.app).filter((version) => release.hasRun(version))
+            .map((version) => release.describeContent(version))
+        );
       this.pins.set(id, {
         number: pin.step,
         step,
         lastStep: step,
-        contents: new Set(listContents(pin.revision)),
+        contents: new Set([...listContents(pin.revision), ...this.isUniform ? [] : earlier]),
         expiresAt: pin.expiresAt ? Date.parse(pin.expiresAt) : Infinity,
         overridesFreeze: pin.overrideFreeze === true,
       });

@@ -40,17 +40,22 @@ function buildCheck(app: App, name: "errors" | "open", { namespace }: Names): ob
   };
 }
 
-function buildSelection(app: App, { isReordered }: Settings, { number, stage }: Step): object {
-  if (app.has("upto")) return number === 1 ? { upTo: isReordered ? "30%" : 1 } : {};
-  if (number === 1 && isReordered) return { clusters: { names: ["c2"] } };
-  return stage ? { clusters: { selector: { matchLabels: { stage } } } } : {};
+function buildSelection(app: App, { isReordered, isRespelled }: Settings, { number, stage }: Step): object {
+  const all = number === 1 && isRespelled && { matchExpressions: [{ key: "id", operator: "Exists" }] };
+  if (app.has("upto")) {
+    return number === 1 ? { upTo: isReordered ? "30%" : 1, ...all && { clusters: { selector: all } } } : {};
+  }
+  if (number === 1 && isReordered) {
+    return { clusters: all ? { selector: { matchLabels: { id: "c2" } } } : { names: ["c2"] } };
+  }
+  return stage ? { clusters: { selector: { matchLabels: { stage }, ...all } } } : {};
 }
 
 function buildStrategy(app: App, settings: Settings, names: Names): object {
   const steps = listSteps(app).filter(({ stage }) => stage || !app.has("implicit")).map((step) => ({
     ...app.has("labeled") && { name: step.stage ?? "rest" },
     ...buildSelection(app, settings, step),
-    ...step.hasSoak && { soak: `${SOAK_MS / 1000}s` },
+    ...!step.awaitsPods && { soak: `${step.hasSoak ? SOAK_MS / 1000 : 1}s` },
     ...step.needsApproval && { approval: "Required" },
     ...step.check && { checks: [buildCheck(app, step.check, names)] },
   }));
@@ -83,7 +88,7 @@ function buildItems(app: App, { source }: Names): object {
   };
 }
 
-function buildOverrides(app: App, { option, isRemoved }: Settings): object[] {
+function buildOverrides(app: App, { option, isRemoved, overrides = {} }: Settings): object[] {
   const configMap = { name: `${app.name}-input`, ...app.has("helm") && { as: "HelmValues", label: "stage" } };
   const items = app.has("item") && { items: [app.name, `${app.name}x`] };
   const variables = [
@@ -93,6 +98,10 @@ function buildOverrides(app: App, { option, isRemoved }: Settings): object[] {
   return [
     ...app.has("vars") ? variables : [],
     ...app.has("mapped") ? [{ configMap }, { configMap: { name: "missing", optional: true } }] : [],
+    ...Object.entries(overrides).map(([cluster, option]) => ({
+      clusters: { names: [cluster] },
+      spec: { render: app.has("helm") ? { helm: { values: { option } } } : { substitute: { variables: { option } } } },
+    })),
     ...isRemoved ? [{ spec: { allowEmpty: true, source: { git: { path: "typo" } } } }] : [],
   ];
 }

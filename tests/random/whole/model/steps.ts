@@ -4,6 +4,8 @@ import type { App } from "./app.ts";
 import type { ReleaseModel } from "./release.ts";
 
 export const SOAK_MS = 30_000;
+/** The time for which Pods must stay up in a step without `soak`. */
+export const POD_SETTLE_MS = 30_000;
 export const CHECK_INTERVAL_MS = 5_000;
 /** The `delay` of a check, and the shorter time for which a new version has errors. */
 export const WARM_UP = { delayMs: 10_000, errorsMs: 7_000 };
@@ -19,6 +21,8 @@ export interface Step {
   /** The label of its clusters. The last step has none, and takes the remaining clusters. */
   stage: string | undefined;
   hasSoak: boolean;
+  /** Whether it has no `soak`. A step with neither this nor `hasSoak` soaks for one second. */
+  awaitsPods: boolean;
   needsApproval: boolean;
   /** The name of its check: `errors` runs during the soak, and `open` before the step. */
   check: "errors" | "open" | undefined;
@@ -32,6 +36,7 @@ export function listSteps(app: App): Step[] {
     number: index + 1,
     stage,
     hasSoak: index === 0 && app.has("soak"),
+    awaitsPods: app.has("parallel") || index > gated || app.has("settling") && !(index === 0 && app.has("soak")),
     needsApproval: index === gated && app.has("approval"),
     check: index === 0 && app.has("checked") ? "errors" : index === gated && app.has("gated") ? "open" : undefined,
   }));
@@ -47,7 +52,7 @@ export function wasDisturbed(world: World, release: ReleaseModel, since: number)
   const { lastHeldStep, lastAbsentStep, lastObservedStep, lastMutatedStep } = release;
   const steps = [lastHeldStep, lastObservedStep, lastMutatedStep, world.lastFaultStep];
   // Every Release is missing at the start.
-  return Math.max(...steps) >= since || lastAbsentStep >= since && release.app.hasLostCluster;
+  return Math.max(...steps) >= since || lastAbsentStep >= since && (release.app.hasLostCluster || release.wasDropped);
 }
 
 /** Returns the steps to which the Release may have belonged at any time from the start of the script's step. */
