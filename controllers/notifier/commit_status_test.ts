@@ -142,6 +142,17 @@ Deno.test("a commit is pending until a ReleaseSet has created and updated the Re
   await expectStatuses(h, "github", "2 success");
 });
 
+Deno.test("a commit is pending while a Cluster that a ReleaseSet lists by name does not exist", async () => {
+  await using h = await NotifierHarness.start();
+  await addSet(h, "web", { clusters: { names: ["canary", "prdo"] } });
+  await fetchCommit(h, "2");
+  await addMember(h, "web", "canary");
+  await addNotification(h, "GitHub");
+  await expectStatuses(h, "github", "2 pending");
+  await addSet(h, "web", { clusters: { names: ["canary"] } });
+  await expectStatuses(h, "github", "2 success");
+});
+
 Deno.test("neither a second item nor an unmatched Release stands in for a Release of a later step", async () => {
   await using h = await NotifierHarness.start();
   await addSet(h, "web", { items: { list: [{ name: "a" }, { name: "b" }] } });

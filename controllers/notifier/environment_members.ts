@@ -1,13 +1,8 @@
 /** Lists the Releases that each pull request needs. @module */
 import type { GitRepository, Notification, PullRequestsStatus, ReleaseSet } from "../../shared/api/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
-import {
-  nameItems,
-  type ResolvedReleaseSet,
-  selectPullRequests,
-  toPullRequestItems,
-} from "../common/release_set/mod.ts";
-import { listSelectedReleases, type MemberInputs, outlineSet } from "./set_outline.ts";
+import { ResolutionCache, resolveSet } from "../common/release_set/mod.ts";
+import { maySelect, type MemberInputs, outlineSet } from "./set_outline.ts";
 
 export interface EnvironmentMember {
   /** The number of the pull request. */
@@ -17,27 +12,31 @@ export interface EnvironmentMember {
   cluster?: string;
 }
 
-/** The resolved sets of each listing, by UID and generation. */
-const cache = new WeakMap<PullRequestsStatus, Map<string, ResolvedReleaseSet>>();
+/** For each listing, by the UID of the set. */
+const caches = new WeakMap<PullRequestsStatus, Map<string, ResolutionCache>>();
 
 /** Returns the desired Releases that the Notification selects, whether or not they exist. */
-export function listEnvironmentMembers(
+export async function listEnvironmentMembers(
   inputs: MemberInputs,
   notification: Notification,
   repository: GitRepository,
   listing: PullRequestsStatus,
-): EnvironmentMember[] {
+): Promise<EnvironmentMember[]> {
   const sets = inputs.listSets(notification.metadata.namespace!).filter((set) => deploysPullRequests(set, repository));
-  return sets.flatMap((set) => {
-    const resolved = resolveMetadata(set, repository, listing);
-    const desired = listSelectedReleases(inputs, notification, resolved);
-    if (!desired) return resolved.items!.map(({ head }) => ({ number: head!.number, set }));
+  const view = { ...inputs.hub, repositories: { get: () => repository }, pullRequests: listing };
+  const source = { git: { repository: repository.metadata.name } };
+  const members = sets.map(async (set): Promise<EnvironmentMember[]> => {
+    const result = await resolveSet(view, outlineSet(set, () => ({ source })), { cache: getCache(set, listing) });
+    if ("error" in result) return listing.items.map(({ number }) => ({ number, set }));
+    const { resolved, desired } = result;
+    if (typeof desired === "string") return resolved.items!.map(({ head }) => ({ number: head!.number, set }));
     const itemsByName = Map.groupBy(resolved.items!, ({ name }) => name);
-    return desired.flatMap(({ cluster, item, content }) =>
+    return desired.filter((release) => maySelect(notification, set, release)).flatMap(({ cluster, item, content }) =>
       ("digest" in content ? [content] : itemsByName.get(item!)!)
         .map(({ head }) => ({ number: head!.number, set, cluster: cluster.metadata.name }))
     );
   });
+  return (await Promise.all(members)).flat();
 }
 
 function deploysPullRequests({ metadata, spec }: ReleaseSet, source: GitRepository): boolean {
@@ -46,13 +45,8 @@ function deploysPullRequests({ metadata, spec }: ReleaseSet, source: GitReposito
   return `${namespace}/${repository}` === keyOf(source);
 }
 
-function resolveMetadata(set: ReleaseSet, repository: GitRepository, listing: PullRequestsStatus): ResolvedReleaseSet {
-  const key = `${set.metadata.uid}/${set.metadata.generation}`;
-  const known = cache.get(listing) ?? new Map<string, ResolvedReleaseSet>();
-  if (!known.has(key)) {
-    const items = nameItems(set.spec.items!, toPullRequestItems(selectPullRequests(set, repository, listing)));
-    const source = { git: { repository: repository.metadata.name } };
-    cache.set(listing, known.set(key, outlineSet(set, items, () => ({ source }))));
-  }
-  return known.get(key)!;
+function getCache({ metadata: { uid = "" } }: ReleaseSet, listing: PullRequestsStatus): ResolutionCache {
+  const known = caches.get(listing) ?? new Map<string, ResolutionCache>();
+  if (!known.has(uid)) caches.set(listing, known.set(uid, new ResolutionCache()));
+  return known.get(uid)!;
 }

@@ -1,30 +1,18 @@
 /** Finds the ReleaseSets that have yet to create a Release for the commits of a GitRepository. @module */
-import type { GitRepository, Notification, Release, ReleaseSet } from "../../shared/api/mod.ts";
+import type { Cluster, GitRepository, Notification, Release, ReleaseSet } from "../../shared/api/mod.ts";
 import { hasExpression } from "../../shared/api/releaseset/mod.ts";
 import { isCurrent } from "../../shared/api/state/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
-import type { Informer } from "../../shared/kube/client/mod.ts";
-import type { ArtifactStore } from "../../shared/render/artifact/mod.ts";
 import { releaseName } from "../common/mod.ts";
-import { type DesiredRelease, ItemLister, type ResolvedReleaseSet } from "../common/release_set/mod.ts";
-import { listSelectedReleases, maySelectSet, type MemberInputs, outlineSet } from "./set_outline.ts";
-
-export interface SetInputs extends MemberInputs {
-  artifacts: Pick<ArtifactStore, "files">;
-  repositories: Informer<GitRepository>;
-}
-
-interface CachedSet {
-  items: ItemLister;
-  outline?: ResolvedReleaseSet;
-}
+import { type DesiredRelease, ResolutionCache, resolveSet } from "../common/release_set/mod.ts";
+import { maySelect, maySelectSet, type MemberInputs, outlineSet } from "./set_outline.ts";
 
 /** Serves one Notification. */
 export class IncompleteSetFinder {
   /** By UID. */
-  #cache = new Map<string, CachedSet>();
+  #cache = new Map<string, ResolutionCache>();
 
-  constructor(private readonly inputs: SetInputs) {}
+  constructor(private readonly inputs: MemberInputs) {}
 
   /**
    * Returns the sets that lack a selected Release of the repository, or whose Releases are unknown.
@@ -40,34 +28,33 @@ export class IncompleteSetFinder {
     this.#cache = new Map();
     for (const set of this.inputs.listSets(notification.metadata.namespace!)) {
       if (set.metadata.deletionTimestamp || set.spec.items?.pullRequests || !mayUse(set, repository)) continue;
-      const cached = previous.get(set.metadata.uid!) ?? { items: new ItemLister() };
+      const cached = previous.get(set.metadata.uid!) ?? new ResolutionCache();
       this.#cache.set(set.metadata.uid!, cached);
-      const outline = await this.#resolve(set, cached, repository);
-      const desired = outline && listSelectedReleases(this.inputs, notification, outline);
-      const isMissing = (release: DesiredRelease): boolean => lacksRelease(set, release, repository, existing);
+      const desired = await this.#listDesired(set, cached, repository);
+      const isMissing = (release: DesiredRelease): boolean =>
+        maySelect(notification, set, release) && lacksRelease(set, release, repository, existing);
       if (desired ? desired.some(isMissing) : maySelectSet(notification, set)) incomplete.push(set);
     }
     return incomplete;
   }
 
-  /** Returns undefined if the items are unknown. */
-  async #resolve(
+  /** Returns undefined if the Releases are unknown. */
+  async #listDesired(
     set: ReleaseSet,
-    cached: CachedSet,
+    cache: ResolutionCache,
     repository: GitRepository,
-  ): Promise<ResolvedReleaseSet | undefined> {
-    const listing = await cached.items.list(this.inputs, set);
-    if ("error" in listing) return undefined;
+  ): Promise<DesiredRelease[] | undefined> {
+    const result = await resolveSet(this.inputs.hub, outlineSet(set, pickSource), { cache });
+    if ("error" in result) return undefined;
+    const { resolved, listing, selected, desired } = result;
     const from = set.spec.items?.git;
     const hasMoved = from && isNamed(repository, from.namespace ?? set.metadata.namespace, from.repository) &&
       listing.revision !== repository.status?.artifact?.revision;
-    if (hasMoved) return undefined;
-    if (
-      cached.outline?.set.metadata.generation !== set.metadata.generation || cached.outline?.items !== listing.items
-    ) {
-      cached.outline = outlineSet(set, listing.items, pickSource);
-    }
-    return cached.outline;
+    if (hasMoved || typeof desired === "string") return undefined;
+    // The set waits for a Cluster that it lists by name, so the commit has not reached all of its Releases.
+    const missing = new Set(set.spec.clusters.names).difference(new Set(selected.map(({ metadata }) => metadata.name)));
+    const awaited = [...missing].flatMap((name) => resolved.resolveCluster({ metadata: { name } } as Cluster).releases);
+    return [...desired, ...awaited];
   }
 }
 

@@ -48,11 +48,11 @@ export function getPostKey({ number, type }: Pick<PullRequestPost, "number" | "t
 }
 
 /** @throws NotificationFailure (SourceNotReady) */
-export function planPosts(
+export async function planPosts(
   inputs: PullRequestInputs,
   notification: Notification,
   selected: readonly Release[],
-): PostPlan {
+): Promise<PostPlan> {
   const repository = getFollowedRepository(inputs, notification);
   const listing = getPullRequests(repository);
   const target = getTargetDigest(notification);
@@ -62,7 +62,7 @@ export function planPosts(
 
   const records = new Map(posts.map((post) => [getPostKey(post), post]));
   const desired = listing && !mismatch
-    ? listDesired(inputs, notification, { repository, listing, records, selected })
+    ? await listDesired(inputs, notification, { repository, listing, records, selected })
     : [];
   const commits = new Map(desired.map(({ post }) => [getPostKey(post), post.sha]));
   // A pending status gets a final state before it is forgotten. A comment is rewritten for the next commit instead.
@@ -115,13 +115,17 @@ interface Observed {
   selected: readonly Release[];
 }
 
-function listDesired(inputs: PullRequestInputs, notification: Notification, observed: Observed): PostUpdate[] {
+async function listDesired(
+  inputs: PullRequestInputs,
+  notification: Notification,
+  observed: Observed,
+): Promise<PostUpdate[]> {
   const { repository, listing, records, selected } = observed;
   const settings = notification.spec.commitStatus!.plans;
   const target = getTargetDigest(notification);
   const plans = inputs.listPlans(keyOf(repository));
   const members = Map.groupBy(
-    listEnvironmentMembers(inputs, notification, repository, listing),
+    await listEnvironmentMembers(inputs, notification, repository, listing),
     ({ number }) => number,
   );
   const environments = Map.groupBy(selected, (release) => {

@@ -21,7 +21,7 @@ import { formatCount } from "../../shared/base/format/mod.ts";
 import { type CommitUpdate, planCommitStatus } from "./commit_state.ts";
 import { deliver, type Delivery } from "./deliver.ts";
 import { NotificationFailure } from "./failure.ts";
-import { IncompleteSetFinder, type SetInputs } from "./incomplete_sets.ts";
+import { IncompleteSetFinder } from "./incomplete_sets.ts";
 import { MAX_RETRY_MS, type Outcome, recordOutcome, reportPostProblem, setReady } from "./outcome.ts";
 import { planPosts, type PostUpdate, type PullRequestInputs } from "./pull_request_state.ts";
 import { isSelected } from "./selection.ts";
@@ -31,8 +31,7 @@ import { findTransitions, groupTransitions, MAX_RELEASES } from "./transitions.t
 const MAX_GROUP_WAITS = 10;
 const CACHE_POLL_MS = 1_000;
 
-export interface NotifierInputs extends PullRequestInputs, SetInputs {
-  repositories: SetInputs["repositories"];
+export interface NotifierInputs extends PullRequestInputs {
   notifications: Informer<Notification>;
   hosts: HostAllowlist;
   listReleases(namespace: string): Release[];
@@ -119,7 +118,7 @@ export class NotificationReconciler {
             all,
             entry.sets.find.bind(entry.sets, notification),
           );
-          const { posts, updates, problem } = planPosts(this.inputs, notification, selected);
+          const { posts, updates, problem } = await planPosts(this.inputs, notification, selected);
           if (posts.length > 0) status.pullRequests = posts;
           else delete status.pullRequests;
           reportPostProblem(status, problem, now);

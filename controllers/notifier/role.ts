@@ -23,6 +23,7 @@ import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/
 import type { Enqueue } from "../../shared/kube/controller/mod.ts";
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
 import { exportConditions, getAllowedHosts, runRoleController, setLabel } from "../common/mod.ts";
+import { viewHub } from "../common/release_set/mod.ts";
 import { NotificationReconciler } from "./reconcile.ts";
 
 const BY_NAMESPACE = "notifier-by-namespace";
@@ -58,9 +59,10 @@ async function run(ctx: RoleContext): Promise<void> {
     return source ? [`${source.namespace ?? metadata.namespace}/${source.name}`] : [];
   });
 
+  const listGrants = createGrantLister(grants);
   let queue: Enqueue | undefined;
   const reconciler = new NotificationReconciler(ctx, {
-    artifacts: ctx.artifacts,
+    hub: { ...viewHub({ ...ctx, repositories, listGrants }), listClusters: () => [...clusters.list()] },
     notifications,
     repositories,
     findSet: ({ metadata: { namespace, labels } }) =>
@@ -72,10 +74,9 @@ async function run(ctx: RoleContext): Promise<void> {
     },
     heartbeats,
     hosts: getAllowedHosts(ctx.options),
-    listGrants: createGrantLister(grants),
+    listGrants,
     listReleases: (namespace) => releases.byIndex(BY_NAMESPACE, namespace),
     listSets: (namespace) => sets.byIndex(BY_NAMESPACE, namespace),
-    listClusters: () => [...clusters.list()],
     listPlans: (key) => plans.byIndex(BY_SOURCE, key),
     isCacheLost: () => watched.some(({ isLost }) => isLost),
     enqueue: (key) => queue?.add(key),

@@ -1,55 +1,35 @@
 /** Predicts the names and labels of a ReleaseSet's Releases from its spec, because its status may be behind. @module */
-import {
-  type Cluster,
-  type GrantLister,
-  matchesLabels,
-  type Notification,
-  RELEASE_SET,
-  type ReleaseSet,
-  SET_ITEM,
-} from "../../shared/api/mod.ts";
+import { matchesLabels, type Notification, RELEASE_SET, type ReleaseSet, SET_ITEM } from "../../shared/api/mod.ts";
 import { hasExpression } from "../../shared/api/releaseset/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { releaseName, setLabel } from "../common/mod.ts";
-import { type DesiredRelease, type Item, mayUseCluster, ResolvedReleaseSet } from "../common/release_set/mod.ts";
+import { type DesiredRelease, type HubView } from "../common/release_set/mod.ts";
 import { isSelected } from "./selection.ts";
 
 export interface MemberInputs {
   listSets(namespace: string): ReleaseSet[];
-  listClusters(): Cluster[];
-  listGrants: GrantLister;
+  hub: HubView;
 }
 
 /**
- * Resolves a set without its ConfigMaps, which do not affect names and labels.
+ * Returns the set without its ConfigMaps, which do not affect names and labels.
  * @param reduce returns the part of the template's or an override's spec that the caller needs
  */
-export function outlineSet(
-  set: ReleaseSet,
-  items: readonly Item[] | undefined,
-  reduce: (spec: JsonObject) => JsonObject,
-): ResolvedReleaseSet {
+export function outlineSet(set: ReleaseSet, reduce: (spec: JsonObject) => JsonObject): ReleaseSet {
   const template = { ...set.spec.template, spec: reduce(set.spec.template.spec as unknown as JsonObject) };
   const overrides = set.spec.overrides?.map(({ spec, configMap: _configMap, ...override }) =>
     spec ? { ...override, spec: reduce(spec as JsonObject) } : override
   );
   const spec = { ...set.spec, template, overrides } as unknown as ReleaseSet["spec"];
-  return new ResolvedReleaseSet({ ...set, spec }, new Map(), items);
+  return { ...set, spec };
 }
 
-/** Returns the desired Releases that the Notification may select, or undefined if the set exceeds a limit. */
-export function listSelectedReleases(
-  inputs: MemberInputs,
+/** Whether the Notification may select a desired Release. A label that cannot be expanded may match any selector. */
+export function maySelect(
   notification: Notification,
-  outline: ResolvedReleaseSet,
-): DesiredRelease[] | undefined {
-  const { set } = outline;
-  const desired = outline.resolve(inputs.listClusters().filter((c) => mayUseCluster(inputs.listGrants, set, c)));
-  return typeof desired === "string" ? undefined : desired.filter((release) => maySelect(notification, set, release));
-}
-
-/** A label that cannot be expanded may match any selector. */
-function maySelect(notification: Notification, set: ReleaseSet, { cluster, item, content }: DesiredRelease): boolean {
+  set: ReleaseSet,
+  { cluster, item, content }: DesiredRelease,
+): boolean {
   const own = "digest" in content ? content.labels : set.spec.template.metadata?.labels ?? {};
   if (notification.spec.releases?.selector && Object.values(own).some(hasExpression)) return true;
   const name = releaseName(set.metadata.name, cluster.metadata.name, item);

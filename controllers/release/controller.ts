@@ -71,17 +71,18 @@ export const releaseRole: Role = {
     const { clock, logger } = ctx;
     const references = new ReferenceWatches({ clock, logger });
     const sops = new SopsProgram({ allowlist: ctx.options.credentialPlugins, clock, logger });
+    const listGrants = createGrantLister(informers.grants);
     const deps: ReconcilerDeps = {
       ...ctx,
       ...informers,
       writer,
-      listGrants: createGrantLister(informers.grants),
+      listGrants,
       foreign: ctx.shard && new ForeignReleases(ctx, informers.releases, ctx.shard),
       peers: new PeerReleases({
         ...informers,
         writeCache: writer.writeCache,
         sources: informers,
-        sets: new SetOrder({ ...informers, client: ctx.client, sets }),
+        sets: new SetOrder({ ...ctx, ...informers, listGrants, sets }),
       }),
       references,
       referenceOwners: new ReferenceOwners(ctx.client, clock),

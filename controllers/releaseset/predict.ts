@@ -5,7 +5,6 @@ import { describeStep, findReleaseStep, listActivePins } from "../../shared/api/
 import type { ParentDeps } from "../common/parent/mod.ts";
 import type { PreviewedMember, PreviewedSet, SetPreviewInput } from "../common/plan/mod.ts";
 import { describeUnconfirmed, hasEnded } from "./environments/removal.ts";
-import { mayUseCluster } from "../common/release_set/mod.ts";
 import { releaseName } from "./names.ts";
 import { type ObservedMember, observeMembers } from "./observe/members.ts";
 import { describeParentLimit } from "./removal/parent_limit.ts";
@@ -20,12 +19,7 @@ interface Membership {
 }
 
 export async function previewSet(deps: ParentDeps, input: SetPreviewInput): Promise<PreviewedSet | string> {
-  const { resolved, resolved: { set }, clusters, listGrants, releases, now } = input;
-  const selected = [...clusters.values()].filter((cluster) =>
-    mayUseCluster(listGrants, set, cluster) && !cluster.metadata.deletionTimestamp &&
-    selectsCluster(set.spec.clusters, cluster)
-  );
-  const desired = resolved.resolve(selected);
+  const { resolved, resolved: { set }, selected, desired, clusters, listGrants, releases, now } = input;
   if (typeof desired === "string") return desired;
   const { members, unmatched } = observeMembers({
     set,

@@ -2,11 +2,10 @@
 import type { Cluster, GrantLister, Release } from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import type { ParentDeps } from "../parent/mod.ts";
-import type { PullRequestSelection, ResolvedReleaseSet } from "../release_set/mod.ts";
+import type { PullRequestSelection, SetResolution } from "../release_set/mod.ts";
 
 /** A set and the objects around it, on one side of a change. */
-export interface SetPreviewInput {
-  resolved: ResolvedReleaseSet;
+export interface SetPreviewInput extends SetResolution {
   pullRequests: PullRequestSelection | undefined;
   /** All Clusters, by `namespace/name`. */
   clusters: ReadonlyMap<string, Cluster>;

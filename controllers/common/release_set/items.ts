@@ -1,21 +1,15 @@
 /** Lists the items of a ReleaseSet: the entries of a list, or the directories, files or pull requests of a Git repository. @module */
 import { posix } from "node:path";
 import { decodeText, describeReadError } from "../../../shared/base/text/mod.ts";
-import {
-  getItemsRepository,
-  GIT_REPOSITORIES,
-  type GitRepository,
-  type GrantLister,
-  type ReleaseSet,
-} from "../../../shared/api/mod.ts";
+import { getItemsRepository, GIT_REPOSITORIES, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
 import { Expander, ExpressionError } from "../../../shared/api/releaseset/mod.ts";
 import { compilePathPatterns, GlobError } from "../../../shared/base/globs/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { parseYaml } from "../../../shared/base/yaml/mod.ts";
-import type { Informer } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
-import { ArtifactError, type ArtifactFile, type ArtifactStore } from "../../../shared/render/artifact/mod.ts";
+import { ArtifactError, type ArtifactFile } from "../../../shared/render/artifact/mod.ts";
+import type { HubView } from "./hub_view.ts";
 import {
   type PullRequestItem,
   type PullRequestSelection,
@@ -56,19 +50,13 @@ export type ItemListing = { error: string } | {
   pullRequests?: PullRequestSelection;
 };
 
-interface ItemDeps {
-  artifacts: Pick<ArtifactStore, "files">;
-  repositories: Informer<GitRepository>;
-  listGrants: GrantLister;
-}
-
 class ListingError extends Error {}
 
 /** Lists the items of one set. The same array is returned until the spec or the artifact changes. */
 export class ItemLister {
   #cached: { key: string; items: Item[] } | undefined;
 
-  async list({ artifacts, repositories, listGrants }: ItemDeps, set: ReleaseSet): Promise<ItemListing> {
+  async list(view: HubView, set: ReleaseSet): Promise<ItemListing> {
     const { items: spec } = set.spec;
     const { generation, namespace = "" } = set.metadata;
     if (!spec) return {};
@@ -89,10 +77,10 @@ export class ItemLister {
     if (!from) return await load("", () => Promise.resolve(list.map((value) => ({ value: value as JsonObject }))));
 
     const ref = { resource: GIT_REPOSITORIES, namespace: from.namespace ?? namespace, name: from.repository };
-    const source = findUsableSource(listGrants, set, repositories, ref);
+    const source = findUsableSource(view.listSourceGrants ?? view.listGrants, set, view.repositories, ref);
     if (typeof source === "string") return { error: `Cannot list spec.items: ${source}` };
     if (!git) {
-      const listing = readListing(source);
+      const listing = view.pullRequests ?? readListing(source);
       if (typeof listing === "string") return { error: listing };
       const pullRequests = selectPullRequests(set, source, listing);
       const found = toPullRequestItems(pullRequests);
@@ -107,7 +95,7 @@ export class ItemLister {
     }
     const listing = await load(
       artifact.digest,
-      async () => await readGitItems(git, await artifacts.files(artifact, ".")),
+      async () => await readGitItems(git, await view.artifacts.files(artifact, ".")),
     );
     const isFetched = source.spec.suspend || isCurrent(ready, source);
     return { ...listing, revision: artifact.revision, isOutdated: ready?.status !== "True" || !isFetched };

@@ -21,10 +21,10 @@ import {
 import { selectsCluster } from "../../../shared/api/releaseset/mod.ts";
 import { findRecord, listSteps, parseStepRevision, type StepRevision } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
-import { ignoreNotFound, type Informer, keyOf, type KubeClient } from "../../../shared/kube/client/mod.ts";
+import { ignoreNotFound, type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { releaseName, setLabel } from "../names.ts";
-import { loadRevision, type PinnedRelease, type SetRevision } from "../release_set/mod.ts";
+import { type HubDeps, loadRevision, type PinnedRelease, type SetRevision } from "../release_set/mod.ts";
 import { isSameRevision, type SourceDeps } from "../source_use/mod.ts";
 import { listEnvironmentReleases } from "./environment.ts";
 import { type Followed, getItemsSource, isSameSource, listFollowed, qualify, readHead } from "./followed.ts";
@@ -34,8 +34,7 @@ const BY_LABEL = "set-order-by-label";
 const BY_NAMESPACE = "set-order-by-namespace";
 const MAX_CACHED_REVISIONS = 500;
 
-export interface SetOrderDeps extends SourceDeps {
-  client: KubeClient;
+export interface SetOrderDeps extends SourceDeps, HubDeps {
   sets: Informer<ReleaseSet>;
   clusters: Pick<Informer<Cluster>, "get">;
 }
@@ -160,7 +159,8 @@ export class SetOrder {
       const items = bySet.get(setLabel(metadata.name))?.map((other) => other.metadata.labels?.[SET_ITEM]) ?? [];
       if (!spec.items && items.length > 0) continue;
       if (spec.items?.pullRequests) {
-        found.push(...listEnvironmentReleases(this.deps, set, cluster, release).filter(({ name }) => !names.has(name)));
+        const desired = await listEnvironmentReleases(this.deps, set, cluster, release);
+        found.push(...desired.filter(({ name }) => !names.has(name)));
         continue;
       }
       const index = findRequiredRevision(this.deps, set, this.#locate(release));

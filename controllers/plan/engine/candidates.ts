@@ -3,7 +3,7 @@ import { parseCommit, type Release } from "../../../shared/api/mod.ts";
 import { readFreeze } from "../../../shared/api/state/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { PlanSide, ReleaseChange, ReleaseSide } from "../../common/plan/mod.ts";
-import type { HubView } from "./hub_view.ts";
+import type { PlanSides } from "./plan_sides.ts";
 import { readsChangedRepository } from "./inputs.ts";
 import { getRelease, type PlanContext, type Subject } from "./types.ts";
 
@@ -19,7 +19,7 @@ export interface Candidate {
   holds: string[];
 }
 
-export async function loadCandidate(ctx: PlanContext, view: HubView, subject: Subject): Promise<Candidate> {
+export async function loadCandidate(ctx: PlanContext, view: PlanSides, subject: Subject): Promise<Candidate> {
   const live = view.objects<Release>("live", "Release").get(subject.key);
   const holds = [...subject.holds, ...listInheritedHolds(subject), ...listClusterHolds(ctx, view, getRelease(subject))];
   const candidate = { subject, exists: live !== undefined, isAffected: true, isBehind: false, holds };
@@ -56,7 +56,7 @@ function listInheritedHolds({ key, edits }: Subject): string[] {
 }
 
 /** The predictor sees only the current Cluster. */
-function listClusterHolds({ clock }: PlanContext, view: HubView, release: Release): string[] {
+function listClusterHolds({ clock }: PlanContext, view: PlanSides, release: Release): string[] {
   const [wasHeld, isHeld] = (["live", "merged"] as const).map((side) => {
     const cluster = view.cluster(side, release);
     return cluster && (cluster.spec.suspend || readFreeze(cluster, clock.now()) !== undefined);

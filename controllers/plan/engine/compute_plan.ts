@@ -5,7 +5,7 @@ import { orAbort } from "../../../shared/kube/client/mod.ts";
 import type { ChangeCommits, PlanSources } from "../../common/plan/mod.ts";
 import { createAccessCheck } from "./access.ts";
 import { reportFailure } from "./failures.ts";
-import { HubView } from "./hub_view.ts";
+import { PlanSides } from "./plan_sides.ts";
 import { Planner } from "./planner.ts";
 import { ReportBuilder } from "./report.ts";
 import { type EngineDeps, PlanLimitError } from "./types.ts";
@@ -37,7 +37,7 @@ export async function computePlan(
     if ("notFetched" in change) return builder.addProblem(change.notFetched, change.isTransient);
     try {
       const ctx = { ...deps, change, signal };
-      await new Planner(ctx, await HubView.capture(ctx), createAccessCheck(client, plan, signal), builder).run();
+      await new Planner(ctx, await PlanSides.capture(ctx), createAccessCheck(client, plan, signal), builder).run();
     } finally {
       change.close();
     }

@@ -13,7 +13,7 @@ import { sha256 } from "../../common/mod.ts";
 import { hasPlaceholder, type Prediction, type RenderedChange } from "../../common/plan/mod.ts";
 import { isRejection } from "./failures.ts";
 import { withGeneratedChanges } from "./generated_changes.ts";
-import { editId, FOLLOWED_RESOURCES, type HubView } from "./hub_view.ts";
+import { editId, FOLLOWED_RESOURCES, type PlanSides } from "./plan_sides.ts";
 import { Memo } from "./memo.ts";
 import type { Edit, PlanContext } from "./types.ts";
 
@@ -43,7 +43,7 @@ export class EditFinder {
   /** A repeated dry run would return other timestamps, and the rounds of the plan would never end. */
   readonly #dryRuns = new Memo<Promise<Unstructured | number>>();
 
-  constructor(private readonly ctx: PlanContext, private readonly view: HubView) {}
+  constructor(private readonly ctx: PlanContext, private readonly view: PlanSides) {}
 
   /** Returns the edits that a Release makes through `spec.hub`. */
   async findInHub(source: EditSource): Promise<FoundEdits> {

@@ -14,7 +14,7 @@ import { equalJson } from "../../../shared/base/json/mod.ts";
 import { getStableName } from "../../../shared/render/inputs/mod.ts";
 import type { OpenChange, PlanSide } from "../../common/plan/mod.ts";
 import { sourceKey } from "../../common/source_use/mod.ts";
-import type { HubView } from "./hub_view.ts";
+import type { PlanSides } from "./plan_sides.ts";
 import type { Edit } from "./types.ts";
 
 /** Whether the merge may change files of the GitRepository with this key. */
@@ -35,7 +35,7 @@ export function unpinInputs(release: Release): Release {
 }
 
 /** Lists the ConfigMaps and Secrets whose current data the Release reads. */
-export function listReferences(view: HubView, release: Release): Pick<Edit, "location" | "kind" | "key">[] {
+export function listReferences(view: PlanSides, release: Release): Pick<Edit, "location" | "kind" | "key">[] {
   const { metadata, spec: { render, pinnedInputs } } = release;
   return [...render.helm?.valuesFrom ?? [], ...render.substitute?.variablesFrom ?? []]
     .filter(({ clusterNamespace }) => clusterNamespace || !pinnedInputs?.references)
@@ -47,7 +47,7 @@ export function listReferences(view: HubView, release: Release): Pick<Edit, "loc
 }
 
 /** Lists the edits of the Release's sources and references. */
-export function listInputEdits(view: HubView, release: Release): Edit[] {
+export function listInputEdits(view: PlanSides, release: Release): Edit[] {
   return [
     ...listAllUses(release).map((use) => view.findEdit(getSourceRef(use).resource.kind, sourceObjectKey(use))),
     ...listReferences(view, release).map(({ kind, key, location }) => view.findEdit(kind, key, location)),
@@ -55,7 +55,7 @@ export function listInputEdits(view: HubView, release: Release): Edit[] {
 }
 
 /** Explains how the change alters where or with which permissions the Release deploys. A plan uses only the current ones. */
-export function findChangedAccess(view: HubView, release: Release): string | undefined {
+export function findChangedAccess(view: PlanSides, release: Release): string | undefined {
   if (view.findEdit("Namespace", `/${release.metadata.namespace}`)?.merged === null) {
     return "The change deletes its namespace in the hub, which deletes the Release";
   }
@@ -69,7 +69,7 @@ export function findChangedAccess(view: HubView, release: Release): string | und
     : "The change edits what a Grant allows it, and a plan uses only the current Grants. Merge the Grant first";
 }
 
-function findChangedCluster(view: HubView, release: Release): string | undefined {
+function findChangedCluster(view: PlanSides, release: Release): string | undefined {
   const live = view.cluster("live", release);
   const merged = view.cluster("merged", release);
   const title = `Cluster ${clusterKey(release)}`;
@@ -84,7 +84,7 @@ function findChangedCluster(view: HubView, release: Release): string | undefined
 }
 
 function readGrantedAccess(
-  view: HubView,
+  view: PlanSides,
   side: PlanSide | "live",
   release: Release,
 ): { denied: string; limits: object } {

@@ -12,7 +12,7 @@ import type { MayDiff } from "./access.ts";
 import { type Candidate, loadCandidate } from "./candidates.ts";
 import { EditFinder, type FoundEdits } from "./edits.ts";
 import { reportFailure } from "./failures.ts";
-import { editId, type HubView } from "./hub_view.ts";
+import { editId, type PlanSides } from "./plan_sides.ts";
 import { listReferences, unpinInputs } from "./inputs.ts";
 import { Memo } from "./memo.ts";
 import { findQuotaRisks } from "./quotas.ts";
@@ -53,7 +53,7 @@ export class Planner {
 
   constructor(
     private readonly ctx: PlanContext,
-    private view: HubView,
+    private view: PlanSides,
     private readonly mayDiff: MayDiff,
     private readonly report: ReportBuilder,
   ) {
@@ -294,7 +294,7 @@ function toPeer(subject: Subject, rendered: RenderedChange | undefined): Planned
 }
 
 /** Returns the {@link editId} of each ConfigMap and Secret whose edit can affect a Release. */
-function listReferenced(view: HubView, subjects: readonly Subject[]): Set<string> {
+function listReferenced(view: PlanSides, subjects: readonly Subject[]): Set<string> {
   const { location } = view;
   const releases = [...view.objects<Release>("merged", "Release").values(), ...subjects.map(getRelease)];
   const sets = [...view.objects<ReleaseSet>("merged", "ReleaseSet").values()];

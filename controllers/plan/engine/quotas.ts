@@ -2,7 +2,7 @@
 import { ORIGINAL_REPOSITORY_ANNOTATION } from "../../../shared/api/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import { type NamespaceLimits, QUOTAS } from "../../../shared/role/mod.ts";
-import type { HubView } from "./hub_view.ts";
+import type { PlanSides } from "./plan_sides.ts";
 import type { Subject } from "./types.ts";
 
 interface QuotaRisk {
@@ -17,7 +17,7 @@ interface QuotaRisk {
  */
 export function findQuotaRisks(
   limits: NamespaceLimits | undefined,
-  view: HubView,
+  view: PlanSides,
   installs: readonly Subject[],
   findParent: (key: string) => Subject | undefined,
 ): QuotaRisk[] {

@@ -1,7 +1,7 @@
 /** Selects the Releases that may read edits which their own prediction, if they have one, has not seen. @module */
 import { isHubOnly, type Release } from "../../../shared/api/mod.ts";
 import type { ClusterEdits, Predictor } from "../../common/plan/mod.ts";
-import type { HubView } from "./hub_view.ts";
+import type { PlanSides } from "./plan_sides.ts";
 import { Memo } from "./memo.ts";
 import { getRelease, type Subject } from "./types.ts";
 
@@ -19,7 +19,7 @@ export interface Reader {
 /** @param planned the keys of the Releases that have a prediction */
 export function selectReaders(
   predictor: Predictor,
-  view: HubView,
+  view: PlanSides,
   subjects: readonly Subject[],
   planned: ReadonlySet<string>,
   located: readonly LocatedEdits[],

@@ -2,8 +2,6 @@
 import {
   type Cluster,
   clusterKey,
-  CONFIG_MAPS,
-  type ConfigMap,
   type GitRepository,
   listSourceUses,
   type Release,
@@ -12,12 +10,12 @@ import {
 } from "../../../shared/api/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
-import { ignoreNotFound, type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
 import type { NotFetched, PlanSide, PreviewedMember, PreviewedSet } from "../../common/plan/mod.ts";
-import { ItemLister, ResolvedReleaseSet } from "../../common/release_set/mod.ts";
+import { resolveSet } from "../../common/release_set/mod.ts";
 import { listFollowed } from "../../common/set_order/mod.ts";
 import { isRejection } from "./failures.ts";
-import type { HubView } from "./hub_view.ts";
+import type { PlanSides } from "./plan_sides.ts";
 import { changesRepository, listInputEdits, readsChangedRepository, unpinInputs } from "./inputs.ts";
 import { estimateMember, previewMember } from "./set_members.ts";
 import type { Edit, PlanContext, Subject } from "./types.ts";
@@ -46,7 +44,7 @@ export function listOverrideMaps({ metadata, spec }: ReleaseSet): string[] {
  */
 export async function expandSet(
   ctx: PlanContext,
-  view: HubView,
+  view: PlanSides,
   set: ReleaseSet,
   releases: readonly Release[],
 ): Promise<Subject[] | NotFetched> {
@@ -64,8 +62,8 @@ export async function expandSet(
   if (!isTouched && view.edits.every(({ kind }) => kind === "Release" || kind === "ReleaseSet")) return [];
 
   const baseSet = view.objects<ReleaseSet>("base", "ReleaseSet").get(keyOf(set));
-  const base = baseSet && await resolveSet(ctx, view, "base", baseSet, releases);
-  const merged = await resolveSet(ctx, view, "merged", set, releases);
+  const base = baseSet && await previewSide(ctx, view, "base", baseSet, releases);
+  const merged = await previewSide(ctx, view, "merged", set, releases);
   if ("notFetched" in merged) return isTouched || (base && "set" in base) ? merged : [];
   const change = { base: base && "set" in base ? base : undefined, merged, edits };
   const subjects = releases.flatMap((release) => describeUnmatched(view, change, release) ?? []);
@@ -77,7 +75,7 @@ export async function expandSet(
   return subjects;
 }
 
-function changesPullRequests(view: HubView, { metadata, spec }: ReleaseSet): boolean {
+function changesPullRequests(view: PlanSides, { metadata, spec }: ReleaseSet): boolean {
   const from = spec.items?.pullRequests;
   if (!from) return false;
   const key = `${from.namespace ?? metadata.namespace}/${from.repository}`;
@@ -89,7 +87,7 @@ function changesPullRequests(view: HubView, { metadata, spec }: ReleaseSet): boo
 }
 
 /** Whether the change touches an input that is known without resolving the set. */
-function touchesInputs(ctx: PlanContext, view: HubView, set: ReleaseSet, releases: readonly Release[]): boolean {
+function touchesInputs(ctx: PlanContext, view: PlanSides, set: ReleaseSet, releases: readonly Release[]): boolean {
   const { metadata, spec: { clusters, template, items }, status } = set;
   const toKey = (name: string, namespace = metadata.namespace): string => `${namespace}/${name}`;
   const readers = [{ metadata, spec: { ...template.spec, cluster: { name: "" } } } as Release, ...releases];
@@ -105,9 +103,9 @@ function touchesInputs(ctx: PlanContext, view: HubView, set: ReleaseSet, release
     );
 }
 
-async function resolveSet(
+async function previewSide(
   ctx: PlanContext,
-  view: HubView,
+  view: PlanSides,
   side: PlanSide,
   set: ReleaseSet,
   releases: readonly Release[],
@@ -116,41 +114,30 @@ async function resolveSet(
   const itemsKey = git ? `${git.namespace ?? set.metadata.namespace}/${git.repository}` : "";
   const repository = git && await ctx.change.getRepository(itemsKey, side, view.editedSources);
   if (repository && "notFetched" in repository) return repository;
-  const repositories = { get: (key: string) => git ? repository : ctx.repositories.get(key) };
-  // A Grant that the change adds must not reveal the files of a repository.
-  const itemDeps = { ...ctx, repositories: repositories as Informer<GitRepository>, listGrants: view.grants("live") };
-  const listing = await new ItemLister().list(itemDeps, set);
-  if ("error" in listing) {
-    // The listing of pull requests can recover without a commit.
-    return { notFetched: listing.error, isTransient: set.spec.items?.pullRequests !== undefined };
-  }
-
-  const maps = new Map<string, ConfigMap>();
-  for (const key of new Set(listOverrideMaps(set))) {
-    const [namespace = "", name = ""] = key.split("/");
-    const edited = view.findEdit("ConfigMap", key)?.[side] as ConfigMap | null | undefined;
-    const map = edited === undefined
-      ? await ignoreNotFound(ctx.client.get<ConfigMap>(CONFIG_MAPS, { namespace, name }, { signal: ctx.signal }))
-      : edited;
-    if (map) maps.set(name, map);
-  }
-  const resolved = new ResolvedReleaseSet(set, maps, listing.items);
-  const clusters = view.objects<Cluster>(side, "Cluster");
-  const listGrants = view.grants(side);
-  const input = { resolved, pullRequests: listing.pullRequests, clusters, listGrants, releases, now: ctx.clock.now() };
-  const preview = await ctx.previewSet(ctx, input);
+  const hub = { ...view.viewSide(ctx, side), ...git && { repositories: { get: () => repository } } };
+  const result = await resolveSet(hub, set, { signal: ctx.signal });
+  // The listing of pull requests can recover without a commit.
+  if ("error" in result) return { notFetched: result.error, isTransient: set.spec.items?.pullRequests !== undefined };
+  const preview = await ctx.previewSet(ctx, {
+    ...result,
+    pullRequests: result.listing.pullRequests,
+    clusters: view.objects<Cluster>(side, "Cluster"),
+    listGrants: view.grants(side),
+    releases,
+    now: ctx.clock.now(),
+  });
   const changed = ctx.change.repositories.get(itemsKey);
   const itemHolds = changed && "holds" in changed ? changed.holds : [];
   return typeof preview === "string" ? { notFetched: preview } : { ...preview, set, itemHolds };
 }
 
-function listEdits(view: HubView, { edits }: SetChange, release: Release): Edit[] {
+function listEdits(view: PlanSides, { edits }: SetChange, release: Release): Edit[] {
   const cluster = view.findEdit("Cluster", clusterKey(release));
   return cluster ? [...edits, cluster] : edits;
 }
 
 /** Returns the subject for a Release that the change removes from the set, or whose deletion it enables. */
-function describeUnmatched(view: HubView, change: SetChange, live: Release): Subject | undefined {
+function describeUnmatched(view: PlanSides, change: SetChange, live: Release): Subject | undefined {
   const { base, merged } = change;
   const { name } = live.metadata;
   if (merged.members.has(name)) return undefined;
@@ -168,7 +155,7 @@ function describeUnmatched(view: HubView, change: SetChange, live: Release): Sub
 
 async function describeMember(
   ctx: PlanContext,
-  view: HubView,
+  view: PlanSides,
   change: SetChange,
   name: string,
   member: PreviewedMember,

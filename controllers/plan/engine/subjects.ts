@@ -2,7 +2,7 @@
 import { type Release, RELEASE_SET, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { setLabel } from "../../common/mod.ts";
 import type { NotFetched } from "../../common/plan/mod.ts";
-import type { HubView } from "./hub_view.ts";
+import type { PlanSides } from "./plan_sides.ts";
 import { findChangedAccess, listInputEdits, readsChangedRepository } from "./inputs.ts";
 import { Memo } from "./memo.ts";
 import { expandSet } from "./sets.ts";
@@ -21,11 +21,11 @@ export class SubjectSelector {
   constructor(private readonly ctx: PlanContext) {}
 
   /** Selects the Releases with `spec.hub`. A ReleaseSet cannot create one. */
-  selectParents(view: HubView): Subject[] {
+  selectParents(view: PlanSides): Subject[] {
     return listReleases(view).filter(isParent).flatMap((subject) => this.#complete(view, subject) ?? []);
   }
 
-  async selectAll(view: HubView): Promise<Selection> {
+  async selectAll(view: PlanSides): Promise<Selection> {
     const subjects = new Map(listReleases(view).map((subject) => [subject.key, subject]));
     const unresolved = new Map<string, NotFetched>();
     const bySet = Map.groupBy(
@@ -51,7 +51,7 @@ export class SubjectSelector {
   }
 
   /** Adds the edits of the Release's inputs. Returns undefined if the change touches none of its inputs. */
-  #complete(view: HubView, subject: Subject): Subject | undefined {
+  #complete(view: PlanSides, subject: Subject): Subject | undefined {
     const { key, base, merged, consequence } = subject;
     const live = view.objects("live", "Release").get(key);
     if (!live && !merged) return undefined;
@@ -74,7 +74,7 @@ export function isParent({ base, merged }: Subject): boolean {
   return (base?.spec.hub ?? merged?.spec.hub) !== undefined;
 }
 
-function listReleases(view: HubView): Subject[] {
+function listReleases(view: PlanSides): Subject[] {
   const base = view.objects<Release>("base", "Release");
   const merged = view.objects<Release>("merged", "Release");
   return [...new Set([...base.keys(), ...merged.keys()])].map((key) => {

@@ -1,22 +1,17 @@
 /** Reads what a set would build its Releases from now: its items, ConfigMaps, Clusters and source revisions. @module */
-import {
-  type Cluster,
-  CONFIG_MAPS,
-  type ConfigMap,
-  type ReleaseSet,
-  SYNC_REQUESTED_AT,
-} from "../../../shared/api/mod.ts";
-import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
+import { type Cluster, type ReleaseSet, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import type { Child } from "../../common/parent/mod.ts";
 import {
   type DesiredRelease,
-  type Item,
-  ItemLister,
+  type HubView,
   type PullRequestSelection,
-  ResolvedReleaseSet,
+  ResolutionCache,
+  type ResolvedReleaseSet,
   type ResolvedRevision,
   type ResolvedSources,
+  resolveSet,
   SetRevision,
+  viewHub,
 } from "../../common/release_set/mod.ts";
 import type { SetDeps } from "../deps.ts";
 import { describeChild } from "../sources/parent.ts";
@@ -52,9 +47,8 @@ export interface InputWait {
 /** Reads the inputs of one set, and caches what is expensive to compute. */
 export class InputReader {
   readonly sourceCache: SourceCache;
-  readonly #items = new ItemLister();
-  #resolved: ResolvedReleaseSet | undefined;
-  #maps: { at: number; sync: string | undefined; found: Map<string, ConfigMap> } | undefined;
+  readonly #cache = new ResolutionCache();
+  #hub: { at: number; basis: string; view: HubView } | undefined;
 
   constructor(set: ReleaseSet) {
     this.sourceCache = new SourceCache(set);
@@ -67,10 +61,10 @@ export class InputReader {
     selected: readonly Cluster[],
     signal: AbortSignal,
   ): Promise<CurrentInputs | InputWait> {
-    const listing = await this.#items.list(deps, set);
-    if ("error" in listing) return { reason: "WaitingForSource", message: listing.error };
-    const resolved = await this.#resolveSet(deps, set, listing.items, signal);
-    const desired = resolved.resolve(selected);
+    const view = { ...this.#viewHub(deps, set), listClusters: () => selected };
+    const result = await resolveSet(view, set, { cache: this.#cache, signal });
+    if ("error" in result) return { reason: "WaitingForSource", message: result.error };
+    const { resolved, listing, desired } = result;
     if (typeof desired === "string") return { reason: "LimitExceeded", message: desired };
     const child = describeChild(deps, set, desired);
     const sources = await resolveSources({ ...deps, sourceCache: this.sourceCache }, set, resolved, desired, signal);
@@ -94,32 +88,13 @@ export class InputReader {
     };
   }
 
-  async #resolveSet(
-    { client, clock }: SetDeps,
-    set: ReleaseSet,
-    items: readonly Item[] | undefined,
-    signal: AbortSignal,
-  ): Promise<ResolvedReleaseSet> {
-    const now = clock.monotonic();
-    const isFresh = this.#resolved?.set.metadata.generation === set.metadata.generation;
-    const sync = set.metadata.annotations?.[SYNC_REQUESTED_AT];
-    if (!this.#maps || !isFresh || this.#maps.sync !== sync || now - this.#maps.at >= CONFIG_MAP_TTL_MS) {
-      const found = new Map<string, ConfigMap>();
-      for (const name of new Set((set.spec.overrides ?? []).flatMap((o) => o.configMap?.name ?? []))) {
-        const key = { namespace: set.metadata.namespace ?? "", name };
-        const map = await ignoreNotFound(client.get<ConfigMap>(CONFIG_MAPS, key, { signal }));
-        if (map) found.set(name, map);
-      }
-      const isSame = this.#maps && formatVersions(this.#maps.found) === formatVersions(found);
-      this.#maps = { at: now, sync, found: isSame ? this.#maps!.found : found };
+  /** A view reads each ConfigMap once, so it is replaced when they have to be read again. */
+  #viewHub(deps: SetDeps, { metadata }: ReleaseSet): HubView {
+    const now = deps.clock.monotonic();
+    const basis = `${metadata.generation} ${metadata.annotations?.[SYNC_REQUESTED_AT]}`;
+    if (this.#hub?.basis !== basis || now - this.#hub.at >= CONFIG_MAP_TTL_MS) {
+      this.#hub = { at: now, basis, view: viewHub(deps) };
     }
-    if (!isFresh || this.#resolved!.maps !== this.#maps.found || this.#resolved!.items !== items) {
-      this.#resolved = new ResolvedReleaseSet(set, this.#maps.found, items);
-    }
-    return this.#resolved!;
+    return this.#hub.view;
   }
-}
-
-function formatVersions(maps: ReadonlyMap<string, ConfigMap>): string {
-  return [...maps].map(([name, { metadata }]) => `${name} ${metadata.uid} ${metadata.resourceVersion}`).join();
 }

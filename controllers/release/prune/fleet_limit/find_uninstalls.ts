@@ -3,10 +3,11 @@ import { type Release, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../../
 import { specContains } from "../../../../shared/api/releaseset/mod.ts";
 import { isObject } from "../../../../shared/base/json/mod.ts";
 import { keyOf } from "../../../../shared/kube/client/mod.ts";
+import { HubChanges } from "../../../common/release_set/mod.ts";
 import { DELETION_POLICY_ANNOTATION } from "../../common/queries.ts";
 import type { ApplyItem } from "../../desired/items.ts";
 import { explainLoosenedGuard, hasGuard, setsGuard, toGuarded } from "./guards.ts";
-import { type ChangeContext, HubChanges, listHubItems, listRemovals, predictChange, readLive } from "./hub_changes.ts";
+import { type ChangeContext, listHubItems, listRemovals, predictChange, readLive } from "./hub_changes.ts";
 import { explainUninstall } from "./release_effect.ts";
 import {
   canAffectGuards,

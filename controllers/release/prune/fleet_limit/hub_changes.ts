@@ -3,9 +3,10 @@ import { goesToHub, grantSpec, GROUP, releaseSetSpec, releaseSpec } from "../../
 import { equalJson, isObject, type JsonObject } from "../../../../shared/base/json/mod.ts";
 import { APPLY_MANAGER } from "../../../../shared/cluster/apply/mod.ts";
 import { getOwner } from "../../../../shared/cluster/target/mod.ts";
-import { keyOf, type KubeObject, StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
+import { keyOf, StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey, managedEntries } from "../../../../shared/status/inventory/mod.ts";
 import { getRelease } from "../../../common/mod.ts";
+import type { HubChange } from "../../../common/release_set/mod.ts";
 import { DELETION_POLICY_ANNOTATION } from "../../common/queries.ts";
 import type { Uses } from "../../context.ts";
 import type { ApplyItem } from "../../desired/items.ts";
@@ -16,38 +17,6 @@ export type ChangeContext =
     "release" | "status" | "releases" | "client" | "shard" | "target" | "inventory" | "signal"
   >
   & { renderer: Pick<Uses<"renderer">["renderer"], "loadContent"> };
-
-/** An object before and after the apply. Undefined means that it does not exist. */
-export interface HubChange<T extends KubeObject = Unstructured> {
-  kind: string;
-  key: string;
-  before: T | undefined;
-  after: T | undefined;
-}
-
-/** The changes of one apply, by kind and `namespace/name`. */
-export class HubChanges {
-  readonly #changes = new Map<string, HubChange<KubeObject>>();
-
-  add(change: HubChange | undefined): void {
-    if (change) this.#changes.set(`${change.kind} ${change.key}`, change);
-  }
-
-  get<T extends KubeObject = Unstructured>(kind: string, key: string): HubChange<T> | undefined {
-    return this.#changes.get(`${kind} ${key}`) as HubChange<T> | undefined;
-  }
-
-  /** Returns the changes of one kind, or of all kinds. */
-  list<T extends KubeObject = Unstructured>(kind?: string): HubChange<T>[] {
-    return [...this.#changes.values()].filter((change) => !kind || change.kind === kind) as HubChange<T>[];
-  }
-
-  /** Returns the objects of a kind and namespace as they will be after the apply. */
-  applyTo<T extends KubeObject>(kind: string, namespace: string, live: readonly T[]): T[] {
-    const changed = this.list<T>(kind).flatMap(({ after }) => after?.metadata.namespace === namespace ? [after] : []);
-    return [...live.filter((object) => !this.get(kind, keyOf(object))), ...changed];
-  }
-}
 
 /** Whether the object is in the hub and can influence a Release. */
 function isHubInput({ release }: ChangeContext, { group = "", kind }: EntryKey): boolean {

@@ -7,7 +7,7 @@ import { managedEntries } from "../../../../shared/status/inventory/mod.ts";
 import { Blocked, catchTargetErrors } from "../../common/blocked.ts";
 import type { Uses } from "../../context.ts";
 import { type CandidateContext, sourceCandidate } from "../../desired/candidates.ts";
-import type { HubChanges } from "./hub_changes.ts";
+import type { HubChanges } from "../../../common/release_set/mod.ts";
 
 export type EffectContext =
   & Uses<"inventories" | "clusters" | "listGrants" | "repositories" | "registries" | "artifacts">

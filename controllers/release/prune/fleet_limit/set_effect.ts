@@ -1,25 +1,16 @@
 /** Resolves a ReleaseSet before and after an apply, to find the Releases that it would delete or uninstall. @module */
-import {
-  type Cluster,
-  CLUSTERS,
-  CONFIG_MAPS,
-  type ConfigMap,
-  type Grant,
-  type GrantLister,
-  listClusterGrants,
-  type Release,
-  RELEASE_SET,
-  RELEASES,
-  type ReleaseSet,
-  SET_ITEM,
-} from "../../../../shared/api/mod.ts";
+import { type Release, RELEASE_SET, RELEASES, type ReleaseSet, SET_ITEM } from "../../../../shared/api/mod.ts";
 import { equalJson } from "../../../../shared/base/json/mod.ts";
-import { ignoreNotFound } from "../../../../shared/kube/client/mod.ts";
 import { setLabel } from "../../../common/mod.ts";
-import { type DesiredRelease, ItemLister, ResolvedReleaseSet } from "../../../common/release_set/mod.ts";
+import {
+  type DesiredRelease,
+  type HubChanges,
+  type HubView,
+  resolveSet,
+  viewHub,
+} from "../../../common/release_set/mod.ts";
 import type { Uses } from "../../context.ts";
 import { explainLoosenedGuard, type Guarded, loosensSetDeletion, setsGuard, toGuarded } from "./guards.ts";
-import { HubChanges } from "./hub_changes.ts";
 import { changesFiles, type EffectContext, explainUninstall } from "./release_effect.ts";
 
 export type SetContext = EffectContext & Uses<"client" | "signal">;
@@ -65,12 +56,16 @@ export async function findSetUninstalls(
   }
   if (members.length === 0) return { members, uninstalls };
 
-  const inputs = await readInputs(ctx, before ?? after, after);
-  const old = before && await resolve(ctx, before, inputs, new HubChanges());
-  const desired = await resolve(ctx, after, inputs, changes);
+  // This view reads the Clusters from the API server, because a shard caches only its own.
+  const live = viewHub(ctx);
+  const old = before && await listDesired(live, before, ctx.signal);
+  const git = after.spec.items?.git;
+  const changesItems = git && changesFiles(changes, "GitRepository", `${git.namespace ?? namespace}/${git.repository}`);
+  const desired = changesItems ? undefined : await listDesired(changes.applyToView(live), after, ctx.signal);
   // The set cannot be resolved before or after the apply, for an unrelated reason. The apply has no effect on it unless
   // it changes the set, its Clusters or its overrides.
-  const changesClusters = changes.applyTo("Cluster", after.spec.clusters.namespace ?? namespace, []).length > 0;
+  const changesClusters = changes.list("Cluster")
+    .some((change) => change.after?.metadata.namespace === (after.spec.clusters.namespace ?? namespace));
   const changesOverrides = (after.spec.overrides ?? [])
     .some(({ configMap }) => configMap && changes.get("ConfigMap", `${namespace}/${configMap.name}`));
   if (!old && !desired && before === after && !changesClusters && !changesOverrides) return { members, uninstalls };
@@ -129,48 +124,13 @@ function identify(cluster: string, item = ""): string {
   return `${cluster}/${item}`;
 }
 
-interface SetInputs {
-  clusters: Cluster[];
-  maps: ConfigMap[];
-}
-
-/** Reads from the API server, because a shard caches only its own Clusters. */
-async function readInputs({ client, signal }: SetContext, before: ReleaseSet, after: ReleaseSet): Promise<SetInputs> {
-  const { namespace = "" } = after.metadata;
-  const clusters = await client.list<Cluster>(CLUSTERS, {
-    namespace: after.spec.clusters.namespace ?? namespace,
-    signal,
-  });
-  const overrides = [before, after].flatMap(({ spec }) => spec.overrides ?? []);
-  const maps: ConfigMap[] = [];
-  for (const name of new Set(overrides.flatMap(({ configMap }) => configMap?.name ?? []))) {
-    const map = await ignoreNotFound(client.get<ConfigMap>(CONFIG_MAPS, { namespace, name }, { signal }));
-    if (map) maps.push(map);
-  }
-  return { clusters: clusters.items, maps };
-}
-
 /** Returns the desired Releases by {@link identify}, or undefined if they are unknown. */
-async function resolve(
-  ctx: SetContext,
+async function listDesired(
+  view: HubView,
   set: ReleaseSet,
-  { clusters, maps }: SetInputs,
-  changes: HubChanges,
+  signal: AbortSignal,
 ): Promise<Map<string, DesiredRelease["content"]> | undefined> {
-  const { namespace = "" } = set.metadata;
-  const git = set.spec.items?.git;
-  if (git && changesFiles(changes, "GitRepository", `${git.namespace ?? namespace}/${git.repository}`)) {
-    return undefined;
-  }
-  const listGrants: GrantLister = (owner) => changes.applyTo<Grant>("Grant", owner, ctx.listGrants(owner));
-  const listing = await new ItemLister().list({ ...ctx, listGrants }, set);
-  if ("error" in listing) return undefined;
-  const owner = set.spec.clusters.namespace ?? namespace;
-  const grants = listGrants(owner);
-  const usable = changes.applyTo("Cluster", owner, clusters)
-    .filter((cluster) => owner === namespace || listClusterGrants(() => grants, namespace, cluster).length > 0);
-  const byName = new Map(changes.applyTo("ConfigMap", namespace, maps).map((map) => [map.metadata.name, map]));
-  const releases = new ResolvedReleaseSet(set, byName, listing.items).resolve(usable);
-  if (typeof releases === "string") return undefined;
-  return new Map(releases.map(({ cluster, item, content }) => [identify(cluster.metadata.name, item), content]));
+  const result = await resolveSet(view, set, { signal });
+  if ("error" in result || typeof result.desired === "string") return undefined;
+  return new Map(result.desired.map(({ cluster, item, content }) => [identify(cluster.metadata.name, item), content]));
 }

@@ -15,8 +15,15 @@ import {
   RELEASE_SETS,
   RELEASES,
 } from "../../../shared/api/mod.ts";
-import { ignoreNotFound, keyOf, type KubeObject, type Resource } from "../../../shared/kube/client/mod.ts";
+import {
+  ignoreNotFound,
+  keyOf,
+  type KubeObject,
+  type Resource,
+  type Unstructured,
+} from "../../../shared/kube/client/mod.ts";
 import type { EditedSources, PlanSide, SourceObject } from "../../common/plan/mod.ts";
+import { HubChanges, type HubView, viewHub } from "../../common/release_set/mod.ts";
 import { Memo } from "./memo.ts";
 import type { Edit, PlanContext } from "./types.ts";
 
@@ -32,8 +39,9 @@ export function editId({ location, kind, key }: Pick<Edit, "location" | "kind" |
   return `${location} ${kind} ${key}`;
 }
 
-export class HubView {
+export class PlanSides {
   readonly #edits = new Map<string, Edit>();
+  readonly #changes = { live: new HubChanges(), base: new HubChanges(), merged: new HubChanges() };
   readonly #objects = new Memo<ObjectsByKey>();
   readonly #grants = new Memo<Map<string | undefined, Grant[]>>();
   readonly editedSources: EditedSources;
@@ -52,6 +60,12 @@ export class HubView {
       const edit = taker ?? givers[0];
       if (edit) this.#edits.set(id, edit);
     }
+    for (const side of ["base", "merged"] as const) {
+      for (const { kind, key, [side]: object } of this.edits.filter((edit) => edit.location === location)) {
+        const before = live.get(kind)?.get(key) as Unstructured | undefined;
+        if (object !== undefined) this.#changes[side].add({ kind, key, before, after: object ?? undefined });
+      }
+    }
     this.editedSources = new Map(
       SOURCES.flatMap(({ kind }) => this.listEdits(kind)).filter(({ merged }) => merged !== undefined)
         .map(({ kind, key, merged }) => [`${kind} ${key}`, merged as SourceObject | null]),
@@ -59,16 +73,16 @@ export class HubView {
   }
 
   /** Takes a snapshot of the caches, so that all rounds of a plan see the same objects. */
-  static async capture({ client, informers, signal }: PlanContext): Promise<HubView> {
+  static async capture({ client, informers, signal }: PlanContext): Promise<PlanSides> {
     const namespace = await ignoreNotFound(client.get(NAMESPACES, { name: "kube-system" }, { signal }));
     const read = (resource: Resource): ObjectsByKey =>
       new Map([...informers.for(resource).list()].map((object) => [keyOf(object), object]));
     const live = new Map(FOLLOWED_RESOURCES.map((resource) => [resource.kind, read(resource)]));
-    return new HubView(namespace?.metadata.uid ?? "hub", live, []);
+    return new PlanSides(namespace?.metadata.uid ?? "hub", live, []);
   }
 
-  withEdits(edits: readonly Edit[]): HubView {
-    return new HubView(this.location, this.live, edits);
+  withEdits(edits: readonly Edit[]): PlanSides {
+    return new PlanSides(this.location, this.live, edits);
   }
 
   get edits(): Edit[] {
@@ -85,15 +99,18 @@ export class HubView {
 
   /** Returns the objects of one of {@link FOLLOWED_RESOURCES}, by `namespace/name`. */
   objects<T extends KubeObject>(side: Side, kind: string): ObjectsByKey<T> {
-    return this.#objects.get(`${side} ${kind}`, [], () => {
-      const objects = new Map(this.live.get(kind));
-      if (side === "live") return objects;
-      for (const { key, [side]: object } of this.listEdits(kind)) {
-        if (object) objects.set(key, object);
-        else if (object === null) objects.delete(key);
-      }
-      return objects;
-    }) as ObjectsByKey<T>;
+    const apply = () => this.#changes[side].applyToObjects(kind, this.live.get(kind)?.values() ?? []);
+    return this.#objects.get(`${side} ${kind}`, [], apply) as ObjectsByKey<T>;
+  }
+
+  viewSide(ctx: PlanContext, side: PlanSide): HubView {
+    const listGrants = this.grants("live");
+    return this.#changes[side].applyToView({
+      ...viewHub({ ...ctx, listGrants }),
+      listClusters: () => [...this.objects<Cluster>("live", "Cluster").values()],
+      // A Grant that the change adds must not reveal the files of a repository.
+      listSourceGrants: listGrants,
+    });
   }
 
   grants(side: Side): GrantLister {
