@@ -18,6 +18,7 @@ import { evaluateAction, reconcileAction } from "../lifecycle/action.ts";
 import { storeReviewedRender } from "../next_render.ts";
 import { checkPreconditions } from "../preconditions.ts";
 import { checkUninstallingEdits } from "../prune/fleet_limit.ts";
+import { checkLeavingOwners } from "../prune/leaving_owner.ts";
 import { reconcileRollout } from "../rollout/rollout.ts";
 import { evaluateSettled } from "../rollout/settled.ts";
 import { computeStatus } from "../status/compute.ts";
@@ -55,6 +56,7 @@ export const manageMode: Mode<Subject> = {
     unlessSettled(checkFreeze),
     unlessSettled(checkPromotion),
     unlessSettled(checkPredecessors),
+    unlessSettled(checkLeavingOwners),
     unlessSettled(checkRollout),
   ],
 

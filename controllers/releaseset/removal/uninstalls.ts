@@ -1,13 +1,21 @@
 /** Finds the deletions that may uninstall an application by mistake, and therefore need an approval. @module */
 import { type Cluster, clusterKey, type Release, SET_ITEM, SET_REVISION } from "../../../shared/api/mod.ts";
+import { isHeldFromSet, readReleaseState } from "../../../shared/api/state/mod.ts";
 import type { Informer, KubeClient } from "../../../shared/kube/client/mod.ts";
 import type { ResolvedReleaseSet, SetRevision } from "../../common/release_set/mod.ts";
+import { owningSetKey } from "../names.ts";
 import type { ObservedMember } from "../observe/members.ts";
 import { findMissedProtection } from "./protections.ts";
-import { countClaims, hasRendered } from "./successors.ts";
+import { countClaims, hasRendered, isFullyClaimed } from "./successors.ts";
 
 /** The Releases that one reconcile creates can have timestamps this far apart. */
 const PRECISION_MS = 1_000;
+
+interface UninstallDeps {
+  client: KubeClient;
+  clusters: Pick<Informer<Cluster>, "get">;
+  releases: Pick<Informer<Release>, "list">;
+}
 
 interface UninstallInput {
   resolved: ResolvedReleaseSet;
@@ -33,10 +41,11 @@ export interface Uninstalls {
  * have been renamed. A rename looks the same as replacing one application with another, so both need an approval.
  */
 export async function checkUninstalls(
-  { client, clusters }: { client: KubeClient; clusters: Pick<Informer<Cluster>, "get"> },
+  deps: UninstallDeps,
   input: UninstallInput,
   signal: AbortSignal,
 ): Promise<Uninstalls> {
+  const { client, clusters } = deps;
   const { resolved, selected, members, unmatched, addedSince } = input;
   const undecided = new Set<Release>();
   if (unmatched.length === 0 || resolved.set.spec.onUnmatch !== "Delete") return { undecided };
@@ -71,6 +80,7 @@ export async function checkUninstalls(
       const twin = listMembers(id).find((member) =>
         member.health !== "Succeeded" || (isRecent(member) && isYounger(input, member, release, undefined))
       );
+      if (twin && !doubt && await isTakenOver(deps, release, signal)) continue;
       if (twin) {
         doubt ??= `the Cluster of ${name} may have been renamed to ${twin.cluster}, which is the same cluster ` +
           `(to keep the objects, set deletionPolicy: Orphan on ${name})`;
@@ -87,6 +97,20 @@ export async function checkUninstalls(
     }
   }
   return { doubt, undecided };
+}
+
+/** Whether Releases outside the set take over every object, as when the cluster has moved to another set. */
+async function isTakenOver(
+  { client, releases }: UninstallDeps,
+  release: Release,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const claimants = [...releases.list()].filter((other) =>
+    other.metadata.namespace === release.metadata.namespace && clusterKey(other) === clusterKey(release) &&
+    owningSetKey(other) !== owningSetKey(release) && hasRendered(other) && !other.spec.observeOnly &&
+    !isHeldFromSet(readReleaseState(other))
+  );
+  return claimants.length > 0 && await isFullyClaimed(client, release, claimants, signal);
 }
 
 /**
