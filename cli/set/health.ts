@@ -13,8 +13,8 @@ import {
 import { formatNames } from "../../shared/base/format/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { ignoreForbidden } from "../common/forbidden.ts";
+import { checkHealth } from "../wait/health.ts";
 import type { Progress } from "../wait/poll.ts";
-import { describeCurrentProblem } from "../wait/warnings.ts";
 import { listMembers } from "./client.ts";
 import { describeMissingClusters } from "./progress.ts";
 import { formatSet } from "./selection.ts";
@@ -59,11 +59,11 @@ export async function checkSetHealth(
   const worst = problems.find(({ hasFailed }) => hasFailed) ?? problems[0];
   if (!worst) return undefined;
   const others = formatNames(problems.filter((problem) => problem !== worst).map(({ subject }) => subject));
-  const pending = `${worst.subject}: ${worst.message}${others && `; also unhealthy: ${others}`}`;
+  const pending = `${worst.subject} is not healthy: ${worst.message}${others && `; also unhealthy: ${others}`}`;
   const advice = `For details, run "convoy status releaseset/${set.metadata.name}"`;
   return {
     pending,
-    ...worst.hasFailed && { failsIfLasting: `${formatSet(set)} is not healthy: ${pending}. ${advice}` },
+    ...worst.hasFailed && { failsIfLasting: `${formatSet(set)}: ${pending}. ${advice}` },
   };
 }
 
@@ -74,17 +74,7 @@ function findProblem(set: ReleaseSet, release: Release): Problem | undefined {
   if (isHeldFromSet(state) || release.spec.observeOnly || set.status?.unmatched?.releases.includes(name)) {
     return undefined;
   }
-  if (!describeCurrentProblem(release, "Healthy")) return undefined;
+  if (!checkHealth(release)) return undefined;
   const { status, message } = state.conditions.Healthy.stored!;
   return { subject: `Release ${name}`, message, hasFailed: status === "False" };
-}
-
-/** Returns one warning for the unhealthy Releases that a wait has passed over, or none. */
-export function listHealthWarnings(members: readonly Release[]): string[] {
-  const unhealthy = members.filter((release) => describeCurrentProblem(release, "Healthy"));
-  if (unhealthy.length === 0) return [];
-  const names = formatNames(unhealthy.map(({ metadata }) => metadata.name));
-  const { name, namespace } = unhealthy[0]!.metadata;
-  const command = `convoy status ${name} -n ${namespace}`;
-  return [`these Releases were last reported as not healthy: ${names}. For the cause, run "${command}"`];
 }

@@ -30,6 +30,7 @@ import { ignoreForbidden } from "../../common/forbidden.ts";
 import type { Selection } from "../../common/targets.ts";
 import { poll, type Progress } from "../../wait/poll.ts";
 import { listMembers, requestSetSync, rereadSet, setPath } from "../../set/client.ts";
+import { checkSetHealth } from "../../set/health.ts";
 import { checkStatus, describeRollout } from "../../set/progress.ts";
 import { runSetRequest, type SetOptions, type SetRequestContext, type SetRequestResult, warnIfPaused } from "./run.ts";
 import { findOnlyRevision, formatSet, resolveStep, unknownRevision } from "../../set/selection.ts";
@@ -197,6 +198,7 @@ async function storePins(
       set: await poll(async (signal) => {
         const current = await rereadSet(client, set, signal);
         const progress = evaluatePins(current, pins, options.clock.now());
+        if ("done" in progress) return await checkSetHealth(client, current, pins.map(({ step }) => step)) ?? progress;
         const hold = "pending" in progress && !checkStatus(current) &&
           await findHold(client, current, pins, held, signal);
         return hold ? { ...progress, failsIfLasting: `${formatSet(set)} has stored the pin, but ${hold}` } : progress;

@@ -7,7 +7,7 @@ import { SimulatedSet, step } from "../../harness/simulated_set.ts";
 import { CONFIG_MAPS, DEPLOYMENTS } from "../../harness/system.ts";
 import { GIT_HOST_PATH } from "../../harness/platform/platform.ts";
 
-Deno.test("waits for a Release and its set warn if it has since become unhealthy or stale", async () => {
+Deno.test("waits for a Release and its set fail if it has since become unhealthy, and warn if it is stale", async () => {
   await using system = await SimulatedSet.start({ steps: [step("staging"), step("prod")] });
   const { client } = system.platform.clusters["prod"]!;
   const key = { namespace: "apps", name: "web" };
@@ -18,19 +18,20 @@ Deno.test("waits for a Release and its set warn if it has since become unhealthy
   const body = [{ op: "replace", path: "/spec/template/spec/containers/0/image", value: "img:broken" }];
   await client.patch(DEPLOYMENTS, key, { type: "json", body });
   await system.advance(5);
-  assert.match(await system.run("wait web-prod"), /warning: .* Healthy was last reported as Unknown/);
+  assert.match(await system.run("wait web-prod --timeout 5", 1), /is not healthy: Progressing/);
+  assert.match(await system.run("wait releaseset/web --timeout 5", 1), /within 5 s: Release web-prod is not healthy/);
 
   await client.delete(CONFIG_MAPS, key);
   await system.advance(10);
-  assert.match(await system.run("wait releaseset/web"), /warning: .* not healthy: web-prod\. .*convoy status web-prod/);
+  assert.match(await system.run("wait releaseset/web", 1), /web-prod is not healthy: .*convoy status releaseset/);
   assert.doesNotMatch(await system.run("wait releaseset/web --step staging"), /warning/);
 
   system.convoy.killProcess("observer");
   await system.advance(60);
-  assert.match(await system.run("wait releaseset/web"), /warning: Healthy is stale/);
+  assert.match(await system.run("wait releaseset/web --step staging"), /warning: Healthy is stale/);
 });
 
-Deno.test("a wait for all environments of pull requests warns if one has since become unhealthy or stale", async () => {
+Deno.test("a wait for all environments of pull requests fails if one is unhealthy, and warns if it is stale", async () => {
   await using system = await SimulatedSet.start({});
   const { clock, clusters, receiver, sources } = system.platform;
   const host = new FakeGitHost("GitHub", "team/apps", () => clock.now());
@@ -51,7 +52,8 @@ Deno.test("a wait for all environments of pull requests warns if one has since b
 
   await clusters["staging"]!.client.delete(CONFIG_MAPS, { namespace: "pr-1", name: "web" });
   await system.advance(10);
-  assert.match(await system.run("wait releaseset/preview"), /warning: .* not healthy: preview-1-staging\./);
+  assert.match(await system.run("wait releaseset/preview", 1), /preview-1-staging is not healthy/);
+  await system.run("sync preview-1-staging --no-fetch --wait");
 
   system.convoy.killProcess("observer");
   await system.advance(60);
