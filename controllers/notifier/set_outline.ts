@@ -3,7 +3,7 @@ import { matchesLabels, type Notification, RELEASE_SET, type ReleaseSet, SET_ITE
 import { hasExpression } from "../../shared/api/releaseset/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { releaseName, setLabel } from "../common/mod.ts";
-import { type DesiredRelease, type HubView } from "../common/release_set/mod.ts";
+import type { DesiredRelease, HubView } from "../common/release_set/mod.ts";
 import { isSelected } from "./selection.ts";
 
 export interface MemberInputs {
