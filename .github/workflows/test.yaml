@@ -20,6 +20,7 @@ jobs:
           - deno task test:long
           - deno task test:restarts
           - deno task test:whole --seeds 1-100
+          - deno task test:planner
           - deno task test:services
           - deno task test:faults --runs 5 --crashes 80 --storage both
           - CONVOY_KUBERNETES=newest deno task test:clients
