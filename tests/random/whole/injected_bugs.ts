@@ -123,7 +123,7 @@ export const INJECTED_BUGS: Record<string, InjectedBug> = {
   },
   "unsettled-pods": {
     description: "a step passes before its Pods have stayed up",
-    tamper: misread('"phase":"Settling"', '"phase":"Stable"'),
+    tamper: misread('"settlesAt":', '"other":'),
     script: "app a settling; sleep 18",
     rule: /^(hold\/promotion\/evidence|claim\/ReleaseSet\/passed)$/,
   },

@@ -12,7 +12,7 @@ import { Metrics } from "./model/metrics.ts";
 import { buildPreviewFiles, GitHostModel } from "./model/pull_requests.ts";
 import { isMutated, PATCH_NAMES, ReleaseModel, type SetUpdate } from "./model/release.ts";
 import { SetModel } from "./model/set.ts";
-import { findSteps } from "./model/steps.ts";
+import { findSteps, POD_SETTLE_MS } from "./model/steps.ts";
 import type { FullInstallation } from "../../harness/full_installation.ts";
 import type { Platform } from "../../harness/platform/platform.ts";
 import type { Violation } from "./violation.ts";
@@ -197,6 +197,11 @@ export class World {
     const { freeze } = this.clusters[cluster]!;
     return freeze !== undefined && !freeze.isOver &&
       (this.hasClockJumped || this.platform.clock.now() < freeze.expiresAt + 3_000);
+  }
+
+  /** Whether its Pods crash, or Convoy may not have seen yet that they stay up again. */
+  mayBeDegraded(release: ReleaseModel): boolean {
+    return this.crashing.has(release) || this.now - release.crashEndedAt < 2 * POD_SETTLE_MS;
   }
 
   isGranted({ app }: ReleaseModel): boolean {

@@ -4,6 +4,7 @@ import type { CommandResult } from "../../../harness/run_convoy.ts";
 import type { App } from "../model/app.ts";
 import type { Version } from "../model/expected.ts";
 import type { ReleaseModel, Snapshot } from "../model/release.ts";
+import { readAppliedReason } from "../reporters.ts";
 import type { World } from "../world.ts";
 
 /** Something that a user or the surroundings can do. */
@@ -151,11 +152,13 @@ export async function expectResult(
 ): Promise<void> {
   const { trigger } = result;
   const rows = countRows(world, release, trigger ?? "");
+  // A rollback that joins an automatic one changes nothing further.
+  const isUnderWay = trigger === "Rollback" && readAppliedReason(world.readRelease(release)) === "RollingBack";
   const { code } = await request(world, release, [command!, ...flags], () => {
     record();
     if (!isWritable(world, release) || result.isDue?.() === false) return;
     world.expect(release, command!, result.description, result.isMet);
-    if (!trigger || result.isMet() || world.platform.lagMs > 0) return;
+    if (!trigger || isUnderWay || result.isMet() || world.platform.lagMs > 0) return;
     const isRecorded = (): boolean => countRows(world, release, trigger) > rows;
     world.expect(release, `${command}/history`, `its history has a row ${trigger} with the user`, isRecorded);
   });

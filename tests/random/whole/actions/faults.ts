@@ -166,6 +166,7 @@ export const FAULTS: Record<string, Action> = {
       update();
       platform.clock.after(Number(seconds) * 1000, () => {
         crashing.delete(release);
+        release.crashEndedAt = world.now;
         update();
       });
     },

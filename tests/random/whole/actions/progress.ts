@@ -28,7 +28,7 @@ function isUndisturbed(world: World, app: App): boolean {
     listTrueConditions(world.readSet(app)).includes("RolloutSucceeded") &&
     world.listReleases(app).every((release) =>
       isWritable(world, release) && world.isGranted(release) && !release.isHeld && release.lastMutatedStep < 0 &&
-      !world.crashing.has(release) && !release.live.isDrifted && release.contains(newest) &&
+      !world.mayBeDegraded(release) && !release.live.isDrifted && release.contains(newest) &&
       world.clusters[release.cluster]!.stage === STAGES[release.cluster]
     );
 }

@@ -44,7 +44,7 @@ function isAtPin(world: World, release: ReleaseModel, hasRun: boolean): boolean 
 
 /** Whether the objects of a rollout cannot be held up by a failing hook, an unhealthy wave or a rejection. */
 function canComplete(world: World, release: ReleaseModel): boolean {
-  return !release.requests.pin?.revision.value.defect && !world.crashing.has(release);
+  return !release.requests.pin?.revision.value.defect && !world.mayBeDegraded(release);
 }
 
 export async function sync(world: World, release: ReleaseModel, flags: readonly string[]): Promise<void> {
@@ -150,7 +150,7 @@ export const REQUESTS: Record<string, Action> = {
         description: "a revision that has been healthy is applied",
         trigger: "Rollback",
         isMet: () => isAtPin(world, release, true),
-        isDue: () => !world.crashing.has(release),
+        isDue: () => !world.mayBeDegraded(release) && release.requests.pin?.revision.value.defect !== "crash",
       }),
   }),
 

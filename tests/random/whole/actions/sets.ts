@@ -73,7 +73,7 @@ function expectPins(world: World, app: App, command: string): void {
         versions.length === 0 ||
         versions.some(({ revision, settings }) => revision.value.defect || settings.observeOnly)
       ) continue;
-      const isDue = isWritable(world, release, pin.overridesFreeze) && !release.isHeld && !world.crashing.has(release);
+      const isDue = isWritable(world, release, pin.overridesFreeze) && !release.isHeld && !world.mayBeDegraded(release);
       // A Release that is not installed waits for its dependencies.
       if (!isDue || !release.live.objects["web"]) continue;
       const isMet = (): boolean => !isCertain(world, pin) || versions.some((version) => release.contains(version));

@@ -40,6 +40,7 @@ const RESOURCES = [
   { ...DEPLOYMENTS, plural: "replicasets", kind: "ReplicaSet" },
   { ...CONFIG_MAPS, plural: "pods", kind: "Pod" },
 ];
+const RETAINED_RENDERS = 10;
 const TREE = "objects";
 const DIFF = "diff?values=true&unified=true&from=applied&to=live";
 const PREVIEW = "diff?values=true&unified=true&from=live&to=latest";
@@ -82,7 +83,8 @@ export async function checkLiveReads(world: World, release: ReleaseModel): Promi
   for (const [query, { status, text }] of replies) {
     const subject = requests.get(query) ?? logs.get(query);
     if (status !== 200) {
-      const hasResult = requests.has(query) || subject?.status?.phase === "Running";
+      const { state, restartCount } = subject?.status?.containerStatuses?.[0] ?? {};
+      const hasResult = requests.has(query) || state?.running || restartCount > 0;
       const isDue = query === TREE || query === DIFF || hasResult && cluster.isDeployed(subject);
       if (isDue && cluster.isReadable) cluster.report("unavailable", `${query} returns ${text}`);
     } else if (query === TREE) cluster.checkTree(JSON.parse(text));
@@ -259,11 +261,13 @@ class ClusterState {
     }
   }
 
-  /** Whether the object is a ReplicaSet or a Pod that a deleted Release of this name may have left behind. */
+  /** Whether the object is a ReplicaSet or a Pod that may stem from a deleted Release or Render, or from a user's edit. */
   #isInherited(object: Manifest): boolean {
-    const { app, lastAbsentStep, lastObservedStep } = this.release;
-    const leavesObjects = app.has("orphan") || lastObservedStep >= 0;
-    return ["ReplicaSet", "Pod"].includes(object?.kind) && lastAbsentStep > 0 && leavesObjects;
+    const { app, lastAbsentStep, lastObservedStep, snapshots } = this.release;
+    const isLeftBehind = lastAbsentStep > 0 && (app.has("orphan") || lastObservedStep >= 0);
+    const hasLostRenders = (this.world.readRelease(this.release)?.status?.renders?.length ?? 0) >= RETAINED_RENDERS;
+    return ["ReplicaSet", "Pod"].includes(object?.kind) &&
+      (isLeftBehind || hasLostRenders || snapshots.some(({ drifted }) => drifted.includes("web")));
   }
 
   /** Keys and values may be masked only with a Secret input, or in an object whose Render is unknown. */

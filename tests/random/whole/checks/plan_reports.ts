@@ -103,10 +103,13 @@ function isExcused(world: World, run: PlanRun, { subject, object }: NotChecked):
   );
   // A keep marker has left the object behind, so another client may have changed it.
   const adopts = app.has("keep") && object?.name === `${app.name}-extra` && base.every(([name]) => name !== "extra");
+  // So has a deleted Release that its set has yet to recreate.
+  const inherits = object !== undefined && release?.wasDropped === true && (release.hasOrphans || app.has("keep"));
   // A Release that cannot be rendered may take over the object.
   const mayHandOver = hasConsequence(run.report.releases.find(({ name }) => name === subject!.name), "Delete") &&
     world.apps.some((other) => !renderDraft(other, run.draft) || isUnmodeled(world, run, other));
-  return isAmbiguous || lacksBase || hidesLiveValues || adopts || mayHandOver || isUnmodeled(world, run, app) ||
+  return isAmbiguous || lacksBase || hidesLiveValues || adopts || inherits || mayHandOver ||
+    isUnmodeled(world, run, app) ||
     lacksGeneratedInput(world, app);
 }
 

@@ -62,7 +62,7 @@ function isVolatile(world: World, release: ReleaseModel): boolean {
     release.live.drifted.includes("web") ||
     PATCH_NAMES.some((name) => requests[name]?.expiresAt) || !release.hasPatches(release.live) ||
     release.lastStepPinnedStep === world.step || release.isUnmatched || app.currentSettings.observeOnly ||
-    world.crashing.has(release) || world.expectations.some((expectation) => expectation.release === release);
+    world.mayBeDegraded(release) || world.expectations.some((expectation) => expectation.release === release);
 }
 
 /** Records the state before the merge, and then calls `merge`. */

@@ -101,6 +101,8 @@ export class ReleaseModel {
   lastObservedStep = -1;
   /** The last step in which the Release was missing, retired or being deleted. */
   lastAbsentStep = -1;
+  /** The monotonic time at which its Pods last stopped crashing. */
+  crashEndedAt = -Infinity;
   hasExisted = false;
   /** Whether a user has ever deleted this Release of a set. */
   wasDropped = false;
