@@ -39,7 +39,7 @@ export async function servePodLog(
   if (!container) throw badRequest(`container ${name} is not valid for pod ${getName(pod)}`);
   const state = getObject(container, "state");
   const waiting = getString(getObject(state, "waiting"), "reason");
-  const hasCrashed = getNumber(container, "restartCount", 0) > 0;
+  const hasCrashed = getNumber(container, "restartCount", 0) > 0 || "terminated" in getObject(container, "lastState");
   const previous = query.get("previous") === "true";
   const subject = `container "${name}" in pod "${getName(pod)}"`;
   if (previous && !hasCrashed) throw badRequest(`previous terminated ${subject} not found`);

@@ -28,7 +28,7 @@ import { loadRules } from "./custom_rules.ts";
 import { Causes } from "./causes/causes.ts";
 import { confirmWatched } from "./confirm_watched.ts";
 import { confirmEntries, findUnconfirmedEntries } from "./observe.ts";
-import { addPodFacts } from "./pods/add_pod_facts.ts";
+import { addPodFacts } from "./add_pod_facts.ts";
 import { findRecovery } from "./recovery.ts";
 import { createHealthRedactor, redactResults } from "./redact_results.ts";
 import { StorageClasses } from "./storage_classes.ts";

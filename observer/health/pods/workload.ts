@@ -1,13 +1,14 @@
 /** Reads which Pods a workload wants, and lists the ones that it has. @module */
 import { hash } from "node:crypto";
-import { canonicalJson, isObject, type JsonValue } from "../../../shared/base/json/mod.ts";
+import { canonicalJson, isObject, type JsonObject, type JsonValue } from "../../../shared/base/json/mod.ts";
 import { formatSelector, getField, getItems, getNumber, getString, PODS } from "../../../shared/cluster/health/mod.ts";
-import type { KubeClient, KubeList } from "../../../shared/kube/client/mod.ts";
-import type { LiveObject } from "../causes/finder.ts";
+import type { KubeClient, KubeList, Unstructured } from "../../../shared/kube/client/mod.ts";
 import { type PodSample, samplePod } from "./sample.ts";
 
 const PAGE_SIZE = 500;
 const RESTART_ANNOTATIONS = ["kubectl.kubernetes.io/restartedAt", "convoy.kumodo.io/restart"];
+
+type LiveObject = Unstructured & JsonObject;
 
 export interface WantedPods {
   template: string;

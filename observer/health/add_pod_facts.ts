@@ -1,17 +1,17 @@
 /** Adds what the Pods show to the health results of workloads. @module */
-import { durationMs, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
-import { keepsPodsRunning } from "../../../shared/api/state/mod.ts";
-import { type Clock, forEachLimit, rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { assess, type CompiledHealthRules, isIgnored } from "../../../shared/cluster/health/mod.ts";
-import { type Target, unconfined } from "../../../shared/cluster/target/mod.ts";
-import { type Informer, StatusError } from "../../../shared/kube/client/mod.ts";
-import { entryId, isObserved } from "../../../shared/status/inventory/mod.ts";
-import type { EntryResult, InventoryHealth } from "../assess_entries.ts";
-import type { HealthCache } from "../cache.ts";
-import type { LiveObject } from "../causes/finder.ts";
-import { findSoakEnd, getSetKey } from "./soaks.ts";
-import { type PodFacts, PodTracker, type WorkloadState } from "./tracker.ts";
-import { listPods, readWantedPods, type WantedPods } from "./workload.ts";
+import { durationMs, type Release, type ReleaseSet } from "../../shared/api/mod.ts";
+import { keepsPodsRunning } from "../../shared/api/state/mod.ts";
+import { type Clock, forEachLimit, rfc3339 } from "../../shared/base/runtime/mod.ts";
+import { assess, type CompiledHealthRules, isIgnored } from "../../shared/cluster/health/mod.ts";
+import { type Target, unconfined } from "../../shared/cluster/target/mod.ts";
+import { type Informer, StatusError } from "../../shared/kube/client/mod.ts";
+import { entryId, isObserved } from "../../shared/status/inventory/mod.ts";
+import type { EntryResult, InventoryHealth } from "./assess_entries.ts";
+import type { HealthCache } from "./cache.ts";
+import type { LiveObject } from "./causes/finder.ts";
+import { findSoakEnd, getSetKey } from "./pods/soaks.ts";
+import { type PodFacts, PodTracker, type WorkloadState } from "./pods/tracker.ts";
+import { listPods, readWantedPods, type WantedPods } from "./pods/workload.ts";
 
 interface PodContext {
   release: Release;
