@@ -84,6 +84,11 @@ Deno.test("the Release page shows Pods, manifests, drifted values and logs", asy
   await system.addRelease("jobs");
   await system.addRelease("shop");
   await system.untilRolledOut("shop");
+  // An earlier crash would fail the rollout, which then recreates the object that a step below deletes.
+  await eventually(
+    async () => (await system.inventory("shop")).inventory?.every(({ pods }) => !pods || pods.phase === "Stable"),
+    { timeout: 120_000, every: 500, on: "the Pods have stayed up" },
+  );
   cluster.faults.update({ crash: [{ kind: "Job", name: "migrate" }, { kind: "Deployment", name: "web" }] });
   const target = await cluster.client();
   const body = { data: { currency: "USD" } };
