@@ -83,7 +83,15 @@ export class Oracle {
       const [revision = "", number] = object.metadata.annotations?.[ROLLOUT]?.split("/") ?? [];
       const wasAvailable = !before ||
         listTrueConditions(before).filter((type) => AVAILABLE.includes(type)).length === AVAILABLE.length;
-      world.changes.push({ at: world.now, step: world.step, updated, revision, number: Number(number), wasAvailable });
+      world.changes.push({
+        at: world.now,
+        step: world.step,
+        updated,
+        revision,
+        number: Number(number),
+        wasAvailable,
+        isCreation: !before,
+      });
       world.hooks.trace?.(
         `hub: the set updates ${name} to ${revision}/${number}`,
       );
@@ -154,7 +162,7 @@ export class Oracle {
       madeAt: world.now,
     });
     release.requests = { deleted: release.requests.deleted };
-    release.deploying = [];
+    if (!world.readRelease(release)) release.deploying = [];
   }
 
   /** Ends the permissions of requests that the controller has handled or that a user has withdrawn. */

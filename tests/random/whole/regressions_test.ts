@@ -101,6 +101,8 @@ const SCRIPTS = {
     "app a set; promote a; commit a:own; promote a; layout a same; promote a; undo a 2",
   "a deleted Release is recreated after a rollback of the canary":
     "app a set; promote a; commit a:own; promote a; rollbackset a 1; sleep 8; drop a-c2; await",
+  "a pinned Release that is deleted during an outage is recreated without its pin":
+    "app a set; promote a; pin a-c1 applied; commit a:own; sleep 8; kill manager 5; drop a-c1; sleep 18",
   "a canary whose Release a user has edited promotes nothing":
     "app a set; promote a; edit a-c1; commit a:own; sleep 18",
 };

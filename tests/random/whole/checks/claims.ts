@@ -116,9 +116,10 @@ const STATEMENTS = {
     return !isSkipped && !hasRun(release, versions) && "the revision has never run there";
   },
 
-  uninstalled: ({ release, snapshots }) =>
+  /** A set can reinstall a deleted Release before any time has passed. */
+  uninstalled: ({ world, release, snapshots }) =>
     !release.hasOrphans &&
-    snapshots.every(({ objects }) =>
+    [...snapshots, ...release.wasDropped ? release.since(world.now) : []].every(({ objects }) =>
       Object.keys(objects).some((name) => name !== "extra" || !release.app.has("keep"))
     ) &&
     "its objects still exist",

@@ -137,6 +137,9 @@ export function checkChanges(world: World): void {
   );
   for (const entry of ready) {
     if ("updated" in entry) {
+      if (entry.isCreation && entry.updated.requests.dropped !== undefined) {
+        Object.assign(entry.updated, { requests: {}, deploying: [] });
+      }
       recordPromotion(world, entry.updated);
       checkAvailability(world, entry);
       continue;

@@ -64,6 +64,7 @@ export interface SetUpdate {
   number: number;
   /** Whether the Release was missing, or had reported the success of its previous update. */
   wasAvailable: boolean;
+  isCreation: boolean;
 }
 
 const EMPTY: Snapshot = {
