@@ -118,7 +118,7 @@ export class PlannedPeers {
           .map((peer) => ({ ...peer, entries: () => planned.get(keyOf(peer.release)) ?? peer.entries() }));
       }
     }({
-      releases: { byIndex: () => all },
+      releases: { byIndex: () => all, get: (...args) => ctx.releases.get(...args) },
       inventories: ctx.inventories,
       writeCache: new WriteThroughCache(),
       sources: ctx,

@@ -1,7 +1,6 @@
 /** Limits the updates of all steps by `maxUnavailable`. @module */
 import { findSkip } from "../../../shared/api/state/mod.ts";
-import { finishedEarlier, getTimeoutAt, hasRolledOut, participates, resolveCount } from "./context.ts";
-import type { StepResult } from "./step.ts";
+import { finishedEarlier, getTimeoutAt, hasRolledOut, participates, resolveCount, type StepResult } from "./context.ts";
 import type { ClusterState, PlanInput } from "./types.ts";
 
 /** A cluster with an unfinished or failed update, from its step's revision or an earlier one. */

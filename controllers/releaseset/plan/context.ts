@@ -3,7 +3,7 @@ import { durationMs } from "../../../shared/api/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { ClusterRecords } from "./cluster_records.ts";
 import type { StepRecord } from "./record.ts";
-import type { ClusterState, PlanInput, StepSpec, Verdict } from "./types.ts";
+import type { ClusterState, PlanInput, StepClusters, StepSpec, Verdict } from "./types.ts";
 
 export interface StepContext {
   /** Its `progress` includes what the earlier steps have recorded in this pass. */
@@ -16,6 +16,21 @@ export interface StepContext {
   records: ClusterRecords;
   /** The names of the clusters that belong to earlier steps. */
   taken: ReadonlySet<string>;
+}
+
+export interface StepResult {
+  context: StepContext;
+  /** The clusters, compared with the step's revision, or with the newest one if it has none. */
+  clusters: StepClusters;
+  /** What the step does with its revision. */
+  running: Verdict | undefined;
+  isPinned?: boolean;
+  /** By cluster, the revision that a rollback gives it in place of the step's. */
+  targets?: ReadonlyMap<string, string>;
+  /** The next revision, if it waits at one of the step's gates. */
+  waiting?: { revision: string; verdict: Verdict; clusters: StepClusters };
+  /** How to deploy a queued revision, if the step keeps its own for a rollout or for a wait that has no timeout. */
+  queueHint?: string | undefined;
 }
 
 /** Converts a number or a percentage to a count out of `total`. Percentages are rounded up. */

@@ -4,8 +4,7 @@
  * @module
  */
 import { describeStep } from "../../../shared/api/state/mod.ts";
-import type { StepContext } from "./context.ts";
-import type { StepResult } from "./step.ts";
+import type { StepContext, StepResult } from "./context.ts";
 import type { ClusterState, Reason, ReleaseEvidence } from "./types.ts";
 
 const GATES: Partial<Record<Reason, string>> = {

@@ -1,10 +1,9 @@
 /** Describes the clusters that do not run their step's revision yet. It has no effect on the plan. @module */
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { Updates } from "./budget.ts";
-import { formatClusters, hasRestore, hasRolledOut, participates } from "./context.ts";
+import { formatClusters, hasRestore, hasRolledOut, participates, type StepResult } from "./context.ts";
 import { isOutdated } from "./gates.ts";
 import { mayUpdate } from "./rollout.ts";
-import type { StepResult } from "./step.ts";
 import type { ClusterState, Reason, ReleaseEvidence } from "./types.ts";
 
 const GATES: Partial<Record<Reason, string>> = {

@@ -1,7 +1,6 @@
 /** Keeps the records of a step's clusters up to date, and derives the step's passed revisions from them. @module */
 import { findLatestPass, POD_SETTLE_MS } from "../../../shared/api/state/mod.ts";
-import { getSoakMs, hasRolledOut, participates, type StepContext } from "./context.ts";
-import type { StepResult } from "./step.ts";
+import { getSoakMs, hasRolledOut, participates, type StepContext, type StepResult } from "./context.ts";
 import type { ClusterState } from "./types.ts";
 
 /** Records the revision that has passed the step on each cluster that runs it. A late cluster gets its record later. */

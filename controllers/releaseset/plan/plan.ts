@@ -5,11 +5,12 @@
  */
 import { selectUpdates } from "./budget.ts";
 import { ClusterRecords } from "./cluster_records.ts";
+import type { StepResult } from "./context.ts";
 import { recordHolds } from "./holds.ts";
 import { recordMembers } from "./passes.ts";
 import { numberRevisions, StepRecord } from "./record.ts";
 import { listRestores } from "./restores.ts";
-import { planStep, type StepResult } from "./step.ts";
+import { planStep } from "./step.ts";
 import { describeStep, summarize } from "./summary.ts";
 import { type Assignment, type Plan, type PlanInput, type Progress, REASONS, type StepSpec } from "./types.ts";
 

@@ -103,7 +103,7 @@ class Simulation {
   reconcile(crashAfter = Infinity): void {
     this.noteSoaks();
     const views = new Map<string, ClusterState[]>();
-    const plan = this.plan = planRollout({
+    const plan = planRollout({
       name: "web",
       spec: this.spec,
       progress: this.progress,
@@ -115,6 +115,7 @@ class Simulation {
     });
     this.progress = applyRetention(this.spec as ReleaseSetSpec, plan.progress);
     this.check(plan);
+    this.plan = plan;
     for (const name of plan.toUpdate.slice(0, crashAfter)) {
       const { revision, step } = plan.assignments.get(name)!;
       const state = this.actual[Number(name)]!;
@@ -147,7 +148,10 @@ class Simulation {
     let isForced = false;
     for (const name of toUpdate) {
       const { revision, step } = assignments.get(name)!;
-      const own = sizes ? step - 1 : Math.min(this.cache[Number(name)]!.label, approvals.length);
+      // A pinned step keeps a cluster that is relabeled.
+      const isKept = this.plan?.assignments.get(name)?.step === step &&
+        this.spec.pins?.some((pin) => pin.step === step);
+      const own = sizes || isKept ? step - 1 : Math.min(this.cache[Number(name)]!.label, approvals.length);
       assert.equal(step - 1, own);
       isForced ||= progress.steps[own]!.trigger !== "Promotion";
       if (this.spec.pins?.some((pin) => pin.step === step && pin.revision === revision)) continue;

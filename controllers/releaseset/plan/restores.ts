@@ -1,7 +1,6 @@
 /** Keeps every cluster supplied while its step updates none, for example because its revision was withdrawn. @module */
 import { findLatestPass, type StepRevision } from "../../../shared/api/state/mod.ts";
-import { participates } from "./context.ts";
-import type { StepResult } from "./step.ts";
+import { participates, type StepResult } from "./context.ts";
 import type { ReleaseEvidence } from "./types.ts";
 
 /** Whether a user has deleted or edited the Release, or the cluster has never had it. */
@@ -16,7 +15,8 @@ export function listRestores({ context, clusters, running, isPinned }: StepResul
   const wanted = new Set(running?.wanted);
   const lacking = clusters.own.filter((state) => !state.current && !state.isFrozen && !wanted.has(state));
   if (lacking.length === 0) return [];
-  const hasGates = context.step.approval === "Required" || context.step.checks?.some(({ when }) => when === "Before");
+  const hasGates = context.step.approval === "Required" ||
+    context.step.checks?.some((check) => check.when === "Before");
   const fallback = hasGates || input.isNewestUncertain || record.mayDeploy() ? undefined : findLatestPass(
     clusters.own.flatMap(({ cluster }) => records.get(cluster).passed)
       .filter(({ revision }) => (record.find(revision)?.passedSteps ?? 0) > index),

@@ -1,28 +1,13 @@
 /** Selects the revision of one step: a pin, a rollback, the one that it has started, or the next one. @module */
 import type { SetRevisionStatus } from "../../../shared/api/mod.ts";
 import { findApproval, findSkip, listActivePins, locatePin, type StepPin } from "../../../shared/api/state/mod.ts";
-import { getSoakMs, type StepContext } from "./context.ts";
+import { getSoakMs, type StepContext, type StepResult } from "./context.ts";
 import { advancePin, advanceRollback, assignRollbackTargets } from "./forced.ts";
 import { checkStart } from "./gates.ts";
 import { convertStepStatus, findCommonPass, revokePasses } from "./passes.ts";
 import { advanceRollout, mayUpdate } from "./rollout.ts";
 import { assignClusters } from "./step_clusters.ts";
 import type { StepClusters, Verdict } from "./types.ts";
-
-export interface StepResult {
-  context: StepContext;
-  /** The clusters, compared with the step's revision, or with the newest one if it has none. */
-  clusters: StepClusters;
-  /** What the step does with its revision. */
-  running: Verdict | undefined;
-  isPinned?: boolean;
-  /** By cluster, the revision that a rollback gives it in place of the step's. */
-  targets?: ReadonlyMap<string, string>;
-  /** The next revision, if it waits at one of the step's gates. */
-  waiting?: { revision: string; verdict: Verdict; clusters: StepClusters };
-  /** How to deploy a queued revision, if the step keeps its own for a rollout or for a wait that has no timeout. */
-  queueHint?: string | undefined;
-}
 
 export function planStep(context: StepContext): StepResult {
   const { input, record, records } = context;

@@ -10,11 +10,11 @@ import {
   hasRestore,
   hasRolledOut,
   participates,
+  type StepResult,
 } from "./context.ts";
 import { hasFailed } from "./failures.ts";
 import { describeLagging, describeTargets, describeWithdrawn } from "./lagging.ts";
 import { mayUpdate } from "./rollout.ts";
-import type { StepResult } from "./step.ts";
 import { type ClusterState, type Reason, REASONS, type Verdict } from "./types.ts";
 
 const MAX_CLUSTER_NAMES = 10;
