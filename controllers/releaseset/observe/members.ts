@@ -11,10 +11,11 @@ import {
   type ReleaseSet,
   SET_ITEM,
   SET_REVISION,
+  SET_ROLLOUT,
   SET_UPDATED_AT,
 } from "../../../shared/api/mod.ts";
 import { type ReleaseContent, specContains } from "../../../shared/api/releaseset/mod.ts";
-import { readFreeze, readReleaseState, type StepRevision } from "../../../shared/api/state/mod.ts";
+import { parseStepRevision, readFreeze, readReleaseState, type StepRevision } from "../../../shared/api/state/mod.ts";
 import { canonicalJson, equalJson } from "../../../shared/base/json/mod.ts";
 import { isOlder } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
@@ -173,7 +174,7 @@ function createMember(
     doubt: undefined,
     restore: undefined,
     isRejected: undefined,
-    lastUpdate: undefined,
+    lastUpdate: parseStepRevision(live?.metadata.annotations?.[SET_ROLLOUT]),
     healthOutage: undefined,
     driftOutage: undefined,
     isGiven: undefined,

@@ -1,8 +1,9 @@
 /** Deploys a pin or an automatic rollback. Neither passes the gates, and neither promotes its revision. @module */
 import type { StepPin } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
-import { formatClusters, hasRestore, hasRolledOut, participates, type StepContext } from "./context.ts";
+import { findBlockCause, formatClusters, hasRestore, hasRolledOut, participates, type StepContext } from "./context.ts";
 import { checkFreeze } from "./gates.ts";
+import { findOrigin } from "./passes.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
 /**
@@ -33,7 +34,11 @@ export function advancePin(context: StepContext, clusters: StepClusters, pin: St
 }
 
 export function advanceRollback(context: StepContext, clusters: StepClusters): Verdict {
-  const { status } = context.record;
+  const { record } = context;
+  const { status } = record;
+  // The revision that the step returns to may still be on its way through the later steps.
+  const failed = clusters.own.filter((state) => participates(context, state) && state.current && state.isFailureFinal);
+  if (failed.length > 0 && !record.revision!.finishedAt) record.withdrawSince(findOrigin(context, failed));
   const entry = context.input.progress.history.findLast(({ step, trigger, by }) =>
     step === status.step && trigger === "Rollback" && by === undefined
   );
@@ -69,7 +74,9 @@ function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: bo
   const wanted = input.spec.suspend ? [] : outdated.filter(({ isFrozen }) => overridesFreeze || !isFrozen);
   if (failed.length > 0) {
     record.conclude("Failed");
-    const detail = `, which failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}`;
+    const cause = findBlockCause(failed);
+    const detail = `, which failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}` +
+      (cause ? ` (${cause})` : "");
     return { wanted, hasFailed: true, detail };
   }
   if (missing.length === 0) {

@@ -4,7 +4,7 @@ import type { Updates } from "./budget.ts";
 import { formatClusters, hasRestore, hasRolledOut, participates, type StepResult } from "./context.ts";
 import { isOutdated } from "./gates.ts";
 import { mayUpdate } from "./rollout.ts";
-import type { ClusterState, Reason, ReleaseEvidence } from "./types.ts";
+import type { ClusterState, Reason } from "./types.ts";
 
 const GATES: Partial<Record<Reason, string>> = {
   WaitingForApproval: "waiting for approval",
@@ -37,17 +37,17 @@ export function describeLagging(result: StepResult, updates: Updates): string | 
 
 /** Names the clusters that got a revision before an earlier step withdrew it. */
 export function describeWithdrawn({ context, clusters, isPinned }: StepResult): string | undefined {
-  const { input, record, index } = context;
+  const { input, record, records, index } = context;
   if (isPinned || !input.progress.revisions.some(({ withdrawn }) => withdrawn)) return undefined;
   const mayDeploy = record.mayDeploy();
-  const isWithdrawn = ({ lastUpdate, rollout, isGiven, deploys }: ReleaseEvidence): boolean => {
-    const revision = record.find(lastUpdate?.revision);
-    return revision?.withdrawn === true && revision.passedSteps < index && deploys && rollout !== "Delayed" &&
-      !(isGiven && mayDeploy);
-  };
-  const affected = clusters.own.filter(({ members }) => members.some(isWithdrawn));
+  const findWithdrawn = ({ cluster, members }: ClusterState): string | undefined =>
+    members.filter(({ isGiven, isMissing, deploys }) => deploys && !isMissing && !(isGiven && mayDeploy))
+      .map(({ lastUpdate, rollout }) => rollout === "Delayed" ? records.get(cluster).passed[0] : lastUpdate)
+      .map((running) => record.find(running?.revision))
+      .find((revision) => revision?.withdrawn && revision.passedSteps < index)?.revision;
+  const affected = clusters.own.filter(findWithdrawn);
   if (affected.length === 0) return undefined;
-  const { revision } = affected[0]!.members.find(isWithdrawn)!.lastUpdate!;
+  const revision = findWithdrawn(affected[0]!);
   return `The withdrawn revision ${revision} is already on ${formatClusters(affected)}: ` +
     `convoy rollback releaseset/${input.name} --step ${index + 1} undoes that`;
 }

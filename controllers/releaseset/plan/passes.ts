@@ -63,10 +63,12 @@ export function findCommonPass(context: StepContext, own: readonly ClusterState[
 /** Records which step the clusters belong to, and whether they have content that has not passed. */
 export function recordMembers({ context: { record, records }, clusters, targets, isPinned }: StepResult): void {
   const { status } = record;
-  for (const { cluster, members, lastUpdate } of [...clusters.own, ...clusters.reserved]) {
+  for (const { cluster, members, lastUpdate, excluded } of [...clusters.own, ...clusters.reserved]) {
     const own = records.get(cluster);
     own.step = status.step;
     if (lastUpdate) own.joined = Math.min(own.joined ?? 0, record.find(lastUpdate.revision)?.sequence ?? 0);
+    // A held Release no longer reports which Render its spec has, but it runs what it ran before.
+    if (excluded === "Held" && !isPinned && members.every(({ rollout }) => rollout !== "Running")) continue;
     const revision = targets?.get(cluster) ?? status.revision;
     const passed = records.compareWithPassed(cluster)?.members;
     if (revision && (isPinned || (members.length > 0 && members.every(({ isGiven }) => isGiven)))) {

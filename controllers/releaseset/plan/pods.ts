@@ -71,18 +71,17 @@ export function checkPods(
 export function checkIdleWorkloads(
   { input, records }: StepContext,
   healthy: readonly ClusterState[],
-  { earlier, later }: StepClusters,
+  { later }: StepClusters,
 ): Verdict | undefined {
-  const list = (states: readonly ClusterState[]): (Workload & { cluster: string; item: string | undefined })[] =>
-    states.flatMap(({ cluster, members }) =>
-      members.filter(isEvidence).flatMap(({ item, workloads = [] }) => workloads.map((w) => ({ ...w, cluster, item })))
-    );
-  const own = later.length > 0 ? list(healthy) : [];
+  if (later.length === 0) return undefined;
+  const own = healthy.flatMap(({ cluster, members }) =>
+    members.filter(isEvidence).flatMap(({ item, workloads = [] }) => workloads.map((w) => ({ ...w, cluster, item })))
+  );
   const idle = own.filter((workload) => workload.untestedTemplate && !records.wasAccepted(workload.cluster, workload));
   if (idle.length === 0) return undefined;
   const identify = ({ kind, name }: Workload, item: string | undefined): string => `${item} ${kind} ${name}`;
   const known = new Set(own.map((workload) => identify(workload, workload.item)));
-  const tested = new Set([...own, ...list(earlier)].filter((w) => !w.untestedTemplate).map((w) => identify(w, w.item)));
+  const tested = new Set(own.filter((w) => !w.untestedTemplate).map((w) => identify(w, w.item)));
   const predict = input.predictWorkloads ?? (({ workloads = [] }: ReleaseEvidence) => workloads);
   let pending: Verdict | undefined;
   for (const [id, [workload]] of Map.groupBy(idle, (workload) => identify(workload, workload.item))) {

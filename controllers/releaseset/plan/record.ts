@@ -119,7 +119,9 @@ export class StepRecord {
     if (!isPromoted) this.#keepFromLaterSteps(revision);
     else if (revision.passedSteps === this.index) {
       revision.passedSteps++;
-      delete revision.withdrawn;
+      // A later step may have withdrawn it too.
+      const later = this.progress.steps.slice(this.index + 1);
+      if (!later.some(({ trigger }) => trigger === "Pin" || trigger === "Rollback")) delete revision.withdrawn;
     }
     if (revision.passedSteps < this.progress.steps.length) return;
     revision.finishedAt ??= rfc3339(this.now);

@@ -169,6 +169,8 @@ export const ACTIONS: readonly Action[] = [
     world.hasHadFault ||= NAMES.every((name) => name === cluster.name || folders[name] !== folders[cluster.name]);
     cluster.isSelected = true;
     cluster.needsOverride = cluster.name === "c" && inputs.hasOverride && !cluster.desired;
+    // Neither can one that lacks its override.
+    world.hasHadFault ||= cluster.needsOverride;
   }).map(routine),
   ...onClusters("repair", ["a", "b"], isRunning, (cluster, world) => {
     cluster.isRepaired = true;
