@@ -75,8 +75,10 @@ const GATES: Record<string, (version: Version, write: Write) => boolean> = {
       release.unfrozen.has(release.describeContent(version));
   },
 
-  /** A commit to the root's directory uninstalls nothing until a user confirms it. */
-  maxDelete: ({ settings, step }, { world }) => !settings.isRemoved || step <= world.confirmedStep,
+  /** A commit to the root's directory uninstalls nothing until a user confirms it, or has deleted the Releases. */
+  maxDelete: ({ settings, step }, { world, release }) =>
+    !settings.isRemoved || step <= world.confirmedStep ||
+    world.listReleases(release.app).every(({ lastAbsentStep }) => lastAbsentStep >= step),
 };
 
 /** Whether the version's rollout has started, or an automatic rollback of the Release selects it. */
