@@ -6,6 +6,7 @@ import {
   type ReleaseSpec,
   type ReleaseStatus,
 } from "../../../shared/api/mod.ts";
+import { describeReplacedImage } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { omitBuiltInRule } from "../../../shared/cluster/health/mod.ts";
 import { entryId, type EntryKey, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
@@ -40,13 +41,15 @@ export function addHealthStates(
   entries: readonly (EntryKey & { wave: number; applied: boolean; degradedBeforeRollout?: boolean })[],
   states: readonly Pick<
     InventoryEntry,
-    keyof EntryKey | "state" | "message" | "cause" | "hasOutdatedPods" | "pods" | "assessedRenderRef"
+    keyof EntryKey | "state" | "message" | "cause" | "hasOutdatedPods" | "pods" | "drift" | "assessedRenderRef"
   >[],
   renderRef: string,
 ): RolloutEntry[] {
   const byId = new Map(states.filter((s) => s.assessedRenderRef === renderRef).map((s) => [entryId(s), s]));
   return entries.map((entry) => {
     const s = byId.get(entryId(entry));
+    const replaced = s && isHealthyOrSuspended(s.state) && describeReplacedImage(s);
+    if (replaced) return { ...entry, state: "Progressing", message: replaced };
     return {
       ...entry,
       ...(s?.state === undefined ? {} : { state: s.state }),

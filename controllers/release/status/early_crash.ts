@@ -1,5 +1,6 @@
 /** Turns a rollout's success into a failure if the Pods that it started do not stay up. @module */
-import type { ReleaseStatus } from "../../../shared/api/mod.ts";
+import type { InventoryEntry, ReleaseStatus } from "../../../shared/api/mod.ts";
+import { describeReplacedImage } from "../../../shared/api/state/mod.ts";
 import { formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
@@ -12,9 +13,7 @@ import { deriveRolloutSucceeded } from "./rollout_condition.ts";
  */
 export function recordEarlyCrash(ctx: StatusInputs & Uses<"status" | "inventory">): ReleaseStatus | undefined {
   const { history = [] } = ctx.status;
-  const entry = managedEntries(ctx.inventory()).find(({ pods, state, stale }) =>
-    pods?.fault && pods.startedBy && state === "Degraded" && !stale
-  );
+  const entry = managedEntries(ctx.inventory()).find(describeFault);
   if (!entry) return undefined;
   const [first, last] = [entry.pods!.startedBy, entry.assessedRenderRef]
     .map((name) => history.findLastIndex(({ renderRef }) => renderRef === name)) as [number, number];
@@ -25,7 +24,7 @@ export function recordEarlyCrash(ctx: StatusInputs & Uses<"status" | "inventory"
   const verdict = {
     status: "False",
     reason: "Failed",
-    message: `${formatObjectRef(entry)}: ${entry.pods!.fault}`,
+    message: `${formatObjectRef(entry)}: ${describeFault(entry)}`,
   } as const;
   status.history = history.flatMap((row) => revoked.includes(row) ? setRolloutResult([row], verdict, ctx.now)! : row);
   // The rollback target is then taken from the history again.
@@ -34,4 +33,12 @@ export function recordEarlyCrash(ctx: StatusInputs & Uses<"status" | "inventory"
   }
   if (revoked.includes(history.at(-1)!)) deriveRolloutSucceeded(builder, verdict, false);
   return status;
+}
+
+function describeFault(entry: InventoryEntry): string | undefined {
+  const { pods, state, stale } = entry;
+  if (!pods?.startedBy || stale) return undefined;
+  if (pods.fault && state === "Degraded") return pods.fault;
+  // After a repair by hand, the health loop can report before the drift loop.
+  return pods.isEdited ? describeReplacedImage(entry) : undefined;
 }

@@ -69,7 +69,8 @@ export class PodTracker {
     // Scaling crashed Pods away by hand does not make their rollout a success.
     const staysFailed = before.fault && before.startedBy && !rollout;
     if (startsPods || (wanted.replicas === 0 && before.phase !== "Stable" && !staysFailed)) {
-      this.facts = { ...wanted, phase: "Untested" };
+      const isEdited = rollout !== undefined && rollout === before.startedBy;
+      this.facts = { ...wanted, phase: "Untested", ...isEdited && { isEdited } };
       this.#forgetPods();
     } else if (isNewRender && isHealthy && !before.startedBy && (before.phase === "Stable" || before.fault)) {
       // Earlier restarts are not the fault of this Render.

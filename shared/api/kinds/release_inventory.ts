@@ -15,6 +15,9 @@ const pods = z.object({
   startedBy: z.string().optional().describe(
     "The Render whose rollout started the Pods, while a fault fails that rollout.",
   ),
+  isEdited: z.boolean().optional().describe(
+    "Whether the template changed after the unfinished rollout had applied it.",
+  ),
   settlesAt: time().optional().describe("Expected end of the phase Settling."),
   readyAt: time().optional().describe(
     "Time on the cluster's clock when all Pods were ready. Earlier restarts do not count.",

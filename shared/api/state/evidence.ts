@@ -50,6 +50,16 @@ export function isSound(
     awaitsMetrics;
 }
 
+/** Says so if someone has replaced an image of the workload. Its health then shows nothing about the Render. */
+export function describeReplacedImage(
+  { pods, drift, assessedRenderRef }: Pick<InventoryEntry, "pods" | "drift" | "assessedRenderRef">,
+): string | undefined {
+  if (!pods || drift?.checkedRenderRef !== assessedRenderRef) return undefined;
+  const path = drift?.fields?.find((path) => path.endsWith("/image"));
+  return path &&
+    `runs another image than the Render; deploy that image, run convoy sync, or add ${path} to drift.ignore`;
+}
+
 /** Returns undefined if the status names no Render. */
 export function readEvidence(
   { metadata, status }: Release,

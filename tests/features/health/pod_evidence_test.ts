@@ -244,3 +244,45 @@ testFleet("a later crash, or one after a manual change, leaves a rollout success
   await fleet.run(45);
   assert.equal(await readResults(fleet), "Succeeded Succeeded");
 });
+
+for (const [when, seconds] of [["before", 10], ["after", 80]] as const) {
+  testFleet(
+    `an image that is replaced by hand ${when} the timeout does not finish a rollout`,
+    app("1"),
+    async (fleet) => {
+      await installRelease(fleet, { timeout: "1m" });
+      await fleet.commit(app("2-start-999s"));
+      await fleet.run(seconds);
+      await patchCanary(fleet, { template: { spec: { containers: [{ name: "app", image: "img:1" }] } } });
+      for (let second = 0; second < 70; second++) {
+        await fleet.run(1);
+        assert.notEqual(await readResults(fleet), "Succeeded Succeeded");
+      }
+      assert.match(
+        await fleet.describe(RELEASES, "web", "RolloutSucceeded"),
+        /^TimedOut: .*another image.*drift.ignore/,
+      );
+      await fleet.commit(app("3"));
+      await fleet.until(() => readResults(fleet), /^Succeeded \w+ Succeeded$/);
+    },
+  );
+}
+
+testFleet(
+  "an image that is replaced just after a rollout, or is ignored, leaves it successful",
+  app("1"),
+  async (fleet) => {
+    const replace = () => patchCanary(fleet, { template: { spec: { containers: [{ name: "app", image: "img:9" }] } } });
+    await fleet.applyRelease("web", "c1", inGit("web"));
+    await fleet.until(() => readResults(fleet), /^Succeeded$/);
+    await replace();
+    await fleet.run(45);
+    assert.equal(await readResults(fleet), "Succeeded");
+    await fleet.commit(app("2-start-999s"));
+    await fleet.run(10);
+    await replace();
+    const ignore = [{ kind: "Deployment", paths: ["/spec/template/spec/containers/0/image"] }];
+    await installRelease(fleet, { drift: { ignore } });
+    assert.match(await readResults(fleet), / Succeeded$/);
+  },
+);
