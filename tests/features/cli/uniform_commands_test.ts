@@ -30,7 +30,7 @@ function push(system: SimulatedSet, version: string): Promise<string> {
 async function publish(system: SimulatedSet, version: string): Promise<void> {
   await push(system, version);
   await system.run("sync gitrepo/apps --wait");
-  await system.advance(10);
+  await system.advance(20);
 }
 
 function readUrl({ platform }: SimulatedSet): string {

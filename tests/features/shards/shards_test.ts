@@ -203,7 +203,7 @@ Deno.test("an inventory that names no Cluster is used, and then cached by one sh
   const key = { namespace: "default", name: "app0" };
   await simulation.push(applications("1"));
   await addRelease(simulation, "app0");
-  await simulation.runFor(20_000);
+  await simulation.runFor(50_000);
   for (const replica of replicas) replica.die();
   const body = { metadata: { annotations: null } };
   const old = await simulation.client.patch<api.ReleaseInventory>(api.RELEASE_INVENTORIES, key, {

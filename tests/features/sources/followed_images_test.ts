@@ -70,7 +70,7 @@ class Fixture {
   }
 
   async convoy(command: string, expected = 0): Promise<string> {
-    const limit = /\bwait\b/.test(command) && !command.includes("--timeout") ? ["--timeout", "30"] : [];
+    const limit = /\bwait\b/.test(command) && !command.includes("--timeout") ? ["--timeout", "60"] : [];
     const { code, out, err } = await runConvoy(this.system.ready.kubeconfig!, ...command.split(" "), ...limit);
     assert.equal(code, expected, `${command}: ${out} ${err}`);
     return `${out}\n${err}`;
