@@ -321,7 +321,7 @@ for (const [type, isKept] of [["Complete", true], ["Failed", false]] as const) {
     const body = { status: { conditions: [{ type, status: "True" }] } };
     await fixture.target.patch(JOBS, metadata, { type: "merge", body }, { subresource: "status" });
     // The health loop could not watch the Job during the outage.
-    const patch = { type: "json", body: [{ op: "add", path: "/hooks/0/state", value: "Unknown" }] } as const;
+    const patch = { type: "json" as const, body: [{ op: "add", path: "/hooks/0/state", value: "Unknown" }] };
     await fixture.server.client.patch(RELEASE_INVENTORIES, { namespace: NS, name: "web" }, patch);
     const retry = fixture.process([job("migrate")], { attempt: NOW + 600_000, now: NOW + 600_000 });
     await startHooks(retry, retry.hooks);
