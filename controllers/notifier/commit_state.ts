@@ -3,17 +3,17 @@ import {
   checkSourceGrant,
   getPullRequestRef,
   getRestoreState,
-  getSourceRef,
   GIT_REPOSITORIES,
   type GitRepository,
   type GrantLister,
+  listSourceUses,
   type Notification,
   type NotificationStatus,
-  ORIGINAL_REPOSITORY_ANNOTATION,
   parseCommit,
   type Release,
   RELEASE_SET,
   type ReleaseSet,
+  type SourceInput,
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
 import { activePin, findReleaseStep, findRevisions, isCurrent, readSetVerdict } from "../../shared/api/state/mod.ts";
@@ -21,6 +21,7 @@ import { type Informer, keyOf, type Resource } from "../../shared/kube/client/mo
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { sha256 } from "../common/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
+import { type BranchInput, listBranchInputs } from "./branch_inputs.ts";
 import { NotificationFailure } from "./failure.ts";
 import { isSelected } from "./selection.ts";
 import { isFailedResult, readSignals, type Staleness } from "./signals.ts";
@@ -48,7 +49,9 @@ export interface CommitInputs {
 }
 
 /** `Unverified` means that the commit was rolled out, but the Release is not known to be healthy now. */
-export type Progress = "Waiting" | "Unverified" | "Degraded" | "Failed" | "Succeeded";
+export type Progress = typeof WORST_FIRST[number];
+
+const WORST_FIRST = ["Failed", "Waiting", "Degraded", "Unverified", "Succeeded"] as const;
 
 /** Returns the ReleaseSets that still have to create a Release. The map says which existing ones use the repository. */
 export type FindIncompleteSets = (repository: GitRepository, existing: Map<string, boolean>) => Promise<ReleaseSet[]>;
@@ -67,7 +70,9 @@ export async function planCommitStatus(
   const { status } = notification;
   const repository = getFollowedRepository(inputs, notification);
   const sha = parseCommit(repository.status?.artifact?.revision);
-  const isUser = (release: Release): boolean => usesRepository(inputs, release, repository);
+  const listRead = (release: Release): BranchInput[] =>
+    listBranchInputs(inputs.repositories, release, inputs.findSet(release), repository);
+  const isUser = (release: Release): boolean => listRead(release).length > 0;
   const releases = all.filter((release) =>
     isSelected(notification, release) && deploysCommits(release) && !getPullRequestRef(release) && isUser(release) &&
     !isLeftBehind(release, inputs.findSet(release))
@@ -78,7 +83,7 @@ export async function planCommitStatus(
   const findUnfinished = async (commit: string): Promise<CommitSummary | undefined> => {
     const parents = inputs.listParents(notification.metadata.namespace!)
       .filter((parent) => deploysCommits(parent) && isUser(parent) && !releases.includes(parent));
-    if (!parents.every((parent) => hasApplied(parent, commit))) {
+    if (!parents.every((parent) => hasApplied(parent, listRead(parent), commit))) {
       return { state: "Pending", description: "Waiting for a parent Release, which may add or change Releases" };
     }
     const existing = all.filter(({ metadata }) => !metadata.deletionTimestamp);
@@ -86,13 +91,13 @@ export async function planCommitStatus(
     return sets.length > 0 ? summarizeIncomplete(sets) : undefined;
   };
   if (last?.state === "Pending" && last.sha !== sha) {
-    const closed = closeCommit(last, releases);
+    const closed = closeCommit(last, releases, listRead);
     return closed.commit.state === "Success" && await findUnfinished(last.sha) ? supersede(last) : closed;
   }
 
   const byProgress = Map.groupBy(releases, (release): Progress => {
     const set = inputs.findSet(release);
-    const progress = readProgress(inputs, release, set, sha);
+    const progress = readBranchProgress(inputs, release, listRead(release), sha);
     const verdict = set && readSetProgress(release, set, sha);
     return verdict === "Failed" || (verdict && progress === "Succeeded") ? verdict : progress;
   });
@@ -107,10 +112,10 @@ export async function planCommitStatus(
   return state === known?.state ? undefined : { commit: { ...known, sha, state, target }, description };
 }
 
-function hasApplied(release: Release, sha: string): boolean {
+function hasApplied(release: Release, read: readonly SourceInput[], sha: string): boolean {
   const applied = findCondition(release.status?.conditions, "Applied");
   return applied?.status === "True" && isCurrent(applied, release) && !getRestoreState(release) &&
-    parseCommit(release.status!.source?.revision) === sha;
+    read.every(({ field }) => parseCommit(release.status!.source?.[field]) === sha);
 }
 
 /** Whether a set no longer selects the Release and keeps it, so that it gets no further commit. */
@@ -122,17 +127,6 @@ function keepsUnmatched(set: ReleaseSet): boolean {
   const { spec: { onUnmatch, strategy }, status } = set;
   return onUnmatch === "Keep" && strategy.commits !== "Follow" && isCurrent(status, set) &&
     status?.unmatched !== undefined && status.unmatched.count === status.unmatched.releases.length;
-}
-
-function usesRepository(inputs: CommitInputs, release: Release, { metadata }: GitRepository): boolean {
-  const used = getSourceRef(release);
-  if (used.resource !== GIT_REPOSITORIES || used.namespace !== metadata.namespace) return false;
-  if (used.name === metadata.name) return true;
-  // A ReleaseSet's Releases use a snapshot of the GitRepository.
-  const snapshot = inputs.repositories.get(keyOf({ metadata: used }));
-  return snapshot
-    ? snapshot.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] === metadata.name
-    : (inputs.findSet(release)?.status?.sources ?? []).some(({ name }) => name === metadata.name);
 }
 
 export function summarizeIncomplete(sets: readonly ReleaseSet[]): CommitSummary {
@@ -187,24 +181,52 @@ export function summarizeProgress(
   return { state: isSettled ? before : "Pending", description: `Rolling out to ${total}` };
 }
 
+/** The commit must arrive through each GitRepository. */
+function readBranchProgress(
+  inputs: CommitInputs,
+  release: Release,
+  read: readonly BranchInput[],
+  sha: string,
+): Progress {
+  const results = [...Map.groupBy(read, ({ followed }) => followed)].map(([followed, own]) => {
+    const progress = readProgress(
+      inputs,
+      release,
+      own,
+      sha,
+      hasSameFiles(release, inputs.findSet(release), followed, sha),
+    );
+    // A second GitRepository may already have the next commit, which must not reopen this one.
+    return progress === "Waiting" && parseCommit(followed.status?.artifact?.revision) !== sha ? "Unverified" : progress;
+  });
+  return WORST_FIRST.find((progress) => results.includes(progress))!;
+}
+
+/**
+ * @param read the inputs from one repository. A set updates them together, but only those whose files have changed
+ * @param isUnchanged whether the commit has the same files for the Release as the one that it has deployed
+ */
 export function readProgress(
   inputs: CommitInputs,
   release: Release,
-  set: ReleaseSet | undefined,
+  read: readonly SourceInput[],
   sha: string,
+  isUnchanged = false,
 ): Progress {
   const { Failed, Degraded } = readSignals(release, inputs.heartbeats);
   const { status } = release;
   const applied = findCondition(status?.conditions, "Applied");
-  const isDeployed = parseCommit(status?.source?.revision) === sha || hasSameFiles(release, set, sha);
-  const isAttempted = isDeployed || parseCommit(status?.attemptedRevision) === sha;
+  const isDeployed = isUnchanged || read.some(({ field }) => parseCommit(status?.source?.[field]) === sha);
+  const isAttempted = isDeployed || read.some(({ attempted }) => parseCommit(attempted) === sha);
   // SourceFailed is caused by the commit, such as by a missing path, only if the fetch itself has succeeded.
-  const isFetched =
-    findCondition(inputs.repositories.get(sourceObjectKey(release))?.status?.conditions, "Ready")?.status === "True";
+  const isFetched = read.some(({ use }) => use === release) &&
+    listSourceUses(release).every((use) =>
+      findCondition(inputs.repositories.get(sourceObjectKey(use))?.status?.conditions, "Ready")?.status === "True"
+    );
   // RolloutSucceeded can still describe an earlier commit.
   const hasFailed = applied?.status === "False"
     ? isAttempted && (applied.reason !== "SourceFailed" || isFetched && !isDeployed)
-    : isDeployed || parseCommit(status?.history?.at(-1)?.revision) === sha;
+    : isDeployed || read.some(({ field }) => parseCommit(status?.history?.at(-1)?.[field]) === sha);
   if (Failed.present && hasFailed) return "Failed";
   if (!isDeployed) return "Waiting";
   if (Failed.absent) return "Succeeded";
@@ -224,20 +246,32 @@ function readSetProgress(release: Release, set: ReleaseSet, sha: string): "Faile
 }
 
 /** A set keeps a Release at an older commit while its files are unchanged. Only a finished rollout proves that. */
-function hasSameFiles(release: Release, set: ReleaseSet | undefined, sha: string): boolean {
+function hasSameFiles(
+  release: Release,
+  set: ReleaseSet | undefined,
+  { metadata }: GitRepository,
+  sha: string,
+): boolean {
   const { sources, clusters, conditions } = set?.status ?? {};
   return clusters !== undefined && clusters.updated === clusters.total &&
     (!set!.status!.unmatched || keepsUnmatched(set!)) &&
     isCurrent(set!.status, set!) && !activePin(release) && !release.spec.suspend &&
     findCondition(conditions, "RolloutSucceeded")?.status === "True" &&
-    (sources ?? []).some(({ revision }) => parseCommit(revision) === sha);
+    (sources ?? []).some(({ name, revision }) => name === metadata.name && parseCommit(revision) === sha);
 }
 
 /** Gives a pending commit that is no longer the newest its final status, from the Releases' history. */
-function closeCommit(commit: Commit, releases: readonly Release[]): CommitUpdate {
-  const results = releases.map(({ status }) =>
-    status?.history?.findLast(({ revision }) => parseCommit(revision) === commit.sha)?.result ?? ""
-  );
+function closeCommit(
+  commit: Commit,
+  releases: readonly Release[],
+  listRead: (release: Release) => SourceInput[],
+): CommitUpdate {
+  const results = releases.map((release) => {
+    const read = listRead(release);
+    return release.status?.history?.findLast((entry) =>
+      read.every(({ field }) => parseCommit(entry[field]) === commit.sha)
+    )?.result ?? "";
+  });
   const failed = results.filter(isFailedResult).length;
   const total = formatCount(releases.length, "Release");
   if (failed > 0) return { commit: { ...commit, state: "Failure" }, description: `${failed} of ${total} failed` };

@@ -182,6 +182,9 @@ const SETS_WITHOUT_RELEASES: Record<string, [expected: string, fields: object]> 
     overrides: [{ configMap: { name: "overrides" } }],
   }],
   "whose items cannot be listed": ["pending", { items: { git: { repository: "missing", directories: ["*"] } } }],
+  "that reads values from the repository": ["pending", {
+    template: { spec: { ...OTHER.spec, render: { helm: { valuesRepository: "apps" } } } },
+  }],
   "of another repository": ["success", { template: OTHER }],
   "that only observes": ["success", { template: { spec: { ...TEMPLATE.spec, observeOnly: true } } }],
   "that selects no cluster": ["success", { where: "${{ cluster.name == 'none' }}" }],

@@ -1,5 +1,5 @@
 /** Derives the status of a pull request's head commit from the Releases of its environment. @module */
-import { getHeadCommit, type Release, sourceObjectKey } from "../../shared/api/mod.ts";
+import { getHeadCommit, listSourceInputs, type Release, sourceObjectKey } from "../../shared/api/mod.ts";
 import { activePin, isCurrent } from "../../shared/api/state/mod.ts";
 import {
   type Commit,
@@ -41,9 +41,10 @@ export function readEnvironmentState(
 
 function readHeadProgress(inputs: CommitInputs, release: Release, sha: string): Progress {
   if (getHeadCommit(release) !== sha) return "Waiting";
-  const readsCommit = release.spec.source.git &&
-    inputs.repositories.get(sourceObjectKey(release))?.spec.ref?.commit === sha;
-  if (readsCommit) return readProgress(inputs, release, undefined, sha);
+  const read = listSourceInputs(release).slice(0, 1).filter(({ use }) =>
+    use.spec.source.git && inputs.repositories.get(sourceObjectKey(use))?.spec.ref?.commit === sha
+  );
+  if (read.length > 0) return readProgress(inputs, release, read, sha);
   // With another source, the commit is only in the spec, for example as an image tag.
   if (activePin(release) || release.spec.suspend) return "Waiting";
   const { Failed } = readSignals(release, inputs.heartbeats);

@@ -107,7 +107,7 @@ async function readDecisions(release: Release, heartbeats: HeartbeatMonitor, rev
   const reached = (["RolledOut", "Applied"] as const).find((until) => !describeNotReady(state, until));
   const member = readMemberState(release);
   const isRolledOut = member.rolledOutAt !== undefined && !member.isUnconfirmed;
-  const repository = { metadata: { namespace: "default", name: "apps" }, status: { artifact: { revision } } };
+  const repository = { metadata: { namespace: "default", name: "apps" }, spec: {}, status: { artifact: { revision } } };
   const inputs = {
     repositories: { get: () => repository },
     findSet: () => undefined,

@@ -84,6 +84,7 @@ export async function selectRender(
     const isSource = !(found instanceof Blocked) && !activePin(release, wallTime);
     const attempt = {
       attemptedRevision: isSource ? found.artifact.revision : undefined,
+      attemptedValuesRevision: isSource ? found.values?.revision : undefined,
       attemptedImages: isSource ? toImageRevisions(found.images) : undefined,
       attemptedGenerators,
       inputs: candidate instanceof Blocked ? undefined : candidate.inputs,

@@ -6,6 +6,7 @@ import type { Blocked } from "../common/blocked.ts";
 export interface Attempt {
   /** The source revision that the controller tried to render. */
   attemptedRevision?: string | undefined;
+  attemptedValuesRevision?: string | undefined;
   attemptedImages?: ImageRevisions | undefined;
   attemptedGenerators?: Record<string, string> | undefined;
   /** Identifies the inputs of that Render. */

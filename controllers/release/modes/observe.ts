@@ -123,7 +123,12 @@ async function observe(ctx: ReconcileContext, { target, rendered, objects }: Obs
     const blocked = describeObservation(release, `; comparing ${formatCount(items.length, "object")} of ${revision}`);
     if (digest === undefined) return { blocked, next, notes };
     const sourceRender = { ...pickRevisions(rendered), renderRef };
-    return { blocked, next, notes, attemptedRevision: revision, attemptedImages: images, sourceRender };
+    const attempt = {
+      attemptedRevision: revision,
+      attemptedValuesRevision: rendered.valuesRevision,
+      attemptedImages: images,
+    };
+    return { blocked, next, notes, ...attempt, sourceRender };
   });
   return { ...result instanceof Blocked ? { blocked: result } : result, isSyncHandled: true };
 }

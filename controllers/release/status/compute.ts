@@ -93,12 +93,13 @@ function recordSource(
   outcome: Outcome,
   inventory: ReleaseInventory | undefined,
 ): void {
-  const { attemptedRevision, attemptedImages, attemptedGenerators, notes, sourceRender, checkpoint } = outcome;
+  const { attemptedRevision, notes, sourceRender, checkpoint } = outcome;
   if ("next" in outcome) status.next = outcome.next;
   if (sourceRender) status.sourceRender = hasChildren(release, inventory) ? sourceRender : undefined;
   if (notes) status.warnings = notes.slice(0, MAX_WARNINGS).map((note) => note.slice(0, MAX_WARNING_LENGTH));
   if (attemptedRevision !== undefined && !checkpoint) {
-    Object.assign(status, { attemptedRevision, attemptedImages, attemptedGenerators });
+    const { attemptedValuesRevision, attemptedImages, attemptedGenerators } = outcome;
+    Object.assign(status, { attemptedRevision, attemptedValuesRevision, attemptedImages, attemptedGenerators });
   }
 }
 

@@ -95,6 +95,9 @@ export const releaseStatus = z.object({
   attemptedRevision: z.string().optional().describe(
     "Newest source revision that the controller tried to render. Applied reports the result, including a render error.",
   ),
+  attemptedValuesRevision: z.string().optional().describe(
+    "The revision of spec.render.helm.valuesRepository that was tried with attemptedRevision.",
+  ),
   attemptedImages: imageRevisions.describe("The selections of spec.images that were tried with attemptedRevision."),
   attemptedGenerators: z.record(z.string(), z.string()).optional().describe(
     "For each Release in generatedBy, the revision of its source that was tried with attemptedRevision.",

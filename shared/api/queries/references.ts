@@ -64,6 +64,23 @@ export function listSourceUses(release: Release): Release[] {
   return values ? [release, values] : [release];
 }
 
+/** A Release's source or its values repository. */
+export interface SourceInput {
+  /** The view of the Release that has this input as its source. */
+  use: Release;
+  /** The field with its revision in `status.source`, a history entry or a Render's row. */
+  field: "revision" | "valuesRevision";
+  /** The newest revision that the controller tried to render. */
+  attempted: string | undefined;
+}
+
+export function listSourceInputs(release: Release): SourceInput[] {
+  const { attemptedRevision, attemptedValuesRevision } = release.status ?? {};
+  const source: SourceInput = { use: release, field: "revision", attempted: attemptedRevision };
+  const use = getValuesUse(release);
+  return use ? [source, { use, field: "valuesRevision", attempted: attemptedValuesRevision }] : [source];
+}
+
 /**
  * Returns a view of a Release for each entry of `spec.images`, whose source is the image's repository. Grants apply to
  * the image through this view. The view does not identify the image's entry in the registry's status.

@@ -31,6 +31,7 @@ const OWNED_FIELDS = [
   "sourceRender",
   "overlayIgnoredGeneration",
   "attemptedRevision",
+  "attemptedValuesRevision",
   "attemptedImages",
   "attemptedGenerators",
   "handledSyncRequest",
