@@ -446,7 +446,7 @@ Deno.test("ReleaseSet: rolling staging back withdraws its revision from producti
   await set.approve(v2);
   await set.settle();
   await set.assertState("Unknown Pinned", "a:v1 p:v1 q:v1");
-  await set.patch({ spec: { strategy: { steps: [{ upTo: 1 }] } } });
+  await set.patch({ spec: { strategy: { steps: [{ upTo: 2 }] } } });
   await set.settle();
   await set.assertState("Unknown PinOutdated", "a:v1 p:v1 q:v1");
 });

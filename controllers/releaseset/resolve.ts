@@ -6,16 +6,15 @@ import { getSourceArtifact } from "../common/source_use/mod.ts";
 import type { SetDeps } from "./deps.ts";
 import type { Pass } from "./load.ts";
 import type { CurrentInputs, InputWait } from "./revisions/current_inputs.ts";
-import { digestLayout } from "./revisions/newest.ts";
+import { digestLayout, hasOtherClusters } from "./revisions/newest.ts";
 
 /** Records a new revision if the inputs have changed. Returns undefined if the attempt is to be repeated shortly. */
 export async function resolveNewest(
   deps: SetDeps,
   { set, cache, selected, revisions, now, signal }: Pass,
 ): Promise<CurrentInputs | InputWait | undefined> {
-  const { stepLayout = digestLayout(set), sources = [] } = set.status ?? {};
-  const lastStep = (set.spec.strategy.steps?.length ?? 0) + 1;
-  if (listActivePins(set, now).some(({ step }) => step > lastStep || stepLayout !== digestLayout(set))) {
+  const { sources = [] } = set.status ?? {};
+  if (listActivePins(set, now).some(({ step }) => hasOtherClusters(set, step, selected))) {
     const message = "spec.strategy.steps has changed since a step was pinned, or has no such step, so the pin may " +
       "mean other clusters now: revert that change, or run convoy unpin";
     return { reason: "PinOutdated", message };

@@ -11,6 +11,7 @@ import {
   resolveCount,
   type StepContext,
 } from "./context.ts";
+import { checkIdleWorkloads } from "./pods.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
 const MAX_LISTED = 20;
@@ -42,7 +43,7 @@ export function findFailure(
     const detail = problem ? `; ${problem.reason}: ${problem.message}` : "";
     return {
       reason: "Failed",
-      message: `${summary}; further updates are paused until the failure is resolved`,
+      message: `${summary}; further updates are paused until the failure is resolved${detail}`,
       cause: summary + detail,
       isStuck: true,
       suspects: failed,
@@ -65,11 +66,12 @@ export function hasFailed(state: ClusterState, finishedAt: string | undefined): 
 /** Lists the failed clusters that the step no longer waits for, because they are held, repaired by hand, unreachable or in another step. */
 function listHiddenFailures(
   context: StepContext,
-  { own, earlier, later }: StepClusters,
+  clusters: StepClusters,
   group: readonly ClusterState[],
   failed: readonly ClusterState[],
 ): ClusterState[] {
   const { record, records, index } = context;
+  const { own, earlier, later } = clusters;
   const { status } = record;
   const revision = status.revision!;
   // A newer revision that leaves the Release unchanged still contains what the user has rejected.
@@ -79,9 +81,13 @@ function listHiddenFailures(
   };
   const isRejected = ({ members }: ClusterState): boolean =>
     members.some(({ isRejected, current, lastUpdate }) => isRejected && current && isUnproven(lastUpdate?.revision));
-  const isAltered = ({ members, current, difference }: ClusterState): boolean =>
-    members.some(({ excluded }) => excluded === "Held") ||
-    (current && (difference !== undefined || members.some(({ doubt, deploys }) => doubt && deploys)));
+  const isAltered = (state: ClusterState): boolean => {
+    const { members, current, difference, health } = state;
+    if (members.some(({ excluded }) => excluded === "Held")) return true;
+    if (!current) return false;
+    const isScaledAway = health === "Succeeded" && checkIdleWorkloads(context, [state], clusters) !== undefined;
+    return isScaledAway || difference !== undefined || members.some(({ doubt, deploys }) => doubt && deploys);
+  };
   // After a repair, health can be reported before the drift, so a recovery needs Pods that have stayed up.
   const hasRecovered = (state: ClusterState): boolean =>
     (state.health === "Succeeded" || (context.isFinal && state.health !== "Failed")) && hasRolledOut(state) &&
@@ -97,8 +103,8 @@ function listHiddenFailures(
     return stands;
   });
   status.failedClusters = all.length > 0 ? all.slice(0, MAX_LISTED).map(({ cluster }) => cluster) : undefined;
-  const awaited = new Set(group.filter((state) => participates(context, state) && !isAltered(state)));
-  return all.filter((state) => !awaited.has(state));
+  const awaited = new Set(group.filter((state) => participates(context, state)));
+  return all.filter((state) => !awaited.has(state) || isAltered(state));
 }
 
 /**

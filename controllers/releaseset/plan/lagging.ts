@@ -40,11 +40,19 @@ export function describeWithdrawn({ context, clusters, isPinned }: StepResult): 
   const { input, record, records, index } = context;
   if (isPinned || !input.progress.revisions.some(({ withdrawn }) => withdrawn)) return undefined;
   const mayDeploy = record.mayDeploy();
+  // A withdrawn revision can give a cluster the same content as an earlier one that still stands.
+  const isEstablished = (cluster: string, id: string): boolean =>
+    records.isProven(cluster, id) &&
+    input.progress.revisions.some(({ sequence, withdrawn }) =>
+      sequence === records.get(cluster).passed[0]!.first && !withdrawn
+    );
   const findWithdrawn = ({ cluster, members }: ClusterState): string | undefined =>
     members.filter(({ isGiven, isMissing, deploys }) => deploys && !isMissing && !(isGiven && mayDeploy))
       .map(({ lastUpdate, rollout }) => rollout === "Delayed" ? records.get(cluster).passed[0] : lastUpdate)
       .map((running) => record.find(running?.revision))
-      .find((revision) => revision?.withdrawn && revision.passedSteps < index)?.revision;
+      .find((revision) =>
+        revision?.withdrawn && revision.passedSteps < index && !isEstablished(cluster, revision.revision)
+      )?.revision;
   const affected = clusters.own.filter(findWithdrawn);
   if (affected.length === 0) return undefined;
   const revision = findWithdrawn(affected[0]!);

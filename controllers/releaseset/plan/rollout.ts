@@ -238,10 +238,13 @@ function update(
   const budget = Math.max(1, resolveCount(input.spec.strategy.maxUnavailable, fleet.length));
   const isOutOfBudget = outdated.length > 0 && unfinished.length === 0 &&
     active.filter((state) => hasFailed(state, finishedAt)).length >= budget;
+  const drift = describeDifference(unfinished.filter(({ difference }) => difference?.isInPods));
   const heldBack = unfinished.filter(({ stall }) => stall === "HeldBack");
   return {
     reason: "Progressing",
-    message: heldBack.length > 0 ? `The Releases on ${formatClusters(heldBack)} wait: ${heldBack[0]!.stallCause}` : "",
+    message: heldBack.length > 0
+      ? `The Releases on ${formatClusters(heldBack)} wait: ${heldBack[0]!.stallCause}`
+      : drift?.message ?? "",
     wanted: outdated.filter(({ isFrozen }) => !isFrozen),
     requeueAt,
     isStuck: isStuck || isOutOfBudget,

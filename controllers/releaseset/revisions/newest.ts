@@ -14,7 +14,7 @@ import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { sha256 } from "../../common/mod.ts";
 import type { PinnedRelease, SetRevision } from "../../common/release_set/mod.ts";
 import type { SetDeps } from "../deps.ts";
-import { FINAL_STEP, type Progress, resolveCount } from "../plan/mod.ts";
+import { FINAL_STEP, type Progress, resolveCount, type StepSpec } from "../plan/mod.ts";
 import { isImage } from "../sources/images.ts";
 
 type Sources = NonNullable<ReleaseSetStatus["sources"]>;
@@ -149,16 +149,35 @@ export function restartSteps(set: ReleaseSet, progress: Progress, clusters: read
   progress.records = progress.records?.map((record) =>
     record.failure ? { ...record, failure: { ...record.failure, step: undefined } } : record
   );
-  const taken = new Set<Cluster>();
-  progress.steps = [...set.spec.strategy.steps ?? [], FINAL_STEP].map((step, i) => {
-    const selected = clusters.filter((cluster) => selectsCluster(step.clusters, cluster));
-    const own = selected.slice(0, resolveCount(step.upTo, selected.length)).filter((cluster) => !taken.has(cluster));
-    for (const cluster of own) taken.add(cluster);
+  progress.steps = divideClusters(set, clusters).map(({ step, own }, i) => {
     // A soak period moves with its clusters. It continues only if all of the step's have been steady for as long.
     const { soak, checks } = own.values().map(({ metadata }) =>
       progress.steps[(findRecord(set, metadata.name)?.step ?? 0) - 1]
     )
       .find((before) => before?.soak?.steadySince) ?? {};
     return { step: i + 1, clusters: 0, updated: 0, state: "Pending", passedRevision, ...step.soak && { soak, checks } };
+  });
+}
+
+/** Whether a step's number means other clusters than before the last edit of the steps, or no step at all. */
+export function hasOtherClusters(set: ReleaseSet, step: number, clusters: readonly Cluster[]): boolean {
+  const { stepLayout = digestLayout(set), records } = set.status ?? {};
+  if (step > (set.spec.strategy.steps?.length ?? 0) + 1) return true;
+  if (stepLayout === digestLayout(set)) return false;
+  const own = new Set(divideClusters(set, clusters)[step - 1]!.own);
+  return !records || clusters.some((cluster) => {
+    const before = findRecord(set, cluster.metadata.name)?.step;
+    return before !== undefined && (before === step) !== own.has(cluster);
+  });
+}
+
+/** Returns the clusters that each step has if all are available. */
+function divideClusters(set: ReleaseSet, clusters: readonly Cluster[]): { step: StepSpec; own: Cluster[] }[] {
+  const taken = new Set<Cluster>();
+  return [...set.spec.strategy.steps ?? [], FINAL_STEP].map((step) => {
+    const selected = clusters.filter((cluster) => selectsCluster(step.clusters, cluster));
+    const own = selected.slice(0, resolveCount(step.upTo, selected.length)).filter((cluster) => !taken.has(cluster));
+    for (const cluster of own) taken.add(cluster);
+    return { step, own };
   });
 }

@@ -38,13 +38,19 @@ export function planRollback(set: SetState, step: number | undefined, now: numbe
   if (set.status?.revisions && !set.status.records) {
     return `the controller has not recorded what passed on its clusters yet: try again, or use "convoy pin --revision"`;
   }
+  const outdated = set.status?.conditions?.find(({ reason }) => reason === "PinOutdated");
+  if (outdated) return outdated.message;
   const steps = listSteps(set).map((status) => status.step).filter((number) => number === (step ?? number));
   const positions = (set.status?.records ?? []).filter((record) => steps.includes(record.step!))
     .map((record) => locate(set, record, now));
   const target = findLatestPass(positions.map(({ previous }) => previous));
   if (!target) return "no earlier revision has passed it";
   const isRetained = (pass: PassedContent | undefined): boolean => Boolean(getRevision(set, pass?.revision)?.renderRef);
-  if (!isRetained(target)) return `revision ${describeRevision(set, target.revision)} is no longer retained`;
+  if (!isRetained(target)) {
+    return `revision ${
+      describeRevision(set, target.revision)
+    } is no longer retained. Revert its successors in the source instead`;
+  }
 
   const rollback: SetRollback = { revision: target.revision, pins: [], exceptions: [] };
   for (const step of steps) {

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { EVENTS, RELEASES } from "../../../shared/api/mod.ts";
 import { configMap } from "../../harness/manifests.ts";
+import { SET } from "../../harness/simulated_set.ts";
+import { DEPLOYMENTS } from "../../harness/system.ts";
 import { APPROVED_PROD, CANARY, Incident, manifest, PROD } from "./incident.ts";
 
 for (const [when, seconds] of [["before", 5], ["after", 150]] as const) {
@@ -10,7 +12,11 @@ for (const [when, seconds] of [["before", 5], ["after", 150]] as const) {
     await set.commit("2-start-999s");
     await set.expect(seconds, "2-start-999s 1 1");
     await set.setImage("a", "1");
-    await set.expect(90, "1 1 1", /in sync.*Deployment.*image/);
+    await set.expect(
+      90,
+      "1 1 1",
+      when === "before" ? /in sync.*Deployment.*image/ : /^Failed.*Deployment.*another image/,
+    );
     await set.rollOut("3");
     await set.expect(0, "3 3 3");
   });
@@ -125,4 +131,14 @@ Deno.test("the history and an event name the user who removed an approval", asyn
   const edit = /\w removed the approval of step 2 \(prod\)/;
   assert.match(await set.run("history releaseset/web --step prod"), edit);
   assert.match(JSON.stringify(await set.system.client.list(EVENTS)), edit);
+});
+
+Deno.test("scaling a crashed canary to zero does not erase its failure", async () => {
+  await using set = await Incident.start({ steps: [{ ...CANARY, soak: "5m" }, PROD] });
+  await set.edit({ template: { spec: { drift: { ignore: [{ kind: "Deployment", paths: ["/spec/replicas"] }] } } } });
+  await set.commit("2-crash-60s");
+  await set.expect(80, "2-crash-60s 1 1", /^Failed.*exit code 1/);
+  const scaleDown = { type: "merge", body: { spec: { replicas: 0 } } } as const;
+  await set.system.platform.clusters["a"]!.client.patch(DEPLOYMENTS, SET, scaleDown);
+  await set.expect(60, "2-crash-60s 1 1", /^Failed/);
 });

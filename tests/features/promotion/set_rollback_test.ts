@@ -77,3 +77,31 @@ Deno.test("a deleted Release is recreated while the canary is rolled back", asyn
   await set.run("unpause releaseset/web");
   await set.expect(20, "1 2 2", /^Pinned/);
 });
+
+Deno.test("a pin outlasts an edit of the steps, which stops the set only if it moves pinned clusters", async () => {
+  await using set = await Incident.start();
+  await set.rollOut("2");
+  await set.rollOut("3");
+  await set.run(ROLLBACK);
+  await set.edit({ strategy: { steps: [CANARY, { name: "prod", clusters: { names: [..."bcd"] } }] } });
+  await set.commit("4");
+  await set.expect(60, "4 2 2", /^Pinned/);
+  await set.run(ROLLBACK);
+  await set.expect(0, "4 1 1");
+  await set.edit({ strategy: { steps: [CANARY, { clusters: { names: ["b"] } }, { name: "prod" }] } });
+  await set.expect(60, "4 1 1", /^PinOutdated/);
+  assert.match(await set.run(ROLLBACK, 1), /revert that change, or run convoy unpin/);
+  await set.run("unpin releaseset/web");
+  await set.expect(120, "4 4 4", /^Succeeded/);
+});
+
+Deno.test("content that a rollback has restored is not called withdrawn", async () => {
+  await using set = await Incident.start();
+  await set.rollOut("2", "b");
+  await set.rollOut("3");
+  await set.run(ROLLBACK);
+  await set.run(ROLLBACK);
+  await set.edit({ strategy: { steps: [CANARY, { clusters: { names: ["b"] }, approval: "Required" }] } });
+  await set.run("unpin releaseset/web");
+  await set.expect(20, "3 1 1", /^WaitingForApproval(?!.*withdrawn)/);
+});
