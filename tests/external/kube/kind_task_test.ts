@@ -41,7 +41,7 @@ async function runTask(args: string[], env: Record<string, string> = {}, program
   await Deno.writeTextFile(join(dir, "driver.js"), DRIVER);
   const unset = { KIND_EXPERIMENTAL_PROVIDER: "", CONVOY_IMAGE_ARCHIVE: "" };
   const child = new Deno.Command(Deno.execPath(), {
-    args: ["run", "-A", "--config", join(ROOT, "deno.json"), join(dir, "driver.js"), ...args],
+    args: ["run", "-A", "--quiet", "--config", join(ROOT, "deno.json"), join(dir, "driver.js"), ...args],
     env: { ...unset, PATH: dir, INIT_CWD: dir, TMPDIR: dir, KUBECONFIG: join(dir, "own"), ...env },
     stdout: "piped",
     stderr: "piped",
