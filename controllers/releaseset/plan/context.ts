@@ -1,5 +1,6 @@
 /** What the planner knows while it plans one step, and the questions that it asks about a cluster. @module */
 import { durationMs } from "../../../shared/api/mod.ts";
+import { POD_SETTLE_MS } from "../../../shared/api/state/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { ClusterRecords } from "./cluster_records.ts";
 import type { StepRecord } from "./record.ts";
@@ -40,6 +41,11 @@ export function resolveCount(value: number | string, total: number): number {
 
 export function getSoakMs({ soak }: StepSpec): number {
   return soak === undefined ? 0 : durationMs(soak);
+}
+
+/** Whether the step accepts Pods before the health loop has seen them stay up. */
+export function hasShortSoak(step: StepSpec): boolean {
+  return step.soak !== undefined && getSoakMs(step) < POD_SETTLE_MS;
 }
 
 /** Whether the cluster was already rolled out when its revision finished. Its later problems do not count against that. */

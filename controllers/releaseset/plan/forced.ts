@@ -1,7 +1,15 @@
 /** Deploys a pin or an automatic rollback. Neither passes the gates, and neither promotes its revision. @module */
 import type { StepPin } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
-import { findBlockCause, formatClusters, hasRestore, hasRolledOut, participates, type StepContext } from "./context.ts";
+import {
+  findBlockCause,
+  formatClusters,
+  hasRestore,
+  hasRolledOut,
+  hasShortSoak,
+  participates,
+  type StepContext,
+} from "./context.ts";
 import { checkFreeze } from "./gates.ts";
 import { findOrigin } from "./passes.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
@@ -56,6 +64,12 @@ interface Deployment {
   detail: string;
 }
 
+/** A hotfix has not passed anywhere, so it is deployed only once its Pods have stayed up. A rollback does not wait for that. */
+function isSettling({ step, record, records }: StepContext, { cluster, settlesAt }: ClusterState): boolean {
+  return settlesAt !== undefined && !hasShortSoak(step) && record.entry?.trigger === "Pin" &&
+    !records.isProven(cluster, record.status.revision!);
+}
+
 function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: boolean): Deployment {
   const { input, record } = context;
   const active = own.filter((state) => participates(context, state));
@@ -80,6 +94,11 @@ function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: bo
     return { wanted, hasFailed: true, detail };
   }
   if (missing.length === 0) {
+    const settling = record.entry?.result === "Deployed" ? [] : active.filter((state) => isSettling(context, state));
+    if (settling.length > 0) {
+      record.conclude("Progressing");
+      return { wanted, hasFailed: false, detail: `, whose Pods on ${formatClusters(settling)} have yet to stay up` };
+    }
     record.conclude("Deployed");
     return { wanted, hasFailed: false, detail: "" };
   }

@@ -1,16 +1,15 @@
 /** Keeps the records of a step's clusters up to date, and derives the step's passed revisions from them. @module */
-import { findLatestPass, POD_SETTLE_MS } from "../../../shared/api/state/mod.ts";
-import { getSoakMs, hasRolledOut, participates, type StepContext, type StepResult } from "./context.ts";
+import { findLatestPass } from "../../../shared/api/state/mod.ts";
+import { hasRolledOut, hasShortSoak, participates, type StepContext, type StepResult } from "./context.ts";
 import type { ClusterState } from "./types.ts";
 
 /** Records the revision that has passed the step on each cluster that runs it. A late cluster gets its record later. */
 export function recordPasses(context: StepContext, own: readonly ClusterState[]): void {
   const { record, records, step } = context;
   const revision = record.revision!;
-  const hasShortSoak = step.soak !== undefined && getSoakMs(step) < POD_SETTLE_MS;
   const runsWell = (state: ClusterState): boolean =>
     participates(context, state) && hasRolledOut(state) && state.health === "Succeeded" && !state.podsUnknown &&
-    (hasShortSoak || state.settlesAt === undefined) && !state.difference?.isInPods &&
+    (hasShortSoak(step) || state.settlesAt === undefined) && !state.difference?.isInPods &&
     !records.hasFailed(state.cluster, revision.revision);
   const hasPassed = record.status.passed && record.status.passedRevision === revision.revision;
   for (const state of record.mayRun(revision) ? own : []) {

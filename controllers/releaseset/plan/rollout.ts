@@ -48,6 +48,16 @@ export function advanceRollout(context: StepContext, clusters: StepClusters): Ve
   return verdict === DONE ? doubt ?? unapproved ?? DONE : verdict;
 }
 
+/**
+ * Keeps each cluster at its own passed content after a pin has ended. The step's revision is not evaluated, because it
+ * has content for some of them that they never ran, or that was rolled back.
+ */
+export function advanceReturn(context: StepContext, clusters: StepClusters): Verdict {
+  const verdict = catchUp(context, clusters, clusters.own.filter((state) => participates(context, state)));
+  if (verdict === DONE) context.record.conclude("Deployed");
+  return { ...verdict, isStuck: true };
+}
+
 /** Revokes the passes of content that has failed. A rollback helps only a cluster that has other content to return to. */
 function reject(context: StepContext, { own }: StepClusters, failure: Verdict): Verdict {
   const { revision, finishedAt } = context.record.revision!;

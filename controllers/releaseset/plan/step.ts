@@ -5,7 +5,7 @@ import { getSoakMs, type StepContext, type StepResult } from "./context.ts";
 import { advancePin, advanceRollback, assignRollbackTargets } from "./forced.ts";
 import { checkStart } from "./gates.ts";
 import { convertStepStatus, findCommonPass, revokePasses } from "./passes.ts";
-import { advanceRollout, mayUpdate } from "./rollout.ts";
+import { advanceReturn, advanceRollout, mayUpdate } from "./rollout.ts";
 import { assignClusters } from "./step_clusters.ts";
 import type { StepClusters, Verdict } from "./types.ts";
 
@@ -100,9 +100,13 @@ function advance(context: StepContext): StepResult {
   const { revision } = record;
   const clusters = assignClusters(context, (revision ?? input.progress.revisions[0]!).revision);
   if (!revision) return { context, clusters, running: undefined };
-  if (record.status.trigger !== "Rollback") return { context, clusters, running: advanceRollout(context, clusters) };
-  const assigned = assignRollbackTargets(context, clusters);
-  return { context, ...assigned, running: advanceRollback(context, assigned.clusters) };
+  const { trigger } = record.status;
+  if (trigger === "Rollback" || (trigger === "Unpin" && revision !== input.progress.revisions[0])) {
+    const assigned = assignRollbackTargets(context, clusters);
+    if (trigger === "Rollback") return { context, ...assigned, running: advanceRollback(context, assigned.clusters) };
+    if (assigned.targets.size > 0) return { context, ...assigned, running: advanceReturn(context, assigned.clusters) };
+  }
+  return { context, clusters, running: advanceRollout(context, clusters) };
 }
 
 /** Retries the newest revision after a rollback or a failed check. Retrying an older one would only delay the newer. */

@@ -17,6 +17,8 @@ const LAST_READ_MS = 1_000;
 const MS_PER_POD = 10;
 /** An exit that nobody was watching for is history after this time, if the Pods are ready. */
 const OLD_EXIT_MS = 120_000;
+/** A container that has run for this long was not in a crash loop. The kubelet resets its backoff after the same time. */
+const CRASH_LOOP_MS = 600_000;
 
 export interface WorkloadState {
   wanted: WantedPods;
@@ -43,6 +45,8 @@ export class PodTracker {
   /** Since when a settling workload has had no fault. */
   #quietSince: number | undefined;
   #settlesAt = Infinity;
+  /** The longest time for which a container of a crash loop ran during the current fault. */
+  #crashedRunMs = 0;
 
   constructor(private readonly clock: Clock, public facts: PodFacts) {}
 
@@ -130,14 +134,20 @@ export class PodTracker {
       return this.#settle(now, isHealthy ? -Infinity : Infinity);
     }
     const findings = this.#history.update(pods, { now, readyAt, isHealthy, timeoutMs });
-    this.#judge(findings, workload, now, unwatchedMs);
+    this.#judge(findings, pods, workload, now, unwatchedMs);
     const running = pods.filter(({ state }) => state !== "Disrupted");
     if (running.length > 0 && running.every(({ state }) => state === "Ready")) {
       this.#set({ readyAt: rfc3339(running.reduce((latest, pod) => Math.max(latest, pod.readyAt), readyAt ?? 0)) });
     }
   }
 
-  #judge(findings: PodFindings, { isHealthy, targetTime }: WorkloadState, now: number, unwatchedMs: number): void {
+  #judge(
+    findings: PodFindings,
+    pods: readonly PodSample[],
+    { isHealthy, targetTime }: WorkloadState,
+    now: number,
+    unwatchedMs: number,
+  ): void {
     const { crash, overdue, awaited, upSince, hasLapse } = findings;
     const isOld = crash && isHealthy && this.facts.phase === "Stable" &&
       Math.min(unwatchedMs, targetTime - (crash.finishedAt || targetTime)) > OLD_EXIT_MS;
@@ -150,6 +160,7 @@ export class PodTracker {
       this.#set({ phase: "Settling", fault: this.facts.fault ?? fault, ...isLate && { startedBy: undefined } });
       this.#quietSince = undefined;
     }
+    this.#crashedRunMs = this.facts.fault ? Math.max(this.#crashedRunMs, ...pods.map(measureCrashedRun)) : 0;
     // A Pod that replaces a crashed one must become ready before the fault can end.
     const awaitsReplacement = this.facts.fault && awaited && this.#quietSince === undefined;
     this.#settle(now, hasLapse || awaitsReplacement ? Infinity : upSince);
@@ -159,14 +170,15 @@ export class PodTracker {
     );
   }
 
-  /** Ends the phase Settling once a Pod has been up for 30 seconds in which no Pod had a fault. */
+  /** Ends the phase Settling once a Pod has been up without any fault for 30 seconds, and twice as long as a crashed one. */
   #settle(now: number, upSince: number): void {
     if (this.facts.phase !== "Settling") return;
     if (upSince !== Infinity) this.#quietSince ??= now;
-    const settlesAt = Math.max(upSince, this.#quietSince ?? now) + POD_SETTLE_MS;
+    const periodMs = Math.max(POD_SETTLE_MS, Math.min(2 * this.#crashedRunMs, CRASH_LOOP_MS));
+    const settlesAt = Math.max(upSince, this.#quietSince ?? now) + periodMs;
     if (now >= settlesAt) this.#set({ phase: "Stable", settlesAt: undefined, startedBy: undefined, fault: undefined });
     else if (settlesAt !== this.#settlesAt || !this.facts.settlesAt) {
-      this.#set({ settlesAt: rfc3339(this.clock.now() + Math.min(settlesAt - now, POD_SETTLE_MS)) });
+      this.#set({ settlesAt: rfc3339(this.clock.now() + Math.min(settlesAt - now, periodMs)) });
     }
     this.#settlesAt = settlesAt;
   }
@@ -176,6 +188,7 @@ export class PodTracker {
     this.#lastRead = undefined;
     this.#quietSince = undefined;
     this.#settlesAt = Infinity;
+    this.#crashedRunMs = 0;
   }
 
   /** An undefined value removes its field. */
@@ -183,4 +196,9 @@ export class PodTracker {
     const fields = Object.entries({ ...this.facts, ...changes }).filter(([, value]) => value !== undefined);
     this.facts = Object.fromEntries(fields) as PodFacts;
   }
+}
+
+function measureCrashedRun({ lastExit }: PodSample): number {
+  const ms = lastExit?.startedAt && !lastExit.isLost ? lastExit.finishedAt - lastExit.startedAt : 0;
+  return ms < CRASH_LOOP_MS ? ms : 0;
 }

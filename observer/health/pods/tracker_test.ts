@@ -141,12 +141,20 @@ Deno.test("under constant scaling, the newest Pod is not awaited", async () => {
   assert.equal((await fixture.at(45, [pod("a"), pod("new"), newest], UNHEALTHY)).unknown, undefined);
 });
 
-Deno.test("a fault ends when the crashed Pod has stayed up for 30 seconds", async () => {
+Deno.test("a fault ends when the crashed Pod has stayed up twice as long as before", async () => {
   const fixture = await Fixture.start();
   for (const second of [40, 100]) assert.ok((await fixture.at(second, [pod("a"), pod("b", KILLED)], UNHEALTHY)).fault);
   const pods = [pod("a"), pod("b", restarted(110))];
-  for (const second of [110, 139]) assert.ok((await fixture.at(second, pods)).fault);
-  assert.equal((await fixture.at(140, pods)).fault, undefined);
+  for (const second of [110, 329]) assert.ok((await fixture.at(second, pods)).fault);
+  assert.equal((await fixture.at(330, pods)).fault, undefined);
+});
+
+Deno.test("a fault ends after 30 seconds if the container had run for long", async () => {
+  const fixture = await Fixture.start();
+  assert.ok((await fixture.at(900, [pod("a"), pod("b", KILLED)], UNHEALTHY)).fault);
+  const pods = [pod("a"), pod("b", restarted(910))];
+  for (const second of [910, 939]) assert.ok((await fixture.at(second, pods)).fault);
+  assert.equal((await fixture.at(940, pods)).fault, undefined);
 });
 
 Deno.test("a crash while the loop is down fails the rollout only if it was early", async () => {

@@ -134,6 +134,6 @@ function describeDifference(entry: InventoryEntry): Evidence["difference"] {
   const changed = drift.fields?.find((path) => template.test(path));
   if (changed) return describe(`has drifted at ${changed}`, true);
   const added = drift.added?.find((path) => template.test(path));
-  if (added) return describe(`has the manually added field ${added}`, true);
+  if (added) return describe(`has the manually added field ${added}, which no sync removes; use kubectl edit`, true);
   return drift.state === "Drifted" ? describe(`has drifted at ${drift.fields?.[0] ?? "/"}`, false) : undefined;
 }

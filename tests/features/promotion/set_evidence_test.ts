@@ -142,3 +142,10 @@ Deno.test("scaling a crashed canary to zero does not erase its failure", async (
   await set.system.platform.clusters["a"]!.client.patch(DEPLOYMENTS, SET, scaleDown);
   await set.expect(60, "2-crash-60s 1 1", /^Failed/);
 });
+
+Deno.test("a canary that keeps crashing does not pass between its crashes", async () => {
+  await using set = await Incident.start({ steps: [CANARY, APPROVED_PROD] });
+  await set.commit("2-crash-55s");
+  await set.expect(70, "2-crash-55s 1 1", /^Failed/);
+  for (let i = 0; i < 30; i++) await set.expect(5, "2-crash-55s 1 1", /^Failed/);
+});

@@ -1,6 +1,6 @@
 /** What a cluster has passed or is pinned to outlasts new revision IDs, edits of the steps and changes of their members. */
 import assert from "node:assert/strict";
-import { CANARY, Incident, PROD } from "./incident.ts";
+import { APPROVED_PROD, CANARY, Incident, PROD } from "./incident.ts";
 
 const ROLLBACK = "rollback releaseset/web --step prod --wait";
 
@@ -104,4 +104,31 @@ Deno.test("content that a rollback has restored is not called withdrawn", async 
   await set.edit({ strategy: { steps: [CANARY, { clusters: { names: ["b"] }, approval: "Required" }] } });
   await set.run("unpin releaseset/web");
   await set.expect(20, "3 1 1", /^WaitingForApproval(?!.*withdrawn)/);
+});
+
+Deno.test("the end of a rollback's pin does not bring back what an earlier rollback has undone", async () => {
+  await using set = await Incident.start();
+  await set.rollOut("2", "b");
+  await set.run(ROLLBACK);
+  await set.commit("3");
+  await set.edit({ strategy: { steps: [CANARY, { clusters: { names: ["b"] } }, PROD] } });
+  await set.run("unpin releaseset/web");
+  await set.expect(130, "3 3 3", /^Succeeded/);
+  await set.edit({ strategy: { steps: [CANARY, APPROVED_PROD] } });
+  await set.run("rollback releaseset/web --wait");
+  await set.expect(0, "1 1 1");
+  await set.run("unpin releaseset/web");
+  await set.expect(60, "3 1 1", /^WaitingForApproval/);
+  await set.run("approve web --step prod --wait");
+  await set.expect(0, "3 3 3");
+});
+
+Deno.test("the wait for a hotfix lasts until its Pods have stayed up", async () => {
+  await using set = await Incident.start({ steps: [CANARY, APPROVED_PROD] });
+  for (const [version, code] of [["2-crash-20s", 1], ["3", 0]] as const) {
+    await set.commit(version);
+    const { revision } = (await set.system.read()).status!;
+    await set.run(`pin releaseset/web --step prod --revision ${revision} --wait`, code);
+    await set.expect(0, `${version} ${version} ${version}`);
+  }
 });
