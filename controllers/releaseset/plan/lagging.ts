@@ -36,7 +36,7 @@ export function describeLagging(result: StepResult, updates: Updates): string | 
 }
 
 /** Names the clusters that got a revision before an earlier step withdrew it. */
-export function describeWithdrawn({ context, clusters, isPinned }: StepResult): string | undefined {
+export function describeWithdrawn({ context, clusters, isPinned, targets }: StepResult): string | undefined {
   const { input, record, records, index } = context;
   if (isPinned || !input.progress.revisions.some(({ withdrawn }) => withdrawn)) return undefined;
   const mayDeploy = record.mayDeploy();
@@ -47,7 +47,9 @@ export function describeWithdrawn({ context, clusters, isPinned }: StepResult): 
       sequence === records.get(cluster).passed[0]!.first && !withdrawn
     );
   const findWithdrawn = ({ cluster, members }: ClusterState): string | undefined =>
-    members.filter(({ isGiven, isMissing, deploys }) => deploys && !isMissing && !(isGiven && mayDeploy))
+    members.filter(({ isGiven, isMissing, deploys }) =>
+      deploys && !isMissing && !(isGiven && mayDeploy && !targets?.has(cluster))
+    )
       .map(({ lastUpdate, rollout }) => rollout === "Delayed" ? records.get(cluster).passed[0] : lastUpdate)
       .map((running) => record.find(running?.revision))
       .find((revision) =>

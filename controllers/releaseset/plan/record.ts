@@ -121,7 +121,7 @@ export class StepRecord {
       revision.passedSteps++;
       // A later step may have withdrawn it too.
       const later = this.progress.steps.slice(this.index + 1);
-      if (!later.some(({ trigger }) => trigger === "Pin" || trigger === "Rollback")) delete revision.withdrawn;
+      if (later.every(({ trigger = "Promotion" }) => trigger === "Promotion")) delete revision.withdrawn;
     }
     if (revision.passedSteps < this.progress.steps.length) return;
     revision.finishedAt ??= rfc3339(this.now);

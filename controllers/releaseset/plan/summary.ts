@@ -133,10 +133,13 @@ function selectHeadline(
 ): Pick<Verdict, "reason" | "message"> {
   const open = results.filter(({ context }) => context.record.status.state !== "Done");
   const find = (test: (status: StepStatus) => boolean) => open.find(({ context }) => test(context.record.status));
+  const newest = results[0]!.context.input.progress.revisions[0]!.revision;
   // What needs a user comes first, and a fault before a gate. With `onChange: Queue`, that can be in any step.
-  const headline = find(({ state }) => state === "Failed") ?? find(({ state }) => state === "RolledBack") ??
+  const headline = find(({ state }) => state === "Failed") ??
+    find(({ state, failedRevision }) => state === "RolledBack" && failedRevision === newest) ??
     find(({ reason }) => reason === "RestoreBlocked") ??
     find(({ reason }) => reason === "WaitingForClusters" || reason === "ClustersUnreachable") ??
+    find(({ state }) => state === "RolledBack") ??
     find(({ state }) => state === "WaitingForApproval") ?? find(({ state }) => state === "Pinned") ??
     find(({ state }) => state !== "Pending") ?? open[0];
   if (!headline) return conclude(results);

@@ -29,9 +29,9 @@ export function applyRetention(spec: ReleaseSetSpec, progress: Progress): Progre
     ...revisions.filter(({ finishedAt }) => finishedAt).slice(0, 2).map(({ revision }) => revision),
     ...steps.flatMap((s) => [s.revision, s.nextRevision, s.passedRevision, s.previousRevision, s.failedRevision]),
     ...records.map(({ failure }) => failure?.revision),
-    // What the clusters of each step passed last, and before that.
+    // What the clusters of each step passed last, and what two rollbacks in a row need.
     ...[...Map.groupBy(records, ({ step }) => step).values()].flatMap((own) =>
-      [0, 1].flatMap((age) =>
+      [0, 1, 2].flatMap((age) =>
         ids.filter((id) => own.some(({ passed }) => passed?.[age]?.revision === id)).slice(0, DEPLOYED)
       )
     ),
