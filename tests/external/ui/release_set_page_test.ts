@@ -61,7 +61,12 @@ Deno.test("the ReleaseSet, Cluster and source pages show their state, and steps 
         maxDelete: 0,
         deletionDelay: "1s",
         strategy: {
-          steps: [{ name: "canary", upTo: 1 }, { name: "staging", upTo: 2, approval: "Required", soak: "1h" }, {
+          steps: [{ name: "canary", upTo: 1, soak: "1s" }, {
+            name: "staging",
+            upTo: 2,
+            approval: "Required",
+            soak: "1h",
+          }, {
             name: "production",
           }],
         },
@@ -163,7 +168,7 @@ Deno.test("the pipeline approves the reviewed revision, and rolls back, pins and
         maxUnavailable: 2,
         steps: [
           { name: "staging", clusters: { names: ["c1"] }, soak: "3s", checks: [{ ...check, interval: "1s" }] },
-          { name: "production", approval: "Required" },
+          { name: "production", approval: "Required", soak: "1s" },
         ],
       },
     },
@@ -256,5 +261,5 @@ Deno.test("the pipeline approves the reviewed revision, and rolls back, pins and
   await untilImages(system, { c1: "shop:4", c2: "shop:1" });
 
   await perform(page, page.getByRole("main"), "Roll back all", "Start again");
-  await untilImages(system, { c1: "shop:1", c2: "shop:1", c3: "shop:1" });
+  await untilImages(system, { c1: "shop:3", c2: "shop:1", c3: "shop:1" });
 });
