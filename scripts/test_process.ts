@@ -18,8 +18,12 @@ export interface GroupResult extends Counts {
   times: FileTimes;
 }
 
-/** Optimizes only the hottest functions of the render engines. A test process ends before optimizing more pays off. */
-const V8_FLAGS = "--v8-flags=--wasm-tiering-budget=500000000";
+/**
+ * Optimizes only the hottest functions, because a test process ends before optimizing more pays off. The processes already
+ * use every core, so the garbage collector runs less often and on one thread.
+ */
+export const V8_FLAGS = "--v8-flags=--wasm-tiering-budget=500000000,--invocation-count-for-turbofan=100000," +
+  "--no-flush-bytecode,--min-semi-space-size=16,--single-threaded-gc";
 const LOOPBACK = "localhost,127.0.0.0/8,127.0.0.1,::1";
 
 /** Reads the counts from the last summary line of `deno test`; undefined when there is none. */

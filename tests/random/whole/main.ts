@@ -4,6 +4,7 @@ import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { InvalidArgumentError, Option } from "commander";
 import { createCommand, integerAtLeast } from "../../../scripts/command.ts";
+import { V8_FLAGS } from "../../../scripts/test_process.ts";
 import { Random } from "../history/random.ts";
 import { INJECTED_BUGS } from "./injected_bugs.ts";
 import { listMissedPairs, listPairs, planRuns } from "./pairs.ts";
@@ -74,6 +75,7 @@ async function runSeeds({ seeds, jobs, seconds = Infinity }: Options): Promise<R
       const child = new Deno.Command(Deno.execPath(), {
         args: [
           "run",
+          V8_FLAGS,
           "-A",
           "--quiet",
           import.meta.filename!,
