@@ -114,7 +114,7 @@ for (const [when, wave] of [["before an apply", 2], ["during an apply", -1]] as 
     await using simulation = await startWithRelease(withBroken("1"), { timeout: "1h" });
     await setImage(simulation, "web-2", "img:fixed-by-hand");
     await simulation.runUntilIdle(MINUTE);
-    assert.match(await readCondition(simulation, "RolloutSucceeded"), /^True/);
+    assert.match(await readCondition(simulation, "Healthy"), /^True/);
     delayPatches(simulation);
     await simulation.push(files(withBroken("2")));
     await simulation.runUntilIdle(MINUTE);
