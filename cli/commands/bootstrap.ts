@@ -150,6 +150,11 @@ async function applyAccess(
       if (!live && isCheckable) await client.create(resource, object, { fieldManager: FIELD_MANAGER, dryRun });
       print(`${title} ${live ? "unchanged" : "created"}${dryRun ? " (dry run)" : ""}`);
     } catch (error) {
+      // A concurrent command may have created it.
+      if (hasReason(error, "AlreadyExists")) {
+        print(`${title} unchanged`);
+        continue;
+      }
       if (!hasReason(error, "Forbidden")) throw error;
       throw new Error(
         `Cannot create ${title}: ${(error as Error).message}. An administrator must run this command, or provide ` +

@@ -168,3 +168,21 @@ Deno.test("create release reuses a source that a concurrent command has just cre
   );
   assert.match(out, /^gitrepository "\S+" reused\nrelease "a" created/, err);
 });
+
+Deno.test("bootstrap keeps the access that a concurrent command has just created", async () => {
+  await using system = await startVirtualSystem();
+  using _ = patch(Http1Agent.prototype, "request", (send) =>
+    async function (this: Http1Agent, ...args) {
+      const [{ method, path }] = args;
+      if (method === "POST" && /\/(serviceaccounts|roles|rolebindings)/.test(path)) await send.apply(this, args);
+      return await send.apply(this, args);
+    });
+  const { out, err } = await runConvoy(
+    system.ready.kubeconfig!,
+    "bootstrap",
+    "--git",
+    system.repository.url,
+    "--no-wait",
+  );
+  assert.match(out, /rolebinding "\S+" unchanged[^]*release "fleet" created/, err);
+});
