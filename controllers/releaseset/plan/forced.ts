@@ -54,7 +54,12 @@ export function advanceRollback(context: StepContext, clusters: StepClusters): V
   const { detail, wanted } = deploy(context, clusters, false);
   const message = `Revision ${status.failedRevision} failed${cause}. ` +
     `${detail ? "Returning" : "Returned"} to ${status.revision}${detail}. A new revision or convoy sync tries again`;
-  return { reason: "RolledBack", message, wanted, isStuck: true };
+  // A cluster that has just joined has nothing to undo, so it does not start a withdrawn revision.
+  const isWithdrawn = record.revision!.withdrawn && !record.mayDeploy();
+  const returning = wanted.filter(({ cluster, members }) =>
+    !isWithdrawn || context.records.get(cluster).passed.length > 0 || members.some(({ isMissing }) => !isMissing)
+  );
+  return { reason: "RolledBack", message, wanted: returning, isStuck: true };
 }
 
 interface Deployment {

@@ -3,7 +3,7 @@ import { formatNames } from "../../base/format/mod.ts";
 import type { PassedContent, SetRecord } from "../kinds/release_set_status.ts";
 import type { ReleaseSet } from "../kinds/types.ts";
 import { listActivePins, listSteps, type StepPin } from "./promotion.ts";
-import { describeRevision, getRevision } from "./set_actions.ts";
+import { describeRevision, describeStep, getRevision } from "./set_actions.ts";
 import { findLatestPass, locatePin } from "./set_records.ts";
 
 type SetState = Pick<ReleaseSet, "spec" | "status">;
@@ -54,10 +54,17 @@ export function planRollback(set: SetState, step: number | undefined, now: numbe
 
   const rollback: SetRollback = { revision: target.revision, pins: [], exceptions: [] };
   for (const step of steps) {
-    const own = positions.filter(({ record }) => record.step === step).flatMap(({ record, passed, previous }) => {
+    const members = positions.filter(({ record }) => record.step === step);
+    const own = members.flatMap(({ record, passed, previous }) => {
       const pass = passed.find(({ first }) => first <= target.last);
       return isRetained(pass) ? [{ record, pass: pass!, stays: pass === passed[0] && pass !== previous }] : [];
     });
+    // The revision of another step has not passed this one's gates.
+    if (own.length === 0 && members.length > 0) {
+      if (members.every(({ record }) => !record.passed && !record.unproven)) continue;
+      return `no earlier revision that is retained has passed ${describeStep(set, step)}: ` +
+        `roll the other steps back with --step, or use "convoy pin --revision"`;
+    }
     const returning = own.filter(({ stays }) => !stays);
     const { revision } = findLatestPass((returning.length > 0 ? returning : own).map(({ pass }) => pass)) ??
       rollback.pins.at(-1) ?? target;

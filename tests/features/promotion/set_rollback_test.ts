@@ -132,3 +132,19 @@ Deno.test("the wait for a hotfix lasts until its Pods have stayed up", async () 
     await set.expect(0, `${version} ${version} ${version}`);
   }
 });
+
+Deno.test("a rollback of all steps deploys nothing to a step that no earlier content has passed", async () => {
+  await using set = await Incident.start({}, "ab");
+  const steps = [CANARY, { clusters: { names: ["b"] } }, APPROVED_PROD];
+  await set.edit({ template: { spec: { source: { git: { path: "b" } } } }, strategy: { steps } });
+  await set.join("c");
+  await set.commit("2");
+  await set.expect(90, "2 2 -", /^WaitingForApproval/);
+  await set.run("rollback releaseset/web --wait");
+  await set.expect(20, "1 1 -", /no Release yet on c/);
+  await set.run("unpin releaseset/web");
+  await set.expect(90, "2 2 -", /^WaitingForApproval/);
+  await set.run("approve web --step prod --wait");
+  assert.match(await set.run("rollback releaseset/web", 1), /step 3 \(prod\).*--step/);
+  await set.expect(10, "2 2 2");
+});

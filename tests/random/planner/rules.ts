@@ -18,10 +18,11 @@ export function checkApply(world: World, cluster: ModelCluster): void {
   const step = findStep(world, cluster);
   if (world.hub.report.pinned.includes(step) || isReturn(world, cluster)) return;
   // A cluster that has just joined returns with its step, although nothing has passed on it yet.
-  if (
-    world.hub.report.steps[step - 1]!.reason === "RolledBack" && cluster.runs.length === 2 &&
-    cluster.runs[0]!.content === content
-  ) return;
+  const isNew = cluster.applied && cluster.runs.every(({ passed }) => passed === "No");
+  const hasPassedStep = listMembers(world, step).some(({ runs }) =>
+    runs.some((run) => run.content === content && run.passed !== "No")
+  );
+  if (world.hub.report.steps[step - 1]!.reason === "RolledBack" && isNew && hasPassedStep) return;
   if (world.isSetPaused) throw new Violation("5/set-paused", `${title} while the set is paused`);
   const gates = world.changes.filter(({ contents }) => contents[name] === content)
     .map((change) => findClosedGate(world, change, step));

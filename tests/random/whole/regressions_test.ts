@@ -99,6 +99,8 @@ const SCRIPTS = {
     "app a folders settling; promote a; commit a:own; promote a; commit a:own; sleep 45; commit a:own:c1; promote a; undo a 2",
   "a rollback goes back one version after an edit of the steps":
     "app a set; promote a; commit a:own; promote a; layout a same; promote a; undo a 2",
+  "a rollback of all steps installs nothing that awaits its first approval":
+    "app a approval; sleep 30; commit a:own; sleep 1; rollbackset a",
   "a deleted Release is recreated after a rollback of the canary":
     "app a set; promote a; commit a:own; promote a; rollbackset a 1; sleep 8; drop a-c2; await",
   "a pinned Release that is deleted during an outage is recreated without its pin":

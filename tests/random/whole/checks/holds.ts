@@ -110,11 +110,12 @@ function listUnready(
   version: Version,
   by: "dependsOn" | "clusterWave",
 ): ReleaseModel[] {
-  const isRequired = ({ app, cluster, lastAbsentStep, lastHeldStep }: ReleaseModel): boolean =>
+  const isRequired = ({ app, cluster, lastAbsentStep, lastHeldStep, requests }: ReleaseModel): boolean =>
     by === "dependsOn"
       ? app === release.app.dependency && (!app.has("set") || cluster === release.cluster)
       : app.namespace === release.app.namespace && cluster === release.cluster &&
-        app.clusterWave < release.app.clusterWave && Math.max(lastAbsentStep, lastHeldStep) < version.step;
+        app.clusterWave < release.app.clusterWave && requests.deleted === undefined &&
+        Math.max(lastAbsentStep, lastHeldStep) < version.step;
   return world.releases.filter((other) => isRequired(other) && !hasPreceded(world, other, release, version));
 }
 
