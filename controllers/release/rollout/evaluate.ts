@@ -6,7 +6,7 @@ import {
   type ReleaseSpec,
   type ReleaseStatus,
 } from "../../../shared/api/mod.ts";
-import { describeReplacedImage } from "../../../shared/api/state/mod.ts";
+import { describeRepair } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { omitBuiltInRule } from "../../../shared/cluster/health/mod.ts";
 import { entryId, type EntryKey, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
@@ -48,8 +48,8 @@ export function addHealthStates(
   const byId = new Map(states.filter((s) => s.assessedRenderRef === renderRef).map((s) => [entryId(s), s]));
   return entries.map((entry) => {
     const s = byId.get(entryId(entry));
-    const replaced = s && isHealthyOrSuspended(s.state) && describeReplacedImage(s);
-    if (replaced) return { ...entry, state: "Progressing", message: replaced };
+    const repair = s && isHealthyOrSuspended(s.state) && describeRepair(s);
+    if (repair) return { ...entry, state: "Progressing", message: repair };
     return {
       ...entry,
       ...(s?.state === undefined ? {} : { state: s.state }),

@@ -1,6 +1,6 @@
 /** Turns a rollout's success into a failure if the Pods that it started do not stay up. @module */
 import type { InventoryEntry, ReleaseStatus } from "../../../shared/api/mod.ts";
-import { describeReplacedImage } from "../../../shared/api/state/mod.ts";
+import { describeRepair } from "../../../shared/api/state/mod.ts";
 import { formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
 import { StatusBuilder, type StatusInputs } from "./builder.ts";
@@ -40,5 +40,5 @@ function describeFault(entry: InventoryEntry): string | undefined {
   if (!pods?.startedBy || stale) return undefined;
   if (pods.fault && state === "Degraded") return pods.fault;
   // After a repair by hand, the health loop can report before the drift loop.
-  return pods.isEdited ? describeReplacedImage(entry) : undefined;
+  return pods.isEdited ? describeRepair(entry) : undefined;
 }

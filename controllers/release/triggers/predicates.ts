@@ -11,7 +11,7 @@ import {
   RESTORE_CONFIRMED,
   RESTORED,
 } from "../../../shared/api/mod.ts";
-import { describeNotReady, describeReplacedImage, isCurrent, readReleaseState } from "../../../shared/api/state/mod.ts";
+import { describeNotReady, describeRepair, isCurrent, readReleaseState } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { entryId, hookId } from "../../../shared/status/inventory/mod.ts";
@@ -56,7 +56,7 @@ export function healthChanged(old: ReleaseInventory, inventory: ReleaseInventory
     const previous = before.get(entryId(entry));
     return !previous || previous.state !== entry.state || previous.assessedRenderRef !== entry.assessedRenderRef ||
       previous.hasOutdatedPods !== entry.hasOutdatedPods ||
-      describeReplacedImage(previous) !== describeReplacedImage(entry) ||
+      describeRepair(previous) !== describeRepair(entry) ||
       (entry.state === "Degraded" &&
         (previous.pods?.fault !== entry.pods?.fault || previous.pods?.isRoutine !== entry.pods?.isRoutine));
   });

@@ -299,6 +299,7 @@ function observeRollout(member: ObservedMember, isJustWritten: boolean): void {
   const hasStarted = !live?.status?.next && startedAt >= (live?.metadata.annotations?.[SET_UPDATED_AT] ?? "");
   const waits = stall === "HeldBack" || awaitsSync || excluded === "Held" || unreachableSince !== undefined;
   member.rollout = waits && !hasStarted && !isJustWritten ? "Delayed" : "Running";
+  if (member.rollout === "Delayed") member.lastStartedAt = startedAt;
 }
 
 /** The set preserves the fields that it does not write, so a Release can be current and still run something else. */

@@ -1,5 +1,5 @@
-/** Deploys a pin or an automatic rollback. Neither passes the gates, and neither promotes its revision. @module */
-import type { StepPin } from "../../../shared/api/state/mod.ts";
+/** Deploys a pin, an automatic rollback or the return from a pin. None of them promotes its revision. @module */
+import { findSkip, type StepPin } from "../../../shared/api/state/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import {
   findBlockCause,
@@ -9,9 +9,12 @@ import {
   hasShortSoak,
   participates,
   type StepContext,
+  type StepResult,
 } from "./context.ts";
+import { deployNothing } from "./evidence.ts";
 import { checkFreeze } from "./gates.ts";
 import { findOrigin } from "./passes.ts";
+import { catchUp, DONE } from "./rollout.ts";
 import type { ClusterState, StepClusters, Verdict } from "./types.ts";
 
 /**
@@ -44,9 +47,6 @@ export function advancePin(context: StepContext, clusters: StepClusters, pin: St
 export function advanceRollback(context: StepContext, clusters: StepClusters): Verdict {
   const { record } = context;
   const { status } = record;
-  // The revision that the step returns to may still be on its way through the later steps.
-  const failed = clusters.own.filter((state) => participates(context, state) && state.current && state.isFailureFinal);
-  if (failed.length > 0 && !record.revision!.finishedAt) record.withdrawSince(findOrigin(context, failed));
   const entry = context.input.progress.history.findLast(({ step, trigger, by }) =>
     step === status.step && trigger === "Rollback" && by === undefined
   );
@@ -60,6 +60,49 @@ export function advanceRollback(context: StepContext, clusters: StepClusters): V
     !isWithdrawn || context.records.get(cluster).passed.length > 0 || members.some(({ isMissing }) => !isMissing)
   );
   return { reason: "RolledBack", message, wanted: returning, isStuck: true };
+}
+
+/**
+ * Keeps each cluster at its own passed content after a pin has ended. The step's revision is not evaluated, because it
+ * has content for some of them that they never ran, or that was rolled back.
+ */
+export function advanceReturn(context: StepContext, clusters: StepClusters): Verdict {
+  const verdict = catchUp(context, clusters, clusters.own.filter((state) => participates(context, state)));
+  const failure = describeFailedDeployment(clusters.own);
+  if (failure) {
+    context.record.conclude("Failed");
+    return { ...verdict, reason: "Failed", message: `The return from the pin ${failure}`, isStuck: true };
+  }
+  if (verdict === DONE) context.record.conclude("Deployed");
+  return { ...verdict, isStuck: true };
+}
+
+/** Keeps the step's revision from the later steps if it is still on its way there, and has failed or been altered here. */
+export function recheckForced(result: StepResult & { running: Verdict }): StepResult {
+  const { context, clusters: { own, later }, targets, running } = result;
+  const { input, record, index } = context;
+  const { revision, finishedAt } = record.revision!;
+  if (finishedAt !== undefined || findSkip(input.spec, index + 1, revision)) return result;
+  const states = own.filter((state) => participates(context, state) && state.current && !targets?.has(state.cluster));
+  const failed = states.filter(({ isFailureFinal }) => isFailureFinal);
+  if (failed.length > 0) record.withdrawSince(findOrigin(context, failed));
+  const altered = states.filter(({ difference }) => difference);
+  if (altered.length === 0 || record.revision!.passedSteps <= index || deployNothing(later)) return result;
+  record.holdSince(findOrigin(context, altered));
+  const hold = `Later steps do not get ${revision} until ${formatClusters(altered)} is in sync ` +
+    `(${altered[0]!.difference!.message})`;
+  return { ...result, running: { ...running, message: [running.message, hold].filter(Boolean).join(". ") } };
+}
+
+function describeFailedDeployment(own: readonly ClusterState[]): string | undefined {
+  const failed = own.filter((state) =>
+    state.members.some(({ excluded }) => excluded === "Blocked") ||
+    (state.current && !state.excluded && state.health === "Failed" && !hasRolledOut(state) &&
+      !hasRestore(state, "RestoreBlocked"))
+  );
+  if (failed.length === 0) return undefined;
+  const cause = findBlockCause(failed);
+  return `failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}${cause ? ` (${cause})` : ""}`;
 }
 
 interface Deployment {
@@ -79,24 +122,16 @@ function deploy(context: StepContext, { own }: StepClusters, overridesFreeze: bo
   const { input, record } = context;
   const active = own.filter((state) => participates(context, state));
   const outdated = active.filter(({ current }) => !current);
-  const isBlocked = ({ members }: ClusterState) => members.some(({ excluded }) => excluded === "Blocked");
-  const failed = own.filter((state) =>
-    isBlocked(state) ||
-    (state.current && !state.excluded && state.health === "Failed" && !hasRolledOut(state) &&
-      !hasRestore(state, "RestoreBlocked"))
-  );
+  const failure = describeFailedDeployment(own);
   // A held or unreachable cluster may still run what the user wants to undo, so the result must not hide it.
   const missing = own.filter((state) =>
     state.excluded !== "Observing" &&
     (!hasRolledOut(state) || state.members.some(({ excluded }) => excluded === "Held"))
   );
   const wanted = input.spec.suspend ? [] : outdated.filter(({ isFrozen }) => overridesFreeze || !isFrozen);
-  if (failed.length > 0) {
+  if (failure) {
     record.conclude("Failed");
-    const cause = findBlockCause(failed);
-    const detail = `, which failed on ${formatCount(failed.length, "cluster")}: ${formatClusters(failed)}` +
-      (cause ? ` (${cause})` : "");
-    return { wanted, hasFailed: true, detail };
+    return { wanted, hasFailed: true, detail: `, which ${failure}` };
   }
   if (missing.length === 0) {
     const settling = record.entry?.result === "Deployed" ? [] : active.filter((state) => isSettling(context, state));

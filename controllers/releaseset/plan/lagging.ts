@@ -4,7 +4,7 @@ import type { Updates } from "./budget.ts";
 import { formatClusters, hasRestore, hasRolledOut, participates, type StepResult } from "./context.ts";
 import { isOutdated } from "./gates.ts";
 import { mayUpdate } from "./rollout.ts";
-import type { ClusterState, Reason } from "./types.ts";
+import type { ClusterState, Reason, ReleaseEvidence } from "./types.ts";
 
 const GATES: Partial<Record<Reason, string>> = {
   WaitingForApproval: "waiting for approval",
@@ -46,12 +46,19 @@ export function describeWithdrawn({ context, clusters, isPinned, targets }: Step
     input.progress.revisions.some(({ sequence, withdrawn }) =>
       sequence === records.get(cluster).passed[0]!.first && !withdrawn
     );
+  // A delayed Release still runs an earlier revision, whose pass a rollback can have revoked.
+  const findRunning = (cluster: string, { lastUpdate, lastStartedAt }: ReleaseEvidence): string | undefined => {
+    if (lastStartedAt === undefined) return lastUpdate?.revision;
+    const entry = input.progress.history.findLast(({ step, startedAt }) =>
+      step === index + 1 && startedAt <= lastStartedAt
+    );
+    return (entry ?? records.get(cluster).passed[0])?.revision;
+  };
   const findWithdrawn = ({ cluster, members }: ClusterState): string | undefined =>
     members.filter(({ isGiven, isMissing, deploys }) =>
       deploys && !isMissing && !(isGiven && mayDeploy && !targets?.has(cluster))
     )
-      .map(({ lastUpdate, rollout }) => rollout === "Delayed" ? records.get(cluster).passed[0] : lastUpdate)
-      .map((running) => record.find(running?.revision))
+      .map((member) => record.find(findRunning(cluster, member)))
       .find((revision) =>
         revision?.withdrawn && revision.passedSteps < index && !isEstablished(cluster, revision.revision)
       )?.revision;

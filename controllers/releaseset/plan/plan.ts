@@ -23,8 +23,9 @@ export function planRollout(stored: PlanInput): Plan {
   const input = { ...stored, progress };
   const records = new ClusterRecords(input);
   const taken = new Set<string>();
+  let record: StepRecord | undefined;
   const results = steps.map((step, index) => {
-    const record = new StepRecord(progress, index, input.now);
+    record = new StepRecord(progress, index, input.now, record);
     const result = planStep({ input, step, index, isFinal: step === FINAL_STEP, record, records, taken });
     for (const { cluster } of [...result.clusters.own, ...result.clusters.reserved]) taken.add(cluster);
     return result;

@@ -20,8 +20,17 @@ export function numberRevisions(progress: Progress): void {
 export class StepRecord {
   readonly status: StepStatus;
 
-  constructor(private readonly progress: Progress, readonly index: number, private readonly now: number) {
+  /** The revisions that this step or an earlier one keeps from the later steps in this pass only. */
+  readonly #held: Set<SetRevisionStatus>;
+
+  constructor(
+    private readonly progress: Progress,
+    readonly index: number,
+    private readonly now: number,
+    private readonly previous?: StepRecord,
+  ) {
     this.status = progress.steps[index]!;
+    this.#held = new Set(previous && previous.#held);
   }
 
   /** The revision that the step's clusters have, or are being updated to. */
@@ -40,8 +49,8 @@ export class StepRecord {
   }
 
   /** Whether the revision has passed every earlier step, and none of them has withdrawn it. */
-  mayRun({ passedSteps }: SetRevisionStatus): boolean {
-    return passedSteps >= this.index;
+  mayRun(revision: SetRevisionStatus): boolean {
+    return revision.passedSteps >= this.index && !(this.previous && this.previous.#held.has(revision));
   }
 
   /** Whether the step's own revision may start on a cluster. After a pin, it can be one from before an edit of the steps. */
@@ -107,10 +116,12 @@ export class StepRecord {
 
   /** Keeps the revisions from this sequence number up to the step's own from the later steps. */
   withdrawSince(sequence: number): void {
-    const last = this.revision!.sequence!;
-    for (const other of this.progress.revisions) {
-      if (other.sequence! >= sequence && other.sequence! <= last) this.#withdraw(other);
-    }
+    for (const other of this.#listSince(sequence)) this.#withdraw(other);
+  }
+
+  /** Does the same without recording it, for a step that will not evaluate these revisions again. */
+  holdSince(sequence: number): void {
+    for (const other of this.#listSince(sequence)) this.#held.add(other);
   }
 
   /** Lets the later steps have the step's revision, or keeps it from them. */
@@ -205,6 +216,11 @@ export class StepRecord {
     if (message || entry.trigger === "Promotion") {
       entry.message = message.slice(0, MAX_MESSAGE_LENGTH) || undefined;
     }
+  }
+
+  #listSince(first: number): SetRevisionStatus[] {
+    const last = this.revision!.sequence!;
+    return this.progress.revisions.filter(({ sequence }) => sequence! >= first && sequence! <= last);
   }
 
   #withdraw(revision: SetRevisionStatus): void {

@@ -48,16 +48,6 @@ export function advanceRollout(context: StepContext, clusters: StepClusters): Ve
   return verdict === DONE ? doubt ?? unapproved ?? DONE : verdict;
 }
 
-/**
- * Keeps each cluster at its own passed content after a pin has ended. The step's revision is not evaluated, because it
- * has content for some of them that they never ran, or that was rolled back.
- */
-export function advanceReturn(context: StepContext, clusters: StepClusters): Verdict {
-  const verdict = catchUp(context, clusters, clusters.own.filter((state) => participates(context, state)));
-  if (verdict === DONE) context.record.conclude("Deployed");
-  return { ...verdict, isStuck: true };
-}
-
 /** Revokes the passes of content that has failed. A rollback helps only a cluster that has other content to return to. */
 function reject(context: StepContext, { own }: StepClusters, failure: Verdict): Verdict {
   const { revision, finishedAt } = context.record.revision!;
@@ -142,7 +132,9 @@ function evaluateStep(context: StepContext, clusters: StepClusters): Verdict {
   }
   const unproven = checkItems(context, group, healthy, clusters.later);
   // Mutated Releases are no evidence, but none is needed if no later cluster deploys anything.
-  if (unproven?.reason === "WaitingForClusters" && deployNothing(clusters.later)) return DONE;
+  if (unproven?.reason === "WaitingForClusters" && deployNothing(clusters.later)) {
+    return finishedAt === undefined ? checkPods(context, healthy, clusters) ?? DONE : DONE;
+  }
   const missing = unproven ?? checkBlocked(context, clusters) ?? checkInSync(context, healthy, clusters) ??
     checkIdleWorkloads(context, healthy, clusters) ?? checkSoak(context, healthy) ??
     checkPods(context, healthy, clusters);
@@ -198,7 +190,7 @@ function isHealthy({ isFinal, record }: StepContext, state: ClusterState): boole
 }
 
 /** Brings the revision to clusters that were held or unreachable when it passed, or that have joined the step since. */
-function catchUp(context: StepContext, clusters: StepClusters, active: readonly ClusterState[]): Verdict {
+export function catchUp(context: StepContext, clusters: StepClusters, active: readonly ClusterState[]): Verdict {
   const { record, index } = context;
   // A cluster that replaced an unavailable one in an earlier step may have a newer revision. It is not downgraded.
   const isAhead = ({ lastUpdate, steps }: ClusterState) =>

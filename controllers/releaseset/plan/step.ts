@@ -2,10 +2,10 @@
 import type { SetRevisionStatus } from "../../../shared/api/mod.ts";
 import { findApproval, findSkip, listActivePins, locatePin, type StepPin } from "../../../shared/api/state/mod.ts";
 import { getSoakMs, type StepContext, type StepResult } from "./context.ts";
-import { advancePin, advanceRollback, assignRollbackTargets } from "./forced.ts";
+import { advancePin, advanceReturn, advanceRollback, assignRollbackTargets, recheckForced } from "./forced.ts";
 import { checkStart } from "./gates.ts";
 import { convertStepStatus, findCommonPass, revokePasses } from "./passes.ts";
-import { advanceReturn, advanceRollout, mayUpdate } from "./rollout.ts";
+import { advanceRollout, mayUpdate } from "./rollout.ts";
 import { assignClusters } from "./step_clusters.ts";
 import type { StepClusters, Verdict } from "./types.ts";
 
@@ -92,7 +92,7 @@ function planPin(context: StepContext, pin: StepPin): StepResult {
     records.revokeAfter(cluster, locatePin(pin, records.get(cluster).passed, record.revision!.sequence));
   }
   const assigned = pin.rollbackTo === undefined ? { clusters } : assignRollbackTargets(context, clusters);
-  return { context, ...assigned, running: advancePin(context, assigned.clusters, pin), isPinned: true };
+  return recheckForced({ context, ...assigned, running: advancePin(context, assigned.clusters, pin), isPinned: true });
 }
 
 function advance(context: StepContext): StepResult {
@@ -103,8 +103,10 @@ function advance(context: StepContext): StepResult {
   const { trigger } = record.status;
   if (trigger === "Rollback" || (trigger === "Unpin" && revision !== input.progress.revisions[0])) {
     const assigned = assignRollbackTargets(context, clusters);
-    if (trigger === "Rollback") return { context, ...assigned, running: advanceRollback(context, assigned.clusters) };
-    if (assigned.targets.size > 0) return { context, ...assigned, running: advanceReturn(context, assigned.clusters) };
+    if (trigger === "Rollback" || assigned.targets.size > 0) {
+      const deploy = trigger === "Rollback" ? advanceRollback : advanceReturn;
+      return recheckForced({ context, ...assigned, running: deploy(context, assigned.clusters) });
+    }
   }
   return { context, clusters, running: advanceRollout(context, clusters) };
 }

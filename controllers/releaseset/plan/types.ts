@@ -80,6 +80,8 @@ export interface ReleaseEvidence extends Pick<RolloutState, "current" | "exclude
   renderRef?: string | undefined;
   /** Set until the Release has rolled out its own spec. Delayed means that something keeps that rollout from starting. */
   rollout?: "Delayed" | "Running" | undefined;
+  /** When the last rollout of a delayed Release started. */
+  lastStartedAt?: string | undefined;
   workloads?: readonly Workload[] | undefined;
   /** Its last rollout succeeded, and there is no result yet for a later change of its spec, such as a pin of its inputs. */
   isResultStale?: boolean;

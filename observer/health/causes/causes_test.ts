@@ -156,7 +156,7 @@ Deno.test("Degraded and its cause survive a restart, but do not apply to a recre
   await using env = await deploy(statefulSet, availableStatus(1, 1));
   await env.untilCondition("shop", "Healthy", "True/Healthy");
   await untilStable(env);
-  assert.deepEqual(reads(env), Array(2).fill("GET /api/v1/namespaces/t1/pods"));
+  assert.deepEqual(reads(env), Array(4).fill("GET /api/v1/namespaces/t1/pods"));
   await addPod(env, statefulSet, "web-0", crashing(2));
   await env.setObjectStatus(statefulSet, unavailable);
   await untilMessage(env, /exit code 2/);

@@ -8,7 +8,7 @@ import type { WantedPods } from "./workload.ts";
 
 export type PodFacts = NonNullable<InventoryEntry["pods"]>;
 
-/** The intervals between reads while a Pod is awaited, and during a fault or a soak period. */
+/** The intervals between reads while a Pod is awaited or has just been started, and during a fault or a soak period. */
 const AWAIT_POLL_MS = 10_000;
 const POLL_MS = 30_000;
 /** How long before the end of a soak period the Pods are read for the last time. */
@@ -73,7 +73,8 @@ export class PodTracker {
     // Scaling crashed Pods away by hand does not make their rollout a success.
     const staysFailed = before.fault && before.startedBy && !rollout;
     if (startsPods || (wanted.replicas === 0 && before.phase !== "Stable" && !staysFailed)) {
-      const isEdited = rollout !== undefined && rollout === before.startedBy;
+      const isEdited = rollout !== undefined && rollout === before.startedBy &&
+        (before.isEdited || wanted.template !== before.template);
       this.facts = { ...wanted, phase: "Untested", ...isEdited && { isEdited } };
       this.#forgetPods();
     } else if (isNewRender && isHealthy && !before.startedBy && (before.phase === "Stable" || before.fault)) {
@@ -100,7 +101,7 @@ export class PodTracker {
   #untilRead(workload: WorkloadState): number {
     if (!this.#needsPods(workload)) return Infinity;
     const { resourceVersion, isHealthy, soakEndsAt } = workload;
-    const { phase, unknown, isRoutine } = this.facts;
+    const { phase, unknown, isRoutine, startedBy, fault } = this.facts;
     const now = this.clock.monotonic();
     const isIdle = phase === "Stable" && isHealthy && !unknown && !isRoutine && soakEndsAt === undefined;
     // A process that starts does not list the Pods of every workload.
@@ -109,7 +110,7 @@ export class PodTracker {
     if (!last) return 0;
     if (last.resourceVersion !== resourceVersion) return last.at + last.pods * MS_PER_POD - now;
     if (isIdle) return Infinity;
-    const interval = Math.max(last.pods * MS_PER_POD, unknown ? AWAIT_POLL_MS : POLL_MS);
+    const interval = Math.max(last.pods * MS_PER_POD, unknown || (startedBy && !fault) ? AWAIT_POLL_MS : POLL_MS);
     const beforeSoakEnd = now + (soakEndsAt ?? Infinity) - LAST_READ_MS - this.clock.now();
     return Math.min(last.at + interval, ...[this.#settlesAt, beforeSoakEnd].filter((time) => time > last.at)) - now;
   }

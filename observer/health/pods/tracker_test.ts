@@ -74,11 +74,11 @@ class Fixture {
   }
 }
 
-Deno.test("Pods that stay up cost two lists, and none after a restart of the loop", async () => {
+Deno.test("Pods that stay up cost four lists, and none after a restart of the loop", async () => {
   const fixture = await Fixture.start([0, 10, 29, 30, 31, 3600]);
   fixture.restart();
   assert.equal((await fixture.at(3700, [])).phase, "Stable");
-  assert.equal(fixture.lists, 2);
+  assert.equal(fixture.lists, 4);
 });
 
 Deno.test("neither a jump of the wall clock nor replaced Pods shorten the 30 seconds", async () => {

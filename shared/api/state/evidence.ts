@@ -50,14 +50,32 @@ export function isSound(
     awaitsMetrics;
 }
 
-/** Says so if someone has replaced an image of the workload. Its health then shows nothing about the Render. */
-export function describeReplacedImage(
-  { pods, drift, assessedRenderRef }: Pick<InventoryEntry, "pods" | "drift" | "assessedRenderRef">,
+/** Says so if the workload's Pod template was repaired by hand. Its health then shows nothing about the Render. */
+export function describeRepair(
+  { kind, pods, drift, assessedRenderRef }: Pick<InventoryEntry, "kind" | "pods" | "drift" | "assessedRenderRef">,
 ): string | undefined {
-  if (!pods || drift?.checkedRenderRef !== assessedRenderRef) return undefined;
-  const path = drift?.fields?.find((path) => path.endsWith("/image"));
-  return path &&
-    `runs another image than the Render; deploy that image, run convoy sync, or add ${path} to drift.ignore`;
+  if (!pods || !drift || drift.checkedRenderRef !== assessedRenderRef) return undefined;
+  const { fields = [], added = [], changedBy = [] } = drift;
+  const image = fields.find((path) => path.endsWith("/image"));
+  if (image) {
+    return `runs another image than the Render; deploy that image, run convoy sync, or add ${image} to drift.ignore`;
+  }
+  // Controllers adjust templates too, and a field that was added before the rollout is no repair of it.
+  const isManual = changedBy.length === 0 || changedBy.some(({ manager }) => isManualManager(manager));
+  const path = [...isManual ? fields : [], ...pods.isEdited ? added : []].find((path) => isInPodTemplate(kind, path));
+  return path && `has a Pod template that was edited by hand; commit or undo that edit, or add ${path} to drift.ignore`;
+}
+
+/** Whether the field manager is that of an interactive tool. */
+export function isManualManager(manager: string): boolean {
+  return /^(kubectl([-.].*)?|oc|k9s)$/.test(manager);
+}
+
+function isInPodTemplate(kind: string, path: string): boolean {
+  const template = kind === "Pod"
+    ? /^\/spec\/(?!ephemeralContainers)/
+    : /^\/spec\/(jobTemplate\/spec\/)?template(\/|$)/;
+  return template.test(path);
 }
 
 /** Returns undefined if the status names no Render. */
@@ -128,12 +146,9 @@ function describeDifference(entry: InventoryEntry): Evidence["difference"] {
   if (!drift || drift.checkedRenderRef !== renderRef) return undefined;
   const describe = (text: string, isInPods: boolean) => ({ message: `${formatEntry(entry)} ${text}`, isInPods });
   if (drift.state === "Missing") return describe("is missing", keepsPodsRunning(entry));
-  const template = kind === "Pod"
-    ? /^\/spec\/(?!ephemeralContainers)/
-    : /^\/spec\/(jobTemplate\/spec\/)?template(\/|$)/;
-  const changed = drift.fields?.find((path) => template.test(path));
+  const changed = drift.fields?.find((path) => isInPodTemplate(kind, path));
   if (changed) return describe(`has drifted at ${changed}`, true);
-  const added = drift.added?.find((path) => template.test(path));
+  const added = drift.added?.find((path) => isInPodTemplate(kind, path));
   if (added) return describe(`has the manually added field ${added}, which no sync removes; use kubectl edit`, true);
   return drift.state === "Drifted" ? describe(`has drifted at ${drift.fields?.[0] ?? "/"}`, false) : undefined;
 }

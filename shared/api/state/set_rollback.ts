@@ -14,6 +14,8 @@ export interface SetRollback {
   pins: Required<Pick<StepPin, "step" | "revision" | "rollbackTo">>[];
   /** The clusters that do not return to the revision of their step's pin. Those without a `revision` stay as they are. */
   exceptions: { clusters: string[]; revision: string | undefined }[];
+  /** The clusters that an automatic rollback has already given their target. */
+  returned: string[];
 }
 
 interface Position {
@@ -21,6 +23,8 @@ interface Position {
   passed: readonly PassedContent[];
   /** The last content that passed and differs from the one to undo. */
   previous: PassedContent | undefined;
+  /** Whether an automatic rollback has returned the clusters to `previous`. */
+  isReturned?: boolean | undefined;
 }
 
 /**
@@ -52,7 +56,8 @@ export function planRollback(set: SetState, step: number | undefined, now: numbe
     } is no longer retained. Revert its successors in the source instead`;
   }
 
-  const rollback: SetRollback = { revision: target.revision, pins: [], exceptions: [] };
+  const returned = positions.flatMap(({ record, isReturned }) => isReturned ? Object.keys(record.clusters) : []);
+  const rollback: SetRollback = { revision: target.revision, pins: [], exceptions: [], returned };
   for (const step of steps) {
     const members = positions.filter(({ record }) => record.step === step);
     const own = members.flatMap(({ record, passed, previous }) => {
@@ -77,19 +82,25 @@ export function planRollback(set: SetState, step: number | undefined, now: numbe
   return rollback;
 }
 
-export function describeRollbackExceptions(set: SetState, { exceptions }: SetRollback): string[] {
-  return exceptions.map(({ clusters, revision }) =>
+export function describeRollbackExceptions(set: SetState, { exceptions, returned }: SetRollback): string[] {
+  const lines = exceptions.map(({ clusters, revision }) =>
     revision
       ? `${formatNames(clusters)}: returns to ${describeRevision(set, revision)}, which passed there before`
       : `${formatNames(clusters)}: not affected by the last change, and not rolled back`
   );
+  if (returned.length === 0) return lines;
+  return [...lines, `${formatNames(returned)}: already rolled back automatically; roll back again to go further`];
 }
 
 function locate(set: SetState, record: SetRecord, now: number): Position {
   const { passed: all = [], unproven, failure, step } = record;
   const pin = listActivePins(set, now).find((pin) => pin.step === step);
-  // After an automatic rollback, the content to undo is still the one that failed.
-  if (!pin) return { record, passed: all, previous: all[unproven || failure?.rolledBack ? 0 : 1] };
+  if (!pin) {
+    // After an automatic rollback, the content to undo is still the one that failed, until a user has acted on the step.
+    const isReturned = failure?.rolledBack &&
+      set.status?.history?.findLast((entry) => entry.step === step)?.trigger !== "Unpin";
+    return { record, passed: all, previous: all[unproven || isReturned ? 0 : 1], isReturned };
+  }
   // The status may not show the pin yet.
   const sequence = locatePin(pin, all, getRevision(set, pin.revision)?.sequence);
   const passed = all.filter(({ first }) => first <= sequence);

@@ -286,3 +286,59 @@ testFleet(
     assert.match(await readResults(fleet), / Succeeded$/);
   },
 );
+
+testFleet("a restart that no replica count shows fails a rollout within ten seconds", app("1"), async (fleet) => {
+  await installRelease(fleet);
+  await fleet.commit(app("2-restart-8s"));
+  await fleet.until(() => readResults(fleet), /^Succeeded Succeeded$/);
+  await fleet.run(12);
+  assert.equal(await readResults(fleet), "Succeeded Failed");
+});
+
+const ENV = { env: [{ name: "SAFE", value: "1" }] };
+for (
+  const [change, fields, manager, isRepair] of [
+    ["a changed argument", { args: ["safe"] }, "kubectl-edit", true],
+    ["a removed argument", { args: null }, "kubectl-edit", true],
+    ["an added variable", ENV, "kubectl-set", true],
+    ["a changed argument", { args: ["safe"] }, "resizer", false],
+    ["an added variable", ENV, "reloader", false],
+  ] as const
+) {
+  const effect = isRepair ? "keeps a rollout from succeeding" : "lets a rollout succeed";
+  testFleet(`${change} from ${manager} ${effect}`, app("1"), async (fleet) => {
+    await installRelease(fleet, { timeout: "1m" });
+    const files = app("2-start-15s");
+    await fleet.commit({
+      ...files,
+      "web/app.yaml": files["web/app.yaml"]!.replace('"image"', '"args":["new"],"image"'),
+    });
+    await fleet.until(() => fleet.read("web"), /^2/);
+    await fleet.run(5);
+    await patchCanary(fleet, { template: { spec: { containers: [{ name: "app", ...fields }] } } }, manager);
+    await fleet.run(70);
+    const result = await fleet.describe(RELEASES, "web", "RolloutSucceeded");
+    assert.match(result, isRepair ? /^TimedOut: .*edited by hand.*drift.ignore/ : /^Succeeded/);
+  });
+}
+
+testFleet("a variable that was added by hand earlier does not stop a rollout", app("1"), async (fleet) => {
+  await installRelease(fleet);
+  await patchCanary(fleet, { template: { spec: { containers: [{ name: "app", ...ENV }] } } });
+  await fleet.run(5);
+  await fleet.commit(app("2-start-4s"));
+  await fleet.run(45);
+  assert.equal(await readResults(fleet), "Succeeded Succeeded");
+});
+
+testFleet("a success is revoked if the drift loop reports a repair after the health loop", app("1"), async (fleet) => {
+  await installRelease(fleet);
+  await fleet.commit(app("2-start-999s"));
+  await fleet.run(10);
+  const { faults } = (fleet.platform.clusters["c1"] as TargetCluster & { sim: SimCluster }).sim;
+  await patchCanary(fleet, { template: { spec: { containers: [{ name: "app", image: "img:1" }] } } });
+  faults.set({ refuse: [{ verb: "patch", resource: "deployments", code: 500 }] });
+  await fleet.until(() => readResults(fleet), /^Succeeded Succeeded$/);
+  faults.set({});
+  await fleet.until(() => readResults(fleet), /^Succeeded (Failed|Progressing)$/);
+});

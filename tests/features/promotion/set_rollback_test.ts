@@ -148,3 +148,28 @@ Deno.test("a rollback of all steps deploys nothing to a step that no earlier con
   assert.match(await set.run("rollback releaseset/web", 1), /step 3 \(prod\).*--step/);
   await set.expect(10, "2 2 2");
 });
+
+Deno.test("a rollback says that the step was rolled back automatically, and a second one goes further", async () => {
+  await using set = await Incident.start({ onFailure: "Rollback" });
+  await set.rollOut("2");
+  await set.commit("3-crash-8s");
+  await set.expect(30, "2 2 2", /^RolledBack/);
+  assert.match(await set.run("rollback releaseset/web --step canary --wait"), /a: already rolled back automatically/);
+  await set.run("rollback releaseset/web --step canary --wait");
+  await set.expect(0, "1 2 2");
+});
+
+Deno.test("drift on a rolled-back canary holds its revision until the drift ends", async () => {
+  await using set = await Incident.start({ onFailure: "Rollback", onChange: "Queue", steps: [CANARY, APPROVED_PROD] });
+  await set.commit("2");
+  await set.expect(45, "2 1 1");
+  const { revision } = (await set.system.read()).status!;
+  await set.commit("3-crash-8s");
+  await set.expect(30, "2 1 1", /^RolledBack/);
+  await set.setImage("a", "1");
+  await set.expect(15, "1 1 1", /Later steps do not get \w+ until a is in sync/);
+  await set.run(`approve web --step prod --revision ${revision}`);
+  await set.expect(15, "1 1 1");
+  await set.setImage("a", "2");
+  await set.expect(45, "2 2 2");
+});

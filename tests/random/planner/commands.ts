@@ -40,7 +40,7 @@ function listPrevious({ runs }: ModelCluster): { contents: Content[]; isCertain:
 function isBetweenChanges(world: World, cluster: ModelCluster): boolean {
   const { applied, desired, runs, pin } = cluster;
   return !applied || cluster.isEdited || applied !== desired || runs.at(-1)!.isReturn === true ||
-    pin !== undefined && !isFree(world, cluster);
+    (pin ? !isFree(world, cluster) : world.hub.report.pinned.includes(findStep(world, cluster)));
 }
 
 /** Lists what a rollback of the clusters in `scope` may leave on one of them. */

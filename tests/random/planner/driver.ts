@@ -120,7 +120,7 @@ const clock = { now: (): number => currentTime, monotonic: (): number => current
 const writer = { written: new Map(), rejected: new Map() };
 const workloads = { predict: (): object[] => [{ kind: "Deployment", name: "web", hasPods: true }] };
 const repositories = { get: (): undefined => undefined };
-/** All states share the store, which names each revision's Render after its inputs. A process has one configuration. */
+/** All states share the store, which names each revision's Render after its inputs. One configuration runs at a time. */
 const store = new RevisionStore({ clock, repositories } as unknown as SetDeps);
 const clusterCache = new Map<string, Cluster>();
 const specCache = new Map<string, ResolvedReleaseSet>();
@@ -132,6 +132,8 @@ function memoize<T>(cache: Map<string, T>, key: string, compute: () => T): T {
 }
 
 export function createHub(): Hub {
+  specCache.clear();
+  inputCache.clear();
   const set = { metadata: SET_METADATA, spec: {} } as ReleaseSet;
   return { set, releases: {}, timer: new ForkedTimer(), report: readReport(set, 0) };
 }

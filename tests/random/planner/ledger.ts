@@ -229,4 +229,8 @@ function recordResult(world: World, cluster: ModelCluster, step: number): void {
   const isSkipped = changes.some(({ skipped }) => skipped.includes(step));
   const isDone = world.hub.report.steps[step - 1]!.reason === "Succeeded" && cluster.desired === cluster.applied;
   if (isProven || isSkipped) updateRun(cluster, { passed: isProven && isDone && !isSkipped ? "Yes" : "Maybe" });
+  // A rollback keeps the edits of a Release, so it may return to what ran well with them and passed on the other clusters.
+  else if (cluster.isEdited && cluster.pods === "Up" && changes.some(({ proven }) => proven.includes(step))) {
+    updateRun(cluster, { passed: "Maybe" });
+  }
 }

@@ -102,6 +102,8 @@ function checkSuccess(world: World, cluster: ModelCluster): void {
   const objection = findStepObjection(world, listMembers(world, step), newest, step);
   // An edited Release holds nothing back in the last step. Content that a rollback has restored has passed before.
   const isRestored = cluster.runs.at(-1)!.passed !== "No" && ["3/just-started", "3/not-soaked"].includes(objection!);
-  if (objection === "2/edited" || isRestored) return;
+  const isEditedAndUp = cluster.isEdited && cluster.pods !== "Started" &&
+    listMembers(world, step).every(({ isEdited, isPaused }) => isEdited || isPaused);
+  if (objection === "2/edited" || isEditedAndUp || isRestored) return;
   throw new Violation(`${objection}/success`, `the set has succeeded, but step ${step} has not proven ${applied}`);
 }

@@ -92,6 +92,11 @@ const SCRIPTS = {
     "app a set; promote a; commit a:image; sleep 3; repair a-c1; sleep 40",
   "a version that crashes after its start is rolled back on the canary":
     "app a settling rollback; promote a; fail a crash",
+  "a slow crash loop does not pass between its crashes": "app a approval settling; promote a; relapse a",
+  "the wait for a hotfix succeeds if its Pods stay up": "app a settling; promote a; hotfix a own",
+  "the wait for a hotfix fails if its Pods crash": "app a settling; promote a; hotfix a crash",
+  "a Release whose image a user has replaced reports no success":
+    "app a; sleep 40; commit a:image; sleep 3; repair a; sleep 18",
   "a canary passes its soak while it is scaled": "app a soak scaled; promote a; autoscale a",
   "a joining cluster gets the override that was written for it":
     "app a late three approval; promote a; override a c2; sleep 3; narrow a; sleep 8",

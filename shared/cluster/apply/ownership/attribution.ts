@@ -1,4 +1,5 @@
 /** Determines from `managedFields` which field manager set which fields of a live object. @module */
+import { isManualManager } from "../../../api/state/mod.ts";
 import { advance, covers, formatPath, parsePattern, type Pattern, type Step } from "../../drift/mod.ts";
 import { cloneJson, equalJson, isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
 import type { ManagedFieldsEntry, StatusError, Unstructured } from "../../../kube/client/mod.ts";
@@ -12,9 +13,6 @@ import {
   resolveElement,
   unionFields,
 } from "../common/manager.ts";
-
-/** The field managers of interactive tools. */
-const MANUAL_MANAGER = /^(kubectl([-.].*)?|oc|k9s)$/;
 
 /** Fields that kubectl writes for its own bookkeeping, and the status. */
 const BOOKKEEPING: readonly Pattern[] = [
@@ -133,7 +131,7 @@ export function findAddedPaths(
   drifted: readonly string[],
 ): string[] {
   // The creator of an object also owns every default, which cannot be distinguished from an addition.
-  const entries = selectEntries(live, (manager) => MANUAL_MANAGER.test(manager) && manager !== "kubectl-create");
+  const entries = selectEntries(live, (manager) => isManualManager(manager) && manager !== "kubectl-create");
   const manual = unionFields(entries);
   const paths = new Set<string>();
   for (const { elements, steps } of findLeaves(live, entries)) {
@@ -173,7 +171,7 @@ function isListKey(steps: readonly Step[]): boolean {
 
 /** Whether the owner label was set with an interactive tool, as when a user copies a managed object. */
 export function wasLabeledManually(live: Unstructured): boolean {
-  return unionFields(selectEntries(live, (manager) => MANUAL_MANAGER.test(manager))).has([
+  return unionFields(selectEntries(live, isManualManager)).has([
     "f:metadata",
     "f:labels",
     `f:${OWNER_LABEL}`,

@@ -19,7 +19,7 @@ import type { World } from "../world.ts";
 import { type Action, allowDeletion, onApp } from "./action.ts";
 
 function canHave(world: World, app: App, defect: Defect): boolean {
-  if (defect === "crash") return world.platform.lagMs === 0;
+  if (defect === "crash" || defect === "relapse") return world.platform.lagMs === 0;
   if (defect === "errors") return app.has("checked");
   if (defect === "template") return app.has("secret") && app.has("helm");
   return defect === "hook" ? app.has("hook") : defect === "syntax" || defect === "image" || app.has("secret");
@@ -166,7 +166,7 @@ export const CHANGES: Record<string, Action> = {
         if (app.has("folders") && random.chance(0.6)) {
           return `${app.name}:${random.pick(["own", "own", "own", "image", "crash"])}:${random.pick(app.clusters)}`;
         }
-        const defects = DEFECTS.filter((defect) => canHave(world, app, defect));
+        const defects = DEFECTS.filter((defect) => defect !== "relapse" && canHave(world, app, defect));
         const word = random.pick(["own", "own", "own", "lib", "lib", "override", "extra", "extra", "revert"]);
         const words = [random.chance(0.25) ? random.pick(defects) : word];
         if (app.has("child") && random.chance(0.4)) words.push("option");

@@ -9,7 +9,7 @@ import { type Action, isWritable } from "./action.ts";
 import { CHANGES } from "./changes.ts";
 import { FAULTS } from "./faults.ts";
 import { STAGES } from "../model/cluster.ts";
-import { approve, awaitsApproval, onSet, SETS } from "./sets.ts";
+import { approve, awaitsApproval, onSet, runOnSet, SETS } from "./sets.ts";
 
 const COMMITS = 7;
 const COMMIT_INTERVAL_MS = 18_000;
@@ -31,6 +31,11 @@ function isUndisturbed(world: World, app: App): boolean {
       !world.mayBeDegraded(release) && !release.live.isDrifted && release.contains(newest) &&
       world.clusters[release.cluster]!.stage === STAGES[release.cluster]
     );
+}
+
+function canCrash(world: World, app: App): boolean {
+  return world.platform.lagMs === 0 && !app.currentSettings.imageTag && app.layoutEdits.length === 0 &&
+    isUndisturbed(world, app);
 }
 
 function commit(world: World, app: App, edit: string): Promise<void> {
@@ -101,6 +106,48 @@ export const PROGRESS: Record<string, Action> = {
         formatObjects(release.live.objects)
       }, not the previous content that passed`;
       world.report({ rule: "command/rollback/content", message, release });
+    },
+  }),
+
+  /** Approves a version that has passed the canary and then crashes there every minute. It must go no further. */
+  relapse: onSet({
+    weight: 2,
+    suits: (app, world) => app.has("approval") && canCrash(world, app),
+    async run(world, app) {
+      const step = listSteps(app).slice(1).find(({ needsApproval }) => needsApproval);
+      if (!step || !canCrash(world, app) || app.has("continue")) return;
+      const canary = world.listReleases(app)[0]!;
+      const gated = listMembers(world, app, step, 0);
+      await commit(world, app, "relapse");
+      await world.runUntil(() => awaitsApproval(world, app), ROLLBACK_MS);
+      await world.runUntil(() => canary.live.unhealthy.includes("web"), ROLLBACK_MS);
+      await world.runUntil(() => false, SCALE_INTERVAL_MS);
+      if (await world.runUntil(() => awaitsApproval(world, app), ROLLBACK_MS)) await approve(world, app);
+      const version = world.findNewest(app)!;
+      if (await world.runUntil(() => gated.some((release) => release.contains(version)), SCALE_INTERVAL_MS)) {
+        world.report({ rule: "progress/relapse", message: `${canary.name} has passed between two crashes` });
+      }
+      world.hasCrashed = true;
+      world.beginStep();
+      await commit(world, app, "own");
+    },
+  }),
+
+  /** `hotfix APP own|crash` pins the canary to a new commit. The wait must succeed only if its Pods stay up. */
+  hotfix: onSet({
+    weight: 2,
+    followers: ["unpinstep"],
+    suits: (app, world) => listSteps(app)[0]!.awaitsPods && canCrash(world, app),
+    vary: (random) => [random.pick(["own", "crash"])],
+    async run(world, app, [edit = "own"]) {
+      if (!listSteps(app)[0]!.awaitsPods || !canCrash(world, app)) return;
+      const readRevision = (): string => world.readSet(app)!.status!.revision!;
+      const before = readRevision();
+      await commit(world, app, edit);
+      if (!await world.runUntil(() => readRevision() !== before, ROLLBACK_MS)) return;
+      const { code } = await runOnSet(world, app, "pin", "--step", "1", "--revision", readRevision(), "--wait");
+      if ((code === 0) === (edit === "own")) return;
+      world.report({ rule: "command/pin/wait", message: `the wait for the hotfix "${edit}" exits with ${code}` });
     },
   }),
 

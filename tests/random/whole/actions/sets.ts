@@ -20,7 +20,7 @@ export function onSet(action: Parameters<typeof onApp>[0]): Action {
   });
 }
 
-function runOnSet(world: World, app: App, command: string, ...flags: string[]): Promise<CommandResult> {
+export function runOnSet(world: World, app: App, command: string, ...flags: string[]): Promise<CommandResult> {
   for (const release of world.listReleases(app)) release.lastRequestStep = world.step;
   return world.run([command, `releaseset/${app.name}`, "--namespace", app.namespace, ...flags]);
 }

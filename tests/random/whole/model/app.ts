@@ -111,10 +111,20 @@ export const SET_TRAITS = [
 ] as const satisfies Trait[];
 
 /**
- * The ways in which a revision can be wrong. `crash` is ready for eight seconds at a time. `errors` is healthy but fails
- * a check. The last three quote the Secret input.
+ * The ways in which a revision can be wrong. `crash` is ready for eight seconds at a time, and `relapse` for 55.
+ * `errors` is healthy but fails a check. The last three quote the Secret input.
  */
-export const DEFECTS = ["syntax", "image", "crash", "errors", "hook", "template", "label", "status"] as const;
+export const DEFECTS = [
+  "syntax",
+  "image",
+  "crash",
+  "relapse",
+  "errors",
+  "hook",
+  "template",
+  "label",
+  "status",
+] as const;
 export type Defect = typeof DEFECTS[number];
 
 /** The parts of a spec that a script can change. */

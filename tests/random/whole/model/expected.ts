@@ -28,6 +28,7 @@ export interface Version {
 
 /** The tag of an image whose simulated containers exit eight seconds after each start. */
 export const CRASHING = "bad-crash-8s";
+export const DEFECT_TAGS: Record<string, string> = { image: "broken", crash: CRASHING, relapse: "bad-crash-55s" };
 
 /** Has characters that Go's JSON encoder escapes. */
 export function formatPassword(token: string): string {
@@ -91,7 +92,7 @@ function render(
   const followed = app.has("tagged") ? ` ${inputs.tag.value}` : "";
   function renderFor(cluster: string): Objects {
     const { own, defect } = getFolder(revision.value, cluster);
-    const tag = defect === "image" ? "broken" : defect === "crash" ? CRASHING : own;
+    const tag = DEFECT_TAGS[defect ?? ""] ?? own;
     const objects: Record<string, string> = {
       config: [own, shared, settings.overrides?.[cluster] ?? settings.option, setting ?? inputs.configMap.value].join(
         " ",

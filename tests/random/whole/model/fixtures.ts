@@ -2,7 +2,7 @@
 import { API_VERSION } from "../../../../shared/api/mod.ts";
 import type { KubeObject, Resource } from "../../../../shared/kube/client/mod.ts";
 import { type App, type Content, type Draft, getFolder, type Settings } from "./app.ts";
-import { CRASHING } from "./expected.ts";
+import { DEFECT_TAGS } from "./expected.ts";
 import { buildSetSpec } from "./set_spec.ts";
 
 export type Files = Record<string, string>;
@@ -72,7 +72,7 @@ function buildManifests(app: App, content: Content, cluster: string): object[] {
     app,
     "web",
     own,
-    defect === "image" ? "broken" : defect === "crash" ? CRASHING : own,
+    DEFECT_TAGS[defect ?? ""] ?? own,
     labels,
   );
   const replicas = !app.has("scaled") && { replicas: 1 };

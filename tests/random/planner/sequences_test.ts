@@ -1,0 +1,23 @@
+/** Replays sequences that are longer than those that the exhaustive check reaches in CI. */
+import assert from "node:assert/strict";
+import { replay } from "./search.ts";
+
+const SEQUENCES = {
+  "drift on a rolled-back canary holds the revision that it returned to":
+    "soak: hold b; commit good; wait; commit crash; wait; repair a",
+  "drift on a rolled-back canary holds an approved revision":
+    "approval: commit crash; wait; repair a; rollback 2; unpin; approve",
+  "an edited Release is rolled back with its step":
+    "upTo: commit good; edit-release a; edit steps; wait; commit bad; wait",
+  "a set whose only Release is edited waits for its Pods":
+    "upTo: leave c; pause b; edit-release a; commit crash; edit steps",
+  "a rollback after the end of a pin changes a cluster or fails":
+    "soak: commit bad; wait; rollback 1; rollback 1; unpin; rollback 1",
+  "a rollback undoes a pin that never reached its cluster": "approval: leave a; commit good; pin 1; join a; rollback 1",
+  "a paused cluster with withdrawn content is named": "chain: edit timeout; pause b; rollback; unpin",
+};
+
+for (const [name, script] of Object.entries(SEQUENCES)) {
+  const [configuration, ...sequence] = script.split(/[:;] /);
+  Deno.test(name, () => assert.doesNotReject(replay(configuration!, sequence, undefined)));
+}
