@@ -9,7 +9,7 @@ import { isProductSource, readTypeScriptFiles } from "./repository.ts";
 
 /** For each parent folder, its subfolders from lowest to highest. A subfolder may import only from lower layers. */
 const LAYERS: Record<string, string[]> = {
-  "shared": ["base", "kube", "api", "status", "cluster", "render", "rollout", "role"],
+  "shared": ["base", "kube", "api", "status", "cluster", "render", "role", "hub", "releaseset", "release"],
   "apiserver": ["storage", "generic", "serving", "builtin"],
   "controllers": ["common"],
   "controllers/sources": ["common", "registry", "git", "charts", "dependencies"],
@@ -28,6 +28,9 @@ const TOP_LEVEL: Record<string, string[]> = {
   "cli": ["shared", "apiserver", "controllers", "observer"],
   "mod.ts": ["shared", "cli"],
 };
+
+/** Fetches the sources of a Plan. It belongs to no role, but stays next to the fetchers that it uses. */
+const PLAN_SOURCES = "controllers/sources/plan/mod.ts";
 
 /** The Server-Side Apply library is usable without the rest of Convoy. */
 const SELF_CONTAINED = "shared/kube/ssa/";
@@ -49,8 +52,11 @@ export function findViolations(files: ReadonlyMap<string, string>): string[] {
       const to = target.split("/");
       const depth = from.findIndex((name, index) => name !== to[index]);
       const parent = from.slice(0, depth).join("/");
-      const problem = checkDirection(parent, from[depth]!, to[depth]!) ?? checkSelfContained(file, target) ??
-        checkEntryPoint(parent, target, files);
+      const isLibrary = file === "controllers/plan/role.ts" && target === PLAN_SOURCES;
+      const problem = isLibrary
+        ? undefined
+        : checkDirection(parent, from[depth]!, to[depth]!) ?? checkSelfContained(file, target) ??
+          checkEntryPoint(parent, target, files);
       if (problem) {
         violations.push(`${file} imports ${target}: ${problem}`);
       } else {

@@ -13,7 +13,7 @@ import { equalJson } from "../../shared/base/json/mod.ts";
 import { formatChangedPaths, type ReleaseDiff } from "../../shared/cluster/diff/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { assessBase, explainChanges, isDeployedRender, previewHooks } from "../../shared/rollout/mod.ts";
+import { assessBase, explainChanges, isDeployedRender, previewHooks } from "../../shared/release/diff/mod.ts";
 import { ignoreForbidden } from "../common/forbidden.ts";
 import { type ApiConnection, type ConnectOptions, withConnection } from "../common/connect.ts";
 import {

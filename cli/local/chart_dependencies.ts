@@ -1,7 +1,7 @@
 /** Downloads the chart dependencies and remotes of a local directory, with the source controllers' code. @module */
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import { addCharts } from "../../controllers/release/mod.ts";
+import { addCharts } from "../../shared/release/render/charts.ts";
 import { ChartIndexes } from "../../controllers/sources/charts/mod.ts";
 import { findOrigin } from "../../controllers/sources/dependencies/mod.ts";
 import { GitHubApps } from "../../controllers/sources/git/mod.ts";

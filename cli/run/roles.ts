@@ -1,7 +1,6 @@
 /** The role table. The values and help of `--role` and the start order are derived from it. @module */
 import type { ApiServerRoleOptions } from "../../apiserver/mod.ts";
 import type { SimClusterRoleOptions } from "../../apiserver/simcluster/mod.ts";
-import type { previewRollout as preview } from "../../controllers/release/mod.ts";
 import type { Role, ServerRole } from "../../shared/role/mod.ts";
 import { UsageError } from "../common/output.ts";
 
@@ -15,10 +14,6 @@ export interface RoleEntry extends Partial<Pick<Role, "group" | "shardable">>, P
 export type LoopEntry = RoleEntry & Pick<Role, "group">;
 
 const group = "controller-manager";
-
-/** Loads the Release controller's code only when a user asks for a preview. */
-const previewRollout: typeof preview = async (...args) =>
-  await (await import("../../controllers/release/mod.ts")).previewRollout(...args);
 
 /** Every role, in start order. */
 const ROLES: readonly RoleEntry[] = [
@@ -58,12 +53,9 @@ const ROLES: readonly RoleEntry[] = [
   {
     name: "releaseset",
     group,
-    async load() {
-      const { createInstallRenderer } = await import("../../controllers/release/mod.ts");
-      return (await import("../../controllers/releaseset/mod.ts")).createReleaseSetRole(createInstallRenderer);
-    },
+    load: async () => (await import("../../controllers/releaseset/mod.ts")).releaseSetRole,
   },
-  { name: "plan", group, load: async () => (await import("./plan_role.ts")).wirePlanRole() },
+  { name: "plan", group, load: async () => (await import("../../controllers/plan/mod.ts")).createPlanRole() },
   { name: "notifier", group, load: async () => (await import("../../controllers/notifier/mod.ts")).notifierRole },
   {
     name: "drift",
@@ -81,10 +73,7 @@ const ROLES: readonly RoleEntry[] = [
     name: "inspect",
     group: "observer",
     shardable: "optional",
-    async load() {
-      const { createInspectHandler, createInspectRole } = await import("../../observer/inspect/mod.ts");
-      return createInspectRole((ctx) => createInspectHandler(ctx, previewRollout));
-    },
+    load: async () => (await import("../../observer/inspect/mod.ts")).createInspectRole(),
   },
 ];
 

@@ -1,5 +1,5 @@
 /** Requests to a ReleaseSet and for its Releases. @module */
-import { setLabel } from "../../controllers/common/mod.ts";
+import { setLabel } from "../../shared/hub/mod.ts";
 import { type Release, RELEASE_SET, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../shared/api/mod.ts";
 import { collectionPath, ignoreNotFound, type KubeClient } from "../../shared/kube/client/mod.ts";
 import { listAll } from "../common/list_all.ts";

@@ -12,7 +12,7 @@ import {
 } from "../../shared/api/state/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import { ignoreNotFound, keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
-import { previewHooks } from "../../shared/rollout/mod.ts";
+import { previewHooks } from "../../shared/release/diff/mod.ts";
 import { formatObjectRef, isObserved, managedEntries } from "../../shared/status/inventory/mod.ts";
 import { sendAction } from "../commands/change.ts";
 import { readRender } from "../commands/preview/compare.ts";

@@ -12,7 +12,7 @@ import {
   managedEntries,
   recordedHooks,
 } from "../../shared/status/inventory/mod.ts";
-import { getRelease, type LabeledObject, listLabeled } from "../common/mod.ts";
+import { getRelease, type LabeledObject, listLabeled } from "../../shared/hub/mod.ts";
 import { inParallel } from "../../shared/base/runtime/mod.ts";
 import { BY_CLUSTER } from "./reconcile.ts";
 

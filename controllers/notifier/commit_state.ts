@@ -19,7 +19,7 @@ import {
 import { activePin, findReleaseStep, findRevisions, isCurrent, readSetVerdict } from "../../shared/api/state/mod.ts";
 import { type Informer, keyOf, type Resource } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { sha256 } from "../common/mod.ts";
+import { sha256 } from "../../shared/hub/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
 import { type BranchInput, listBranchInputs } from "./branch_inputs.ts";
 import { NotificationFailure } from "./failure.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { CLUSTERS, GIT_REPOSITORIES, GRANTS, NAMESPACES, RELEASE_SET, RELEASE_SETS } from "../../shared/api/mod.ts";
 import { OWNER_ANNOTATION } from "../../shared/cluster/target/mod.ts";
 import { type Conditions, NotifierHarness } from "../../tests/support/notifier/harness.ts";
-import { releaseName, setLabel } from "../common/mod.ts";
+import { releaseName, setLabel } from "../../shared/hub/mod.ts";
 
 const revision = (digit: string): string => `main@sha1:${digit.repeat(40)}`;
 

@@ -1,7 +1,7 @@
 /** Lists the Releases that each pull request needs. @module */
 import type { GitRepository, Notification, PullRequestsStatus, ReleaseSet } from "../../shared/api/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
-import { ResolutionCache, resolveSet } from "../common/release_set/mod.ts";
+import { ResolutionCache, resolveSet } from "../../shared/releaseset/resolve/mod.ts";
 import { maySelect, type MemberInputs, outlineSet } from "./set_outline.ts";
 
 export interface EnvironmentMember {

@@ -10,8 +10,8 @@ import {
 import { hasExpression } from "../../shared/api/releaseset/mod.ts";
 import { isCurrent } from "../../shared/api/state/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
-import { releaseName } from "../common/mod.ts";
-import { type DesiredRelease, ResolutionCache, resolveSet } from "../common/release_set/mod.ts";
+import { releaseName } from "../../shared/hub/mod.ts";
+import { type DesiredRelease, ResolutionCache, resolveSet } from "../../shared/releaseset/resolve/mod.ts";
 import { followsSameRef } from "./branch_inputs.ts";
 import { maySelect, maySelectSet, type MemberInputs, outlineSet } from "./set_outline.ts";
 

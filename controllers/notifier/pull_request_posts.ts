@@ -8,9 +8,9 @@ import {
   restrictReport,
 } from "../../shared/api/plan/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
-import { getPlanReport } from "../../shared/rollout/mod.ts";
+import { getPlanReport } from "../../shared/release/diff/mod.ts";
 import { type GitHostClient, putComment, setCommitStatus } from "../common/git_host/mod.ts";
-import { sha256 } from "../common/mod.ts";
+import { sha256 } from "../../shared/hub/mod.ts";
 import { NotificationFailure } from "./failure.ts";
 import type { PostUpdate } from "./pull_request_state.ts";
 import { buildCommitStatus, getContext } from "./requests.ts";

@@ -15,7 +15,7 @@ import {
 } from "../../shared/api/mod.ts";
 import { findPullRequestPlan, listPullRequestPlans } from "../../shared/api/plan/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
-import { sha256 } from "../common/mod.ts";
+import { sha256 } from "../../shared/hub/mod.ts";
 import { type CommitInputs, getFollowedRepository, getTargetDigest } from "./commit_state.ts";
 import { listEnvironmentMembers } from "./environment_members.ts";
 import { readEnvironmentState } from "./environment_state.ts";

@@ -22,8 +22,9 @@ import { getOwner } from "../../shared/cluster/target/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import type { Enqueue } from "../../shared/kube/controller/mod.ts";
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
-import { exportConditions, getAllowedHosts, runRoleController, setLabel } from "../common/mod.ts";
-import { viewHub } from "../common/release_set/mod.ts";
+import { exportConditions, getAllowedHosts, runRoleController } from "../common/mod.ts";
+import { setLabel } from "../../shared/hub/mod.ts";
+import { viewHub } from "../../shared/releaseset/resolve/mod.ts";
 import { NotificationReconciler } from "./reconcile.ts";
 
 const BY_NAMESPACE = "notifier-by-namespace";

@@ -2,8 +2,8 @@
 import { matchesLabels, type Notification, RELEASE_SET, type ReleaseSet, SET_ITEM } from "../../shared/api/mod.ts";
 import { hasExpression } from "../../shared/api/releaseset/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
-import { releaseName, setLabel } from "../common/mod.ts";
-import type { DesiredRelease, HubView } from "../common/release_set/mod.ts";
+import { releaseName, setLabel } from "../../shared/hub/mod.ts";
+import type { DesiredRelease, HubView } from "../../shared/releaseset/resolve/mod.ts";
 import { isSelected } from "./selection.ts";
 
 export interface MemberInputs {

@@ -1,2 +1,2 @@
 /** Predicts what a change to a Git repository would do to every cluster: role `plan`. @module */
-export { createPlanRole, type PlanRoleParts } from "./role.ts";
+export { createPlanRole } from "./role.ts";

@@ -19,7 +19,7 @@ import { normalizeGitUrl } from "../../shared/base/net/mod.ts";
 import { hasReason, keyOf } from "../../shared/kube/client/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
-import { sha256, truncateName } from "../common/mod.ts";
+import { sha256, truncateName } from "../../shared/hub/mod.ts";
 import { deletePlan } from "./reconcile.ts";
 import { readReason } from "./status.ts";
 

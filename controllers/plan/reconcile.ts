@@ -3,7 +3,7 @@ import { type Plan, PLANS, SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
 import { ignoreNotFound, type Informer } from "../../shared/kube/client/mod.ts";
 import type { Action } from "../../shared/kube/controller/mod.ts";
 import type { RoleContext } from "../../shared/role/mod.ts";
-import { deleteAbandonedReports, putPlanReport } from "../../shared/rollout/mod.ts";
+import { deleteAbandonedReports, putPlanReport } from "../../shared/release/diff/mod.ts";
 import { updateStatus } from "../common/mod.ts";
 import type { PlanOutcome } from "./engine/mod.ts";
 import { finishedStatus, queuedStatus, readReason, startedStatus } from "./status.ts";

@@ -12,12 +12,13 @@ import {
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { type Informer, keyOf } from "../../shared/kube/client/mod.ts";
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
-import { runRoleController } from "../common/mod.ts";
-import type { CreatePlanSources, CreatePredictor } from "../common/plan/mod.ts";
+import { type CreatePlanSources, type PlanSources, runRoleController } from "../common/mod.ts";
 import { computePlan, type EngineDeps, FOLLOWED_RESOURCES, LIMITS, type PlanLimits } from "./engine/mod.ts";
 import { reconcilePullRequests } from "./pull_requests.ts";
 import { CLEANUP_KEY, PlanReconciler } from "./reconcile.ts";
 import { readReason } from "./status.ts";
+import { createPlanSources } from "../sources/plan/mod.ts";
+import { createPredictor } from "./predict/predictor.ts";
 
 const MAX_CONCURRENT_PLANS = 2;
 /** The time to store the report of a plan that has reached its time limit. */
@@ -31,36 +32,35 @@ const BASE_DELAY_MS = 5_000;
 const BY_LISTING = "repository-by-pull-request-listing";
 const BY_REPOSITORY = "pull-request-plan-by-repository";
 
-/** What the role uses of the other roles. */
-export interface PlanRoleParts extends Pick<EngineDeps, "previewSet" | "checkHubObjects"> {
-  createSources: CreatePlanSources;
-  createPredictor: CreatePredictor;
-  limits?: Partial<PlanLimits>;
-}
-
-export function createPlanRole(parts: PlanRoleParts): Role {
+export function createPlanRole(
+  createSources: CreatePlanSources = createPlanSources,
+  limits: Partial<PlanLimits> = {},
+): Role {
   return {
     name: "plan",
     group: "controller-manager",
     async run(ctx) {
       const plans = ctx.informers.for<Plan>(PLANS);
       plans.addIndex(BY_REPOSITORY, listRepositoryKeys);
-      await Promise.all([runPlans(ctx, plans, parts), runPullRequests(ctx, plans)]);
+      await Promise.all([runPlans(ctx, plans, createSources(ctx), limits), runPullRequests(ctx, plans)]);
     },
   };
 }
 
-async function runPlans(ctx: RoleContext, plans: Informer<Plan>, parts: PlanRoleParts): Promise<void> {
+async function runPlans(
+  ctx: RoleContext,
+  plans: Informer<Plan>,
+  sources: PlanSources,
+  limits: Partial<PlanLimits>,
+): Promise<void> {
   const { informers, options } = ctx;
-  const sources = parts.createSources(ctx);
   const deps: EngineDeps = {
     ...ctx,
-    ...parts,
     releases: informers.for(RELEASES),
     repositories: informers.for(GIT_REPOSITORIES),
     registries: { HelmRegistry: informers.for(HELM_REGISTRIES), OCIRegistry: informers.for(OCI_REGISTRIES) },
-    predictor: parts.createPredictor(ctx),
-    limits: { ...LIMITS, ...parts.limits },
+    predictor: createPredictor(ctx),
+    limits: { ...LIMITS, ...limits },
   };
   const reconciler = new PlanReconciler(ctx, plans, (plan, signal) => computePlan(deps, sources, plan, signal));
   // A strict limit, because the pool would otherwise add workers for slow reconciles.

@@ -28,19 +28,19 @@ import { MissingDependencyCache } from "../../shared/render/pipeline/mod.ts";
 import { SopsProgram } from "../../shared/render/sops/mod.ts";
 import type { Role } from "../../shared/role/mod.ts";
 import { createWriterDeps } from "../../shared/status/release/mod.ts";
-import { addIndexes } from "./common/indexes.ts";
+import { addIndexes } from "../../shared/release/common/indexes.ts";
 import { observeRolloutDurations } from "./common/metrics.ts";
 import type { ReconcilerDeps } from "./context.ts";
-import { ForeignReleases } from "./peers/foreign_releases.ts";
-import { PeerReleases } from "./peers/peers.ts";
+import { ForeignReleases } from "../../shared/release/peers/foreign_releases.ts";
+import { PeerReleases } from "../../shared/release/peers/peers.ts";
 import { ReleaseReconciler } from "./reconcile.ts";
 import { ReferenceOwners } from "./render/reference_owners.ts";
 import { ReferenceWatches } from "../../shared/render/inputs/mod.ts";
-import { Renderer } from "./render/renderer.ts";
+import { Renderer } from "../../shared/release/render/renderer.ts";
 import { SetPreviews } from "./render/set_previews.ts";
 import { addTriggers } from "./triggers/mod.ts";
 import { exportReleaseConditions, pruneDownloads, runRoleController } from "../common/mod.ts";
-import { SetOrder } from "../common/set_order/mod.ts";
+import { SetOrder } from "../../shared/releaseset/order/mod.ts";
 
 // Workers mostly wait for targets. With few workers, a few hanging clusters would block all others.
 const DEFAULT_WORKERS = 64;

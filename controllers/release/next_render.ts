@@ -5,11 +5,11 @@ import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
 import { deleteRender, putRender } from "../../shared/render/pipeline/mod.ts";
-import { Blocked, catchTargetErrors } from "./common/blocked.ts";
+import { Blocked, catchTargetErrors } from "../../shared/release/common/blocked.ts";
 import type { Uses } from "./context.ts";
 import { type CandidateContext, preferredCandidate, sourceCandidate } from "./desired/candidates.ts";
 import { handOverEarly } from "./prune/handover.ts";
-import type { Rendered } from "./render/renderer.ts";
+import type { Rendered } from "../../shared/release/render/renderer.ts";
 import type { Outcome } from "./status/outcome.ts";
 
 export type NextContext = CandidateContext & Uses<"client" | "inventory" | "writer" | "events" | "signal">;

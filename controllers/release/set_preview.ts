@@ -14,33 +14,18 @@ import {
   type ReleaseStatus,
   SET_ITEM,
 } from "../../shared/api/mod.ts";
-import type { ReleaseContent } from "../../shared/api/releaseset/mod.ts";
 import { readAwaitedRevision, type SetPreview } from "../../shared/api/preview/mod.ts";
 import { pickRevisions } from "../../shared/api/state/mod.ts";
 import { equalJson, type JsonValue, stringifyJson } from "../../shared/base/json/mod.ts";
 import { changedFields } from "../../shared/cluster/diff/mod.ts";
-import { requireGrant } from "../../shared/cluster/target/mod.ts";
-import { keyOf, StatusError, type Unstructured } from "../../shared/kube/client/mod.ts";
-import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
+import { keyOf, type Unstructured } from "../../shared/kube/client/mod.ts";
 import { deleteRender, putRender } from "../../shared/render/pipeline/mod.ts";
-import { QUOTA_CAUSE } from "../../shared/role/mod.ts";
-import { previewUpdate } from "../common/plan/mod.ts";
-import { getSourceObject, type SourceDeps } from "../common/source_use/mod.ts";
-import { Blocked, catchTargetErrors } from "./common/blocked.ts";
-import type { TargetDeps, Uses } from "./context.ts";
-import { type CandidateContext, currentArtifact } from "./desired/candidates.ts";
-import { getTarget } from "./preconditions.ts";
-import { resolveDependencies } from "./render/charts.ts";
-import type { PreviewResult } from "./render/preview_queue.ts";
-import type { Rendered } from "./render/renderer.ts";
-import type { RenderedPreview } from "./render/set_previews.ts";
-import { addContentDigest } from "./render/source.ts";
+import type { Uses } from "./context.ts";
+import type { CandidateContext } from "./desired/candidates.ts";
+import type { PreviewResult } from "../../shared/release/render/preview_queue.ts";
+import { describeError, renderContent, type RenderedPreview } from "../../shared/release/preview/install_renderer.ts";
 
 type PreviewContext = CandidateContext & Uses<"client" | "setPreviews">;
-type RenderDeps =
-  & TargetDeps
-  & SourceDeps
-  & Uses<"client" | "artifacts" | "missingDependencies" | "renderer">;
 
 const MAX_SETTINGS = 50;
 const MAX_VALUE_LENGTH = 200;
@@ -127,70 +112,6 @@ async function renderPreview(
   const result = await renderContent(deps, { ...release, status }, content, followsSource, signal);
   if ("error" in result) return result;
   return { value: { ...result.value, settings: listChangedSettings(release, result.value.release) } };
-}
-
-/** Renders the content that a set would write to a Release. The Release need not exist. */
-export async function renderContent(
-  deps: RenderDeps,
-  current: Pick<Release, "metadata" | "status">,
-  content: ReleaseContent,
-  followsSource: boolean,
-  signal: AbortSignal,
-): Promise<PreviewResult<Omit<RenderedPreview, "settings">>> {
-  try {
-    const release = await previewUpdate(deps, current, content, signal);
-    const rendered = await catchTargetErrors(release, () => render({ ...deps, release, signal }));
-    if (rendered instanceof Blocked) return { error: rendered.message };
-    return { value: { release, rendered, warning: describeUnfixedInputs(release, followsSource) } };
-  } catch (error) {
-    return describeError(error);
-  }
-}
-
-/**
- * Converts a rejected request or a pending artifact into the preview's error message.
- * @throws any other error
- */
-function describeError(error: unknown): { error: string } {
-  // The message of a rejected request may quote Secret data.
-  if (error instanceof StatusError) {
-    const quota = error.status.details?.causes?.find(({ reason }) => reason === QUOTA_CAUSE);
-    return { error: quota?.message ?? `a request failed with status ${error.code}` };
-  }
-  if (error instanceof ArtifactPendingError) return { error: error.message };
-  throw error;
-}
-
-/**
- * Renders the Release for a preview. Unlike `sourceCandidate`, this does not wait for a parent Release, and does not
- * report the result to the other Releases on the cluster.
- */
-async function render(ctx: RenderDeps & Uses<"release" | "signal">): Promise<Rendered | Blocked> {
-  const { release, artifacts, missingDependencies, renderer } = ctx;
-  const found = currentArtifact(ctx);
-  const digested = found instanceof Blocked ? found : await addContentDigest(found, release, artifacts);
-  if (digested instanceof Blocked) return digested;
-  const source = await resolveDependencies(digested, release, {
-    missingDependencies,
-    grant: requireGrant(ctx, release),
-    getSourceObject: () => getSourceObject(ctx, release),
-  });
-  if (source instanceof Blocked) return source;
-  const target = () => getTarget(ctx);
-  const inputs = await renderer.readInputs(release, false, target, true);
-  return inputs instanceof Blocked
-    ? inputs
-    : await renderer.render(release, source, inputs, target, false, false, ctx.signal);
-}
-
-function describeUnfixedInputs({ spec: { render } }: Release, followsSource: boolean): string | undefined {
-  if (followsSource) {
-    return "the source and the referenced values can change before the update, because of commits: Follow";
-  }
-  const references = [...render.helm?.valuesFrom ?? [], ...render.substitute?.variablesFrom ?? []];
-  return references.some(({ clusterNamespace }) => clusterNamespace)
-    ? "the rollout reads the ConfigMaps and Secrets on the target cluster again"
-    : undefined;
 }
 
 function listChangedSettings(current: Release, next: Release): SetPreview["settings"] {

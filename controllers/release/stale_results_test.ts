@@ -6,7 +6,7 @@ import { entryId } from "../../shared/status/inventory/mod.ts";
 import { ApplyCache } from "./caches/apply_cache.ts";
 import { HookCache } from "./caches/hook_cache.ts";
 import type { HookContext } from "./hooks/context.ts";
-import type { RenderHook } from "../../shared/rollout/mod.ts";
+import type { RenderHook } from "../../shared/release/diff/mod.ts";
 import { computeHookStates } from "./hooks/state.ts";
 import { runDeleteHooks } from "./hooks/uninstall.ts";
 import { evaluateAction } from "./lifecycle/action.ts";

@@ -25,14 +25,14 @@ import { equalJson } from "../../shared/base/json/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
 import type { Role, RoleContext } from "../../shared/role/mod.ts";
 import { WriteThroughCache } from "../../shared/status/release/mod.ts";
-import type { CreateInstallRenderer } from "../common/release_set/mod.ts";
 import { CheckRunner } from "./checks/mod.ts";
 import { addIndexes, findOwningSets, listInNamespace } from "./indexes.ts";
-import { owningSetKey, SNAPSHOT_OWNER } from "./names.ts";
+import { owningSetKey, SNAPSHOT_OWNER } from "../../shared/releaseset/names.ts";
 import { ReleaseSetReconciler } from "./reconcile.ts";
 import { listReferenceOwners } from "./sources/reference_store.ts";
 import type { Registries } from "./sources/types.ts";
 import { exportConditions, getAllowedHosts, pruneDownloads, runRoleController } from "../common/mod.ts";
+import { createInstallRenderer } from "../../shared/release/preview/install_renderer.ts";
 
 /** Delay that combines a burst of events, such as the initial list of Clusters, into one reconcile. */
 const DEBOUNCE_MS = 200;
@@ -51,11 +51,9 @@ interface Informers {
   grants: Informer<Grant>;
 }
 
-export function createReleaseSetRole(createInstallRenderer: CreateInstallRenderer): Role {
-  return { name: "releaseset", group: "controller-manager", run: (ctx) => run(ctx, createInstallRenderer) };
-}
+export const releaseSetRole: Role = { name: "releaseset", group: "controller-manager", run };
 
-async function run(ctx: RoleContext, createInstallRenderer: CreateInstallRenderer): Promise<void> {
+async function run(ctx: RoleContext): Promise<void> {
   const informers: Informers = {
     sets: ctx.informers.for<ReleaseSet>(RELEASE_SETS),
     releases: ctx.informers.for<Release>(RELEASES),

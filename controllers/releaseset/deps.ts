@@ -14,7 +14,7 @@ import type { EventRecorder } from "../../shared/kube/controller/mod.ts";
 import type { ArtifactStore } from "../../shared/render/artifact/mod.ts";
 import type { HeartbeatMonitor } from "../../shared/status/heartbeat/mod.ts";
 import type { WriteThroughCache } from "../../shared/status/release/mod.ts";
-import type { InstallRenderer } from "../common/release_set/mod.ts";
+import type { InstallRenderer } from "../../shared/release/preview/install_renderer.ts";
 import type { CheckRunner } from "./checks/mod.ts";
 import type { Registries } from "./sources/types.ts";
 

@@ -1,12 +1,12 @@
 /** The clusters of a set during one reconcile, compared with each revision that the planner asks about. @module */
 import type { Cluster, GitRepository, Release } from "../../shared/api/mod.ts";
 import type { Informer } from "../../shared/kube/client/mod.ts";
-import type { PinnedRelease, SetRevision } from "../common/release_set/mod.ts";
+import type { PinnedRelease, SetRevision } from "../../shared/releaseset/resolve/mod.ts";
 import { groupByCluster, type ObservedCluster } from "./observe/cluster_state.ts";
 import { findUnfitClusters } from "./observe/joined_clusters.ts";
-import { type ObservedMember, type ObserveInput, observeMembers } from "./observe/members.ts";
-import type { Plan, Progress } from "./plan/mod.ts";
-import type { Removal } from "./removal/removal.ts";
+import { type ObservedMember, type ObserveInput, observeMembers } from "../../shared/releaseset/members/members.ts";
+import type { Plan, Progress } from "../../shared/releaseset/steps/mod.ts";
+import type { Removal } from "../../shared/releaseset/removal/removal.ts";
 import { RemovedItems } from "./removal/removed_items.ts";
 
 export class Fleet {

@@ -8,7 +8,7 @@ import {
   type ReleaseSet,
 } from "../../shared/api/mod.ts";
 import type { Informer } from "../../shared/kube/client/mod.ts";
-import { mayUseCluster } from "../common/release_set/mod.ts";
+import { mayUseCluster } from "../../shared/releaseset/resolve/mod.ts";
 import { listInNamespace } from "./indexes.ts";
 
 interface GrantedDeps {

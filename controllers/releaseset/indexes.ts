@@ -9,7 +9,7 @@ import {
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
 import { type Informer, keyOf, type KubeObject } from "../../shared/kube/client/mod.ts";
-import { owningSetKey, setLabel, SNAPSHOT_OWNER } from "./names.ts";
+import { owningSetKey, setLabel, SNAPSHOT_OWNER } from "../../shared/releaseset/names.ts";
 
 const BY_SET = "release-by-set";
 const BY_REPOSITORY = "release-by-git-repository";

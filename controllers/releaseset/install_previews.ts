@@ -4,7 +4,7 @@ import type { InstallPreview } from "../../shared/api/preview/mod.ts";
 import { listSteps } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { deleteRender, RenderStoreError } from "../../shared/render/pipeline/mod.ts";
-import { getInstallPreviews, putInstallPreviews, putInstallRender } from "../../shared/rollout/mod.ts";
+import { getInstallPreviews, putInstallPreviews, putInstallRender } from "../../shared/release/diff/mod.ts";
 import { inParallel } from "../../shared/base/runtime/mod.ts";
 import type { SetDeps } from "./deps.ts";
 import type { PendingInstall } from "./upcoming.ts";

@@ -10,7 +10,7 @@ import {
   SET_ITEM,
 } from "../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../shared/api/releaseset/mod.ts";
-import { type DesiredRelease, ResolvedReleaseSet } from "../common/release_set/mod.ts";
+import { type DesiredRelease, ResolvedReleaseSet } from "../../shared/releaseset/resolve/mod.ts";
 import { parseYaml } from "../../shared/base/yaml/mod.ts";
 import { ReleaseSetFixture } from "../../tests/support/release/release_set_fixture.ts";
 

@@ -5,7 +5,7 @@ import type { SetDeps } from "./deps.ts";
 import { listUsableClusters } from "./granted.ts";
 import { listMembers } from "./indexes.ts";
 import { InstallPreviews } from "./install_previews.ts";
-import { SoakTimer } from "./plan/mod.ts";
+import { SoakTimer } from "../../shared/releaseset/steps/mod.ts";
 import { DelayTimer } from "./removal/delay_timer.ts";
 import { InputReader } from "./revisions/current_inputs.ts";
 import { type Revisions, RevisionStore } from "./revisions/store.ts";

@@ -17,7 +17,7 @@ import { CHANGE_REASON, CHANGED_BY, CHANGES } from "../../shared/api/history/mod
 import { formatStepRevision, type StepRevision } from "../../shared/api/state/mod.ts";
 import { isObject } from "../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
-import { releaseName, snapshotLabel } from "./names.ts";
+import { releaseName, snapshotLabel } from "../../shared/releaseset/names.ts";
 
 const MANAGER = "convoy-releaseset";
 /** A resourceVersion that no object has. An apply with it creates the object, or fails with 409 if it exists. */

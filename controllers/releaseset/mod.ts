@@ -1,3 +1,2 @@
 /** The ReleaseSet controller: role `releaseset`. @module */
-export { createReleaseSetRole } from "./controller.ts";
-export { previewSet } from "./predict.ts";
+export { releaseSetRole } from "./controller.ts";

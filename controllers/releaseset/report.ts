@@ -2,7 +2,7 @@
 import { RELEASE_SETS, type ReleaseSet } from "../../shared/api/mod.ts";
 import { usesExpressions } from "../../shared/api/releaseset/mod.ts";
 import { updateStatus } from "../common/mod.ts";
-import type { SourcePins } from "../common/release_set/mod.ts";
+import type { SourcePins } from "../../shared/releaseset/resolve/mod.ts";
 import type { Decision } from "./decide.ts";
 import type { SetDeps } from "./deps.ts";
 import { emitEvents } from "./events.ts";

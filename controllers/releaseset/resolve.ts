@@ -1,8 +1,8 @@
 /** Turns a set's current inputs into its newest revision. @module */
 import { listActivePins } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
-import { findParentWait } from "../common/parent/mod.ts";
-import { getSourceArtifact } from "../common/source_use/mod.ts";
+import { findParentWait } from "../../shared/hub/parent/mod.ts";
+import { getSourceArtifact } from "../../shared/hub/source_use/mod.ts";
 import type { SetDeps } from "./deps.ts";
 import type { Pass } from "./load.ts";
 import type { CurrentInputs, InputWait } from "./revisions/current_inputs.ts";

@@ -1,7 +1,7 @@
 /** Checks the status size and the requests of a ReleaseSet with many clusters and steps. */
 import assert from "node:assert/strict";
 import { ReleaseSetFixture } from "../../tests/support/release/release_set_fixture.ts";
-import { ClusterRecords } from "./plan/mod.ts";
+import { ClusterRecords } from "../../shared/releaseset/steps/mod.ts";
 
 Deno.test("ReleaseSet: the status stays small with many failed clusters and steps, and a poll sends no request", async () => {
   await using fixture = new ReleaseSetFixture();

@@ -14,8 +14,8 @@ import {
 } from "../../shared/api/mod.ts";
 import type { Informer } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { findListingFailure, findUsableSource } from "../common/release_set/mod.ts";
-import { listFetchesWithImages } from "../common/source_use/mod.ts";
+import { findListingFailure, findUsableSource } from "../../shared/releaseset/resolve/mod.ts";
+import { listFetchesWithImages } from "../../shared/hub/source_use/mod.ts";
 
 type Source = GitRepository | HelmRegistry | OCIRegistry;
 

@@ -2,9 +2,9 @@
 import { type Release, type ReleaseSet, SET_NEXT, type StepStatus } from "../../shared/api/mod.ts";
 import { formatStepRevision, type StepRevision } from "../../shared/api/state/mod.ts";
 import type { Fleet } from "./fleet.ts";
-import { releaseName } from "./names.ts";
-import type { ObservedMember } from "./observe/members.ts";
-import type { Plan } from "./plan/mod.ts";
+import { releaseName } from "../../shared/releaseset/names.ts";
+import type { ObservedMember } from "../../shared/releaseset/members/members.ts";
+import type { Plan } from "../../shared/releaseset/steps/mod.ts";
 
 const MAX_NAMES = 20;
 

@@ -2,10 +2,10 @@
 import type { ReleaseSet } from "../../shared/api/mod.ts";
 import { isObject } from "../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
-import type { InstallRenderer } from "../common/release_set/mod.ts";
-import { releaseName } from "./names.ts";
-import type { ObservedMember } from "./observe/members.ts";
-import type { Workload } from "./plan/mod.ts";
+import type { InstallRenderer } from "../../shared/release/preview/install_renderer.ts";
+import { releaseName } from "../../shared/releaseset/names.ts";
+import type { ObservedMember } from "../../shared/releaseset/members/members.ts";
+import type { Workload } from "../../shared/releaseset/steps/mod.ts";
 
 interface Manifest extends Pick<Workload, "kind" | "name"> {
   replicas: unknown;

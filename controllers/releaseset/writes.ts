@@ -16,10 +16,10 @@ import { inParallel } from "../../shared/base/runtime/mod.ts";
 import type { SetDeps } from "./deps.ts";
 import type { Fleet } from "./fleet.ts";
 import { annotateRelease, deleteIfUnchanged, recordUpdate, writeRelease } from "./members.ts";
-import type { ObservedMember, RecentWrite, RejectedWrite } from "./observe/members.ts";
-import { needsRestore, type Plan } from "./plan/mod.ts";
+import type { ObservedMember, RecentWrite, RejectedWrite } from "../../shared/releaseset/members/members.ts";
+import { needsRestore, type Plan } from "../../shared/releaseset/steps/mod.ts";
 import { type ItemRemovalPlan, REMOVED } from "./removal/removed_items.ts";
-import { isFullyClaimed } from "./removal/successors.ts";
+import { isFullyClaimed } from "../../shared/releaseset/removal/successors.ts";
 import { listAnnouncements } from "./upcoming.ts";
 
 interface Update extends StepRevision {

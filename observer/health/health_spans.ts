@@ -2,7 +2,7 @@
 import type { Release } from "../../shared/api/mod.ts";
 import { isTracing, recordSpan } from "../../shared/base/tracing/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
-import { describeChange, getRolloutKey } from "../../shared/rollout/mod.ts";
+import { describeChange, getRolloutKey } from "../../shared/release/diff/mod.ts";
 import type { ConditionResult, HealthSummary } from "../../shared/status/release/mod.ts";
 
 /** A change of health later than this after a successful rollout is not part of its trace. */

@@ -13,7 +13,6 @@ import {
   withClient,
 } from "../../shared/cluster/target/mod.ts";
 import { failure, type Informer, type KubeClient, type StatusError } from "../../shared/kube/client/mod.ts";
-import type { PreviewRollout } from "../../shared/rollout/mod.ts";
 import { limitClient } from "./limits.ts";
 import type { MaskLoader } from "./masks.ts";
 
@@ -25,7 +24,6 @@ export interface InspectDeps extends GrantDeps {
   releases: Informer<Release>;
   inventories: Informer<ReleaseInventory>;
   loadMasks: MaskLoader;
-  previewRollout: PreviewRollout;
 }
 
 /** The inputs of one request. */

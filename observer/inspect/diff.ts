@@ -25,7 +25,8 @@ import {
   type Unstructured,
 } from "../../shared/kube/client/mod.ts";
 import { getGroupVersionKind, selectManagedObjects } from "../../shared/render/pipeline/mod.ts";
-import { compareLive, findRender, readRender } from "../../shared/rollout/mod.ts";
+import { compareLive } from "../../shared/release/preview/compare_live.ts";
+import { findRender, readRender } from "../../shared/release/diff/mod.ts";
 import { entryId, type EntryKey, entryKey, toRenderName } from "../../shared/status/inventory/mod.ts";
 import type { Inspection } from "./access.ts";
 import type { DIFF_QUERY } from "./query.ts";
@@ -112,7 +113,7 @@ export async function compareOwned(
   const { getRender } = await inspection.loadMasks(release, inventory, side.renderRef);
   const loadRender = (renderRef: string) => Promise.resolve(getRender(renderRef));
   const input = { release, inventory, client, target, side, loadRender, isDrift, isInventoryOnly, signal };
-  const preview = await compareLive(inspection.previewRollout, { ...input, now: clock.now() }).catch((error) => {
+  const preview = await compareLive({ ...input, now: clock.now() }).catch((error) => {
     throw error?.constructor === Error ? failure(409, "Conflict", mask.text(error.message)) : error;
   });
   for (const object of preview.live) if (!isOwned(object, release)) foreign.add(identify(object));

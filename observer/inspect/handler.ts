@@ -15,7 +15,6 @@ import { TargetError } from "../../shared/cluster/target/mod.ts";
 import { DiscoveryError, failure, ignoreNotFound, StatusError, TransportError } from "../../shared/kube/client/mod.ts";
 import { TransientError } from "../../shared/kube/controller/mod.ts";
 import type { InspectHandler, InspectRequest, InspectResponse, RoleContext } from "../../shared/role/mod.ts";
-import type { PreviewRollout } from "../../shared/rollout/mod.ts";
 import { connect, type InspectDeps, type Inspection } from "./access.ts";
 import { inspectDiff } from "./diff.ts";
 import { InspectLimits } from "./limits.ts";
@@ -31,7 +30,6 @@ const MAX_ATTEMPTS = 3;
 
 export function createInspectHandler(
   { client, clock, informers, targets }: Pick<RoleContext, "client" | "clock" | "informers" | "targets">,
-  previewRollout: PreviewRollout,
 ): InspectHandler {
   const grants = informers.for<Grant>(GRANTS);
   const clusters = informers.for<Cluster>(CLUSTERS);
@@ -44,7 +42,6 @@ export function createInspectHandler(
     releases: informers.for<Release>(RELEASES),
     inventories: informers.for<ReleaseInventory>(RELEASE_INVENTORIES),
     loadMasks: createMaskLoader(client),
-    previewRollout,
   };
   const limits = new InspectLimits();
 

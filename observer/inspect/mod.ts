@@ -8,10 +8,11 @@ import {
   type RoleContext,
 } from "../../shared/role/mod.ts";
 import { serveAndAnnounce } from "./announce.ts";
+import { createInspectHandler } from "./handler.ts";
 
 export { createInspectHandler } from "./handler.ts";
 
-export function createInspectRole(createHandler: (ctx: RoleContext) => InspectHandler): Role {
+export function createInspectRole(createHandler: (ctx: RoleContext) => InspectHandler = createInspectHandler): Role {
   return {
     name: "inspect",
     group: "observer",

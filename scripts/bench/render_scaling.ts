@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import type { Release } from "../../shared/api/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
-import { createManifestFinder } from "../../controllers/common/mod.ts";
+import { createManifestFinder } from "../../shared/hub/mod.ts";
 import { parseManifests } from "../../shared/render/pipeline/common/documents.ts";
 import { keepGenerated } from "../../shared/render/pipeline/helm/keep_generated.ts";
 import {

@@ -1,13 +1,16 @@
 /** Checks that the manual explains the condition and event reasons that the loops report. */
 import assert from "node:assert/strict";
 import { findFiles } from "../../scripts/repository.ts";
-import { REASONS } from "../../controllers/releaseset/plan/types.ts";
+import { REASONS } from "../../shared/releaseset/steps/types.ts";
 import { APPLIED_REASONS } from "../../shared/api/state/mod.ts";
 import { readPage } from "../support/docs/markdown.ts";
 
 /** The reason lists are union types, which do not exist at runtime, so the test reads the source text. */
 const SOURCE = findFiles(/\.ts$/)
-  .filter((file) => /^(controllers|observer|shared\/cluster\/target)\//.test(file) && !file.endsWith("_test.ts"))
+  .filter((file) =>
+    /^(controllers|observer|shared\/(cluster\/target|hub|release|releaseset))\//.test(file) &&
+    !file.endsWith("_test.ts")
+  )
   .map(readPage).join("\n");
 
 /** Each pattern matches code whose capitalized string literals are reasons. The example proves that it still matches. */

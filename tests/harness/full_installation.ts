@@ -5,11 +5,11 @@ import { resolveIdentity, type RunningApiServer, startApiServer } from "../../ap
 import type { Storage, StorageEvent } from "../../apiserver/storage/mod.ts";
 import { clusterRole } from "../../controllers/cluster/mod.ts";
 import { notifierRole } from "../../controllers/notifier/mod.ts";
-import { createInstallRenderer, previewRollout, releaseRole } from "../../controllers/release/mod.ts";
-import { createReleaseSetRole } from "../../controllers/releaseset/mod.ts";
+import { releaseRole } from "../../controllers/release/mod.ts";
+import { releaseSetRole } from "../../controllers/releaseset/mod.ts";
 import { driftRole } from "../../observer/drift/mod.ts";
 import { healthRole } from "../../observer/health/mod.ts";
-import { createInspectHandler, createInspectRole } from "../../observer/inspect/mod.ts";
+import { createInspectRole } from "../../observer/inspect/mod.ts";
 import { SYSTEM_NAMESPACE } from "../../shared/api/mod.ts";
 import { HostAllowlist, HostPolicy, parseHostRule } from "../../shared/base/net/mod.ts";
 import { createKubeClient, type KubeClient, type Transport } from "../../shared/kube/client/mod.ts";
@@ -109,8 +109,8 @@ export class FullInstallation extends Installation implements AsyncDisposable {
     const dataDir = join(dir, name);
     this.launch(name, {
       roles: name === "manager"
-        ? [clusterRole, ...sources.roles, releaseRole, createReleaseSetRole(createInstallRenderer), notifierRole]
-        : [driftRole, healthRole, createInspectRole((ctx) => createInspectHandler(ctx, previewRollout))],
+        ? [clusterRole, ...sources.roles, releaseRole, releaseSetRole, notifierRole]
+        : [driftRole, healthRole, createInspectRole()],
       artifacts: new DiskArtifactStore(dataDir, { clock }),
       heartbeatNamespace: SYSTEM_NAMESPACE,
       roleOptions: {

@@ -5,7 +5,7 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { wirePlanRole } from "../../cli/run/plan_role.ts";
+import { createPlanRole } from "../../controllers/plan/mod.ts";
 import { RegistryReconciler } from "../../controllers/sources/common/registry_reconciler.ts";
 import { DependencyReconciler } from "../../controllers/sources/dependencies/dependency_reconciler.ts";
 import { fetchSource } from "../../controllers/sources/git/mod.ts";
@@ -48,7 +48,7 @@ export async function startVirtualSystem(options: VirtualSystemOptions = {}): Pr
     function (this: TestRepository, ...args) {
       return platform.time.track(git.apply(this, args));
     }));
-  const roles = [createGitRepositoryRole(fetchIfMoved), helmRegistryRole, ociRegistryRole, wirePlanRole()];
+  const roles = [createGitRepositoryRole(fetchIfMoved), helmRegistryRole, ociRegistryRole, createPlanRole()];
   const limits = NamespaceLimits.parse(JSON.stringify(options.namespaceLimits ?? []));
   const convoy = stack.use(await FullInstallation.start({ ...platform, sources: { roles } }, undefined, limits));
   await platform.connectCli(convoy.server);

@@ -48,7 +48,9 @@ Deno.test("the messages of health assessments are redacted", async () => {
   assert.ok(loops.length > 0);
   for (const { path, text } of loops) assert.match(text, /await redactResults\(/, path);
   // Outside the health loop, most callers need only the state.
-  for (const { path, text } of files.filter(({ path }) => path.startsWith("controllers/"))) {
+  for (
+    const { path, text } of files.filter(({ path }) => /^(controllers|shared\/(hub|release|releaseset))\//.test(path))
+  ) {
     assert.doesNotMatch(text, /\bmessage\b.* = (await )?assess(OnTarget)?\(|[^(]assess\([^\n]*\)\.message/, path);
   }
 });

@@ -9,7 +9,7 @@ import { allConditionsTrue } from "../../cli/demo/live_table.ts";
 import { evaluateRollout } from "../../cli/wait/rollout.ts";
 import { exportReleaseConditions } from "../../controllers/common/mod.ts";
 import { type CommitInputs, planCommitStatus } from "../../controllers/notifier/commit_state.ts";
-import { readMemberState } from "../../controllers/releaseset/observe/member_state.ts";
+import { readMemberState } from "../../shared/releaseset/members/member_state.ts";
 import { API_VERSION, type Notification, type Release, releaseSpec, RESTORED } from "../../shared/api/mod.ts";
 import {
   APPLIED_REASONS,

@@ -4,7 +4,7 @@ import { buildReleaseContent } from "../../shared/api/releaseset/mod.ts";
 import { walkSource } from "./source_files.ts";
 import { sendOwned, writeHealth, writeInSync, writeReleaseStatus } from "../../shared/status/release/mod.ts";
 
-const PREVIEW = "controllers/common/plan/preview_update.ts";
+const PREVIEW = "shared/release/render/preview_update.ts";
 
 /** Maps each field manager to the only files that may contain its name. */
 const OWNERS: Record<string, readonly string[]> = {

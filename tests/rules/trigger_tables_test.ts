@@ -14,7 +14,9 @@ const SUBSCRIPTION = /\.addHandler\(|\bwatch(Grants|Access)\(|\b(targets|heartbe
 const POLL = /(?<!\$)[{,]\s*when\s*[:,}]/;
 
 async function findFiles(pattern: RegExp): Promise<string[]> {
-  const loops = (await walkSource()).filter(({ path }) => /^(controllers|observer)\//.test(path));
+  const loops = (await walkSource()).filter(({ path }) =>
+    /^(controllers|observer|shared\/(hub|release|releaseset))\//.test(path)
+  );
   return loops.filter(({ text }) => pattern.test(text.replaceAll(/^\s*(\/?\*|\/\/).*$/gm, ""))).map(({ path }) => path);
 }
 

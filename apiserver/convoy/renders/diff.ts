@@ -19,7 +19,7 @@ import {
 } from "../../../shared/cluster/diff/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { listPublicImages, type StoredRender } from "../../../shared/render/pipeline/mod.ts";
-import { explainChanges, previewHooks } from "../../../shared/rollout/mod.ts";
+import { explainChanges, previewHooks } from "../../../shared/release/diff/mod.ts";
 import { badRequest, type ReadContext, type ServerResponse } from "../../generic/mod.ts";
 import { type OutputFormat, streamResponse } from "./output_format.ts";
 import type { RetainedRender } from "./refs.ts";

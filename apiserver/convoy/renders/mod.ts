@@ -6,7 +6,7 @@ import {
   RELEASE_INVENTORIES,
   type ReleaseInventory,
 } from "../../../shared/api/mod.ts";
-import { assessBase, isDeployedRender } from "../../../shared/rollout/mod.ts";
+import { assessBase, isDeployedRender } from "../../../shared/release/diff/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { createKubeClient, hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { type ApiHandler, type Authorizer, inProcessTransport, type ReadHandler } from "../../generic/mod.ts";

@@ -23,7 +23,7 @@ import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { toYaml } from "../../../shared/base/yaml/mod.ts";
 import { failure, hasReason, type KubeClient, type StatusError } from "../../../shared/kube/client/mod.ts";
 import { RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
-import { getPlanReport } from "../../../shared/rollout/mod.ts";
+import { getPlanReport } from "../../../shared/release/diff/mod.ts";
 import { authorize, type Authorizer, type ReadHandler, type UserInfo } from "../../generic/mod.ts";
 import { negotiateFormat, streamResponse } from "./output_format.ts";
 

@@ -1,1 +1,1 @@
-export { findRender, readRender, type RetainedRender } from "../../../shared/rollout/mod.ts";
+export { findRender, readRender, type RetainedRender } from "../../../shared/release/diff/mod.ts";

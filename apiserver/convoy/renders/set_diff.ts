@@ -4,7 +4,7 @@ import { listSteps } from "../../../shared/api/state/mod.ts";
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import { failure, type KubeClient, type StatusError } from "../../../shared/kube/client/mod.ts";
 import { RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
-import { getInstallPreviews, getInstallRender } from "../../../shared/rollout/mod.ts";
+import { getInstallPreviews, getInstallRender } from "../../../shared/release/diff/mod.ts";
 import { badRequest, type ReadContext, type ReadHandler, type ServerResponse } from "../../generic/mod.ts";
 import { explainRollout, NO_RENDER, readMask, respondWithDiff } from "./diff.ts";
 import { negotiateFormat, streamResponse } from "./output_format.ts";

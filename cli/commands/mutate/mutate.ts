@@ -6,7 +6,7 @@ import { describeReadError, readTextFile } from "../../../shared/base/text/mod.t
 import { parseDocuments } from "../../../shared/base/yaml/mod.ts";
 import { applyOverridesToAll, MutationError, overridesKey } from "../../../shared/cluster/apply/mod.ts";
 import { hasReason, type StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import { explainChanges } from "../../../shared/rollout/mod.ts";
+import { explainChanges } from "../../../shared/release/diff/mod.ts";
 import { type ApiConnection, withConnection } from "../../common/connect.ts";
 import { compareSides, readStoredSide, type Side } from "../preview/compare.ts";
 import { previewOnCluster, printPreview } from "../preview/preview_request.ts";

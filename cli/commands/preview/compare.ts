@@ -1,6 +1,5 @@
 /** Compares a Release's Renders, local files and live objects, and formats the result. @module */
 import { findRender } from "../../../apiserver/mod.ts";
-import { previewRollout } from "../../../controllers/release/mod.ts";
 import { type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import { parseJson } from "../../../shared/base/json/mod.ts";
 import {
@@ -18,7 +17,7 @@ import {
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, type KubeClient, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { RenderContent, RolloutAction } from "../../../shared/render/pipeline/mod.ts";
-import { compareLive } from "../../../shared/rollout/mod.ts";
+import { compareLive } from "../../../shared/release/preview/compare_live.ts";
 import { releasePath } from "../shared.ts";
 import { serialize } from "../../common/output.ts";
 import type { ApiConnection } from "../../common/connect.ts";
@@ -97,7 +96,6 @@ export async function compareWithCluster(
     signal,
   };
   const { live, desired, unknown, secrets, addedFields, notes, hooks, warning } = await compareLive(
-    previewRollout,
     input,
   );
   const { name: cluster } = release.spec.cluster;

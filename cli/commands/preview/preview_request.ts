@@ -1,5 +1,5 @@
 /** Previews a request that changes a Release, such as a rollback or a mutation. @module */
-import { isRestartable } from "../../../controllers/release/mod.ts";
+import { isRestartable } from "../../../shared/release/common/queries.ts";
 import {
   activeRender,
   findNewApproval,

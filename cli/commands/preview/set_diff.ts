@@ -1,5 +1,5 @@
 /** Reads and formats what the next revision of a ReleaseSet changes, for `convoy diff` and `convoy approve`. @module */
-import { setLabel } from "../../../controllers/common/mod.ts";
+import { setLabel } from "../../../shared/hub/mod.ts";
 import { type Release, RELEASE_SET, RELEASE_SETS, RELEASES, type ReleaseSet } from "../../../shared/api/mod.ts";
 import {
   collectSetDiff,

@@ -1,16 +1,13 @@
 /** Describes what deleting or retiring a Release does to its objects. @module */
-import {
-  isOrphaned,
-  listRemaining,
-  previewNamespaceRemoval,
-  previewUninstall,
-  readPeers,
-} from "../../../controllers/release/mod.ts";
+import { isOrphaned } from "../../../shared/release/common/queries.ts";
+import { listRemaining, previewUninstall } from "../../../shared/release/preview/preview_uninstall.ts";
+import { previewNamespaceRemoval } from "../../../shared/release/changes/namespace.ts";
+import { readPeers } from "../../../shared/release/peers/read_peers.ts";
 import { activeRender, goesToHub, type Release } from "../../../shared/api/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import { getDisposableNamespace } from "../../../shared/cluster/apply/mod.ts";
 import { hookPhases } from "../../../shared/render/pipeline/mod.ts";
-import { areHooksDisabled } from "../../../shared/rollout/mod.ts";
+import { areHooksDisabled } from "../../../shared/release/diff/mod.ts";
 import { formatObjectRef, managedEntries, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import type { ApiConnection } from "../../common/connect.ts";
 import { readInventory, readRender } from "./compare.ts";

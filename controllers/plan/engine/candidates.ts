@@ -2,7 +2,8 @@
 import { parseCommit, type Release } from "../../../shared/api/mod.ts";
 import { readFreeze } from "../../../shared/api/state/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
-import type { PlanSide, ReleaseChange, ReleaseSide } from "../../common/plan/mod.ts";
+import type { PlanSide } from "../../common/mod.ts";
+import type { ReleaseChange, ReleaseSide } from "../predict/types.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import { readsChangedRepository } from "./inputs.ts";
 import { getRelease, type PlanContext, type Subject } from "./types.ts";

@@ -9,13 +9,15 @@ import { APPLY_MANAGER, resolveObjectNamespace } from "../../../shared/cluster/a
 import { getHubName, getOwner, withOwnerLabel } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { getGroupVersionKind } from "../../../shared/render/pipeline/mod.ts";
-import { sha256 } from "../../common/mod.ts";
-import { hasPlaceholder, type Prediction, type RenderedChange } from "../../common/plan/mod.ts";
+import { sha256 } from "../../../shared/hub/mod.ts";
+import { hasPlaceholder } from "../predict/placeholders/placeholder.ts";
+import type { Prediction, RenderedChange } from "../predict/types.ts";
 import { isRejection } from "./failures.ts";
 import { withGeneratedChanges } from "./generated_changes.ts";
 import { editId, FOLLOWED_RESOURCES, type PlanSides } from "./plan_sides.ts";
 import { Memo } from "./memo.ts";
 import type { Edit, PlanContext } from "./types.ts";
+import { checkHubObjects } from "../../../shared/release/gates/hub_objects.ts";
 
 export interface EditSource {
   release: Release;
@@ -47,10 +49,10 @@ export class EditFinder {
 
   /** Returns the edits that a Release makes through `spec.hub`. */
   async findInHub(source: EditSource): Promise<FoundEdits> {
-    const { ctx, view } = this;
+    const { view } = this;
     const { release, rendered, isBehind } = source;
     const { grant } = getClusterAccess(view.grants("live"), release, view.cluster("live", release));
-    if (ctx.checkHubObjects(rendered.after ?? [], release, grant !== undefined)) {
+    if (checkHubObjects(rendered.after ?? [], release, grant !== undefined)) {
       return {
         edits: [],
         notChecked: [{ message: "Its children are not planned, because spec.hub does not allow them" }],

@@ -12,8 +12,8 @@ import {
 } from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { getStableName } from "../../../shared/render/inputs/mod.ts";
-import type { OpenChange, PlanSide } from "../../common/plan/mod.ts";
-import { sourceKey } from "../../common/source_use/mod.ts";
+import type { OpenChange, PlanSide } from "../../common/mod.ts";
+import { sourceKey } from "../../../shared/hub/source_use/mod.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import type { Edit } from "./types.ts";
 

@@ -22,8 +22,8 @@ import {
   type Resource,
   type Unstructured,
 } from "../../../shared/kube/client/mod.ts";
-import type { EditedSources, PlanSide, SourceObject } from "../../common/plan/mod.ts";
-import { HubChanges, type HubView, viewHub } from "../../common/release_set/mod.ts";
+import type { EditedSources, PlanSide, SourceObject } from "../../common/mod.ts";
+import { HubChanges, type HubView, viewHub } from "../../../shared/releaseset/resolve/mod.ts";
 import { Memo } from "./memo.ts";
 import type { Edit, PlanContext } from "./types.ts";
 

@@ -7,7 +7,7 @@ import { type Cluster, goesToHub, type Release, type ReleaseSet } from "../../..
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { getGroupVersionKind } from "../../../shared/render/pipeline/mod.ts";
-import type { ChangedRead, ClusterEdits, PlannedPeer, RenderedChange } from "../../common/plan/mod.ts";
+import type { ChangedRead, ClusterEdits, PlannedPeer, RenderedChange } from "../predict/types.ts";
 import type { MayDiff } from "./access.ts";
 import { type Candidate, loadCandidate } from "./candidates.ts";
 import { EditFinder, type FoundEdits } from "./edits.ts";

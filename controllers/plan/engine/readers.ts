@@ -1,6 +1,6 @@
 /** Selects the Releases that may read edits which their own prediction, if they have one, has not seen. @module */
 import { isHubOnly, type Release } from "../../../shared/api/mod.ts";
-import type { ClusterEdits, Predictor } from "../../common/plan/mod.ts";
+import type { ClusterEdits, Predictor } from "../predict/types.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import { Memo } from "./memo.ts";
 import { getRelease, type Subject } from "./types.ts";

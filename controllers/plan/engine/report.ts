@@ -1,8 +1,8 @@
 /** Collects the results of a plan, and groups equal diffs. @module */
 import { RELEASE_SET } from "../../../shared/api/mod.ts";
 import type { NotChecked, PlanDiff, PlannedRelease, PlanReport } from "../../../shared/api/plan/mod.ts";
-import { sha256, sortByKey } from "../../common/mod.ts";
-import type { ChangedRead, Prediction } from "../../common/plan/mod.ts";
+import { sha256, sortByKey } from "../../../shared/hub/mod.ts";
+import type { ChangedRead, Prediction } from "../predict/types.ts";
 import { getRelease, PlanLimitError, type PlanLimits, type Subject } from "./types.ts";
 
 interface Entry {

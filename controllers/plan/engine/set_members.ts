@@ -9,8 +9,9 @@ import {
 } from "../../../shared/api/mod.ts";
 import { PER_RELEASE_FIELDS, type ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
-import { setLabel } from "../../common/mod.ts";
-import { type PreviewedMember, previewUpdate } from "../../common/plan/mod.ts";
+import { setLabel } from "../../../shared/hub/mod.ts";
+import type { PreviewedMember } from "../predict/set.ts";
+import { previewUpdate } from "../../../shared/release/render/preview_update.ts";
 import type { PlanContext } from "./types.ts";
 
 /** Returns the Release without a request. It lacks the fields that other managers have added to the set's. */

@@ -11,9 +11,10 @@ import {
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import type { NotFetched, PlanSide, PreviewedMember, PreviewedSet } from "../../common/plan/mod.ts";
-import { resolveSet } from "../../common/release_set/mod.ts";
-import { listFollowed } from "../../common/set_order/mod.ts";
+import type { NotFetched, PlanSide } from "../../common/mod.ts";
+import { type PreviewedMember, type PreviewedSet, previewSet } from "../predict/set.ts";
+import { resolveSet } from "../../../shared/releaseset/resolve/mod.ts";
+import { listFollowed } from "../../../shared/releaseset/order/mod.ts";
 import { isRejection } from "./failures.ts";
 import type { PlanSides } from "./plan_sides.ts";
 import { changesRepository, listInputEdits, readsChangedRepository, unpinInputs } from "./inputs.ts";
@@ -118,7 +119,7 @@ async function previewSide(
   const result = await resolveSet(hub, set, { signal: ctx.signal });
   // The listing of pull requests can recover without a commit.
   if ("error" in result) return { notFetched: result.error, isTransient: set.spec.items?.pullRequests !== undefined };
-  const preview = await ctx.previewSet(ctx, {
+  const preview = await previewSet(ctx, {
     ...result,
     pullRequests: result.listing.pullRequests,
     clusters: view.objects<Cluster>(side, "Cluster"),

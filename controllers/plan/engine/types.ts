@@ -3,8 +3,9 @@ import type { Release } from "../../../shared/api/mod.ts";
 import type { Consequence } from "../../../shared/api/plan/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { RoleContext } from "../../../shared/role/mod.ts";
-import type { ParentDeps } from "../../common/parent/mod.ts";
-import type { OpenChange, PlanSide, Predictor, PreviewSet } from "../../common/plan/mod.ts";
+import type { ParentDeps } from "../../../shared/hub/parent/mod.ts";
+import type { OpenChange, PlanSide } from "../../common/mod.ts";
+import type { Predictor } from "../predict/types.ts";
 
 export interface PlanLimits {
   /** The most Releases with changed inputs. A larger plan is refused. */
@@ -37,9 +38,6 @@ export interface EngineDeps
     Omit<ParentDeps, "signal">,
     Pick<RoleContext, "artifacts" | "clock" | "informers" | "logger" | "options" | "targets"> {
   predictor: Predictor;
-  previewSet: PreviewSet;
-  /** Returns why a parent may not apply its hub objects. */
-  checkHubObjects(objects: readonly Unstructured[], parent: Release, hasGrant: boolean): object | undefined;
   limits: PlanLimits;
 }
 

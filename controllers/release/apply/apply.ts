@@ -6,7 +6,7 @@ import { groupByRank } from "../common/group_by_rank.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import type { AppliedReason } from "../../../shared/api/state/mod.ts";
-import { type ApplyItem, isCrd } from "../desired/items.ts";
+import { type ApplyItem, isCrd } from "../../../shared/release/desired/items.ts";
 import { type ApplyContext, applyItem } from "./apply_item.ts";
 
 /** Whether the result needs a user's intervention. */

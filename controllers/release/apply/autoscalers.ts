@@ -1,12 +1,12 @@
 /** Preserves autoscaled replica counts while their autoscaler moves to another Release. @module */
 import { isAutoscaler } from "../../../shared/cluster/apply/mod.ts";
 import type { ManagedEntry } from "../../../shared/status/inventory/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
-import { hasSucceeded } from "../common/queries.ts";
-import { POLL_MS } from "../common/requeue.ts";
+import { hasSucceeded } from "../../../shared/release/common/queries.ts";
+import { POLL_MS } from "../../../shared/release/common/requeue.ts";
 import type { RolloutContext } from "../context.ts";
-import { decideHandovers, describeWaits } from "../prune/handover.ts";
+import { decideHandovers, describeWaits } from "../../../shared/release/changes/handover.ts";
 
 /**
  * Records whether another Release may take over an autoscaler that was removed from the Render. If so, the workload

@@ -1,19 +1,5 @@
 /** Installs the objects in a chart's `crds/`, before its hooks and its other objects. @module */
-import { isCrd } from "../desired/items.ts";
-import { unconfined } from "../../../shared/cluster/target/mod.ts";
-import { Buffer } from "node:buffer";
-import { cloneJson } from "../../../shared/base/json/mod.ts";
-import {
-  applyObject,
-  checkOwnership,
-  desiredObject,
-  dryRunApply,
-  findSkip,
-  getLive,
-  impersonation,
-  objectKey,
-  resolveObjectNamespace,
-} from "../../../shared/cluster/apply/mod.ts";
+import { applyObject, findSkip, impersonation, objectKey } from "../../../shared/cluster/apply/mod.ts";
 import { listField } from "../../../shared/cluster/deletion/mod.ts";
 import { hasReason, type Resource, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import {
@@ -22,13 +8,11 @@ import {
   isPrerequisite,
   unmarkPrerequisite,
 } from "../../../shared/render/pipeline/mod.ts";
-import { Blocked, Rejected } from "../common/blocked.ts";
+import { Blocked, Rejected } from "../../../shared/release/common/blocked.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
-import { POLL_MS } from "../common/requeue.ts";
+import { POLL_MS } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
-
-/** The field manager for objects in `crds/`. All Releases share it, because they share these objects. */
-const FIELD_MANAGER = "convoy-crds";
+import { contains, FIELD_MANAGER, planInstall } from "../../../shared/release/changes/crds.ts";
 const FAST_POLL_MS = 250;
 const SLOW_POLL_MS = 5_000;
 
@@ -73,65 +57,6 @@ export async function installCrds(ctx: CrdContext, { onlyMissing = false } = {})
   return waiting;
 }
 
-interface InstallPlan {
-  live: Unstructured | undefined;
-  body: Unstructured;
-  /** `Apply` is for an object that the Release owns, and `Upgrade` for a shared one. */
-  step: "Skip" | "Apply" | "Upgrade" | "Create";
-}
-
-async function planInstall(
-  { release, target, signal }: Uses<"release" | "target" | "signal">,
-  resource: Resource,
-  manifest: Unstructured,
-  onlyMissing: boolean,
-): Promise<InstallPlan> {
-  const body = cloneJson(manifest);
-  if (resource.namespaced) body.metadata.namespace = resolveObjectNamespace(manifest, release, resource);
-  // This read is not impersonated, so that a ServiceAccount that is confined to a namespace can use an existing CRD.
-  const live = await getLive(isCrd(body) ? unconfined(target) : target, resource, objectKey(body), signal);
-  const owner = live ? checkOwnership(live, release) : "none";
-  const isOwn = owner === "own" || owner === "former";
-  // Version 0.1.0 applied crds/ like any other object. Its Releases keep updating the ones that they own.
-  const upgrades = release.spec.render.helm?.upgradeCRDs ?? isOwn;
-  if (live && (onlyMissing || !upgrades || owner === "other" || findSkip(body, live))) {
-    return { live, body, step: "Skip" };
-  }
-  if (isOwn) {
-    body.metadata.annotations = { ...body.metadata.annotations, "convoy.kumodo.io/prune": "Disabled" };
-    return { live, body: desiredObject(body, release, resource), step: "Apply" };
-  }
-  if (live) keepInjectedCa(body, live);
-  return { live, body, step: upgrades ? "Upgrade" : "Create" };
-}
-
-/** Returns an object from `crds/` before and after {@link installCrds}, or nothing if it stays the same. */
-export async function previewCrd(
-  ctx: Uses<"release" | "target" | "signal">,
-  manifest: Unstructured,
-): Promise<{ live?: Unstructured; desired?: Unstructured; note?: string }> {
-  const { release, target, signal } = ctx;
-  const resource = await target.resourceFor(getGroupVersionKind(manifest));
-  if (!resource) return { desired: manifest };
-  const { live, body, step } = await planInstall(ctx, resource, manifest, false);
-  if (!live) return { desired: body };
-  if (step === "Skip") {
-    return contains(live.spec, manifest.spec)
-      ? {}
-      : { note: "differs from the chart's crds/, but will not be updated" };
-  }
-  const options = { ...impersonation(release), signal };
-  const desired = step === "Apply"
-    ? (await dryRunApply(target, resource, body, release, { ...options, live }))!.result
-    : await target.client.apply<Unstructured>(resource, body, {
-      ...options,
-      fieldManager: FIELD_MANAGER,
-      force: true,
-      dryRun: true,
-    });
-  return { live, desired };
-}
-
 async function installObject(
   ctx: CrdContext,
   resource: Resource,
@@ -158,16 +83,6 @@ async function installObject(
   }
 }
 
-/** Preserves the live CA bundle of a conversion webhook. Charts ship a placeholder, which a controller replaces. */
-function keepInjectedCa(body: Unstructured, live: Unstructured): void {
-  type Spec = { conversion?: { webhook?: { clientConfig?: { caBundle?: string } } } } | undefined;
-  const [desired, current] = [body, live].map(({ spec }) => (spec as Spec)?.conversion?.webhook?.clientConfig);
-  if (desired?.caBundle === undefined || !current?.caBundle) return;
-  if (!Buffer.from(String(desired.caBundle), "base64").includes("BEGIN CERTIFICATE")) {
-    desired.caBundle = current.caBundle;
-  }
-}
-
 /** Whether discovery lists all versions of the CRD's kind, which it does once the CRD is established. */
 async function isServed({ target }: CrdContext, live: Unstructured): Promise<boolean> {
   const { kind = "", apiVersions = [] } = definedKind(live) ?? {};
@@ -181,10 +96,4 @@ function findNameConflict({ status }: Unstructured): string | undefined {
   const conditions = listField(status, "conditions");
   const rejected = conditions.find(({ type, status }) => type === "NamesAccepted" && status === "False");
   return rejected && `its names conflict with another CustomResourceDefinition: ${rejected.message}`;
-}
-
-/** Whether the live value has everything that the manifest specifies. The server adds defaults and omits empty values. */
-function contains(live: unknown, manifest: unknown): boolean {
-  if (typeof manifest !== "object" || manifest === null) return live === manifest || (!manifest && !live);
-  return Object.entries(manifest).every(([key, value]) => contains(Object(live)[key], value));
 }

@@ -5,9 +5,9 @@ import { desiredObject, digestDriftSettings, isAutoscaler, isUntouched } from ".
 import { hookPhases } from "../../../shared/render/pipeline/mod.ts";
 import { type EntryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../desired/items.ts";
-import type { DesiredState } from "../desired/select_render.ts";
-import { createManifestFinder } from "../../common/mod.ts";
+import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import type { DesiredState } from "../../../shared/release/desired/desired_state.ts";
+import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import { findWatched } from "./watched.ts";
 
 /** At the start of a rollout, records the items that have the same manifest in the Render that was applied before. */

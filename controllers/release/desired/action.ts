@@ -1,9 +1,9 @@
 /** Decides whether a rollout installs, upgrades or rolls back the application. @module */
 import type { ReleaseStatus } from "../../../shared/api/mod.ts";
 import type { RolloutAction } from "../../../shared/render/pipeline/mod.ts";
-import { selectAction } from "../../../shared/rollout/mod.ts";
-import type { ClusterChange } from "../preconditions.ts";
-import type { Rendered } from "../render/renderer.ts";
+import { selectAction } from "../../../shared/release/diff/mod.ts";
+import type { ClusterChange } from "../../../shared/release/common/access.ts";
+import type { Rendered } from "../../../shared/release/render/renderer.ts";
 
 /** Returns the action, which selects the chart's hooks. It agrees with the chart's `.Release.IsInstall`. */
 export function rolloutAction(

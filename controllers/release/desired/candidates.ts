@@ -1,35 +1,27 @@
 /** The three origins of a Render: the source, a pin, and the active Render as a fallback. @module */
-import { getSourceObject, type SourceDeps } from "../../common/source_use/mod.ts";
+import { getSourceObject } from "../../../shared/hub/source_use/mod.ts";
 import { requireGrant } from "../../../shared/cluster/target/mod.ts";
-import {
-  activeRender,
-  appliedRender,
-  getRestoreState,
-  getSourceRef,
-  type ReleaseStatus,
-} from "../../../shared/api/mod.ts";
+import { activeRender, appliedRender, getRestoreState } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import { Blocked } from "../common/blocked.ts";
-import { conditionStatus } from "../common/queries.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { conditionStatus } from "../../../shared/release/common/queries.ts";
 import { activePin, haveSameRevisions, pickRevisions, reasonHas } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
-import { checkGrants, type ClusterChange, getTarget } from "../preconditions.ts";
+import { getTarget } from "../../../shared/release/common/access.ts";
 import { isMovingRemote } from "../../../shared/render/pipeline/mod.ts";
-import { resolveDependencies } from "../render/charts.ts";
-import { type Rendered, renderInputs } from "../render/renderer.ts";
-import { addContentDigest, findSource, type FoundSource, getRevisions, type Source } from "../render/source.ts";
+import { resolveDependencies } from "../../../shared/release/render/charts.ts";
+import { renderInputs } from "../../../shared/release/render/renderer.ts";
+import {
+  addContentDigest,
+  type ArtifactContext,
+  currentArtifact,
+  type FoundSource,
+  getRevisions,
+  type Source,
+} from "../../../shared/release/render/source.ts";
 import { checkParents, confirmValues, type ParentContext } from "./parent.ts";
 import { findPinnedRender } from "./pin.ts";
-
-/** A Render that can be loaded on demand. */
-export interface Candidate {
-  /** Identifies everything that the Render depends on. */
-  inputs: string;
-  source: NonNullable<ReleaseStatus["source"]>;
-  load(cluster?: ClusterChange): Promise<Rendered | Blocked>;
-}
-
-type ArtifactContext = SourceDeps & Uses<"release" | "clusters" | "listGrants">;
+import type { Candidate } from "../../../shared/release/desired/desired_state.ts";
 type SourceContext = ArtifactContext & ParentContext & Uses<"artifacts" | "missingDependencies" | "waitingForCharts">;
 export type CandidateContext = SourceContext & Uses<"status" | "now" | "wallTime" | "renderer" | "targets" | "peers">;
 
@@ -133,16 +125,6 @@ export function appliedCandidate(
     source: { ...revisions, digest },
     load: () => renderer.load(release, { ...row, revision, images: revisions.images }, { digest }),
   };
-}
-
-/** Returns the current artifact of the Release's source, without reading it. */
-export function currentArtifact(ctx: ArtifactContext): FoundSource | Blocked {
-  const { release, repositories, registries } = ctx;
-  const { namespace } = getSourceRef(release);
-  return checkGrants(ctx, release) ?? findSource(release, {
-    repository: (name) => repositories.get(`${namespace}/${name}`),
-    registry: (kind, name) => registries[kind].get(`${namespace}/${name}`),
-  }, requireGrant(ctx, release)?.spec.sourceURLs !== undefined);
 }
 
 async function loadSource(ctx: SourceContext, found: FoundSource): Promise<Source | Blocked> {

@@ -13,13 +13,13 @@ import { listSourceUses } from "../../../shared/api/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { listGeneratedReferences } from "../../../shared/render/inputs/mod.ts";
-import { getRelease } from "../../common/mod.ts";
-import { type Child, findGeneratorWait, findParentWait, type ParentDeps } from "../../common/parent/mod.ts";
-import { sourceOverlap } from "../../common/source_use/mod.ts";
-import { Blocked } from "../common/blocked.ts";
-import { FAST_POLL_MS, SLOW_POLL_MS } from "../common/requeue.ts";
+import { getRelease } from "../../../shared/hub/mod.ts";
+import { type Child, findGeneratorWait, findParentWait, type ParentDeps } from "../../../shared/hub/parent/mod.ts";
+import { sourceOverlap } from "../../../shared/hub/source_use/mod.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { FAST_POLL_MS, SLOW_POLL_MS } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
-import type { FoundSource } from "../render/source.ts";
+import type { FoundSource } from "../../../shared/release/render/source.ts";
 
 const BRIEF_POLL_MS = 500;
 

@@ -1,6 +1,6 @@
 /** A pin holds a Release at a stored Render, regardless of its source. @module */
 import type { Release, ReleaseStatus, RenderRow } from "../../../shared/api/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
 
 /**
  * Returns the pinned Render. A pin to a revision selects the newest Render of that revision.

@@ -1,13 +1,12 @@
 /** Keeps a Release at its last successful Render after `spec.remediation` has rolled it back. @module */
-import { describeRollback, type Release, type ReleaseStatus } from "../../../shared/api/mod.ts";
+import { describeRollback, type Release } from "../../../shared/api/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
-import { sha256 } from "../../common/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { sha256 } from "../../../shared/hub/mod.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
 import { activePin, isRollbackReason } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "./items.ts";
-import type { Rendered } from "../render/renderer.ts";
+import type { ApplyItem } from "../../../shared/release/desired/items.ts";
 
 /** Returns the value for `status.remediation.inputs`. @param inputs those of the candidate that failed */
 export function inputsDigest({ metadata }: Release, inputs: string): string {
@@ -45,14 +44,6 @@ export function checkRolledBack(
  */
 export function selectBlocked(preferred: Blocked | undefined, fallback: Blocked): Blocked {
   return preferred && !isRollbackReason(preferred.reason) ? preferred : fallback;
-}
-
-/**
- * Whether `rendered` was loaded as the target of an automatic rollback. A Render of the same name that comes from the
- * source is not, and is recognized by its artifact digest.
- */
-export function isRollbackTarget({ remediation }: ReleaseStatus, { renderRef, digest }: Rendered): boolean {
-  return remediation?.rollback?.renderRef === renderRef && digest === undefined;
 }
 
 /** Drops the objects that the failed revision moved to other Releases, which a rollback must not reclaim. */

@@ -1,61 +1,32 @@
 /** Selects the Render to apply and prepares its objects. @module */
-import type { Release, ReleaseInventory, ReleaseStatus } from "../../../shared/api/mod.ts";
+import type { Release, ReleaseInventory } from "../../../shared/api/mod.ts";
 import { activePin, type AppliedReason, isCurrent, toImageRevisions } from "../../../shared/api/state/mod.ts";
-import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
-import { isPrerequisite, type RolloutAction, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
+import { isPrerequisite, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
-import { getGeneratorRevisions } from "../../common/parent/mod.ts";
-import { Blocked } from "../common/blocked.ts";
-import { conditionStatus, isSyncRequested } from "../common/queries.ts";
-import type { ConnectedCluster } from "../preconditions.ts";
-import type { Rendered } from "../render/renderer.ts";
+import { getGeneratorRevisions } from "../../../shared/hub/parent/mod.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { conditionStatus, isSyncRequested } from "../../../shared/release/common/queries.ts";
+import type { ConnectedCluster } from "../../../shared/release/common/access.ts";
 import { rolloutAction } from "./action.ts";
+import { appliedCandidate, type CandidateContext, fallbackCandidate, preferredCandidate } from "./candidates.ts";
 import {
-  appliedCandidate,
+  applyOverrides,
   type Candidate,
-  type CandidateContext,
-  currentArtifact,
-  fallbackCandidate,
-  preferredCandidate,
-} from "./candidates.ts";
-import { type ApplyItem, resolveItems } from "./items.ts";
-import { findLegacySyncHooks } from "./legacy_hooks.ts";
-import { applyOverrides } from "./overrides.ts";
+  type DesiredState,
+  isRollbackTarget,
+  type SettledState,
+} from "../../../shared/release/desired/desired_state.ts";
+import { currentArtifact } from "../../../shared/release/render/source.ts";
+import { type ApplyItem, resolveItems } from "../../../shared/release/desired/items.ts";
+import { findLegacySyncHooks } from "../../../shared/release/desired/legacy_hooks.ts";
 import { ParentPending } from "./parent.ts";
-import { type ApplyPlan, findSettledRender, planApply, type SettledContext } from "./plan_apply.ts";
-import { checkRolledBack, isRollbackTarget, withoutMovedObjects } from "./rollback.ts";
+import { findSettledRender, planApply, type SettledContext } from "./plan_apply.ts";
+import { checkRolledBack, withoutMovedObjects } from "./rollback.ts";
 import type { Selection } from "./selection.ts";
 
-interface SelectedRender extends Pick<Candidate, "source"> {
-  cluster: ConnectedCluster;
-  /** Whether it is the active Render or that of an automatic rollback, selected because the desired one is blocked. */
-  isFallback: boolean;
-}
-
-/** A Render that is ready to be applied. */
-export interface DesiredState extends SelectedRender, Pick<Candidate, "inputs"> {
-  rendered: Rendered;
-  /** The rendered objects, including hooks, with overrides applied. */
-  objects: readonly Unstructured[];
-  mutations: NonNullable<ReleaseStatus["mutations"]>;
-  /** The objects that are not hooks. */
-  items: readonly ApplyItem[];
-  plan: ApplyPlan;
-  action: RolloutAction;
-}
-
-/** A Render that is fully applied and was therefore not loaded. */
-export interface SettledState extends SelectedRender {
-  settledRef: string;
-}
-
 type SelectContext = CandidateContext & SettledContext;
-
-export function isSettled(selected: DesiredState | SettledState): selected is SettledState {
-  return "settledRef" in selected;
-}
 
 /** Selects the pinned or newest Render, and its fallback. Writes nothing, so an invalid Render never supersedes a rollout. */
 export async function selectRender(

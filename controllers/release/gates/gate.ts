@@ -1,6 +1,6 @@
 /** A gate holds a Release back. This module checks a mode's gates in order. @module */
-import { Blocked } from "../common/blocked.ts";
-import { earliestRequeue } from "../common/requeue.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { earliestRequeue } from "../../../shared/release/common/requeue.ts";
 import type { ReconcileContext } from "../context.ts";
 import { selectBlocked } from "../desired/rollback.ts";
 import type { Attempt, Selection } from "../desired/selection.ts";

@@ -17,28 +17,23 @@ import {
   membershipWriter,
   toMembershipEntry,
 } from "../../../shared/status/inventory/mod.ts";
-import { createManifestFinder, haveRelisted } from "../../common/mod.ts";
+import { createManifestFinder } from "../../../shared/hub/mod.ts";
+import { haveRelisted } from "../../common/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { listHubReferences } from "../../../shared/render/inputs/mod.ts";
-import { Blocked, catchTargetErrors } from "../common/blocked.ts";
-import { toObjectKey } from "../common/object_key.ts";
-import { isActionRunning, isOrphaned, rolloutStatus } from "../common/queries.ts";
+import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
+import { toObjectKey } from "../../../shared/release/common/object_key.ts";
+import { isActionRunning, isOrphaned, isUnchecked, rolloutStatus } from "../../../shared/release/common/queries.ts";
 import { activePin } from "../../../shared/api/state/mod.ts";
 import type { ReconcileContext, Uses } from "../context.ts";
-import { currentArtifact } from "../desired/candidates.ts";
-import type { DesiredState } from "../desired/select_render.ts";
-import { type ConnectedCluster, getTarget } from "../preconditions.ts";
-import { findUntracked, type Recovery } from "../prune/recover.ts";
+import { currentArtifact } from "../../../shared/release/render/source.ts";
+import type { DesiredState } from "../../../shared/release/desired/desired_state.ts";
+import { type ConnectedCluster, getTarget } from "../../../shared/release/common/access.ts";
+import { findUntracked, type Recovery } from "../../../shared/release/changes/untracked.ts";
 import type { Outcome } from "../status/outcome.ts";
 import { describeReverts, hasSpecFromBackup, type Risk } from "./reverts.ts";
 
 const APPLY_SPEC = "Apply the current spec";
-
-/** Whether the Release was restored and has not been compared with its cluster yet. */
-export function isUnchecked(release: Release): boolean {
-  const state = getRestoreState(release);
-  return state !== undefined && !state.checked;
-}
 
 /** Whether the Release was restored from a backup, and an informer may still hold objects from before the restore. */
 export function awaitsInformers(

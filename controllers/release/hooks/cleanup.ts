@@ -13,7 +13,8 @@ import {
 } from "../../../shared/render/pipeline/mod.ts";
 import { entryId, formatObjectRef, hookId, hookObject, recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import { type HookContext, type HookDeps, hookStates, isDeleteHook, refreshRecords, writeRecords } from "./context.ts";
-import { deleteLive, findLive, isInInventory, isOwned, isTransient, type LiveObject, orphanLive } from "./live.ts";
+import { deleteLive, isInInventory, orphanLive } from "./live.ts";
+import { findLive, isOwned, isTransient, type LiveObject } from "../../../shared/release/changes/live.ts";
 import { finishTime, type HookStatus } from "./state.ts";
 
 type Cleanup = (found: LiveObject) => Promise<Denial | void>;

@@ -8,10 +8,10 @@ import {
   hooksWriter,
   recordedHooks,
 } from "../../../shared/status/inventory/mod.ts";
-import { toObjectKey } from "../common/object_key.ts";
+import { toObjectKey } from "../../../shared/release/common/object_key.ts";
 import type { Uses } from "../context.ts";
-import type { Rendered } from "../render/renderer.ts";
-import type { RenderHook } from "../../../shared/rollout/mod.ts";
+import type { Rendered } from "../../../shared/release/render/renderer.ts";
+import type { RenderHook } from "../../../shared/release/diff/mod.ts";
 import { computeHookStates, type HookOperation, type HookStatus } from "./state.ts";
 import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
 

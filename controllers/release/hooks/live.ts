@@ -1,36 +1,14 @@
 /** Reads, deletes and orphans the live objects of hooks. @module */
 import { checkOwnership, getLive, impersonation, releaseObject } from "../../../shared/cluster/apply/mod.ts";
 import { type DeleteOptions, DeletionGuard, type Denial } from "../../../shared/cluster/deletion/mod.ts";
-import { hasReason, type Resource, type StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import { entryId, type EntryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
+import { hasReason } from "../../../shared/kube/client/mod.ts";
+import { entryId, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
+import type { LiveObject } from "../../../shared/release/changes/live.ts";
 
 const MAX_CONFLICTS = 5;
 
 type LiveContext = Uses<"release" | "target" | "signal">;
-
-export interface LiveObject {
-  key: EntryKey;
-  resource: Resource;
-  live: Unstructured;
-}
-
-/** Reads an object from the target cluster. Returns undefined if the object or its kind does not exist. */
-export async function findLive(
-  { target, signal }: Uses<"target" | "signal">,
-  { group, kind, namespace, name }: EntryKey,
-  version?: string,
-): Promise<LiveObject | undefined> {
-  const resource = await target.resourceFor({ group, kind, ...(version && { version }) });
-  const key = { group, kind, name, namespace: resource?.namespaced ? namespace : "" };
-  const live = resource && await getLive(target, resource, key, signal);
-  return live && { key, resource, live };
-}
-
-/** Whether the object has this Release's owner label. */
-export function isOwned({ release }: Uses<"release">, { live }: LiveObject): boolean {
-  return ["own", "former"].includes(checkOwnership(live, release));
-}
 
 /** Whether the object is also a regular object of the Release, which a hook must not delete. */
 export function isInInventory({ inventory }: Uses<"inventory">, { key }: LiveObject): boolean {
@@ -59,8 +37,4 @@ export async function deleteLive(
 
 export async function orphanLive({ release, target, signal }: LiveContext, found: LiveObject): Promise<void> {
   await releaseObject(target, found.resource, found.key, release, { ...impersonation(release), signal });
-}
-
-export function isTransient({ code, reason }: StatusError): boolean {
-  return code >= 500 || code === 429 || reason === "Conflict";
 }

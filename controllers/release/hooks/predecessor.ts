@@ -25,8 +25,9 @@ import { formatObjectRef, hookObject, recordedHooks } from "../../../shared/stat
 import type { StartProblem } from "../caches/hook_cache.ts";
 import { hasRunningContainer } from "./active.ts";
 import { HOOK_RENDER_ANNOTATION, type HookContext, hookKey } from "./context.ts";
-import { deleteLive, findLive, isInInventory, isTransient, type LiveObject } from "./live.ts";
-import type { RenderHook } from "../../../shared/rollout/mod.ts";
+import { deleteLive, isInInventory } from "./live.ts";
+import { findLive, isTransient, type LiveObject } from "../../../shared/release/changes/live.ts";
+import type { RenderHook } from "../../../shared/release/diff/mod.ts";
 import { finishTime } from "./state.ts";
 
 /**

@@ -1,16 +1,27 @@
 /** Selects, tracks and cleans up the hooks of a rollout. @module */
 import { activeRender, durationMs, type HookRecord, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import { type HookPhase, runsToCompletion } from "../../../shared/render/pipeline/mod.ts";
-import { rolloutPhases, selectHooks } from "../../../shared/rollout/mod.ts";
-import { hookId, recordedHooks } from "../../../shared/status/inventory/mod.ts";
-import { hasSucceeded, isHealthUnreachable, rolloutStatus } from "../common/queries.ts";
-import { earliestRequeue } from "../common/requeue.ts";
+import { rolloutPhases, selectHooks } from "../../../shared/release/diff/mod.ts";
+import { entryId, formatObjectRef, hookId, recordedHooks } from "../../../shared/status/inventory/mod.ts";
+import {
+  hasSucceeded,
+  isDeletedOrRetired,
+  isHealthUnreachable,
+  rolloutStatus,
+} from "../../../shared/release/common/queries.ts";
+import { earliestRequeue, POLL_MS } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
-import { findLegacySyncHooks } from "../desired/legacy_hooks.ts";
+import { findLegacySyncHooks } from "../../../shared/release/desired/legacy_hooks.ts";
 import { applyDeletePolicies, pruneRemovedHooks } from "./cleanup.ts";
 import { type HookContext, type HookDeps, hookStates } from "./context.ts";
 import { formatHooks, type HookState, nextHookStep } from "./plan.ts";
 import { finishTime } from "./state.ts";
+import { checkOwnership, formatOwner } from "../../../shared/cluster/apply/mod.ts";
+import { isContainerKind } from "../../../shared/cluster/deletion/mod.ts";
+import { keyOf } from "../../../shared/kube/client/mod.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
+import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import { findReadable, hasStartedHook } from "../../../shared/release/changes/delete_hooks.ts";
 
 export interface RolloutHooks {
   all: HookState[];
@@ -107,5 +118,31 @@ export async function runFailureHooks(
   for (const hook of next?.do === "fail" ? next.hooks : []) {
     if (!ctx.hookCache.isFirstReport(`${hookId(hook)} ${ctx.operation.attemptedAt}`)) continue;
     ctx.events.event(ctx.release, "Warning", "HookFailed", formatHooks([hook]));
+  }
+}
+
+/**
+ * Blocks the first rollout of a Release while its objects belong to another one. Its hooks would otherwise run against that
+ * Release's application before the apply finds the conflict.
+ */
+export async function checkOwnershipBeforeHooks(
+  ctx: HookContext & Uses<"status" | "peers">,
+  items: readonly ApplyItem[],
+): Promise<Blocked | undefined> {
+  const { release, status, hooks, peers } = ctx;
+  if (status.renderRef !== undefined || !hooks.some(({ phase }) => phase === "PreApply" || phase === "Sync")) return;
+  if (hasStartedHook(ctx)) return;
+  const others = peers.list(release, true);
+  const listed = new Set(others.flatMap((peer) => peer.entries().map(entryId)));
+  for (const item of items.filter(({ id, object }) => listed.has(id) && !isContainerKind(object))) {
+    const found = await findReadable(ctx, item);
+    if (!found || checkOwnership(found.live, release) !== "other") continue;
+    const owner = formatOwner(found.live);
+    const message = `${
+      formatObjectRef(item)
+    } belongs to Release ${owner}; no hook runs until that Release hands it over`;
+    return others.some((peer) => keyOf(peer.release) === owner && isDeletedOrRetired(peer.release))
+      ? new Blocked("Progressing", message, 1000)
+      : new Blocked("OwnershipConflict", message, POLL_MS);
   }
 }

@@ -17,8 +17,8 @@ import {
 } from "../../../shared/status/inventory/mod.ts";
 import { applyItem } from "../apply/apply_item.ts";
 import type { StartProblem } from "../caches/hook_cache.ts";
-import { requeueDelay } from "../common/requeue.ts";
-import { findCustomKinds } from "../desired/items.ts";
+import { requeueDelay } from "../../../shared/release/common/requeue.ts";
+import { findCustomKinds } from "../../../shared/release/desired/items.ts";
 import {
   HOOK_RENDER_ANNOTATION,
   type HookContext,
@@ -28,9 +28,9 @@ import {
   refreshRecords,
   writeRecords,
 } from "./context.ts";
-import { isTransient } from "./live.ts";
+import { isTransient } from "../../../shared/release/changes/live.ts";
 import { removePredecessor } from "./predecessor.ts";
-import type { RenderHook } from "../../../shared/rollout/mod.ts";
+import type { RenderHook } from "../../../shared/release/diff/mod.ts";
 import { getWaitStartTime, type HookStatus } from "./state.ts";
 
 const QUEUED: StartProblem = { cause: "Queued", message: "has not started yet" };

@@ -25,7 +25,7 @@ import { NS } from "../../../tests/harness/hub_user.ts";
 import { BareHub } from "../../../tests/harness/bare_hub.ts";
 import { HookCache } from "../caches/hook_cache.ts";
 import { type HookContext, hookStates } from "./context.ts";
-import { selectHooks } from "../../../shared/rollout/mod.ts";
+import { selectHooks } from "../../../shared/release/diff/mod.ts";
 import { startHooks } from "./start.ts";
 
 const JOBS = { group: "batch", version: "v1", plural: "jobs", kind: "Job", namespaced: true };

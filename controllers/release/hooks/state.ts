@@ -3,7 +3,7 @@ import type { HookRecord } from "../../../shared/api/mod.ts";
 import { hookId } from "../../../shared/status/inventory/mod.ts";
 import type { StartDelay } from "../caches/hook_cache.ts";
 import type { HookState } from "./plan.ts";
-import type { RenderHook } from "../../../shared/rollout/mod.ts";
+import type { RenderHook } from "../../../shared/release/diff/mod.ts";
 
 /** A PostDelete hook waits only briefly for its namespace, which was probably deleted with the application. */
 const POST_DELETE_WAIT_MS = 10_000;

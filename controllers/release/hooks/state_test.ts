@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { HookRecord } from "../../../shared/api/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { StartDelay } from "../caches/hook_cache.ts";
-import { selectHooks } from "../../../shared/rollout/mod.ts";
+import { selectHooks } from "../../../shared/release/diff/mod.ts";
 import { computeHookStates, type HookOperation } from "./state.ts";
 
 const NOW = Date.UTC(2026, 0, 1, 12);

@@ -1,22 +1,16 @@
 /** Loads and runs the PreDelete and PostDelete hooks. @module */
-import { activeRender, durationMs, goesToHub, type Release, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
-import {
-  createRenderRedactor,
-  getGroupVersionKind,
-  getRender,
-  isHook,
-  RenderStoreError,
-} from "../../../shared/render/pipeline/mod.ts";
+import { durationMs, type Release, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
+import { createRenderRedactor, getRender, RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
 import { recordedHooks } from "../../../shared/status/inventory/mod.ts";
-import { Blocked } from "../common/blocked.ts";
-import { earliestRequeue, POLL_MS } from "../common/requeue.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { earliestRequeue, POLL_MS } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
-import { applyOverrides } from "../desired/overrides.ts";
 import { applyDeletePolicies } from "./cleanup.ts";
 import { type HookContext, hookStates } from "./context.ts";
 import { formatHooks, nextHookStep } from "./plan.ts";
-import { areHooksDisabled, HOOKS_ANNOTATION, type RenderHook, selectHooks } from "../../../shared/rollout/mod.ts";
+import { HOOKS_ANNOTATION } from "../../../shared/release/diff/mod.ts";
 import { startHooks } from "./start.ts";
+import { findDeleteHookRender, selectDeleteHooks } from "../../../shared/release/changes/delete_hooks.ts";
 
 type DeletePhase = "PreDelete" | "PostDelete";
 
@@ -52,27 +46,6 @@ export async function loadDeleteHooks(
     if (hookCache.isFirstReport(renderRef)) events.event(release, "Warning", "HookFailed", text);
     return undefined;
   }
-}
-
-/** Returns the name of the Render whose delete hooks an uninstall runs, if it runs any. */
-export function findDeleteHookRender(release: Release): string | undefined {
-  return areHooksDisabled(release) ? undefined : release.status?.renderRef ?? activeRender(release.status)?.renderRef;
-}
-
-/** @returns Blocked if a mutation cannot be applied to a hook */
-export function selectDeleteHooks(
-  objects: DeleteHooks["objects"],
-  release: Release,
-  wallTime: number,
-): RenderHook[] | Blocked {
-  // Hooks cannot run in the hub. A gate rejects them, but not in a Render that was applied before `spec.hub` was set.
-  const onCluster = objects.filter((object) =>
-    isHook(object) && !goesToHub(release, getGroupVersionKind(object).group)
-  );
-  const overridden = applyOverrides(onCluster, release, wallTime);
-  return overridden instanceof Blocked
-    ? overridden
-    : selectHooks(overridden.objects, ["PreDelete", "PostDelete"], "Upgrade");
 }
 
 /** Returns the time in ms, rounded to seconds like the records, from which hook runs belong to this uninstall. */

@@ -13,14 +13,14 @@ import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.
 import { entryId, formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { createHealthContext } from "../apply/recheck_health.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { toObjectKey } from "../common/object_key.ts";
-import { requeueDelay } from "../common/requeue.ts";
+import { toObjectKey } from "../../../shared/release/common/object_key.ts";
+import { requeueDelay } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../desired/items.ts";
+import type { ApplyItem } from "../../../shared/release/desired/items.ts";
 import type { ActionProgress } from "./progress.ts";
+import { isRestartable } from "../../../shared/release/common/queries.ts";
 
 const RESTART_ANNOTATION = "convoy.kumodo.io/restart";
-const RESTARTABLE_KINDS = new Set(["apps/Deployment", "apps/StatefulSet", "apps/DaemonSet"]);
 
 export type RestartContext = Uses<
   | "release"
@@ -34,10 +34,6 @@ export type RestartContext = Uses<
   | "inventory"
   | "healthOutage"
 >;
-
-export function isRestartable({ group, kind }: { group?: string | undefined; kind: string }): boolean {
-  return RESTARTABLE_KINDS.has(`${group}/${kind}`);
-}
 
 /** Restarts the next workload, or checks the one that is restarting. */
 export async function restartWorkloads(ctx: RestartContext, items: readonly ApplyItem[]): Promise<ActionProgress> {

@@ -1,16 +1,23 @@
 /** Removes a Release's objects from its cluster, between its delete hooks. Deleting and retiring both use it. @module */
-import type { HookRecord } from "../../../shared/api/mod.ts";
+import { type HookRecord, NAMESPACES } from "../../../shared/api/mod.ts";
 import { type ManagedEntry, recordedHooks } from "../../../shared/status/inventory/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
-import { POLL_MS } from "../common/requeue.ts";
+import { deletionPollDelay, POLL_MS, requeueDelay } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
-import { findSkipReason } from "../hooks/application.ts";
+import { findSkipReason } from "../../../shared/release/changes/delete_hooks.ts";
 import { removeHookObjects } from "../hooks/cleanup.ts";
 import { type HookDeps, isDeleteHook, newRecord, refreshRecords, writeRecords } from "../hooks/context.ts";
 import { type DeleteHooks, hasPhaseStarted, runDeleteHooks } from "../hooks/uninstall.ts";
 import { removeAll, type RemoveAllContext } from "../prune/remove_all.ts";
-import { findClaims, waitForSuccessors } from "../prune/successor.ts";
+import { findClaims } from "../../../shared/release/changes/handover.ts";
+import { waitForSuccessors } from "../prune/successor.ts";
+import { findDeletionBlockers } from "../../../shared/cluster/apply/mod.ts";
+import { DiscoveryError, StatusError } from "../../../shared/kube/client/mod.ts";
+import { loadRedactor } from "../../../shared/render/pipeline/mod.ts";
+import { isFrozen } from "../../../shared/release/common/queries.ts";
+import type { RemoveContext } from "../../../shared/release/changes/removal.ts";
+import { checkUse, createGuard, readNamespace } from "../../../shared/release/changes/namespace.ts";
 
 export type UninstallContext =
   & HookDeps
@@ -81,4 +88,47 @@ async function cleanUpHooks(
 ): Promise<Blocked | undefined> {
   if (await removeHookObjects(ctx, records, isHandover)) return undefined;
   return new Blocked("Deleting", "Retrying the cleanup of hook objects after a server error", POLL_MS);
+}
+
+const MAX_RETRY_MS = 60_000;
+
+/**
+ * Deletes the namespace or reports why it stays. Returns undefined when that is done. Call it after deleting the inventory.
+ * @throws TargetError, TransportError if the target cannot be reached
+ */
+export async function removeNamespace(
+  ctx: RemoveContext & Uses<"events" | "pruneCache" | "status">,
+  name: string,
+): Promise<Blocked | undefined> {
+  const { release, status, client, events, pruneCache } = ctx;
+  const redact = async (text: string): Promise<string> =>
+    (await loadRedactor(client, release, status.renderRef ?? ""))(text);
+  const wait = (cause: string, isFailure: boolean): Blocked => {
+    const polls = pruneCache.deletionPolls++;
+    const delay = isFailure ? requeueDelay(polls, MAX_RETRY_MS) : deletionPollDelay(polls);
+    return new Blocked("Deleting", `Namespace ${name} ${cause}`, delay);
+  };
+  try {
+    const live = await readNamespace(ctx, name);
+    if (!live) return undefined;
+    const denial = await checkUse(ctx, live);
+    if (!denial && live.metadata.deletionTimestamp) {
+      return wait(await redact(["is terminating", ...findDeletionBlockers(live)].join("; ")), false);
+    }
+    if (!denial && isFrozen(status)) {
+      return new Blocked("Frozen", `The deletion of Namespace ${name} waits for the end of the Cluster's freeze`);
+    }
+    const result = denial ?? await createGuard(ctx, name).delete(NAMESPACES, live);
+    if (result.kind === "keep") {
+      events.event(release, "Normal", "KeptOnDeletion", `Did not delete Namespace ${name}: ${result.reason}`);
+      return undefined;
+    }
+    if ("reason" in result) return wait(`cannot be deleted yet: ${result.reason}`, true);
+    events.event(release, "Normal", "Deleted", `Deleted Namespace ${name} with its remaining contents`);
+    pruneCache.deletionPolls = 0;
+    return result.kind === "deleted" ? undefined : wait("is terminating", false);
+  } catch (error) {
+    if (!(error instanceof StatusError || error instanceof DiscoveryError)) throw error;
+    return wait(`cannot be deleted: ${await redact(error.message)}`, true);
+  }
 }

@@ -1,8 +1,8 @@
 /** Keeps an unnoticed outage from failing a revision. @module */
 import type { Target } from "../../../shared/cluster/target/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
-import { Blocked, catchTargetErrors } from "../common/blocked.ts";
-import { rolloutStatus } from "../common/queries.ts";
+import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
+import { rolloutStatus } from "../../../shared/release/common/queries.ts";
 import type { Uses } from "../context.ts";
 import type { Outcome } from "../status/outcome.ts";
 

@@ -20,21 +20,21 @@ import {
   recordedHooks,
   toMembershipEntry,
 } from "../../../shared/status/inventory/mod.ts";
-import { Blocked, catchTargetErrors } from "../common/blocked.ts";
-import { DELETION_POLICY_ANNOTATION, isOrphaned } from "../common/queries.ts";
-import { toObjectKey } from "../common/object_key.ts";
-import { earliestRequeue, POLL_MS } from "../common/requeue.ts";
-import type { TargetDeps, Uses } from "../context.ts";
-import { checkDependents, checkHigherWaves } from "../gates/deletion_order.ts";
-import { checkFrozenUninstall } from "../gates/freeze.ts";
+import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
+import { DELETION_POLICY_ANNOTATION, isOrphaned } from "../../../shared/release/common/queries.ts";
+import { toObjectKey } from "../../../shared/release/common/object_key.ts";
+import { earliestRequeue, POLL_MS } from "../../../shared/release/common/requeue.ts";
+import type { Uses } from "../context.ts";
+import { checkDependents, checkHigherWaves } from "../../../shared/release/gates/deletion_order.ts";
+import { checkFrozenUninstall } from "../../../shared/release/gates/freeze.ts";
 import type { Gate } from "../gates/gate.ts";
 import { checkDeletion } from "../gates/restore.ts";
 import { loadDeleteHooks } from "../hooks/uninstall.ts";
 import { omitTerminatingNamespace } from "../lifecycle/host_namespace.ts";
-import { removeNamespace } from "../lifecycle/namespace.ts";
-import { uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
-import { checkGrants, findOutage, getTarget } from "../preconditions.ts";
-import { describeRecovery, findByOwnerLabel } from "../prune/recover.ts";
+import { removeNamespace, uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
+import { checkGrants, findOutage, getTarget, type TargetDeps } from "../../../shared/release/common/access.ts";
+import { describeRecovery } from "../prune/remove_all.ts";
+import { findByOwnerLabel } from "../../../shared/release/changes/untracked.ts";
 import { orphanEntries } from "../prune/remove.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
 import type { Mode } from "./mode.ts";

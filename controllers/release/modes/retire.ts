@@ -6,15 +6,16 @@ import {
   monitoredEntries,
   recordedHooks,
 } from "../../../shared/status/inventory/mod.ts";
-import { Blocked, catchTargetErrors } from "../common/blocked.ts";
+import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
 import type { Uses } from "../context.ts";
-import { checkFrozenUninstall } from "../gates/freeze.ts";
+import { checkFrozenUninstall } from "../../../shared/release/gates/freeze.ts";
 import { checkRetirement } from "../gates/restore.ts";
 import { writeRecords } from "../hooks/context.ts";
 import { loadDeleteHooks } from "../hooks/uninstall.ts";
 import type { ActionProgress } from "../lifecycle/progress.ts";
 import { uninstall, type UninstallContext } from "../lifecycle/uninstall.ts";
-import { checkPreconditions, type ConnectedCluster } from "../preconditions.ts";
+import { checkPreconditions } from "../preconditions.ts";
+import type { ConnectedCluster } from "../../../shared/release/common/access.ts";
 import type { Mode } from "./mode.ts";
 
 export const retireMode: Mode<ConnectedCluster> = {

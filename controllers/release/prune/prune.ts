@@ -1,26 +1,22 @@
 /** Prunes the objects that were removed from the Render. @module */
-import { durationMs, pruneToken, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
-import { isSyncHook } from "../../../shared/render/pipeline/mod.ts";
-import { entryId, formatObjectRef, managedEntries, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
-import type { PruneResult } from "../caches/prune_cache.ts";
+import { durationMs, pruneToken, type Release, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
+import { isSyncHook, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
+import { entryId, formatObjectRef, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
+import { canCheckPeers, checkPruneLimit, type PruneResult } from "../../../shared/release/changes/prune.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { objectCounter } from "../common/metrics.ts";
-import { deletionPollDelay, earliestRequeue, POLL_MS, requeueDelay } from "../common/requeue.ts";
-import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../desired/items.ts";
-import { isPruneFrozen } from "../common/freeze.ts";
-import { loadLastManifests } from "../../common/mod.ts";
-import { checkFleetLimit, isFleetObject } from "./fleet_limit.ts";
-import { decideHandovers, describeWaits, handOver } from "./handover.ts";
-import { isConfirmed, isOverLimit } from "./limit.ts";
-import {
-  findContent,
-  orphanEntries,
-  previewRemoval,
-  type RemoveContext,
-  removeEntries,
-  type RemoveOptions,
-} from "./remove.ts";
+import { deletionPollDelay, earliestRequeue, POLL_MS, requeueDelay } from "../../../shared/release/common/requeue.ts";
+import type { RolloutContext, Uses } from "../context.ts";
+import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import { isPruneFrozen } from "../../../shared/release/common/queries.ts";
+import { loadLastManifests } from "../../../shared/hub/mod.ts";
+import { checkEdits } from "../../../shared/release/changes/fleet_limit.ts";
+import { decideHandovers, describeWaits } from "../../../shared/release/changes/handover.ts";
+import { handOver } from "./handover.ts";
+import { findContent, type RemoveContext, type RemoveOptions } from "../../../shared/release/changes/removal.ts";
+import { orphanEntries, removeEntries } from "./remove.ts";
+import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
+import { type CandidateContext, sourceCandidate } from "../desired/candidates.ts";
 
 /** Objects that are in the inventory but no longer in the Render. */
 export interface StaleObjects {
@@ -84,42 +80,6 @@ export async function prune(
     held: [...result.held, ...waits.held],
     requeueAfter: earliestRequeue(result.requeueAfter, reportMs, awaitsChild ? POLL_MS : undefined),
   };
-}
-
-/**
- * Whether the controller can check which stale objects other Releases claim. It cannot for a fallback Render without an
- * artifact digest. That Render's revision may have moved objects to other Releases, so nothing is pruned.
- */
-export function canCheckPeers({ digest, isFallback }: PruneContext["rendered"]): boolean {
-  return digest !== undefined || !isFallback;
-}
-
-/** Returns a blocked result if deleting the entries exceeds `spec.maxPrune` or `spec.hub.maxDelete` and has not been confirmed. */
-export async function checkPruneLimit(
-  ctx: RemoveContext & Uses<"status" | "rendered" | "inventory">,
-  entries: readonly ManagedEntry[],
-  options: RemoveOptions,
-): Promise<PruneResult | undefined> {
-  const { release, status, rendered } = ctx;
-  const { maxPrune } = release.spec;
-  const before = Math.max(options.manifests.count, entries.length);
-  const isFleet = (entry: ManagedEntry) => isFleetObject(release, entry);
-  const mayExceed = entries.some(isFleet) || isOverLimit(entries.length, before, maxPrune);
-  if (!mayExceed || isConfirmed(release, status)) return undefined;
-  const outcomes = await previewRemoval(ctx, entries, options);
-  const deleted = entries.filter((e) => ["deletable", "wait", "failed"].includes(outcomes.get(e)!.kind));
-  const names = deleted.map(formatObjectRef);
-  const fleet = checkFleetLimit(ctx, "delete", deleted.filter(isFleet), managedEntries(ctx.inventory()));
-  if (fleet) {
-    const held = names.map((name) => `${name} (spec.hub.maxDelete)`);
-    return { removed: new Set(), pending: [], held, blocked: { reason: "PruneBlocked", message: fleet.message } };
-  }
-  if (!isOverLimit(names.length, before, maxPrune)) return undefined;
-  const message = `${rendered.revision} would delete ${names.length} of ${formatCount(before, "object")}, ` +
-    `more than spec.maxPrune: ${maxPrune} allows: ${formatList(names)}. Restore them in the source, ` +
-    `or run "convoy sync ${release.metadata.name} --confirm-prune" to delete them and any data in them`;
-  const held = names.map((name) => `${name} (spec.maxPrune)`);
-  return { removed: new Set(), pending: [], held, blocked: { reason: "PruneBlocked", message } };
 }
 
 /** Emits one event for a long wait for other Releases. Returns the delay until the event is due, in ms. */
@@ -189,4 +149,36 @@ async function pruneEntries(
   const delay = pending.length > 0 && !failed ? deletionPollDelay(polls) : requeueDelay(polls, 300_000);
   const requeueAfter = done.length < entries.length ? delay : undefined;
   return { removed: new Set(done.map(entryId)), pending, held, requeueAfter };
+}
+
+/** Blocks an apply that could uninstall too many Releases, whichever object and field causes that. */
+export function checkUninstallingEdits(ctx: RolloutContext, items: readonly ApplyItem[]): Promise<Blocked | undefined> {
+  return checkEdits({ ...ctx, explainEmptyRender: (release) => explainEmptyRender(ctx, release) }, items);
+}
+
+/**
+ * Renders the Release with its new spec. Returns why that can uninstall it, or undefined if objects remain. A failed
+ * render counts as a risk, because it does not show that any object remains.
+ */
+export async function explainEmptyRender(ctx: CandidateContext, changed: Release): Promise<string | undefined> {
+  const { name, namespace = "", uid, generation = 0 } = changed.metadata;
+  // Use another UID, so that this render does not replace the Release's own result in the renderer's cache. Omit the
+  // owner label, or the render would wait for the parent's apply, which is the one being checked.
+  const release = { ...changed, metadata: { name, namespace, uid: `${uid}-preview`, generation: generation + 1 } };
+  const rendered = await catchTargetErrors(release, async () => {
+    const preview = {
+      ...ctx,
+      release,
+      status: release.status ?? {},
+      waitingForCharts: new Set<string>(),
+      // Do not wait for the Release that manages the referenced values, which may be the one being checked. The caller
+      // has established that this apply changes none of them.
+      referenceOwners: { listManaged: () => Promise.resolve([]) },
+    };
+    const candidate = await sourceCandidate(preview, false);
+    return candidate instanceof Blocked ? candidate : await candidate.load();
+  });
+  // Report only the reason. The message could quote inputs that users who can read the parent may not see.
+  if (rendered instanceof Blocked) return `has allowEmpty, and its new spec cannot be rendered: ${rendered.reason}`;
+  return selectManagedObjects(rendered.objects).length === 0 ? "would render no objects" : undefined;
 }

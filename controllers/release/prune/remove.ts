@@ -4,42 +4,27 @@ import {
   getDisposableNamespace,
   impersonation,
   releaseObject,
-  removeObject,
-  type RemoveOutcome,
 } from "../../../shared/cluster/apply/mod.ts";
-import {
-  ClusterReader,
-  DeletionGuard,
-  type DeletionScope,
-  type Denial,
-  unlessForbidden,
-} from "../../../shared/cluster/deletion/mod.ts";
-import type { Target } from "../../../shared/cluster/target/mod.ts";
-import { DiscoveryError, type ObjectKey, type Resource, StatusError } from "../../../shared/kube/client/mod.ts";
-import { applyRank, loadRedactor } from "../../../shared/render/pipeline/mod.ts";
-import { entryId, type EntryKey, formatObjectRef, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
+import { DeletionGuard, type Denial } from "../../../shared/cluster/deletion/mod.ts";
+import { DiscoveryError, StatusError } from "../../../shared/kube/client/mod.ts";
+import { applyRank } from "../../../shared/render/pipeline/mod.ts";
+import { entryId, formatObjectRef, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import { groupByRank } from "../common/group_by_rank.ts";
 import { forEachLimit } from "../../../shared/base/runtime/mod.ts";
-import { toObjectKey } from "../common/object_key.ts";
 import type { Uses } from "../context.ts";
-import { isKnownApplied, type LastManifests } from "../../common/mod.ts";
 import { formatCount } from "../../../shared/base/format/mod.ts";
-import type { ReleaseStatus } from "../../../shared/api/mod.ts";
-import { checkGeneratedUse } from "./generated_use.ts";
-import { deletionScope } from "./scope.ts";
+import { deletionScope } from "../../../shared/release/changes/scope.ts";
+import { locateEntry } from "../../../shared/release/changes/live.ts";
+import {
+  findContent,
+  type Outcome,
+  type RemoveContext,
+  removeEntry,
+  type RemoveOptions,
+} from "../../../shared/release/changes/removal.ts";
 
 /** A reconcile deletes at most this many objects, so that it can report progress and yield to a newer commit. */
 export const MAX_DELETIONS = 250;
-
-export type RemoveContext = Uses<"release" | "target" | "signal" | "peers" | "client">;
-
-export interface RemoveOptions {
-  cause: "prune" | "uninstall";
-  manifests: LastManifests;
-  /** The objects of the current Render. */
-  desired?: readonly EntryKey[];
-  findUpdate?: DeletionScope["findUpdate"];
-}
 
 interface Removal {
   /** Entries that can leave the inventory. */
@@ -53,8 +38,6 @@ interface Removal {
   /** Whether the target rejected a request. */
   failed: boolean;
 }
-
-type Outcome = Exclude<RemoveOutcome, { kind: "forbidden" }> | { kind: "failed"; reason: string };
 
 /**
  * Deletes up to {@link MAX_DELETIONS} objects in reverse apply order. Call again while some are pending. Each group waits
@@ -121,31 +104,6 @@ export async function removeEntries(
   return removal;
 }
 
-/** Returns what {@link removeEntries} would do with each entry. Changes nothing. */
-export async function previewRemoval(
-  ctx: RemoveContext,
-  entries: readonly ManagedEntry[],
-  options: RemoveOptions,
-): Promise<Map<ManagedEntry, Outcome>> {
-  const { cause, desired = [], findUpdate } = options;
-  const guard = new DeletionGuard({ ...deletionScope(ctx, cause, new Set(entries.map(entryId)), desired), findUpdate });
-  const outcomes = new Map<ManagedEntry, Outcome>();
-  await forEachLimit(entries, async (entry) => {
-    outcomes.set(entry, await removeEntry(ctx, entry, guard, options, true));
-  });
-  return outcomes;
-}
-
-/** If `entry` is a Namespace or a CRD, returns one of `others` that is in that namespace or API group. */
-export function findContent(
-  { group, kind, name }: ManagedEntry,
-  others: Iterable<ManagedEntry>,
-): ManagedEntry | undefined {
-  if (group === "" && kind === "Namespace") return [...others].find((other) => other.namespace === name);
-  if (group !== "apiextensions.k8s.io" || kind !== "CustomResourceDefinition") return undefined;
-  return [...others].find((other) => other.group === name.slice(name.indexOf(".") + 1));
-}
-
 function groupForDeletion(entries: readonly ManagedEntry[]): ManagedEntry[][] {
   const firstWave = new Map<string, number>();
   for (const { namespace = "", wave = 0 } of entries) {
@@ -161,59 +119,6 @@ function groupForDeletion(entries: readonly ManagedEntry[]): ManagedEntry[][] {
 
 function describeTerminating({ since, holders }: { since: string; holders: string[] }): string {
   return `is terminating${since && ` since ${since}`}${holders.length > 0 ? `, held by ${holders.join(", ")}` : ""}`;
-}
-
-async function removeEntry(
-  { target, release, signal, client, peers }: RemoveContext,
-  entry: ManagedEntry,
-  guard: DeletionGuard,
-  { manifests, cause }: RemoveOptions,
-  dryRun = false,
-): Promise<Outcome> {
-  const redact = async (text: string): Promise<string> => (await loadRedactor(client, release, entry.renderRef))(text);
-  async function attempt(): Promise<RemoveOutcome> {
-    const location = await locateEntry(entry, target);
-    const options = { guard, manifest: manifests.find(entry), dryRun, signal };
-    if (!location) return { kind: "gone" };
-    const remediation = cause === "prune" ? release.status?.remediation : undefined;
-    return await checkRollbackHold({ target, signal }, remediation, location) ??
-      await checkGeneratedUse({ release, peers, client }, entry) ??
-      await removeObject(target, location.resource, location.key, release, options);
-  }
-  try {
-    const outcome = await attempt();
-    if (outcome.kind === "deleting") return { ...outcome, holders: await Promise.all(outcome.holders.map(redact)) };
-    if (outcome.kind !== "forbidden") return outcome;
-    if (await isKnownApplied(entry, release, client)) throw outcome.error;
-    return {
-      kind: "keep",
-      reason: `no apply of it is known to have succeeded, and ${await redact(outcome.error.message)}`,
-    };
-  } catch (error) {
-    if (error instanceof DiscoveryError) return { kind: "failed", reason: `cannot be read: ${error.message}` };
-    if (!(error instanceof StatusError)) throw error;
-    const { user } = !target.grant && impersonation(release).impersonate || {};
-    // Suggest a fix only if the impersonated user was denied. Reads use the Cluster's own user instead.
-    const isUser = user && error.code === 403 && (error.message.includes(user) || !/\bUser "/.test(error.message));
-    const fix = isUser ? `; ${user} needs that permission, or change spec.serviceAccountName` : "";
-    return { kind: "failed", reason: `cannot be deleted: ${await redact(error.message)}${fix}` };
-  }
-}
-
-/**
- * Resolves an entry's resource and key. Returns undefined if the object cannot exist. That is the case if its kind is
- * not served, or if the entry was recorded before its CRD existed and assumed the wrong scope. A request with the wrong
- * scope would address an unrelated object.
- * @throws DiscoveryError if discovery failed or may be incomplete, so that objects are never assumed to be deleted
- */
-export async function locateEntry(
-  { group, kind, namespace, name }: ManagedEntry,
-  target: Target,
-): Promise<{ resource: Resource; key: ObjectKey } | undefined> {
-  if (!await target.resourceFor({ group, kind })) await target.confirmDiscovery(group);
-  const resource = await target.resourceFor({ group, kind });
-  if (!resource || resource.namespaced !== Boolean(namespace)) return undefined;
-  return { resource, key: toObjectKey({ name, namespace }) };
 }
 
 /**
@@ -241,25 +146,4 @@ export async function orphanEntries(
     }
   });
   return failures;
-}
-
-/**
- * Keeps an automatic rollback from deleting two types of objects. One is an object that existed before the failed
- * rollout, which only adopted it or took it over. The other is any Secret, because retained data may need its generated
- * values, such as a database password.
- */
-async function checkRollbackHold(
-  { target, signal }: Uses<"target" | "signal">,
-  remediation: ReleaseStatus["remediation"],
-  { resource, key }: { resource: Resource; key: ObjectKey },
-): Promise<Denial | undefined> {
-  if (!remediation?.rollback) return undefined;
-  const live = await unlessForbidden(new ClusterReader(target, signal).get(resource, key.name, key.namespace));
-  if (!live) return undefined;
-  if (resource.group === "" && resource.kind === "Secret") {
-    return { kind: "hold", reason: "an automatic rollback deletes no Secrets" };
-  }
-  return Date.parse(live.metadata.creationTimestamp ?? "") >= Date.parse(remediation.startedAt)
-    ? undefined
-    : { kind: "hold", reason: "it existed before the failed rollout" };
 }

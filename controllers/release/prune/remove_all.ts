@@ -1,13 +1,15 @@
 /** Removes all objects of a Release that is deleted or retired. @module */
 import { goesToHub } from "../../../shared/api/mod.ts";
-import { entryId, formatObjectRef, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
+import { entryId, formatObjectRef, managedEntries, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { deletionPollDelay, requeueDelay } from "../common/requeue.ts";
+import { deletionPollDelay, requeueDelay } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
-import { loadLastManifests } from "../../common/mod.ts";
+import { loadLastManifests } from "../../../shared/hub/mod.ts";
 import { handOver } from "./handover.ts";
-import { type RemoveContext, removeEntries } from "./remove.ts";
+import type { RemoveContext } from "../../../shared/release/changes/removal.ts";
+import { removeEntries } from "./remove.ts";
 import { findPendingPeers } from "./successor.ts";
+import { findByOwnerLabel, type Recovery } from "../../../shared/release/changes/untracked.ts";
 
 export type RemoveAllContext = RemoveContext & Uses<"now" | "wallTime" | "events" | "pruneCache">;
 
@@ -82,4 +84,20 @@ export async function removeAll(
   if (pruneCache.deletionPolls === 5) events.event(release, "Warning", "DeletionWaits", formatList(pending));
   const polls = pruneCache.deletionPolls;
   return { pending, requeueAfter: removal.failed ? requeueDelay(polls, 300_000) : deletionPollDelay(polls) };
+}
+
+export async function loadOrRecoverEntries(
+  ctx: Uses<"release" | "status" | "target" | "signal" | "events" | "inventory">,
+): Promise<ManagedEntry[]> {
+  const { release, target, signal, events, status } = ctx;
+  const inventory = ctx.inventory();
+  if (inventory || status.renderRef === undefined) return managedEntries(inventory);
+  const found = await findByOwnerLabel(release, target, signal, false);
+  events.event(release, "Warning", "InventoryLost", describeRecovery(found));
+  return found.entries;
+}
+
+export function describeRecovery({ entries, listErrors }: Recovery): string {
+  return `The inventory was missing: ${formatCount(entries.length, "object")} found by their owner label` +
+    (listErrors.length > 0 ? `; these kinds could not be listed: ${formatList(listErrors)}` : "");
 }

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
 import type { ManagedEntry } from "../../../shared/status/inventory/mod.ts";
-import { MAX_DELETIONS, type RemoveContext, removeEntries } from "./remove.ts";
+import { MAX_DELETIONS, removeEntries } from "./remove.ts";
+import type { RemoveContext } from "../../../shared/release/changes/removal.ts";
 
 const entry = (name: string, wave = 0): ManagedEntry => ({
   group: "",

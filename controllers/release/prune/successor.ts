@@ -4,23 +4,15 @@ import { activePin } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
-import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
-import { conditionStatus } from "../common/queries.ts";
+import { conditionStatus } from "../../../shared/release/common/queries.ts";
 import type { Uses } from "../context.ts";
-import type { Peer } from "../peers/peers.ts";
-import { createManifestFinder, loadStoredObjects } from "../../common/mod.ts";
+import type { Peer } from "../../../shared/release/peers/peers.ts";
+import { isSameHelmRelease } from "../../../shared/release/changes/handover.ts";
 
 /** How long an uninstall waits for a peer that might take over its objects but has not rendered its source. */
 const HANDOVER_TIMEOUT_MS = 120_000;
-
-/** Whether the two Releases explicitly name the same Helm release. */
-export function isSameHelmRelease(a: Release, b: Release): boolean {
-  const identity = ({ metadata, spec: { render } }: Release) =>
-    `${render.targetNamespace || "default"}/${render.helm?.releaseName ?? metadata.name}`;
-  return [a, b].some(({ spec }) => spec.render.helm?.releaseName || spec.source.chart) && identity(a) === identity(b);
-}
 
 /**
  * Waits until the possible successors have rendered their sources, so that {@link findClaims} knows their objects.
@@ -59,21 +51,6 @@ export function waitForSuccessors(
 
 function isUnrendered({ release: { status }, entries }: Peer): boolean {
   return status?.renderRef === undefined && !status?.next && entries().length === 0;
-}
-
-/** Returns the key of the Release that has each object in its current or next Render, by entry ID. */
-export async function findClaims(
-  { release, peers, client }: Uses<"release" | "peers" | "client">,
-  objects: readonly EntryKey[],
-): Promise<Map<string, string>> {
-  const claims = new Map<string, string>();
-  const ids = new Set(objects.map(entryId));
-  for (const { release: other, entries } of peers.list(release)) {
-    const next = other.status?.next && await loadStoredObjects(other.status.next.renderRef, other, client);
-    const claimed = [...entries(), ...(next ? objects.filter(createManifestFinder(next, other)) : [])];
-    for (const id of claimed.map(entryId)) if (ids.has(id)) claims.set(id, keyOf(other));
-  }
-  return claims;
 }
 
 /**

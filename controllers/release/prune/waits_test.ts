@@ -7,8 +7,8 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { FINALIZER, type Release } from "../../../shared/api/mod.ts";
 import { runs } from "../../../tests/support/base/long.ts";
-import { findBlockingReleases, findTerminatingHigherWaves } from "../gates/cluster_wave.ts";
-import { type PeerClaims, planHandover } from "./plan_handover.ts";
+import { findBlockingReleases, findTerminatingHigherWaves } from "../../../shared/release/gates/cluster_wave.ts";
+import { type PeerClaims, planHandover } from "../../../shared/release/changes/handover.ts";
 
 interface ReleaseModel {
   name: string;

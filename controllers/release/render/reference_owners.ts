@@ -5,7 +5,7 @@ import { cacheClock, type Clock, limitEntries } from "../../../shared/base/runti
 import { getOwner, OWNER_ANNOTATION, OWNER_LABEL } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
 import { listHubReferences } from "../../../shared/render/inputs/mod.ts";
-import type { Child } from "../../common/parent/mod.ts";
+import type { Child } from "../../../shared/hub/parent/mod.ts";
 
 /** The owner of an object rarely changes, and one commit makes all Releases look it up. */
 const CACHE_MS = 30_000;

@@ -1,18 +1,12 @@
 /** What the Release controller needs to render the revision that a Release of a ReleaseSet waits for. @module */
 import { LRUCache } from "lru-cache";
 import { type Release, RELEASE_SET, type ReleaseSet } from "../../../shared/api/mod.ts";
-import type { SetPreview } from "../../../shared/api/preview/mod.ts";
 import type { Informer, KubeClient } from "../../../shared/kube/client/mod.ts";
-import { setLabel } from "../../common/mod.ts";
-import { loadRevision, type SetRevision } from "../../common/release_set/mod.ts";
-import { PreviewQueue } from "./preview_queue.ts";
-import { type Rendered, Renderer } from "./renderer.ts";
-
-export interface RenderedPreview extends Pick<SetPreview, "settings" | "warning"> {
-  /** The Release as its set would write it. */
-  release: Release;
-  rendered: Rendered;
-}
+import { setLabel } from "../../../shared/hub/mod.ts";
+import { loadRevision, type SetRevision } from "../../../shared/releaseset/resolve/mod.ts";
+import { PreviewQueue } from "../../../shared/release/render/preview_queue.ts";
+import { Renderer } from "../../../shared/release/render/renderer.ts";
+import type { RenderedPreview } from "../../../shared/release/preview/install_renderer.ts";
 
 type RendererDeps = ConstructorParameters<typeof Renderer>[0];
 type QueueDeps = ConstructorParameters<typeof PreviewQueue>[0];

@@ -11,9 +11,9 @@ import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { omitBuiltInRule } from "../../../shared/cluster/health/mod.ts";
 import { entryId, type EntryKey, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
-import { isHealthyOrSuspended } from "../common/queries.ts";
+import { isHealthyOrSuspended } from "../../../shared/release/common/queries.ts";
 import type { RolloutReason } from "../common/reasons.ts";
-import { POLL_MS } from "../common/requeue.ts";
+import { POLL_MS } from "../../../shared/release/common/requeue.ts";
 
 export type Wave = NonNullable<ReleaseStatus["waves"]>[number];
 

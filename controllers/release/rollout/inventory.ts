@@ -2,13 +2,13 @@
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { entryId, entryKey, membershipWriter } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../context.ts";
-import type { ApplyItem } from "../desired/items.ts";
+import type { ApplyItem } from "../../../shared/release/desired/items.ts";
 import { dropEntries, handOver, type HandoverContext } from "../prune/handover.ts";
 import type { StaleObjects } from "../prune/prune.ts";
-import { loadOrRecoverEntries } from "../prune/recover.ts";
-import { createManifestFinder } from "../../common/mod.ts";
+import { loadOrRecoverEntries } from "../prune/remove_all.ts";
+import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import { planInventory } from "./plan.ts";
-import { findUnchangedManifests } from "./unchanged_manifests.ts";
+import { findUnchangedManifests } from "../../../shared/release/changes/unchanged_manifests.ts";
 
 /** Records the Render's objects and the stale ones, and hands over stale objects that another Release claims. */
 export async function writeInventory(

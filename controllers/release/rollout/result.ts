@@ -1,12 +1,12 @@
 /** Combines apply results and health into the result of a rollout. @module */
 import { durationMs, type InventoryEntry, type ReleaseInventory, type ReleaseStatus } from "../../../shared/api/mod.ts";
 import { entryId, type EntryKey, entryKey } from "../../../shared/status/inventory/mod.ts";
-import { hasSucceeded, rolloutStatus } from "../common/queries.ts";
+import { hasSucceeded, rolloutStatus } from "../../../shared/release/common/queries.ts";
 import { type AppliedReason, appliedStatus } from "../../../shared/api/state/mod.ts";
-import { earliestRequeue } from "../common/requeue.ts";
+import { earliestRequeue } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
 import { getHooksEndTime } from "../hooks/rollout.ts";
-import { isConfirmed } from "../prune/limit.ts";
+import { isConfirmed } from "../../../shared/release/changes/limit.ts";
 import {
   addHealthStates,
   computeWaves,

@@ -1,7 +1,7 @@
 /** Selects the recorded health that a rollout may act on. @module */
 import type { InventoryEntry } from "../../../shared/api/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
-import { hasSucceeded, isHealthyOrSuspended } from "../common/queries.ts";
+import { hasSucceeded, isHealthyOrSuspended } from "../../../shared/release/common/queries.ts";
 import type { Uses } from "../context.ts";
 
 /**

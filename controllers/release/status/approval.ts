@@ -2,7 +2,7 @@
 import { findNewApproval, getRestoreState, isRenderName, type ReleaseStatus } from "../../../shared/api/mod.ts";
 import { haveSameImages, haveSameRevisions, reasonHas } from "../../../shared/api/state/mod.ts";
 import type { Uses } from "../context.ts";
-import { type FoundSource, getRevisions, isNamedBy } from "../render/source.ts";
+import { type FoundSource, getRevisions, isNamedBy } from "../../../shared/release/render/source.ts";
 import type { StatusBuilder } from "./builder.ts";
 import type { Outcome } from "./outcome.ts";
 

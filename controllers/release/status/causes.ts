@@ -13,10 +13,12 @@ import {
   hasExpired,
   haveSameRevisions,
 } from "../../../shared/api/state/mod.ts";
-import { overridesDigest } from "../desired/overrides.ts";
-import { settingsDigest } from "../desired/plan_apply.ts";
-import { isRollbackTarget } from "../desired/rollback.ts";
-import type { DesiredState } from "../desired/select_render.ts";
+import {
+  type DesiredState,
+  isRollbackTarget,
+  overridesDigest,
+  settingsDigest,
+} from "../../../shared/release/desired/desired_state.ts";
 import type { StatusBuilder } from "./builder.ts";
 
 const SPEC: readonly Trigger[] = ["Creation", "ReleaseSet", "SpecChange"];

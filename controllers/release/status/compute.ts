@@ -13,8 +13,13 @@ import {
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import { entryId } from "../../../shared/status/inventory/mod.ts";
-import { conditionStatus, hasSucceeded, isActionRunning, rolloutStatus } from "../common/queries.ts";
-import { earliestRequeue, POLL_MS } from "../common/requeue.ts";
+import {
+  conditionStatus,
+  hasSucceeded,
+  isActionRunning,
+  rolloutStatus,
+} from "../../../shared/release/common/queries.ts";
+import { earliestRequeue, POLL_MS } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
 import { getHooksEndTime } from "../hooks/rollout.ts";
 import { type ActionProgress, blockedActionProgress } from "../lifecycle/progress.ts";

@@ -14,12 +14,11 @@ import {
 } from "../../../shared/api/mod.ts";
 import { activePin, haveSameRevisions, readFreeze, reasonHas } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
-import { Blocked } from "../common/blocked.ts";
-import { isFrozen } from "../common/freeze.ts";
-import { isSyncRequested, rolloutStatus } from "../common/queries.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { isFrozen, isSyncRequested, rolloutStatus } from "../../../shared/release/common/queries.ts";
 import type { Uses } from "../context.ts";
 import { findPinnedRender } from "../desired/pin.ts";
-import { type FoundSource, getRevisions, isNamedBy } from "../render/source.ts";
+import { type FoundSource, getRevisions, isNamedBy } from "../../../shared/release/render/source.ts";
 import type { StatusBuilder } from "./builder.ts";
 import type { Outcome } from "./outcome.ts";
 

@@ -16,10 +16,15 @@ import {
   type Remediation,
 } from "../../../shared/api/mod.ts";
 import { backoffDelay, rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { isActionRunning, isHealthUnreachable, isSyncRequested, rolloutStatus } from "../common/queries.ts";
+import {
+  isActionRunning,
+  isHealthUnreachable,
+  isSyncRequested,
+  rolloutStatus,
+} from "../../../shared/release/common/queries.ts";
 import { activePin, isRollbackReason, reasonHas } from "../../../shared/api/state/mod.ts";
-import { POLL_MS } from "../common/requeue.ts";
-import { overridesDigest } from "../desired/overrides.ts";
+import { POLL_MS } from "../../../shared/release/common/requeue.ts";
+import { overridesDigest } from "../../../shared/release/desired/desired_state.ts";
 import { inputsDigest, rolloutSettingsDigest } from "../desired/rollback.ts";
 import type { RolloutVerdict } from "../rollout/evaluate.ts";
 import type { StatusBuilder } from "./builder.ts";

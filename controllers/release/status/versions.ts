@@ -16,10 +16,10 @@ import { parseChart } from "../../../shared/api/state/mod.ts";
 import { stringifyJson } from "../../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../../shared/kube/client/mod.ts";
 import { redactImages, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
 import type { Uses } from "../context.ts";
-import { applyOverrides, overridesDigest } from "../desired/overrides.ts";
-import type { Rendered } from "../render/renderer.ts";
+import { applyOverrides, overridesDigest } from "../../../shared/release/desired/desired_state.ts";
+import type { Rendered } from "../../../shared/release/render/renderer.ts";
 import type { StatusBuilder } from "./builder.ts";
 import type { Outcome } from "./outcome.ts";
 

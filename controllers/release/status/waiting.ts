@@ -15,10 +15,10 @@ import {
 } from "../../../shared/api/state/mod.ts";
 import { sleep } from "../../../shared/base/runtime/mod.ts";
 import { findCondition, setCondition } from "../../../shared/kube/controller/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
 import { StatusWriter } from "../common/status_writer.ts";
 import type { ReconcileContext, ReconcilerDeps } from "../context.ts";
-import { currentArtifact } from "../desired/candidates.ts";
+import { currentArtifact } from "../../../shared/release/render/source.ts";
 
 const DELAY_MS = 5_000;
 

@@ -3,11 +3,11 @@ import { activeRender } from "../../../shared/api/mod.ts";
 import { isTracing, recordSpan } from "../../../shared/base/tracing/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
-import { describeChange } from "../../../shared/rollout/mod.ts";
-import { Blocked } from "../common/blocked.ts";
+import { describeChange } from "../../../shared/release/diff/mod.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
 import type { ReconcileContext } from "../context.ts";
-import { currentArtifact } from "../desired/candidates.ts";
-import type { DesiredState } from "../desired/select_render.ts";
+import { currentArtifact } from "../../../shared/release/render/source.ts";
+import type { DesiredState } from "../../../shared/release/desired/desired_state.ts";
 import type { Selection } from "../desired/selection.ts";
 import { listSteps, type Step } from "./steps.ts";
 

@@ -3,7 +3,7 @@ import type { HistoryEntry } from "../../../shared/api/history/mod.ts";
 import { durationMs, type Release, type ReleaseInventory } from "../../../shared/api/mod.ts";
 import type { FinishedSpan } from "../../../shared/base/tracing/mod.ts";
 import { runsToCompletion } from "../../../shared/render/pipeline/mod.ts";
-import { describeChange, getRolloutKey } from "../../../shared/rollout/mod.ts";
+import { describeChange, getRolloutKey } from "../../../shared/release/diff/mod.ts";
 import { recordedHooks } from "../../../shared/status/inventory/mod.ts";
 import { finishTime } from "../hooks/state.ts";
 

@@ -1,7 +1,7 @@
 /** Enqueues the Releases that wait for each other through `spec.dependsOn`. @module */
 import type { Release } from "../../../shared/api/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
-import { dependencyKeys, releasesDependingOn } from "../common/indexes.ts";
+import { dependencyKeys, releasesDependingOn } from "../../../shared/release/common/indexes.ts";
 import { readinessChanged } from "./predicates.ts";
 
 /** Never enqueues the Release that changed. Returns a function that removes the handler. */

@@ -4,7 +4,7 @@ import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import type { Enqueue } from "../../../shared/kube/controller/mod.ts";
 import type { ArtifactRef, ArtifactStore } from "../../../shared/render/artifact/mod.ts";
-import { digestSourcePath } from "../render/source.ts";
+import { digestSourcePath } from "../../../shared/release/render/source.ts";
 
 /** Up to this many Releases are reconciled so quickly that their order does not matter. */
 const FEW_RELEASES = 32;

@@ -2,8 +2,8 @@
 import { GROUP, type Release } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
-import { releasesInLaterWaves, releasesOfTenant } from "../common/indexes.ts";
-import { relatedReleases } from "../peers/foreign_releases.ts";
+import { releasesInLaterWaves, releasesOfTenant } from "../../../shared/release/common/indexes.ts";
+import { relatedReleases } from "../../../shared/release/peers/foreign_releases.ts";
 import { enqueueOnDependencyChange } from "./dependents.ts";
 import { appliedOrHealthyChanged, applyChanged, restoreChanged } from "./predicates.ts";
 import type { Trigger } from "./types.ts";

@@ -10,8 +10,8 @@ import {
 import type { CheckStatus, Cluster } from "../../../shared/api/mod.ts";
 import { ExpressionError, hasExpression } from "../../../shared/api/releaseset/mod.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
-import { readClusterFacts } from "../../common/release_set/mod.ts";
-import type { CheckRequest } from "../plan/mod.ts";
+import { readClusterFacts } from "../../../shared/releaseset/resolve/mod.ts";
+import type { CheckRequest } from "../../../shared/releaseset/steps/mod.ts";
 import { HttpProbe } from "./http_probe.ts";
 import { Poller, type PollerOptions } from "./poller.ts";
 import { CheckError, formatValue, type Outcome, type Probe, type ProbeSettings } from "./probe.ts";

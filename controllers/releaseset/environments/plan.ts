@@ -4,10 +4,10 @@
  * @module
  */
 import { formatCount, formatNames } from "../../../shared/base/format/mod.ts";
-import type { PullRequestSelection } from "../../common/release_set/mod.ts";
+import type { PullRequestSelection } from "../../../shared/releaseset/resolve/mod.ts";
 import type { Fleet } from "../fleet.ts";
-import { releaseName } from "../names.ts";
-import type { ObservedMember } from "../observe/members.ts";
+import { releaseName } from "../../../shared/releaseset/names.ts";
+import type { ObservedMember } from "../../../shared/releaseset/members/members.ts";
 import {
   checkUpdate,
   ClusterRecords,
@@ -22,7 +22,11 @@ import {
   type StepContext,
   StepRecord,
   type Verdict,
-} from "../plan/mod.ts";
+} from "../../../shared/releaseset/steps/mod.ts";
+import type { Release, ReleaseSet } from "../../../shared/api/mod.ts";
+import { activePin, readFreeze } from "../../../shared/api/state/mod.ts";
+import { type ItemRemovalPlan, summarizeWaits, type Wait } from "../removal/removed_items.ts";
+import type { FindCluster } from "../../../shared/releaseset/removal/environments.ts";
 
 export function planEnvironments(stored: PlanInput, fleet: Fleet, selection: PullRequestSelection | undefined): Plan {
   const progress = structuredClone(stored.progress);
@@ -123,4 +127,27 @@ function classify({ excluded, current, health, live, restore, awaitsSync, unreac
   if (!current) return "Progressing";
   if (restore === "RestoreBlocked") return restore;
   return health === "Failed" ? "Failed" : awaitsSync ? "WaitingForSync" : "Progressing";
+}
+
+/** Selects the ended Releases that no hold applies to. Each is decided by itself. */
+export function planEndedRemoval(
+  { spec }: ReleaseSet,
+  ended: readonly Release[],
+  { findCluster, now, isWindowOpen }: { findCluster: FindCluster; now: number; isWindowOpen: boolean },
+): { releases: Release[]; pending: ItemRemovalPlan["pending"] } {
+  const releases: Release[] = [];
+  const waits: Wait[] = [];
+  for (const release of ended.filter(({ metadata }) => !metadata.deletionTimestamp)) {
+    const cluster = findCluster(release);
+    const wait = (reason: Wait["reason"], cause: string): void =>
+      void waits.push({ reason, message: `The deletion of ${release.metadata.name} waits ${cause}` });
+    if (release.spec.suspend || activePin(release, now)) {
+      wait("ReleaseHeld", "because it is suspended or pinned: resume or unpin it");
+    } else if (spec.suspend) wait("DeletionPaused", "while the set is suspended");
+    else if (!isWindowOpen) wait("DeletionPaused", "for a window in spec.strategy.windows");
+    else if (cluster && (cluster.spec.suspend || readFreeze(cluster, now))) {
+      wait("DeletionPaused", `while Cluster ${cluster.metadata.name} is frozen or suspended`);
+    } else releases.push(release);
+  }
+  return { releases, pending: summarizeWaits(waits) };
 }

@@ -1,6 +1,6 @@
 /** Combines the Releases of one cluster, which a rollout updates and evaluates together. @module */
-import type { ClusterState } from "../plan/mod.ts";
-import type { ObservedMember } from "./members.ts";
+import type { ClusterState } from "../../../shared/releaseset/steps/mod.ts";
+import type { ObservedMember } from "../../../shared/releaseset/members/members.ts";
 
 /** A cluster of the set, with its Releases. */
 export interface ObservedCluster extends ClusterState {

@@ -5,7 +5,7 @@
  */
 import type { Cluster } from "../../../shared/api/mod.ts";
 import { canonicalJson, equalJson, isObject } from "../../../shared/base/json/mod.ts";
-import type { SetRevision } from "../../common/release_set/mod.ts";
+import type { SetRevision } from "../../../shared/releaseset/resolve/mod.ts";
 
 /** Returns those of the `joined` Clusters for which `newest` has an edit that some other Cluster does not get. */
 export function findUnfitClusters(

@@ -8,8 +8,8 @@ import { listSteps } from "../../../shared/api/state/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition, setCondition } from "../../../shared/kube/controller/mod.ts";
 import type { HeartbeatMonitor } from "../../../shared/status/heartbeat/mod.ts";
-import type { ObservedMember } from "./members.ts";
-import type { Plan } from "../plan/mod.ts";
+import type { ObservedMember } from "../../../shared/releaseset/members/members.ts";
+import type { Plan } from "../../../shared/releaseset/steps/mod.ts";
 import type { ObservedCluster } from "./cluster_state.ts";
 
 /** The condition that records an outage of the health loop, until the rollout has finished. */

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import type { Release, ReleaseSetStatus } from "../../../shared/api/mod.ts";
 import type { HeartbeatMonitor } from "../../../shared/status/heartbeat/mod.ts";
-import type { ObservedMember } from "./members.ts";
+import type { ObservedMember } from "../../../shared/releaseset/members/members.ts";
 import { recordOutage } from "./observed_health.ts";
-import type { Plan } from "../plan/mod.ts";
+import type { Plan } from "../../../shared/releaseset/steps/mod.ts";
 
 Deno.test("the outage of a shard restarts the soak time only if the shard has an updated Release", () => {
   const [observed, unobserved] = [{}, {}] as Release[];

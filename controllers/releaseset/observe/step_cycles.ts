@@ -7,8 +7,8 @@
 import { type Release, type ReleaseSet, tenantKey } from "../../../shared/api/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
-import { SetOrder, type SetOrderDeps } from "../../common/set_order/mod.ts";
-import { owningSetKey, setLabel } from "../names.ts";
+import { SetOrder, type SetOrderDeps } from "../../../shared/releaseset/order/mod.ts";
+import { owningSetKey, setLabel } from "../../../shared/releaseset/names.ts";
 
 const BY_TENANT = "step-cycles-by-tenant";
 const WAITING = "step-cycles-waiting-by-set";

@@ -7,9 +7,9 @@ import type { GitRepository, ReleaseSet } from "../../../shared/api/mod.ts";
 import type { Informer } from "../../../shared/kube/client/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { ObservedCluster } from "../observe/cluster_state.ts";
-import type { ObservedMember } from "../observe/members.ts";
+import type { ObservedMember } from "../../../shared/releaseset/members/members.ts";
 import type { ItemRemovalPlan } from "./removed_items.ts";
-import { checkSuccessor } from "./successors.ts";
+import { checkSuccessor } from "../../../shared/releaseset/removal/successors.ts";
 
 /**
  * Lists the Releases that only a newer revision has. One is deleted only if the Releases of the step's revision take over

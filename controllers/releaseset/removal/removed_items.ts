@@ -18,11 +18,11 @@ import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
 import type { Informer } from "../../../shared/kube/client/mod.ts";
 import { formatNames } from "../../../shared/base/format/mod.ts";
 import type { ObservedCluster } from "../observe/cluster_state.ts";
-import { readReachability } from "../observe/member_state.ts";
-import { releaseName } from "../names.ts";
-import type { Plan } from "../plan/mod.ts";
-import type { Removal } from "./removal.ts";
-import { checkSuccessor } from "./successors.ts";
+import { readReachability } from "../../../shared/releaseset/members/member_state.ts";
+import { releaseName } from "../../../shared/releaseset/names.ts";
+import type { Plan } from "../../../shared/releaseset/steps/mod.ts";
+import type { Removal } from "../../../shared/releaseset/removal/removal.ts";
+import { checkSuccessor } from "../../../shared/releaseset/removal/successors.ts";
 
 /** Replaces the digest in the annotation of a marked Release. If the item returns, the set's update removes the mark. */
 export const REMOVED = "removed";

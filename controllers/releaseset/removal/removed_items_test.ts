@@ -9,8 +9,8 @@ import {
 } from "../../../shared/api/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { ReleaseSetFixture } from "../../../tests/support/release/release_set_fixture.ts";
-import { ResolvedReleaseSet } from "../../common/release_set/mod.ts";
-import { checkUninstalls } from "./uninstalls.ts";
+import { ResolvedReleaseSet } from "../../../shared/releaseset/resolve/mod.ts";
+import { checkUninstalls } from "../../../shared/releaseset/removal/uninstalls.ts";
 
 const NS = "default";
 const APPROVAL = { steps: [{ upTo: 1 }, { approval: "Required" }] };

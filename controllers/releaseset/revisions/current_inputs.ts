@@ -1,6 +1,6 @@
 /** Reads what a set would build its Releases from now: its items, ConfigMaps, Clusters and source revisions. @module */
 import { type Cluster, type ReleaseSet, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
-import type { Child } from "../../common/parent/mod.ts";
+import type { Child } from "../../../shared/hub/parent/mod.ts";
 import {
   type DesiredRelease,
   type HubView,
@@ -12,7 +12,7 @@ import {
   resolveSet,
   SetRevision,
   viewHub,
-} from "../../common/release_set/mod.ts";
+} from "../../../shared/releaseset/resolve/mod.ts";
 import type { SetDeps } from "../deps.ts";
 import { describeChild } from "../sources/parent.ts";
 import { resolveSources } from "../sources/resolve_sources.ts";

@@ -2,9 +2,14 @@
 import { durationMs, type ReleaseSet, type StepStatus } from "../../../shared/api/mod.ts";
 import { usesExpressions } from "../../../shared/api/releaseset/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { sha256 } from "../../common/mod.ts";
-import { type DesiredRelease, findPin, pinMovingSources, type SourcePins } from "../../common/release_set/mod.ts";
-import { memberKey } from "../names.ts";
+import { sha256 } from "../../../shared/hub/mod.ts";
+import {
+  type DesiredRelease,
+  findPin,
+  pinMovingSources,
+  type SourcePins,
+} from "../../../shared/releaseset/resolve/mod.ts";
+import { memberKey } from "../../../shared/releaseset/names.ts";
 import type { CurrentInputs } from "./current_inputs.ts";
 
 /**

@@ -11,10 +11,10 @@ import { selectsCluster } from "../../../shared/api/releaseset/mod.ts";
 import { findRecord } from "../../../shared/api/state/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { sha256 } from "../../common/mod.ts";
-import type { PinnedRelease, SetRevision } from "../../common/release_set/mod.ts";
+import { sha256 } from "../../../shared/hub/mod.ts";
+import type { PinnedRelease, SetRevision } from "../../../shared/releaseset/resolve/mod.ts";
 import type { SetDeps } from "../deps.ts";
-import { FINAL_STEP, type Progress, resolveCount, type StepSpec } from "../plan/mod.ts";
+import { FINAL_STEP, type Progress, resolveCount, type StepSpec } from "../../../shared/releaseset/steps/mod.ts";
 import { isImage } from "../sources/images.ts";
 
 type Sources = NonNullable<ReleaseSetStatus["sources"]>;

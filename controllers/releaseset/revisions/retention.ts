@@ -1,6 +1,6 @@
 /** Limits the revisions and the history in a set's status. @module */
 import type { ReleaseSetSpec } from "../../../shared/api/mod.ts";
-import type { Progress } from "../plan/mod.ts";
+import type { Progress } from "../../../shared/releaseset/steps/mod.ts";
 
 /** How many of the newest revisions, and of the last ones that were deployed, stay available for a pin. */
 const NEWEST = 3;

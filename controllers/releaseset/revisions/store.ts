@@ -3,9 +3,9 @@ import type { Cluster, ReleaseSet } from "../../../shared/api/mod.ts";
 import { listSteps } from "../../../shared/api/state/mod.ts";
 import { cloneJson } from "../../../shared/base/json/mod.ts";
 import { deleteRender } from "../../../shared/render/pipeline/mod.ts";
-import { loadRevision, type SetRevision } from "../../common/release_set/mod.ts";
+import { loadRevision, type SetRevision } from "../../../shared/releaseset/resolve/mod.ts";
 import type { SetDeps } from "../deps.ts";
-import { numberRevisions, type Progress } from "../plan/mod.ts";
+import { numberRevisions, type Progress } from "../../../shared/releaseset/steps/mod.ts";
 import type { CurrentInputs } from "./current_inputs.ts";
 import { continuesLegacyRollout, convertLegacySteps } from "./legacy.ts";
 import {

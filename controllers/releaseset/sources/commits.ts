@@ -28,13 +28,13 @@ import {
   type SourceProblem,
   valuesPinKey,
   waitForFetch,
-} from "../../common/release_set/mod.ts";
+} from "../../../shared/releaseset/resolve/mod.ts";
 import { listSnapshots } from "../indexes.ts";
-import { SNAPSHOT_OWNER, truncateName } from "../names.ts";
+import { SNAPSHOT_OWNER, truncateName } from "../../../shared/releaseset/names.ts";
 import { applySetObject } from "../members.ts";
 import { listMovedRemotes, readsMovedRemote } from "./moved_remotes.ts";
 import type { PinDeps } from "./types.ts";
-import { sha256, sortByKey } from "../../common/mod.ts";
+import { sha256, sortByKey } from "../../../shared/hub/mod.ts";
 
 /**
  * Annotation of a snapshot: the commit of the followed GitRepository when the annotation was first written. Version

@@ -2,7 +2,7 @@
 import { GIT_REPOSITORIES, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { inParallel } from "../../../shared/base/runtime/mod.ts";
-import type { SourcePins } from "../../common/release_set/mod.ts";
+import type { SourcePins } from "../../../shared/releaseset/resolve/mod.ts";
 import { listMembers, listRepositoryReleases, listSnapshots } from "../indexes.ts";
 import { deleteIfUnchanged } from "../members.ts";
 import type { PinDeps } from "./types.ts";

@@ -31,14 +31,14 @@ import {
   type SourcePins,
   type SourceProblem,
   waitForFetch,
-} from "../../common/release_set/mod.ts";
+} from "../../../shared/releaseset/resolve/mod.ts";
 import {
   digestDependencies,
   findDependencies,
   getSourceArtifact,
   getSourceObject,
   sourceKey,
-} from "../../common/source_use/mod.ts";
+} from "../../../shared/hub/source_use/mod.ts";
 import type { PinDeps } from "./types.ts";
 
 interface DependencyPins extends Pick<ResolvedSources, "pins" | "waiting"> {

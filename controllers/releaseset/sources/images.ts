@@ -12,7 +12,7 @@ import {
   requestedImage,
 } from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
-import { sortByKey } from "../../common/mod.ts";
+import { sortByKey } from "../../../shared/hub/mod.ts";
 import {
   findUsableSource,
   imagePinKey,
@@ -20,7 +20,7 @@ import {
   type SourcePin,
   type SourceProblem,
   waitForFetch,
-} from "../../common/release_set/mod.ts";
+} from "../../../shared/releaseset/resolve/mod.ts";
 import type { PinDeps } from "./types.ts";
 
 type Source = NonNullable<ReleaseSetStatus["sources"]>[number];

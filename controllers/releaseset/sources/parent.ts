@@ -6,9 +6,9 @@
 import { listSourceUses, type Release, type ReleaseSet } from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
-import type { Child } from "../../common/parent/mod.ts";
-import { type DesiredRelease, getHeadIn } from "../../common/release_set/mod.ts";
-import { getSourceArtifact, type SourceDeps, sourceKey } from "../../common/source_use/mod.ts";
+import type { Child } from "../../../shared/hub/parent/mod.ts";
+import { type DesiredRelease, getHeadIn } from "../../../shared/releaseset/resolve/mod.ts";
+import { getSourceArtifact, type SourceDeps, sourceKey } from "../../../shared/hub/source_use/mod.ts";
 
 /** Returns the set with the current revisions of its sources, or undefined if no Release manages it. */
 export function describeChild(

@@ -14,11 +14,11 @@ import {
 } from "../../../shared/api/mod.ts";
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import { inParallel } from "../../../shared/base/runtime/mod.ts";
-import { findPin, pinContent, pinKey, withholdsReferences } from "../../common/release_set/mod.ts";
-import { getSourceObject } from "../../common/source_use/mod.ts";
+import { findPin, pinContent, pinKey, withholdsReferences } from "../../../shared/releaseset/resolve/mod.ts";
+import { getSourceObject } from "../../../shared/hub/source_use/mod.ts";
 import { listHubReferences } from "../../../shared/render/inputs/mod.ts";
 import { amendRelease } from "../members.ts";
-import type { ObservedMember } from "../observe/members.ts";
+import type { ObservedMember } from "../../../shared/releaseset/members/members.ts";
 import { REMOVED } from "../removal/removed_items.ts";
 import { listValuesContents, resolveCommits } from "./commits.ts";
 import { pinDependencies } from "./dependencies.ts";

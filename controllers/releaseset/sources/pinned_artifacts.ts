@@ -5,8 +5,8 @@
  */
 import type { PinnedArtifact } from "../../../shared/api/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
-import { sortByKey } from "../../common/mod.ts";
-import type { SourcePins } from "../../common/release_set/mod.ts";
+import { sortByKey } from "../../../shared/hub/mod.ts";
+import type { SourcePins } from "../../../shared/releaseset/resolve/mod.ts";
 
 /** Lists the requested artifacts and those of the pins once each, in a stable order. */
 export function listPinnedArtifacts(

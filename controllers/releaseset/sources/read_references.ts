@@ -8,8 +8,8 @@ import { NAMESPACES, type ReleaseSet, SYNC_REQUESTED_AT } from "../../../shared/
 import type { ReleaseContent } from "../../../shared/api/releaseset/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { ignoreNotFound } from "../../../shared/kube/client/mod.ts";
-import { type Child, findParentWait, type ParentWait } from "../../common/parent/mod.ts";
-import { getSourceArtifact, sourceKey } from "../../common/source_use/mod.ts";
+import { type Child, findParentWait, type ParentWait } from "../../../shared/hub/parent/mod.ts";
+import { getSourceArtifact, sourceKey } from "../../../shared/hub/source_use/mod.ts";
 import { type DataReference, listHubReferences } from "../../../shared/render/inputs/mod.ts";
 import { listReads } from "./parent.ts";
 import { type DataObjects, objectId } from "./referenced_objects.ts";

@@ -9,7 +9,7 @@ import {
   encodePinnedReferences,
   type PinnedReferences,
 } from "../../../shared/render/inputs/mod.ts";
-import { setLabel } from "../names.ts";
+import { setLabel } from "../../../shared/releaseset/names.ts";
 
 /** Label of these Renders, with the label value of their set. They have no owner, because Releases outlive their set. */
 const REFERENCES_OF = "convoy.kumodo.io/references-of";

@@ -9,7 +9,7 @@ import {
   type PinnedReferences,
   referenceId,
 } from "../../../shared/render/inputs/mod.ts";
-import { referencesPinKey, type SourcePin, type SourceProblem } from "../../common/release_set/mod.ts";
+import { referencesPinKey, type SourcePin, type SourceProblem } from "../../../shared/releaseset/resolve/mod.ts";
 import { type DataObject, type DataObjects, objectId } from "./referenced_objects.ts";
 import type { PinDeps } from "./types.ts";
 

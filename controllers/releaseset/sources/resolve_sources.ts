@@ -17,8 +17,8 @@ import {
   type ResolvedSources,
   setRevision,
   type SourcePins,
-} from "../../common/release_set/mod.ts";
-import { sortByKey } from "../../common/mod.ts";
+} from "../../../shared/releaseset/resolve/mod.ts";
+import { sortByKey } from "../../../shared/hub/mod.ts";
 import { listValuesContents, resolveCommits, verifiesTag } from "./commits.ts";
 import { pinDependencies } from "./dependencies.ts";
 import { resolveImages } from "./images.ts";

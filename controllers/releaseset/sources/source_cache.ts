@@ -1,6 +1,6 @@
 /** The state that pinning keeps for one set between reconciles. Losing it costs only extra requests. @module */
 import type { PinnedArtifact, ReleaseSet } from "../../../shared/api/mod.ts";
-import type { ResolvedReleaseSet, ResolvedRevision, SourcePins } from "../../common/release_set/mod.ts";
+import type { ResolvedReleaseSet, ResolvedRevision, SourcePins } from "../../../shared/releaseset/resolve/mod.ts";
 import { ReferenceStore } from "./reference_store.ts";
 import { type DataObjects, ReferencedObjects } from "./referenced_objects.ts";
 

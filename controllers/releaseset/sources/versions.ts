@@ -19,7 +19,7 @@ import {
   type SourcePin,
   type SourceProblem,
   waitForFetch,
-} from "../../common/release_set/mod.ts";
+} from "../../../shared/releaseset/resolve/mod.ts";
 import type { PinDeps } from "./types.ts";
 
 /** Resolves the registry sources among `contents`, which are keyed by `pinKey`. */

@@ -12,7 +12,7 @@ import {
 import type { Enqueue } from "../../../shared/kube/controller/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import type { Informer, KubeObject } from "../../../shared/kube/client/mod.ts";
-import { sortByKey } from "../../common/mod.ts";
+import { sortByKey } from "../../../shared/hub/mod.ts";
 import type { MayUseSource } from "./source_grants.ts";
 
 export type ArtifactRequest = Pick<RequestedArtifact, "name" | "reference">;

@@ -3,7 +3,7 @@ import { ORIGINAL_REPOSITORY_ANNOTATION } from "../../../shared/api/mod.ts";
 import { recordSpan } from "../../../shared/base/tracing/mod.ts";
 import type { Condition, KubeObject } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
-import { getTraceKey } from "../../../shared/rollout/mod.ts";
+import { getTraceKey } from "../../../shared/release/diff/mod.ts";
 
 interface Artifact {
   revision?: string | undefined;

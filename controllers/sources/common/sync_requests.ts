@@ -16,8 +16,8 @@ import {
 } from "../../../shared/api/mod.ts";
 import type { Enqueue } from "../../../shared/kube/controller/mod.ts";
 import type { Informer } from "../../../shared/kube/client/mod.ts";
-import { setLabel } from "../../common/mod.ts";
-import { listFetchesWithImages } from "../../common/source_use/mod.ts";
+import { setLabel } from "../../../shared/hub/mod.ts";
+import { listFetchesWithImages } from "../../../shared/hub/source_use/mod.ts";
 import { listReleaseArtifacts, type LocatedArtifact } from "./artifact_requests.ts";
 import type { MayUseSource } from "./source_grants.ts";
 

@@ -26,7 +26,7 @@ import {
 } from "../../../shared/render/pipeline/mod.ts";
 import type { Source } from "./chart_locations.ts";
 import type { DependencySession, Origin } from "./origin.ts";
-import { sortByKey } from "../../common/mod.ts";
+import { sortByKey } from "../../../shared/hub/mod.ts";
 
 interface DependencyDeps extends Omit<SourceDeps, "client"> {
   artifacts: Pick<ArtifactStore, "has">;

@@ -7,7 +7,7 @@ import {
   type MissingDependencyCache,
   RenderError,
 } from "../../../shared/render/pipeline/mod.ts";
-import { sortByKey } from "../../common/mod.ts";
+import { sortByKey } from "../../../shared/hub/mod.ts";
 import type { ChartLocation } from "./chart_locations.ts";
 import { toDependency } from "./dependency_cache.ts";
 

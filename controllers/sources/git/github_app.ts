@@ -7,7 +7,7 @@ import type { Secret } from "../../../shared/api/mod.ts";
 import { HostDeniedError, type HttpResponse, sendRequest } from "../../../shared/base/net/mod.ts";
 import { type Clock, limitEntries } from "../../../shared/base/runtime/mod.ts";
 import { orAbort } from "../../../shared/kube/client/mod.ts";
-import { sha256 } from "../../common/mod.ts";
+import { sha256 } from "../../../shared/hub/mod.ts";
 import { connectionFailure, getHostLimit, printable, SecretValues, SourceFailure } from "../common/mod.ts";
 
 /** GitHub's tokens last one hour. They are renewed early, so that none expires during a fetch. */

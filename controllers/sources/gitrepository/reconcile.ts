@@ -38,7 +38,7 @@ import {
   type PreviousFetch,
   type Secrets,
 } from "../git/mod.ts";
-import { sha256 } from "../../common/mod.ts";
+import { sha256 } from "../../../shared/hub/mod.ts";
 
 interface GitSourceDeps extends SourceDeps {
   artifacts: ArtifactStore;

@@ -2,8 +2,8 @@
 import { checkSourceGrant, type GitRepository, type GrantLister } from "../../../shared/api/mod.ts";
 import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { keyOf, type Resource } from "../../../shared/kube/client/mod.ts";
-import { sha256 } from "../../common/mod.ts";
-import type { EditedSources, SourceObject } from "../../common/plan/mod.ts";
+import { sha256 } from "../../../shared/hub/mod.ts";
+import type { EditedSources, SourceObject } from "../../common/mod.ts";
 
 /** The fields of a spec that do not affect which files are fetched. */
 const TIMING_FIELDS: readonly string[] = ["interval", "timeout", "suspend", "pullRequests"];

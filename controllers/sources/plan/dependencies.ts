@@ -9,8 +9,8 @@ import {
   parseGitUrl,
   RenderError,
 } from "../../../shared/render/pipeline/mod.ts";
-import type { EditedSources, SourceObject } from "../../common/plan/mod.ts";
-import { findDependencies } from "../../common/source_use/mod.ts";
+import type { EditedSources, SourceObject } from "../../common/mod.ts";
+import { findDependencies } from "../../../shared/hub/source_use/mod.ts";
 import { SourceFailure } from "../common/mod.ts";
 import { findOrigin, type NamespaceSources, toDependency } from "../dependencies/mod.ts";
 import { newAddressFailure } from "../git/mod.ts";

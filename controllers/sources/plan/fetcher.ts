@@ -10,7 +10,7 @@ import { canonicalJson } from "../../../shared/base/json/mod.ts";
 import { type Clock, Semaphore, sleep } from "../../../shared/base/runtime/mod.ts";
 import { ArtifactPendingError, type ArtifactRef } from "../../../shared/render/artifact/mod.ts";
 import { getDependencyKey, type MissingDependency } from "../../../shared/render/pipeline/mod.ts";
-import { sha256 } from "../../common/mod.ts";
+import { sha256 } from "../../../shared/hub/mod.ts";
 import {
   type ArtifactRequest,
   type FetchedArtifact,

@@ -5,7 +5,7 @@ import { equalJson } from "../../../shared/base/json/mod.ts";
 import { normalizeGitUrl } from "../../../shared/base/net/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
-import type { ChangedRepository } from "../../common/plan/mod.ts";
+import type { ChangedRepository } from "../../common/mod.ts";
 import { type FetchedArtifact, SourceFailure } from "../common/mod.ts";
 import { type FetchedChange, parseRevision } from "../git/mod.ts";
 import { getSourceId } from "./catalog.ts";

@@ -22,8 +22,8 @@ import type {
   PlanSide,
   ResolvedPlanSources,
   SourceObject,
-} from "../../common/plan/mod.ts";
-import { sourceKey } from "../../common/source_use/mod.ts";
+} from "../../common/mod.ts";
+import { sourceKey } from "../../../shared/hub/source_use/mod.ts";
 import { type ArtifactEntry, type ArtifactRequest, SourceFailure } from "../common/mod.ts";
 import { isRepository } from "./catalog.ts";
 import { type DependencyContext, fetchDependencies } from "./dependencies.ts";

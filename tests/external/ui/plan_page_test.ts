@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { API_VERSION, GIT_REPOSITORIES, type Plan, PLANS } from "../../../shared/api/mod.ts";
 import { type PlannedRelease, type PlanReport, readPlanResult } from "../../../shared/api/plan/mod.ts";
 import type { KubeClient, KubeObject } from "../../../shared/kube/client/mod.ts";
-import { putPlanReport } from "../../../shared/rollout/mod.ts";
+import { putPlanReport } from "../../../shared/release/diff/mod.ts";
 import { withServer } from "../../support/apiserver/server.ts";
 import { checkAccessibility, type Page, startBrowser } from "../../support/ui/browser.ts";
 import { addTenant } from "../../support/ui/fleet.ts";

@@ -1,7 +1,7 @@
 /** Tests `spec.remediation` on a virtual clock. */
 import assert from "node:assert/strict";
 import { evaluateRollout } from "../../../cli/wait/rollout.ts";
-import { readMemberState } from "../../../controllers/releaseset/observe/member_state.ts";
+import { readMemberState } from "../../../shared/releaseset/members/member_state.ts";
 import { API_VERSION, RELEASES } from "../../../shared/api/mod.ts";
 import type { KubeObject, Unstructured } from "../../../shared/kube/client/mod.ts";
 import { Simulation } from "../../harness/simulation.ts";

@@ -1,6 +1,5 @@
 /** The inspect role with inputs that are missing, unreadable or changing. The test decides what each read returns. */
 import assert from "node:assert/strict";
-import { previewRollout } from "../../../controllers/release/mod.ts";
 import { createInspectHandler } from "../../../observer/inspect/mod.ts";
 import type { LiveObject, LiveTree } from "../../../shared/api/live/mod.ts";
 import { type Release, RELEASES, RENDERS, SECRETS } from "../../../shared/api/mod.ts";
@@ -71,7 +70,7 @@ Deno.test("live objects with inputs that are missing, unreadable or changing", a
     };
     const informer = { whenSynced() {}, addIndex() {}, byIndex: () => [], get() {} };
     const context = { client: intercept(system.client, faults.hub), clock, informers: { for: () => informer } };
-    const handle = createInspectHandler({ ...context, targets: { get: () => target } } as never, previewRollout);
+    const handle = createInspectHandler({ ...context, targets: { get: () => target } } as never);
     const request = { namespace: NS, name: "shop", subresource, query: new URLSearchParams(query) };
     return (await handle({ ...request, signal: abort.signal })).body;
   }

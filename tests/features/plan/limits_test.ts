@@ -1,6 +1,6 @@
 /** What a plan leaves out because of permissions, Grants, unavailable clusters and its size. */
 import assert from "node:assert/strict";
-import { wirePlanRole } from "../../../cli/run/plan_role.ts";
+import { createPlanRole } from "../../../controllers/plan/mod.ts";
 import {
   API_VERSION,
   GRANTS,
@@ -13,7 +13,7 @@ import {
 } from "../../../shared/api/mod.ts";
 import { OWNER_ANNOTATION } from "../../../shared/cluster/target/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
-import { getPlanReport } from "../../../shared/rollout/mod.ts";
+import { getPlanReport } from "../../../shared/release/diff/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { configMap } from "../../harness/manifests.ts";
 import {
@@ -129,8 +129,8 @@ Deno.test("a plan states the limit that it exceeds, and checks the other cluster
     await system.addRelease(name, { cluster });
     await system.untilRolledOut(name);
   }
-  const plan = (limits: Parameters<typeof wirePlanRole>[1]): Promise<FinishedPlan> => {
-    const stop = startPlanRole(system, wirePlanRole(undefined, limits));
+  const plan = (limits: Parameters<typeof createPlanRole>[1]): Promise<FinishedPlan> => {
+    const stop = startPlanRole(system, createPlanRole(undefined, limits));
     return planChange(system, { ...app("a", "2"), ...app("b", "2") }).finally(stop);
   };
   const cases = [

@@ -1,6 +1,6 @@
 /** The queue, the expiry and the pull request loop of the plan role. The test decides when and how each fetch ends. */
 import assert from "node:assert/strict";
-import { wirePlanRole } from "../../../cli/run/plan_role.ts";
+import { createPlanRole } from "../../../controllers/plan/mod.ts";
 import {
   GIT_REPOSITORIES,
   type GitRepository,
@@ -9,7 +9,7 @@ import {
   PLANS,
   RENDERS,
 } from "../../../shared/api/mod.ts";
-import type { NotFetched } from "../../../controllers/common/plan/mod.ts";
+import type { NotFetched } from "../../../controllers/common/mod.ts";
 import { orAbort } from "../../../shared/kube/client/mod.ts";
 import { eventually } from "../../support/base/mod.ts";
 import { FakeClock } from "../../support/base/fake_clock.ts";
@@ -24,7 +24,7 @@ async function start() {
   const system = await startSystem({ clusters: [], flags: { role: ["apiserver"] } });
   await system.addRepository();
   const fetches: { plan: Plan; signal: AbortSignal; finish(result: NotFetched): void }[] = [];
-  const role = wirePlanRole(() => ({
+  const role = createPlanRole(() => ({
     open: (plan, signal) =>
       orAbort(new Promise<NotFetched>((finish) => fetches.push({ plan, signal, finish })), signal),
   }));

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { createPlan } from "../../../cli/plan/create_plan.ts";
 import { startLoops } from "../../../cli/run/loops.ts";
-import { wirePlanRole } from "../../../cli/run/plan_role.ts";
+import { createPlanRole } from "../../../controllers/plan/mod.ts";
 import type { RunOptions } from "../../../cli/run/run_options.ts";
 import { notifierRole } from "../../../controllers/notifier/mod.ts";
 import {
@@ -39,7 +39,7 @@ Deno.test("without the Plan kind, the notifier still runs and planning asks for 
   const options = { dataDir: `${system.dir}/manager`, systemNamespace: SYSTEM_NAMESPACE } as RunOptions;
   const ctx = { options, signal, clock: systemClock, logger: silentLogger, metrics: createMetrics({ process: false }) };
   const readiness = new Readiness(systemClock, silentLogger);
-  const loops = await startLoops([notifierRole, wirePlanRole()], ctx, () => transport, readiness);
+  const loops = await startLoops([notifierRole, createPlanRole()], ctx, () => transport, readiness);
   try {
     const { metadata } = await system.apply(NOTIFICATIONS, {
       apiVersion: API_VERSION,

@@ -1,7 +1,7 @@
 /** Runs the real source controllers on repositories in memory. Only git and the registry clients are replaced. @module */
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { wirePlanRole } from "../../../cli/run/plan_role.ts";
+import { createPlanRole } from "../../../controllers/plan/mod.ts";
 import {
   connectionFailure,
   getHostLimit,
@@ -50,7 +50,7 @@ export class MemorySources implements Sources {
   #isDown = false;
 
   constructor(usesRegistries: boolean) {
-    const plan = wirePlanRole((ctx) =>
+    const plan = createPlanRole((ctx) =>
       createPlanSources(ctx, {
         fetchSource: this.#fetchSource,
         fetchChange: this.#fetchChange,

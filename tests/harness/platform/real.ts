@@ -1,6 +1,6 @@
 /** A platform in real time with git, HTTP registries and a real control plane as the first cluster. @module */
 import { join } from "node:path";
-import { wirePlanRole } from "../../../cli/run/plan_role.ts";
+import { createPlanRole } from "../../../controllers/plan/mod.ts";
 import { gitRepositoryRole } from "../../../controllers/sources/gitrepository/mod.ts";
 import { helmRegistryRole } from "../../../controllers/sources/helmregistry/mod.ts";
 import { ociRegistryRole } from "../../../controllers/sources/ociregistry/mod.ts";
@@ -47,7 +47,7 @@ export async function startRealPlatform(real: { client: KubeClient; kubeconfigTe
       c2: { ...await startSimulatedCluster("c2", systemClock, stack), kubeconfig: "c2" },
     },
     sources: {
-      roles: [gitRepositoryRole, helmRegistryRole, ociRegistryRole, wirePlanRole()],
+      roles: [gitRepositoryRole, helmRegistryRole, ociRegistryRole, createPlanRole()],
       specs: {
         git: { url: repository.url, ref: { branch: "main" }, interval },
         chart: { url: charts.url, interval },

@@ -5,7 +5,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
-import { Pacer } from "../../../controllers/release/plan/pacer.ts";
+import { Pacer } from "../../../controllers/plan/predict/pacer.ts";
 import { Blobs } from "../../../shared/render/artifact/blobs.ts";
 import { DiskArtifactStore } from "../../../shared/render/artifact/mod.ts";
 import { EnginePool } from "../../../shared/render/pipeline/engine/pool.ts";

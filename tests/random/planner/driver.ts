@@ -9,11 +9,11 @@ import {
   pinKey,
   ResolvedReleaseSet,
   SetRevision,
-} from "../../../controllers/common/release_set/mod.ts";
+} from "../../../shared/releaseset/resolve/mod.ts";
 import type { SetDeps } from "../../../controllers/releaseset/deps.ts";
 import { observeFleet, planSet } from "../../../controllers/releaseset/decide.ts";
 import type { Pass } from "../../../controllers/releaseset/load.ts";
-import { type CheckReader, SoakTimer } from "../../../controllers/releaseset/plan/mod.ts";
+import { type CheckReader, SoakTimer } from "../../../shared/releaseset/steps/mod.ts";
 import type { CurrentInputs } from "../../../controllers/releaseset/revisions/current_inputs.ts";
 import { resolveNewest } from "../../../controllers/releaseset/resolve.ts";
 import { applyRetention } from "../../../controllers/releaseset/revisions/retention.ts";

@@ -2,7 +2,7 @@
 import { API_VERSION, type Plan, PLANS, SYSTEM_NAMESPACE } from "../../../shared/api/mod.ts";
 import { type PlanReport, readPlanResult } from "../../../shared/api/plan/mod.ts";
 import type { KubeClient } from "../../../shared/kube/client/mod.ts";
-import { putPlanReport } from "../../../shared/rollout/mod.ts";
+import { putPlanReport } from "../../../shared/release/diff/mod.ts";
 
 export function buildPlan(name: string, spec: Partial<Plan["spec"]> = {}, namespace = "default"): Plan {
   const metadata = { namespace, name };

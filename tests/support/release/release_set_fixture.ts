@@ -29,7 +29,7 @@ import { MemoryStorage } from "../../../apiserver/storage/mod.ts";
 import { WriteThroughCache } from "../../../shared/status/release/mod.ts";
 import { ArtifactError } from "../../../shared/render/artifact/mod.ts";
 import { addIndexes } from "../../../controllers/releaseset/indexes.ts";
-import type { CheckReader } from "../../../controllers/releaseset/plan/mod.ts";
+import type { CheckReader } from "../../../shared/releaseset/steps/mod.ts";
 import { ReleaseSetReconciler } from "../../../controllers/releaseset/reconcile.ts";
 
 const NS = "default";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { ClusterReader } from "../../../../shared/cluster/deletion/mod.ts";
 import type { Unstructured } from "../../../../shared/kube/client/mod.ts";
-import { findValueHolders } from "./rejections.ts";
+import { findValueHolders } from "../../../../shared/release/changes/rejections.ts";
 import { findWorkloadBlockers } from "./workloads.ts";
 
 function object(kind: string, name: string, spec: object, status: object = {}): Unstructured {

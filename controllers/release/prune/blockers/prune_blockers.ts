@@ -8,18 +8,20 @@ import { desiredObject, impersonation, sendApply } from "../../../../shared/clus
 import { ClusterReader } from "../../../../shared/cluster/deletion/mod.ts";
 import { DiscoveryError, StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey, formatObjectRef, type ManagedEntry } from "../../../../shared/status/inventory/mod.ts";
-import type { PruneResult } from "../../caches/prune_cache.ts";
+import { canCheckPeers, checkPruneLimit, type PruneResult } from "../../../../shared/release/changes/prune.ts";
 import { formatList } from "../../../../shared/base/format/mod.ts";
-import { POLL_MS, requeueDelay } from "../../common/requeue.ts";
+import { POLL_MS, requeueDelay } from "../../../../shared/release/common/requeue.ts";
 import type { Uses } from "../../context.ts";
-import type { ApplyItem } from "../../desired/items.ts";
-import { loadLastManifests } from "../../../common/mod.ts";
-import { decideHandovers } from "../handover.ts";
-import { isPruneFrozen } from "../../common/freeze.ts";
-import { canCheckPeers, checkPruneLimit, type PruneContext, type StaleObjects } from "../prune.ts";
-import { locateEntry, previewRemoval, removeEntries, type RemoveOptions } from "../remove.ts";
+import type { ApplyItem } from "../../../../shared/release/desired/items.ts";
+import { loadLastManifests } from "../../../../shared/hub/mod.ts";
+import { decideHandovers } from "../../../../shared/release/changes/handover.ts";
+import { isPruneFrozen } from "../../../../shared/release/common/queries.ts";
+import type { PruneContext, StaleObjects } from "../prune.ts";
+import { locateEntry } from "../../../../shared/release/changes/live.ts";
+import { previewRemoval, type RemoveOptions } from "../../../../shared/release/changes/removal.ts";
+import { removeEntries } from "../remove.ts";
 import { findQuotaBlockers } from "./quota.ts";
-import { findValueHolders, isConflictMessage } from "./rejections.ts";
+import { findValueHolders, isConflictMessage } from "../../../../shared/release/changes/rejections.ts";
 import { findWorkloadBlockers, isWorkload } from "./workloads.ts";
 
 /** Quotas and admission webhooks notice a deletion with a delay. This many retries take about 15 seconds. */

@@ -1,0 +1,78 @@
+/** What the plan role needs from the source controllers: the files before and after a change. @module */
+import type { GitRepository, HelmRegistry, OCIRegistry, Plan, Release } from "../../shared/api/mod.ts";
+import type { ArtifactRef } from "../../shared/render/artifact/mod.ts";
+import type { RoleContext } from "../../shared/role/mod.ts";
+import type { SourceDeps } from "../../shared/hub/source_use/mod.ts";
+
+/** Called once when the plan role starts. The role must not be sharded. */
+export type CreatePlanSources = (ctx: RoleContext) => PlanSources;
+
+export interface PlanSources {
+  /**
+   * Fetches and merges the change into `ctx.artifacts`. Nothing is written to the API server, so no Release can deploy it.
+   * @param signal also cancels the later fetches of the change
+   * @throws the abort reason, or an error of the API server
+   */
+  open(plan: Plan, signal: AbortSignal): Promise<OpenChange | NotFetched & Partial<ChangeCommits>>;
+}
+
+/** Why files are not available, such as a merge conflict or a new address. It makes the plan incomplete. */
+export interface NotFetched {
+  notFetched: string;
+  /** Whether another attempt may succeed, as after a timeout. */
+  isTransient?: boolean;
+}
+
+export interface ChangeCommits {
+  /** The current commit of the ref that the GitRepository follows. */
+  baseCommit: string;
+  /** The commit that the Plan's `spec.ref` names. */
+  headCommit: string;
+}
+
+export type PlanSide = "base" | "merged";
+
+/** The artifacts of one GitRepository. Their digests are equal if the change touches none of its files. */
+export interface ChangedRepository extends Record<PlanSide, ArtifactRef> {
+  /** Why the repository would not deliver the merge as it is, such as a missing signature. */
+  holds: string[];
+}
+
+export type SourceObject = GitRepository | HelmRegistry | OCIRegistry;
+
+/**
+ * The source objects that the change adds, edits or removes (null) through parent Releases, by `Kind namespace/name`.
+ * Their specs must be validated and have their defaults.
+ */
+export type EditedSources = ReadonlyMap<string, SourceObject | null>;
+
+export interface OpenChange extends ChangeCommits {
+  /**
+   * Every GitRepository that receives the merge, in any namespace, by `namespace/name`. The snapshots of ReleaseSets are
+   * not among them, because they stay at their commits.
+   */
+  repositories: ReadonlyMap<string, ChangedRepository | NotFetched>;
+  /** The sources with a remote base that follows the merged branch, as `Kind namespace/name`. */
+  dependents: ReadonlySet<string>;
+  /**
+   * Fetches what a render of the Release needs: its artifact, values repository, chart dependencies and remote bases. The
+   * Release need not exist. Equal fetches are shared, and calls may be concurrent.
+   * @param edited applies only to the merged side
+   * @throws the abort reason, or an error of the API server
+   */
+  resolve(release: Release, side: PlanSide, edited?: EditedSources): Promise<ResolvedPlanSources | NotFetched>;
+  /** Like {@link resolve}, for one GitRepository by `namespace/name`. The caller must check the Grant. */
+  getRepository(key: string, side: PlanSide, edited?: EditedSources): Promise<GitRepository | NotFetched | undefined>;
+  /** Allows the artifacts to be pruned. */
+  close(): void;
+}
+
+/**
+ * Replaces the informers of sources for one Release. Its source objects have the status that their controllers would
+ * report, so the Release controller's code finds artifacts and dependencies in them. That code also reports a missing
+ * source object and an invalid Chart.yaml.
+ */
+export interface ResolvedPlanSources extends SourceDeps {
+  /** The holds of the repositories that the Release reads. */
+  holds: string[];
+}

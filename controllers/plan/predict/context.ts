@@ -1,0 +1,28 @@
+/** What the steps of a prediction share. @module */
+import type { Engines, RenderGate } from "../../../shared/render/pipeline/mod.ts";
+import type { SopsProgram } from "../../../shared/render/sops/mod.ts";
+import type { Uses } from "../../../shared/release/context.ts";
+import type { RenderInputLoader } from "../../../shared/release/render/render_inputs.ts";
+import type { Pacer } from "./pacer.ts";
+import type { TargetDeps } from "../../../shared/release/common/access.ts";
+
+/** `targets` are read-only, and no rollout uses the engines. */
+export interface PlanContext extends
+  TargetDeps,
+  Uses<
+    | "client"
+    | "clock"
+    | "artifacts"
+    | "missingDependencies"
+    | "releases"
+    | "inventories"
+    | "repositories"
+    | "registries"
+    | "signal"
+  > {
+  engines: Engines;
+  pacer: Pacer;
+  gate: RenderGate;
+  loader: Pick<RenderInputLoader, "capabilities">;
+  sops: SopsProgram;
+}

@@ -1,0 +1,47 @@
+import type { Consequence, PlanObject } from "../../../shared/api/plan/mod.ts";
+import type { Prediction } from "./types.ts";
+
+const POSSIBILITIES: Partial<Record<Consequence["type"], string>> = {
+  Delete: "it may be deleted",
+  Recreate: "it may be deleted and recreated",
+  Reject: "it may be rejected",
+};
+
+/** Collects a prediction. Every message must already be redacted. */
+export class Findings {
+  readonly prediction: Prediction = {
+    isChanged: false,
+    consequences: [],
+    holds: [],
+    notChecked: [],
+    isTransient: false,
+  };
+
+  /** Set if the objects may not be the real ones. A destructive consequence or a rejection is then only a possibility. */
+  isDoubtful = false;
+
+  add(type: Consequence["type"], object: PlanObject | undefined, message?: string): void {
+    this.prediction.isChanged = true;
+    const possible = this.isDoubtful && POSSIBILITIES[type];
+    if (possible) return this.addNotChecked(object, message ? `${possible}: ${message}` : possible);
+    this.prediction.consequences.push({
+      type,
+      ...object && { object: toPlanObject(object) },
+      ...message && { message },
+    });
+  }
+
+  addHold(message: string | undefined): void {
+    if (message) this.prediction.holds.push(message);
+  }
+
+  addNotChecked(object: PlanObject | undefined, message: string, isTransient = false): void {
+    this.prediction.notChecked.push({ ...object && { object: toPlanObject(object) }, message });
+    this.prediction.isTransient ||= isTransient;
+  }
+}
+
+/** Drops all other fields, such as a manifest. */
+export function toPlanObject({ group, kind, namespace, name }: PlanObject): PlanObject {
+  return { group, kind, namespace, name };
+}

@@ -1,0 +1,84 @@
+/** Provides the ConfigMaps and Secrets that one side of a change references. @module */
+import { Buffer } from "node:buffer";
+import { isObject, stringifyJson } from "../../../../shared/base/json/mod.ts";
+import { parseDocuments, YamlError } from "../../../../shared/base/yaml/mod.ts";
+import type { Unstructured } from "../../../../shared/kube/client/mod.ts";
+import {
+  describeReference,
+  getStableName,
+  readObjectData,
+  type ReplaceData,
+} from "../../../../shared/render/inputs/mod.ts";
+import { hasPlaceholder } from "./placeholder.ts";
+import type { ReleaseSide } from "../types.ts";
+import type { Placeholders } from "./placeholders.ts";
+
+type Reference = Parameters<ReplaceData>[0];
+
+/** Returns the referenced object as the change leaves it: null if it is removed, and undefined if it does not change. */
+export function findEdited(
+  { release, hubObjects, targetObjects }: ReleaseSide,
+  reference: Reference,
+): Unstructured | null | undefined {
+  const { kind, clusterNamespace } = reference;
+  return (clusterNamespace ? targetObjects : hubObjects)?.get(
+    `${kind}/${clusterNamespace ?? release.metadata.namespace}/${getStableName(release, reference)}`,
+  );
+}
+
+/** Returns the real data. It must be used only for the base. */
+export function readRealData(side: ReleaseSide): ReplaceData {
+  return async (reference, read) => {
+    const edited = reference.kind === "ConfigMap" && findEdited(side, reference);
+    return edited && !hasPlaceholder(stringifyJson(edited)) ? readObjectData(edited, false) : await read();
+  };
+}
+
+/** Replaces the data of Secrets, and of ConfigMaps that neither the base reads nor the change provides. */
+export function readWithPlaceholders(side: ReleaseSide, placeholders: Placeholders): ReplaceData {
+  const { release } = side;
+  return async (reference, read) => {
+    const { kind, key, targetPath, clusterNamespace } = reference;
+    const title = describeReference(release, reference);
+    const isDocument = !targetPath && release.spec.render.helm?.valuesFrom?.some((from) => from === reference);
+    const isReviewed = placeholders.isReviewed(`${title} ${key} ${isDocument}`);
+    const edited = findEdited(side, reference);
+    const data = edited === undefined ? await read() : edited && readObjectData(edited, kind === "Secret");
+    if (!data) return undefined;
+    if (reference.useName) {
+      if (edited && kind === "Secret") placeholders.doubts.add(`the new name of ${title} depends on its data`);
+      return { ...data, entries: new Map(), binary: new Map() };
+    }
+    if (kind === "ConfigMap" && (edited || isReviewed || !clusterNamespace)) {
+      if (edited && hasPlaceholder(stringifyJson(edited))) {
+        placeholders.doubts.add(`${title} changes, and is rendered from Secret data`);
+      }
+      return data;
+    }
+    const replace = (name: string, text: string): string => {
+      // An edited Secret was itself rendered with placeholders, so its text reveals nothing and shows what changes.
+      const seed = `${kind}/${clusterNamespace}/${reference.name}/${name}/${edited ? text : ""}`;
+      if (!isDocument) return placeholders.replaceText(text, seed, targetPath?.match(/[a-z_][\w-]*/gi)?.at(-1) ?? name);
+      // The keys of a document are shown, so the change must not choose which text is parsed as one.
+      const document = isReviewed && !edited ? replaceDocuments(text, seed, placeholders) : undefined;
+      if (document === undefined) placeholders.doubts.add(`a plan does not read new or changed values from ${title}`);
+      return document ?? "{}";
+    };
+    const replaceAll = (entries: ReadonlyMap<string, Uint8Array>) =>
+      new Map(
+        [...entries].filter(([name]) => (key ?? name) === name)
+          .map(([name, bytes]) => [name, Buffer.from(replace(name, Buffer.from(bytes).toString()))]),
+      );
+    return { entries: replaceAll(data.entries), binary: replaceAll(data.binary) };
+  };
+}
+
+function replaceDocuments(text: string, seed: string, placeholders: Placeholders): string | undefined {
+  try {
+    return parseDocuments(text, { duplicates: "report" }).filter(({ value }) => isObject(value))
+      .map(({ value }, i) => stringifyJson(placeholders.replaceValue(value, `${seed}/${i}`))).join("\n---\n");
+  } catch (error) {
+    if (error instanceof YamlError) return undefined;
+    throw error;
+  }
+}

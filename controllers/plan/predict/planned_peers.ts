@@ -1,0 +1,162 @@
+/** The other Releases on a cluster, as a change leaves them. @module */
+import { type Release, tenantKey } from "../../../shared/api/mod.ts";
+import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
+import type { Target } from "../../../shared/cluster/target/mod.ts";
+import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
+import { type EntryKey, entryKey, type ManagedEntry } from "../../../shared/status/inventory/mod.ts";
+import { WriteThroughCache } from "../../../shared/status/release/mod.ts";
+import { createManifestFinder } from "../../../shared/hub/mod.ts";
+import type { PlannedPeer } from "./types.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
+import { releasesOfTenant } from "../../../shared/release/common/indexes.ts";
+import { isDeletedOrRetired, isOrphaned, isPassive } from "../../../shared/release/common/queries.ts";
+import { resolveItems } from "../../../shared/release/desired/items.ts";
+import { type Peer, PeerReleases } from "../../../shared/release/peers/peers.ts";
+import type { PlanContext } from "./context.ts";
+import { type Edit, listEdits } from "./diff.ts";
+import type { BaseRender } from "./render_change.ts";
+
+type Objects = readonly Unstructured[];
+
+/** Every Release of a plan reads the objects of all others on its cluster, so what follows from them is computed once. */
+const finders = new WeakMap<Objects, ReturnType<typeof createManifestFinder>>();
+const entries = new WeakMap<Objects, ManagedEntry[]>();
+const edits = new WeakMap<PlannedPeer, Edit[]>();
+const realObjects = new WeakMap<Objects, Objects>();
+
+/** Makes the real objects available to the predictions of other Releases, without passing them to the plan role. */
+export function recordBase({ shown, real }: BaseRender): void {
+  realObjects.set(shown, real);
+}
+
+export function listPeerChanges(peers: readonly PlannedPeer[]): Edit[] {
+  return peers.flatMap((peer) => {
+    if (!edits.has(peer)) edits.set(peer, listPeerEdits(peer));
+    return edits.get(peer)!;
+  });
+}
+
+export class PlannedPeers {
+  readonly #others: readonly PlannedPeer[];
+
+  constructor(private readonly ctx: PlanContext, private readonly release: Release, peers: readonly PlannedPeer[]) {
+    this.#others = peers.filter((peer) => keyOf(peer.release) !== keyOf(release));
+  }
+
+  /** Returns the Releases that may take over objects, but could not be rendered. */
+  listUnknown(): string[] {
+    return this.#listActive().filter((peer) => !peer.objects && this.#isTenant(peer)).map((peer) =>
+      keyOf(peer.release)
+    );
+  }
+
+  listChanges(): Edit[] {
+    return listPeerChanges(this.#others);
+  }
+
+  listEdits(): Objects {
+    return this.listChanges().map(({ from, to }) => (to ?? from)!);
+  }
+
+  listObjects(): Objects {
+    return this.#listActive().flatMap(({ objects = [] }) => objects);
+  }
+
+  /** Returns the manifest that the Release with this key has at the base. */
+  findBase(owner: string, object: EntryKey): Partial<Record<keyof BaseRender, Unstructured | undefined>> {
+    const { release, before } = this.#find(owner) ?? {};
+    if (!release || !before) return {};
+    return {
+      shown: findManifest(before, release, object),
+      real: findManifest(realObjects.get(before) ?? [], release, object),
+    };
+  }
+
+  /** Whether `spec.createNamespace` of this Release or of another one creates the namespace. */
+  createsNamespace(name: string): boolean {
+    return [this.release, ...this.#listActive().map(({ release }) => release)]
+      .some(({ spec }) => spec.createNamespace && spec.render.targetNamespace === name);
+  }
+
+  findNamespaceUser(name: string): Release | undefined {
+    return this.#listActive().find(({ release }) => release.spec.render.targetNamespace === name)?.release;
+  }
+
+  /** Returns another Release that renders the object after the merge. */
+  findRival(object: EntryKey): Release | undefined {
+    return this.#listActive().find((peer) => renders(peer, object))?.release;
+  }
+
+  /** Whether the Release with this key may stop managing the object. */
+  mayRelease(owner: string, object: EntryKey): boolean {
+    const peer = this.#find(owner);
+    return peer !== undefined && !renders(peer, object);
+  }
+
+  /** Returns the Release with this key if it hands the object over. */
+  findGiver(owner: string, object: EntryKey): Release | undefined {
+    const peer = this.#find(owner);
+    return peer?.objects && this.#isTenant(peer) && !renders(peer, object) ? peer.release : undefined;
+  }
+
+  /** Returns the peers in the form that pruning reads. */
+  async read(target: Target): Promise<PeerReleases> {
+    const { ctx, release: own } = this;
+    const releases = new Map(releasesOfTenant(ctx.releases, own).map((release) => [keyOf(release), release]));
+    const planned = new Map<string, ManagedEntry[]>();
+    for (const { release, objects, isUninstalled } of this.#others.filter((peer) => this.#isTenant(peer))) {
+      if (!objects) continue;
+      const metadata = { ...release.metadata, ...isUninstalled && { deletionTimestamp: rfc3339(ctx.clock.now()) } };
+      releases.set(keyOf(release), { ...release, metadata, status: { ...release.status, next: undefined } });
+      planned.set(keyOf(release), await listEntries(objects, release, target));
+    }
+    const all = [...releases.values()];
+    return new class extends PeerReleases {
+      override list(release: Release, includeUninstalling?: boolean): Peer[] {
+        return super.list(release, includeUninstalling)
+          .map((peer) => ({ ...peer, entries: () => planned.get(keyOf(peer.release)) ?? peer.entries() }));
+      }
+    }({
+      releases: { byIndex: () => all, get: (...args) => ctx.releases.get(...args) },
+      inventories: ctx.inventories,
+      writeCache: new WriteThroughCache(),
+      sources: ctx,
+    });
+  }
+
+  #find(key: string): PlannedPeer | undefined {
+    return this.#others.find(({ release }) => keyOf(release) === key);
+  }
+
+  #listActive(): PlannedPeer[] {
+    return this.#others.filter(({ release, isUninstalled }) => !isUninstalled && !isPassive(release));
+  }
+
+  #isTenant({ release }: PlannedPeer): boolean {
+    return tenantKey(release) === tenantKey(this.release);
+  }
+}
+
+function listPeerEdits({ release, before = [], objects, isUninstalled }: PlannedPeer): Edit[] {
+  if (isUninstalled && isOrphaned(release)) return [];
+  if (isUninstalled || isDeletedOrRetired(release)) return listEdits(selectManagedObjects(before), []);
+  return objects && !isPassive(release) ? listEdits(before, objects) : [];
+}
+
+function renders({ release, objects }: PlannedPeer, object: EntryKey): boolean {
+  return objects !== undefined && !isDeletedOrRetired(release) && findManifest(objects, release, object) !== undefined;
+}
+
+function findManifest(objects: Objects, release: Release, object: EntryKey): Unstructured | undefined {
+  if (!finders.has(objects)) finders.set(objects, createManifestFinder(objects, release));
+  return finders.get(objects)!(object);
+}
+
+async function listEntries(objects: Objects, release: Release, target: Target): Promise<ManagedEntry[]> {
+  if (!entries.has(objects)) {
+    const items = await resolveItems(selectManagedObjects(objects), release, target);
+    entries.set(objects, items instanceof Blocked ? [] : items.map((item) => ({ ...entryKey(item), renderRef: "" })));
+  }
+  return entries.get(objects)!;
+}

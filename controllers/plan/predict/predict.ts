@@ -1,0 +1,188 @@
+/**
+ * Predicts the effect of a change on one Release. The diff is between the base and the merge. The consequences are between
+ * the cluster and the merge, so they include what the Release has not deployed yet.
+ * @module
+ */
+import { activeRender, getRestoreState } from "../../../shared/api/mod.ts";
+import { type Mode, selectMode } from "../../../shared/api/state/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { keyOf, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { computeRenderRef, hasSecretInputs, type StoredRender } from "../../../shared/render/pipeline/mod.ts";
+import { entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
+import type { PlannedPeer, Prediction, ReleaseChange } from "./types.ts";
+import { isOrphaned } from "../../../shared/release/common/queries.ts";
+import { isTransient } from "../../../shared/release/changes/live.ts";
+import { getTarget } from "../../../shared/release/common/access.ts";
+import type { ClusterContext } from "./cluster_context.ts";
+import { explainChangedRead, summarizeEdits } from "./cluster_reads.ts";
+import type { PlanContext } from "./context.ts";
+import { addImageChanges, hideStoredTexts, listChangedSettings, listChanges, toDiff } from "./diff.ts";
+import { Findings } from "./findings.ts";
+import { listHolds } from "./holds.ts";
+import { PlannedPeers } from "./planned_peers.ts";
+import { predictRollout } from "./predict_rollout.ts";
+import { predictUninstall } from "./predict_uninstall.ts";
+import { type MergedRender, renderChange, type RenderedSides } from "./render_change.ts";
+import { catchFailures, loadRender, RenderFailure } from "./side_renderer.ts";
+
+type PredictContext = Omit<ClusterContext, "target"> & { deployed: StoredRender | undefined };
+
+const PASSIVE_HOLDS: Readonly<Record<Exclude<Mode, "Manage">, string>> = {
+  Observe: "the Release only observes (spec.observeOnly)",
+  Retire: "the Release is retired",
+  Delete: "the Release is being deleted",
+};
+
+export async function predict(
+  base: PlanContext,
+  change: ReleaseChange,
+  sides: RenderedSides,
+  peers: readonly PlannedPeer[],
+): Promise<Prediction> {
+  const { before, after } = change;
+  const { release } = (after ?? before)!;
+  await base.pacer.awaitTurn(base.signal, release.metadata.namespace);
+  const active = activeRender(release.status);
+  const inventory = base.inventories.get(keyOf(release));
+  const ctx: PredictContext = {
+    ...base,
+    release,
+    findings: new Findings(),
+    peers: new PlannedPeers(base, release, peers),
+    inventory: () => inventory,
+    deployed: active && await loadRender(base, release, active.renderRef),
+  };
+  const settings = before && after ? listChangedSettings(before.release, after.release) : [];
+  if (settings.length > 0) ctx.findings.add("Note", undefined, `Changed settings: ${settings.join(", ")}`);
+  const isRetiring = before && selectMode(release) === "Retire" && selectMode(before.release) !== "Retire";
+  if (!sides.merged || isRetiring) await predictRemoval(ctx, sides, after ? "Retire" : "Delete");
+  else {
+    const read = await explainChangedRead(base, change, sides, () => summarizeEdits(ctx.peers.listChanges()));
+    const { merged, doubts } = sides;
+    if (merged instanceof RenderFailure) {
+      const isOpen = read && merged.kind === "Invalid";
+      const failure = isOpen
+        ? new RenderFailure("Unknown", `the render fails, but ${read}: ${merged.message}`)
+        : merged;
+      addFailure(ctx.findings, failure, sides.base);
+    } else await predictUpdate(ctx, change, { ...sides, doubts: doubts.concat(read ?? []) }, merged);
+  }
+  if (sides.encryptedFiles.has("Unverified")) {
+    const cause = "a plan uses no cloud or Vault key, and verifies no file with new unencrypted values";
+    ctx.findings.addNotChecked(
+      undefined,
+      `it is unknown whether a new or changed SOPS file can be decrypted: ${cause}`,
+    );
+  }
+  ctx.findings.prediction.isChanged ||= !before || !after;
+  return ctx.findings.prediction;
+}
+
+function addFailure(findings: Findings, { kind, message }: RenderFailure, base: RenderedSides["base"]): void {
+  if (kind !== "Invalid") findings.addNotChecked(undefined, message, kind === "Transient");
+  else if (base instanceof RenderFailure && base.message === message) {
+    findings.addNotChecked(undefined, `the render fails with and without the change: ${message}`);
+  } else findings.add("Reject", undefined, message);
+}
+
+async function predictRemoval(ctx: PredictContext, { base }: RenderedSides, mode: Mode): Promise<void> {
+  const { release, findings } = ctx;
+  if (mode === "Delete" && isOrphaned(release)) {
+    const reason = release.spec.observeOnly ? "the Release only observes it" : "the deletion policy is Orphan";
+    for (const entry of managedEntries(ctx.inventory())) findings.add("Keep", entryKey(entry), reason);
+    return;
+  }
+  if (base && !(base instanceof RenderFailure)) findings.prediction.diff = toDiff(listChanges(base.shown, []));
+  findings.prediction.holds.push(...listHolds(ctx, release, mode, false));
+  await useCluster(ctx, (cluster) => predictUninstall(cluster, ctx.deployed, mode === "Delete"));
+}
+
+async function predictUpdate(
+  ctx: PredictContext,
+  change: ReleaseChange,
+  sides: RenderedSides,
+  merged: MergedRender,
+): Promise<void> {
+  const { release, findings, deployed } = ctx;
+  const { prediction } = findings;
+  const { namespace = "", name } = release.metadata;
+  for (const doubt of sides.doubts) findings.addNotChecked(undefined, doubt);
+  prediction.isChanged ||= merged.isChanged;
+  if (!prediction.isChanged) return;
+  if (sides.encryptedFiles.size > 0 && deployed) {
+    findings.add("Note", undefined, "A SOPS value counts as changed even if it was only encrypted again");
+  }
+  const base = sides.base instanceof RenderFailure ? undefined : sides.base;
+  const from = base?.shown ?? replaceBase(ctx, sides, merged);
+  const changes = from ? listChanges(from, merged.shown) : [];
+  prediction.diff = toDiff(changes);
+  if (merged.isExact && sides.doubts.length === 0) {
+    prediction.renderRef = computeRenderRef({ namespace, name }, merged.applied);
+  }
+
+  const mode = selectMode(release);
+  if (mode !== "Manage") return findings.addHold(PASSIVE_HOLDS[mode]);
+  const isDeployed = (objects: readonly Unstructured[]) => equalJson(objects, deployed?.objects);
+  const isNew = merged.isExact || !merged.isChanged ? !isDeployed(merged.applied) : true;
+  prediction.holds.push(...listHolds(ctx, release, mode, isNew || release.status?.observedSince !== undefined));
+  addImageChanges(findings, changes);
+  if (base && deployed && !isDeployed(base.real)) {
+    findings.add(
+      "Note",
+      undefined,
+      "The base is not deployed, so the consequences include changes that the diff does not show",
+    );
+  }
+  if (!from) return;
+  findings.isDoubtful = sides.doubts.length > 0;
+  const probe = async () => {
+    const { merged } = await renderChange(ctx, change, { isProbe: true });
+    return !merged || merged instanceof RenderFailure ? [] : merged.applied;
+  };
+  await useCluster(
+    ctx,
+    (cluster) => predictRollout(cluster, { before: change.before?.release, base, merged, deployed, probe }),
+  );
+}
+
+/** Returns the old side of the diff if there is no Render of the base, as when the change fixes a render error. */
+function replaceBase(
+  { release, findings, deployed }: PredictContext,
+  { base }: RenderedSides,
+  merged: MergedRender,
+): readonly Unstructured[] | undefined {
+  if (!activeRender(release.status)) return [];
+  const isOutage = base instanceof RenderFailure && base.kind === "Transient";
+  if (!deployed || isOutage || !merged.isExact || hasSecretInputs(release, [deployed])) {
+    const cause = isOutage ? `: ${base.message}` : ", and the deployed Render may have Secret data";
+    findings.addNotChecked(undefined, `the base cannot be rendered${cause}`, isOutage);
+    return undefined;
+  }
+  findings.add(
+    "Note",
+    undefined,
+    "The base cannot be rendered, so the diff starts at the deployed Render, with its old texts hidden",
+  );
+  return hideStoredTexts(deployed.objects, merged.shown);
+}
+
+async function useCluster(ctx: PredictContext, run: (ctx: ClusterContext) => Promise<void>): Promise<void> {
+  const { release, findings } = ctx;
+  if (getRestoreState(release)) {
+    findings.addNotChecked(
+      undefined,
+      "the Release was restored from a backup, so its cluster may run another revision",
+      true,
+    );
+  } else if (activeRender(release.status) && !ctx.inventory()) {
+    findings.addNotChecked(undefined, "the Release has no inventory, so its deletions are unknown", true);
+  }
+  try {
+    const failure = await catchFailures(release, async () => await run({ ...ctx, target: await getTarget(ctx) }));
+    if (failure) findings.addNotChecked(undefined, failure.message, failure.kind === "Transient");
+  } catch (error) {
+    if (!(error instanceof StatusError)) throw error;
+    // The message may quote Secret data.
+    findings.addNotChecked(undefined, `a request failed with status ${error.code}`, isTransient(error));
+  }
+}

@@ -1,0 +1,246 @@
+/** Predicts the rollout from what a cluster runs now to the merged objects. @module */
+import { activeRender, goesToHub } from "../../../shared/api/mod.ts";
+import { equalJson, stringifyJson } from "../../../shared/base/json/mod.ts";
+import { checkOwnership, OWNER_ANNOTATION } from "../../../shared/cluster/apply/mod.ts";
+import { keyOf, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import {
+  computeRenderRef,
+  createCounterpartFinder,
+  createRenderRedactor,
+  installState,
+  isHook,
+} from "../../../shared/render/pipeline/mod.ts";
+import { explainChanges, type RenderHook, selectRolloutHooks } from "../../../shared/release/diff/mod.ts";
+import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
+import { createManifestFinder } from "../../../shared/hub/mod.ts";
+import { Blocked } from "../../../shared/release/common/blocked.ts";
+import type { ApplyItem } from "../../../shared/release/desired/items.ts";
+import { applyOverrides, settingsDigest } from "../../../shared/release/desired/desired_state.ts";
+import { mapLimit, type ObjectPreview, type ObjectsInput } from "../../../shared/release/preview/object_preview.ts";
+import { BlockedRolloutError, previewObjects } from "../../../shared/release/preview/preview_rollout.ts";
+import { checkEdits } from "../../../shared/release/changes/fleet_limit.ts";
+import type { ClusterContext, Rollout } from "./cluster_context.ts";
+import { locateManifest, previewCreation } from "./creations.ts";
+import { type Edit, listEdits } from "./diff.ts";
+import { hasNewOverrides, listGuesses, SUBSTITUTE } from "./guesses.ts";
+import { reportNewRules } from "./new_rules.ts";
+import type { MergedRender } from "./render_change.ts";
+import { type ReportContext, reportPreviews } from "./report_previews.ts";
+import { addRestart } from "./restarts.ts";
+import { loadRender } from "./side_renderer.ts";
+import { listHiddenRenders, withholdGuesses } from "./withhold_guesses.ts";
+
+type Objects = readonly Unstructured[];
+
+/** The name of a Render that is not stored. */
+const NEW_RENDER = "planned";
+
+export async function predictRollout(ctx: ClusterContext, rollout: Rollout): Promise<void> {
+  const { release, target, findings, peers } = ctx;
+  const { base, merged, deployed } = rollout;
+  if (listHiddenRenders(ctx, rollout).length > 0 && hasNewOverrides(rollout.before, release)) {
+    return findings.addNotChecked(
+      undefined,
+      "a plan does not apply new mutations or ignore rules to objects with Secret data or generated values",
+    );
+  }
+  const input = createInput(ctx, rollout);
+  const preview = await previewObjects(input).catch((error) => {
+    if (!(error instanceof BlockedRolloutError)) throw error;
+    findings.add("Reject", undefined, error.message);
+  });
+  if (!preview) return;
+  if (preview.warning) findings.addNotChecked(undefined, preview.warning);
+  findings.addHold(preview.pruneHold);
+  findings.addHold(await findFleetHold(ctx, input, preview.items));
+
+  const hooks = listHooks(ctx, input, merged);
+  const started = hooks.filter(({ phase }) => phase !== "OnFailure");
+  for (const { object, phase } of started) findings.add("Hook", await locateManifest(ctx, object), phase);
+  const ids = new Set(preview.items.map(({ id }) => id));
+  const prerequisites = preview.results.flatMap(({ key, live, desired }) =>
+    desired && !live && !ids.has(entryId(key)) ? [desired] : []
+  );
+  // An unchanged upgrade hook has not necessarily run before, so all hooks get a dry run.
+  const created = await mapLimit(
+    [...prerequisites, ...new Set(started.map(({ object }) => object))],
+    (manifest) => previewCreation(ctx, manifest),
+  );
+  const results = (await withholdGuesses(ctx, rollout, preview.results)).map((result) =>
+    ids.has(entryId(result.key)) ? checkClaim(ctx, result) : result
+  );
+
+  const edits = listOwnEdits(ctx, rollout, preview.results.filter(({ key }) => !ids.has(entryId(key))));
+  await reportNewRules(ctx, results, created, { edits, objects: merged.shown });
+  const report = createReportContext(ctx, rollout, input, edits);
+  await reportPreviews(report, [
+    ...results,
+    ...created.filter(({ key, owner }) => !owner || !peers.findGiver(owner, key)),
+  ]);
+  const findHidden = createManifestFinder(selectHiddenEdits(ctx, rollout, "/spec/template"), release);
+  for (const result of results.filter(({ desired, cause }) => desired && !cause)) {
+    if (!result.effect && !result.note) addRestart(findings, result, findHidden(result.key) !== undefined);
+  }
+  const notes = base && deployed
+    ? explainChanges(base.shown, merged.shown, {
+      release,
+      ignoreRules: target.ignoreRules,
+      now: input.now,
+      hasDryRun: true,
+    })
+    : [];
+  for (const note of notes) findings.add("Note", note, note.message);
+}
+
+function createInput(ctx: ClusterContext, rollout: Rollout): Required<ObjectsInput> {
+  const { release, client, target, signal, peers } = ctx;
+  const { before, base, merged: { applied, revision, isExact }, deployed } = rollout;
+  const { status = {}, metadata: { namespace = "", name } } = release;
+  const now = ctx.clock.now();
+  const active = activeRender(status)?.renderRef;
+  const isInstalled = installState(status) === "Installed";
+  const isApplied = isInstalled && status.renderRef === active && status.applyingGeneration === undefined &&
+    !status.observedSince &&
+    (status.appliedSettings ?? settingsDigest(before ?? release)) === settingsDigest(release);
+  const current = isApplied && before && deployed && equalJson(before.spec.drift, release.spec.drift) &&
+    applyOverrides(deployed.objects, before, now);
+  const findCurrent = createCounterpartFinder(!current || current instanceof Blocked ? [] : current.objects);
+  const findHidden = createCounterpartFinder(selectHiddenEdits(ctx, rollout));
+  const isActive = installState(status) !== "Retired" && !applied.some(findHidden) &&
+    computeRenderRef({ namespace, name }, applied) === active;
+  const renders = [
+    { objects: applied, secretInputs: !isExact },
+    { objects: base?.real ?? [] },
+    ...deployed ? [deployed] : [],
+  ];
+  const mask = createRenderRedactor(release, renders);
+  return {
+    release,
+    client,
+    target,
+    signal,
+    now,
+    inventory: ctx.inventory(),
+    rendered: {
+      renderRef: isActive ? active : NEW_RENDER,
+      revision,
+      objects: applied,
+      inputs: "",
+      rollout: 0,
+      notes: [],
+      mask,
+    },
+    deployed: deployed?.objects ?? [],
+    isDrift: false,
+    isInventoryOnly: false,
+    plan: {
+      isChanged: (object) => findHidden(object) !== undefined || !equalJson(findCurrent(object), object),
+      readPeers: () => peers.read(target),
+      findGiver: (owner, object) => peers.findGiver(owner, object),
+    },
+  };
+}
+
+/**
+ * Lists the objects in which the change edits a hidden value below `prefix`. They count as changed even if they equal the
+ * deployed ones, because the report would otherwise confirm a guess of such a value.
+ */
+function selectHiddenEdits(ctx: ClusterContext, rollout: Rollout, prefix = ""): Objects {
+  const findShown = createCounterpartFinder(rollout.base?.shown ?? []);
+  const finders = listHiddenRenders(ctx, rollout).map(createCounterpartFinder);
+  return rollout.merged.candidate.filter((merged) =>
+    finders.flatMap((find) => listGuesses(merged, findShown(merged), find(merged)))
+      .some(([path]) => path.startsWith(prefix))
+  );
+}
+
+/** Lists the edits up to the base separately, so that the change is not compared with real values. */
+function listOwnEdits(
+  { release }: ClusterContext,
+  { base, merged, deployed }: Rollout,
+  prerequisites: readonly ObjectPreview[],
+): Edit[] {
+  const previous = installState(release.status) === "Installed" && deployed?.objects || [];
+  return [
+    ...base ? listEdits(previous, base.real) : [],
+    ...listEdits(base?.shown ?? previous, merged.shown),
+    ...prerequisites.filter(({ key, live, desired }) => key.kind === "Namespace" && live && desired)
+      .map(({ live, desired }) => ({ from: live, to: desired })),
+  ];
+}
+
+function listHooks(
+  { release }: ClusterContext,
+  { inventory, rendered, now }: ObjectsInput,
+  { action }: MergedRender,
+): RenderHook[] {
+  const { renderRef, objects } = rendered;
+  const hooks = selectRolloutHooks(release, inventory, objects, { renderRef, action, isPinned: false }, now);
+  if (renderRef === NEW_RENDER) return hooks;
+  // A rollout during a suspension leaves its PostApply hooks until the Release is resumed.
+  return release.status?.history?.at(-1)?.result === "Suspended"
+    ? hooks.filter(({ phase }) => phase === "PostApply")
+    : [];
+}
+
+/** Adds the conflicts that a dry run does not show. */
+function checkClaim({ release, peers }: ClusterContext, preview: ObjectPreview): ObjectPreview {
+  const { key, live, desired } = preview;
+  if (!desired || (live && checkOwnership(live, release) !== "none")) return preview;
+  if (live && goesToHub(release, key.group)) {
+    const fix = `to let the Release manage it, annotate it ${OWNER_ANNOTATION}=${keyOf(release)}`;
+    return { key, cause: "Conflict", error: `it exists in the hub, and this Release did not create it; ${fix}` };
+  }
+  const rival = peers.findRival(key);
+  return rival ? { key, cause: "Conflict", error: `Release ${keyOf(rival)} renders it too` } : preview;
+}
+
+/** Returns the message of `spec.hub.maxDelete` for edits that can uninstall Releases. */
+async function findFleetHold(
+  ctx: ClusterContext,
+  { rendered }: ObjectsInput,
+  items: readonly ApplyItem[],
+): Promise<string | undefined> {
+  // A confirmation of the current rollout does not carry over to a new one.
+  const { renders: _, ...status } = ctx.release.status ?? {};
+  const blocked = await checkEdits({
+    ...ctx,
+    status,
+    rendered,
+    renderer: { loadContent: (release, renderRef) => loadRender(ctx, release, renderRef) },
+    // The controller renders the edited spec with its real Secrets, which a plan must not do.
+    explainEmptyRender: () => Promise.resolve("has allowEmpty, so this applies if it renders no objects"),
+  }, items);
+  return blocked?.message;
+}
+
+function createReportContext(
+  ctx: ClusterContext,
+  rollout: Rollout,
+  { rendered }: ObjectsInput,
+  ownEdits: readonly Edit[],
+): ReportContext {
+  const { base, merged, probe } = rollout;
+  const find = (objects: Objects) => createManifestFinder(objects, ctx.release, { hooks: true });
+  let edits: Objects | undefined;
+  let finders: Promise<ReturnType<typeof find>[]> | undefined;
+  return {
+    ...ctx,
+    mask: rendered.mask,
+    shown: merged.shown,
+    reviewed: base?.shown ?? [],
+    hasHiddenValues: listHiddenRenders(ctx, rollout).length > 0,
+    // The objects of hooks may have been deleted after their last run.
+    listEdits: () =>
+      edits ??= [
+        ...ownEdits.map(({ from, to }) => (to ?? from)!),
+        ...merged.applied.filter(isHook),
+        ...ctx.peers.listEdits(),
+      ],
+    async isApproximate(key: EntryKey) {
+      if (merged.isExact) return false;
+      const [first, second] = await (finders ??= probe().then((objects) => [find(merged.applied), find(objects)]));
+      return !equalJson(first!(key), second!(key)) || stringifyJson(first!(key) ?? null).includes(SUBSTITUTE);
+    },
+  };
+}

@@ -1,0 +1,130 @@
+/** Predicts changes for the plan role, with the code of the Release controller but without its workers and engines. @module */
+import {
+  type Cluster,
+  CLUSTERS,
+  createGrantLister,
+  GIT_REPOSITORIES,
+  type GitRepository,
+  type Grant,
+  GRANTS,
+  HELM_REGISTRIES,
+  type HelmRegistry,
+  OCI_REGISTRIES,
+  type OCIRegistry,
+  type Release,
+  RELEASE_INVENTORIES,
+  type ReleaseInventory,
+  RELEASES,
+} from "../../../shared/api/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { createBackgroundTargets, createTargets } from "../../../shared/cluster/target/mod.ts";
+import { createEngines, MissingDependencyCache, RenderGate } from "../../../shared/render/pipeline/mod.ts";
+import { SopsProgram } from "../../../shared/render/sops/mod.ts";
+import type { RoleContext } from "../../../shared/role/mod.ts";
+import type { Predictor, ReleaseSide } from "./types.ts";
+import { addIndexes } from "../../../shared/release/common/indexes.ts";
+import { RenderInputLoader } from "../../../shared/release/render/render_inputs.ts";
+import { checkReader, mayRead } from "./check_reader.ts";
+import { explainChangedRead, summarizeEdits } from "./cluster_reads.ts";
+import type { PlanContext } from "./context.ts";
+import { Pacer } from "./pacer.ts";
+import { findEdited } from "./placeholders/references.ts";
+import { listPeerChanges, recordBase } from "./planned_peers.ts";
+import { predict } from "./predict.ts";
+import { renderChange } from "./render_change.ts";
+import { findSideSource, RenderFailure } from "./side_renderer.ts";
+
+/** The owner label of a dry run needs a UID, also for a Release that does not exist yet. */
+const PLANNED_UID = "00000000-0000-0000-0000-000000000000";
+
+export function createPredictor(role: RoleContext): Predictor {
+  const cleanup = new DisposableStack();
+  let started: Promise<PlanContext> | undefined;
+  // A shard caches only its own inventories until the first plan.
+  const start = () => started ??= createContext(role, cleanup);
+  return {
+    hasChangedInputs: async (before, after) =>
+      await hasChangedInputs(await start(), normalize(before), normalize(after)),
+    async render({ before, after }, signal) {
+      const ctx = await start();
+      const change = { before: before && normalize(before), after: after && normalize(after) };
+      const sides = await renderChange({ ...ctx, signal }, change);
+      const [from, to] = [sides.base, sides.merged].map((side) =>
+        side instanceof RenderFailure ? undefined : side?.shown
+      );
+      if (sides.base && !(sides.base instanceof RenderFailure)) recordBase(sides.base);
+      return {
+        before: from,
+        after: to,
+        readsCluster: sides.lookups.length > 0 || sides.readsCapabilities,
+        predict: (peers, signal) => predict({ ...ctx, signal }, change, sides, peers),
+        async checkReads(edits, signal) {
+          const message = await explainChangedRead({ ...ctx, signal }, change, sides, () => edits);
+          return message ? { message } : undefined;
+        },
+      };
+    },
+    summarizeEdits: (peers) => summarizeEdits(listPeerChanges(peers)),
+    mayRead,
+    checkReader: async (base, edits, signal) => await checkReader({ ...await start(), signal }, normalize(base), edits),
+    close: () => cleanup.dispose(),
+  };
+}
+
+async function createContext(role: RoleContext, cleanup: DisposableStack): Promise<PlanContext> {
+  const { client, clock, logger, artifacts, informers, options, signal } = role;
+  const own = <T extends { close(): void }>(resource: T): T => cleanup.adopt(resource, () => resource.close());
+  const caches = {
+    releases: informers.for<Release>(RELEASES),
+    inventories: informers.for<ReleaseInventory>(RELEASE_INVENTORIES),
+    clusters: informers.for<Cluster>(CLUSTERS),
+    grants: informers.for<Grant>(GRANTS),
+    repositories: informers.for<GitRepository>(GIT_REPOSITORIES),
+  };
+  const registries = {
+    HelmRegistry: informers.for<HelmRegistry | OCIRegistry>(HELM_REGISTRIES),
+    OCIRegistry: informers.for<HelmRegistry | OCIRegistry>(OCI_REGISTRIES),
+  };
+  addIndexes(caches.releases);
+  await Promise.all(Object.values({ ...caches, ...registries }).map((informer) => informer.whenSynced(signal)));
+  const { allowExecPlugins, credentialPlugins } = options;
+  const targets = options.sharded
+    ? own(createTargets({ client, clock, logger, informers, signal, allowExecPlugins, credentialPlugins }))
+    : role.targets;
+  return {
+    ...caches,
+    registries,
+    client,
+    clock,
+    artifacts,
+    signal,
+    targets: createBackgroundTargets(targets, { clusters: caches.clusters, clock }),
+    listGrants: createGrantLister(caches.grants),
+    missingDependencies: new MissingDependencyCache(artifacts),
+    engines: own(createEngines({ workers: 1 })),
+    pacer: own(new Pacer({ ...caches, clock })),
+    gate: new RenderGate(),
+    loader: new RenderInputLoader(client, clock),
+    sops: own(new SopsProgram({ allowlist: credentialPlugins, clock, logger })),
+  };
+}
+
+/** A ReleaseSet pins the current inputs again for a new revision, so the pinned ones do not apply. */
+function normalize(side: ReleaseSide): ReleaseSide {
+  const { metadata, spec: { pinnedInputs: _, ...spec } } = side.release;
+  return { ...side, release: { ...side.release, metadata: { uid: PLANNED_UID, ...metadata }, spec } };
+}
+
+async function hasChangedInputs(ctx: PlanContext, before: ReleaseSide, after: ReleaseSide): Promise<boolean> {
+  await ctx.clock.awaitTimeSlice?.();
+  if (!equalJson(before.release.spec, after.release.spec)) return true;
+  const { helm, substitute } = after.release.spec.render;
+  const references = [...helm?.valuesFrom ?? [], ...substitute?.variablesFrom ?? []];
+  if (references.some((reference) => !equalJson(findEdited(before, reference), findEdited(after, reference)))) {
+    return true;
+  }
+  const from = await findSideSource(ctx, before);
+  const to = await findSideSource(ctx, after);
+  if (from instanceof RenderFailure || to instanceof RenderFailure) return true;
+  return from.content !== to.content || from.valuesContent !== to.valuesContent || !equalJson(from.images, to.images);
+}

@@ -1,0 +1,301 @@
+/** Renders both sides of a change, and determines whether the result with placeholders predicts the real one. @module */
+import { activeRender, type Release, rendersSecrets } from "../../../shared/api/mod.ts";
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import { ValuesReader } from "../../../shared/render/inputs/mod.ts";
+import {
+  computeRenderRef,
+  hasCharts,
+  installState,
+  type RenderContent,
+  type RenderJob,
+  type ResolvedRender,
+} from "../../../shared/render/pipeline/mod.ts";
+import { hasPlaceholder } from "./placeholders/placeholder.ts";
+import type { ReleaseChange, ReleaseSide } from "./types.ts";
+import { checkEmptyRender } from "../../../shared/release/render/prepare_job.ts";
+import type { PlanContext } from "./context.ts";
+import { replaceGuesses } from "./guesses.ts";
+import { Placeholders } from "./placeholders/placeholders.ts";
+import { isKnownPure } from "./placeholders/purity.ts";
+import { createNameRestorer, haveSameShape, restoreValues } from "./placeholders/restore.ts";
+import { haveSameTemplateInputs } from "./placeholders/template_inputs.ts";
+import { countActions, explainHiddenEffect, hasMatchingPatch } from "./placeholders/uses.ts";
+import {
+  catchFailures,
+  findSideSource,
+  loadRender,
+  RenderFailure,
+  type SharedInputs,
+  SideRenderer,
+} from "./side_renderer.ts";
+
+type Objects = readonly Unstructured[];
+
+export interface BaseRender {
+  /** The objects with placeholders and fixed generated values. */
+  shown: Objects;
+  /** What the Release controller renders. It is the same list as `shown` if nothing is hidden, and is otherwise secret. */
+  real: Objects;
+}
+
+export interface MergedRender extends Pick<ResolvedRender, "action"> {
+  revision: string;
+  shown: Objects;
+  /** `applied` without the real values of the base. A text that overwrites one of them is replaced. */
+  candidate: Objects;
+  /** The closest approximation of the real objects, for dry runs. It is as secret as the real base. */
+  applied: Objects;
+  /** Whether `applied` is known to be what the Release controller renders, and has nothing secret. */
+  isExact: boolean;
+  /** Whether the Render differs from that of the base, if only in generated values. */
+  isChanged: boolean;
+  /** Whether the deployed Render is not that of the base and may have generated values, whose locations are unknown. */
+  replacesUnknownChart: boolean;
+}
+
+export interface RenderedSides {
+  base: BaseRender | RenderFailure | undefined;
+  merged: MergedRender | RenderFailure | undefined;
+  /** Why the objects do not predict the rollout. */
+  doubts: string[];
+  encryptedFiles: Placeholders["encryptedFiles"];
+  /** What the merged side reads from the cluster. */
+  lookups: SideRenderer["lookups"];
+  readsCapabilities: boolean;
+  hidesTemplates: boolean;
+}
+
+interface RenderOptions {
+  /** Renders with other placeholders and generated values, which shows the objects that depend on them. */
+  isProbe?: boolean;
+  /** Changes `.Capabilities.APIVersions` for the merged side. */
+  editApiVersions?(current: readonly string[]): string[];
+}
+
+type MergeOptions = Required<Pick<RenderOptions, "isProbe">> & Pick<MergedRender, "replacesUnknownChart">;
+
+/** The base while its job is still needed. */
+interface PreparedBase extends BaseRender {
+  job: RenderJob;
+  resolved: ResolvedRender;
+  hasSecrets: boolean;
+  /** `real` with the current results of its lookups. A deployed Render has those from the time of its rollout. */
+  current: Objects;
+  restoreNames(objects: Objects): Objects;
+  /** Whether rendering the same inputs again gives `real`. Secret data can enable a generated value. */
+  isRepeatable(): Promise<boolean>;
+}
+
+export async function renderChange(
+  ctx: PlanContext,
+  { before, after }: ReleaseChange,
+  { isProbe = false, editApiVersions }: RenderOptions = {},
+): Promise<RenderedSides> {
+  const tenant = (after ?? before)?.release.metadata.namespace;
+  using meter = ctx.gate.enter({ tenant, signal: ctx.signal });
+  const placeholders = new Placeholders(isProbe ? "probe" : "");
+  const shared: SharedInputs = { placeholders, meter, values: new ValuesReader(ctx.client, ctx.clock) };
+  const reads: Pick<RenderedSides, "lookups" | "readsCapabilities"> = { lookups: [], readsCapabilities: false };
+  const loader: PlanContext["loader"] = {
+    async capabilities(...args) {
+      reads.readsCapabilities = true;
+      const found = await ctx.loader.capabilities(...args);
+      return editApiVersions ? { ...found, apiVersions: editApiVersions(found.apiVersions ?? []) } : found;
+    },
+  };
+  async function run<T>(side: ReleaseSide, render: (renderer: SideRenderer) => Promise<T>): Promise<T | RenderFailure> {
+    await ctx.pacer.awaitTurn(ctx.signal, tenant);
+    const source = await findSideSource(ctx, side);
+    if (source instanceof RenderFailure) return source;
+    const renderer = new SideRenderer(side === after ? { ...ctx, loader } : ctx, shared, side, source);
+    if (side === after) reads.lookups = renderer.lookups;
+    const result = await catchFailures(side.release, () => render(renderer));
+    if (!(result instanceof RenderFailure)) return result;
+    // Without the revision, the same failure has the same message on both sides.
+    const message = result.message.replaceAll(source.artifact.revision, "the source");
+    return new RenderFailure(renderer.reader.hadOutage ? "Transient" : result.kind, message);
+  }
+  let baseHasCharts = false;
+  const base = before && await run(before, async (renderer) => {
+    const job = await renderer.prepare();
+    baseHasCharts = hasCharts(job);
+    return await renderBase(renderer, job, placeholders);
+  });
+  placeholders.endBase();
+  const prepared = base instanceof RenderFailure ? undefined : base;
+  const replacesUnknownChart = after !== undefined && runsUnknownChart(after.release, prepared?.real, baseHasCharts);
+  const options: MergeOptions = { isProbe, replacesUnknownChart };
+  const merged = after && await run(after, (renderer) => renderMerged(ctx, renderer, placeholders, prepared, options));
+  return {
+    base: prepared ? { shown: prepared.shown, real: prepared.real } : base,
+    merged,
+    ...reads,
+    doubts: [...placeholders.doubts],
+    hidesTemplates: placeholders.hidesTemplates,
+    encryptedFiles: placeholders.encryptedFiles,
+  };
+}
+
+async function renderBase(renderer: SideRenderer, job: RenderJob, placeholders: Placeholders): Promise<PreparedBase> {
+  const hasSecrets = rendersSecrets(renderer.side.release) || placeholders.doubts.size > 0;
+  const realJob = hasSecrets ? await renderer.prepareReal() : job;
+  placeholders.hidesTemplates ||= countActions(realJob) > countActions(job);
+  const real = await renderer.resolveReal(realJob);
+  const resolved = hasSecrets || !isKnownPure(job) ? await renderer.render(job, "Fixed", real.rollout) : real;
+  const current =
+    (renderer.reader.hasRead && resolved !== real ? await renderer.renderReal(realJob, real.rollout) : real).objects;
+  const isRepeatable = async () => equalJson((await renderer.renderReal(realJob, real.rollout)).objects, real.objects);
+  if (equalJson(resolved.objects, real.objects) && equalJson(current, real.objects)) {
+    return {
+      job,
+      resolved,
+      hasSecrets,
+      current,
+      shown: real.objects,
+      real: real.objects,
+      restoreNames: (objects) => objects,
+      isRepeatable,
+    };
+  }
+  const restoreNames = createNameRestorer(resolved.objects, real.objects);
+  const shown = restoreNames(resolved.objects);
+  if (!haveSameShape(shown, current)) {
+    placeholders.doubts.add(
+      "Secret data, a lookup or a generated value determines which objects or fields are rendered",
+    );
+  }
+  return { job, resolved, hasSecrets, current, shown, real: real.objects, restoreNames, isRepeatable };
+}
+
+async function renderMerged(
+  ctx: PlanContext,
+  renderer: SideRenderer,
+  placeholders: Placeholders,
+  base: PreparedBase | undefined,
+  options: MergeOptions,
+): Promise<MergedRender | RenderFailure> {
+  const { side: { release }, source } = renderer;
+  const job = await renderer.prepare();
+  const { replacesUnknownChart } = options;
+  const result = await catchFailures(release, () => resolveMerged(ctx, renderer, job, base, options));
+  if (result instanceof RenderFailure) {
+    // Go reports a syntax error before it runs any template.
+    const mayBeCaused = placeholders.doubts.size > 0 ||
+      (placeholders.isUsed && (hasCharts(job) || !base || hasMatchingPatch(job, placeholders)) &&
+        !/^Cannot render: Chart\.yaml: parse error at /.test(result.message));
+    if (result.kind !== "Invalid" || !mayBeCaused) return result;
+    return new RenderFailure(
+      "Unknown",
+      `the render fails, possibly because Secret data is replaced: ${result.message}`,
+    );
+  }
+  const empty = checkEmptyRender(release, source, result.shown);
+  const shown = base?.restoreNames(result.shown) ?? result.shown;
+  const next = base?.restoreNames(result.next) ?? result.next;
+  const isChanged = !base ||
+    (base.job.digest !== job.digest && !(equalJson(next, base.shown) && equalJson(base.current, base.real)));
+  if (placeholders.isUsed && base?.job.digest !== job.digest) {
+    await addDoubts(placeholders, job, shown, base, isChanged);
+  }
+  if (empty) {
+    return placeholders.doubts.size > 0 ? new RenderFailure("Unknown", empty.message) : RenderFailure.from(empty);
+  }
+  const isHidden = base !== undefined && base.real !== base.shown;
+  const candidate = isHidden
+    ? replaceGuesses(replaceGuesses(next, base.shown, base.real), base.shown, base.current)
+    : next;
+  return {
+    revision: source.artifact.revision,
+    ...result.action && { action: result.action },
+    shown,
+    candidate: base && !isChanged ? base.shown : candidate,
+    applied: base && !isChanged ? base.real : isHidden ? restoreValues(candidate, base.shown, base.current) : next,
+    isExact: !isHidden && !replacesUnknownChart && !placeholders.isUsed && placeholders.doubts.size === 0 &&
+      equalJson(result.fresh, result.shown),
+    isChanged,
+    replacesUnknownChart,
+  };
+}
+
+/** A stored Render does not record which of its values a chart has generated or looked up. */
+function runsUnknownChart({ metadata, status }: Release, base: Objects | undefined, baseHasCharts: boolean): boolean {
+  const { namespace = "", name } = metadata;
+  const active = activeRender(status);
+  if (!active || active.inputs?.pure || !(active.inputs || baseHasCharts)) return false;
+  return !base || active.renderRef !== computeRenderRef({ namespace, name }, base);
+}
+
+/** `shown` has fixed generated values, and `fresh` has new ones. `next` is the one that a rollout corresponds to. */
+async function resolveMerged(
+  ctx: PlanContext,
+  renderer: SideRenderer,
+  job: RenderJob,
+  base: PreparedBase | undefined,
+  { isProbe, replacesUnknownChart }: MergeOptions,
+): Promise<Record<"shown" | "fresh" | "next", Objects> & { action: ResolvedRender["action"] }> {
+  const { release } = renderer.side;
+  const state = installState(release.status);
+  const keepsValues = !isProbe && state !== "New" && (release.spec.render.helm?.keepGenerated || state !== "Installed");
+  const standIn = base && (base.real !== base.shown || base.hasSecrets) ? createStandIn(release, base) : undefined;
+  const stored = new Set<Objects>();
+  const load = async (renderRef: string): Promise<RenderContent | undefined> => {
+    if (standIn) return renderRef === standIn.renderRef ? base!.resolved : undefined;
+    // Whether the pipeline reuses that Render would show whether the change has guessed its values.
+    if (replacesUnknownChart && renderRef === activeRender(release.status)?.renderRef) return undefined;
+    const render = await loadRender(ctx, release, renderRef);
+    if (!render || render.secretInputs || render.lookedUpSecrets) return undefined;
+    stored.add(render.objects);
+    return render;
+  };
+  const { objects, rollout, action } = await renderer.resolve(
+    job,
+    keepsValues ? "Fixed" : "Fresh",
+    standIn?.release ?? release,
+    load,
+  );
+  if (!hasCharts(job)) return { shown: objects, fresh: objects, next: objects, action };
+  // A stored Render may have real generated values.
+  const mayBeRandom = renderer.hasGenerated || stored.has(objects);
+  const shown = mayBeRandom ? (await renderer.render(job, "Fixed", rollout)).objects : objects;
+  const fresh = keepsValues && base?.real === base?.shown
+    ? (await renderer.render(job, "Fresh", rollout)).objects
+    : objects;
+  return { shown, fresh, next: objects, action };
+}
+
+/**
+ * Lets the base with placeholders take the place of its stored Render. The change is then never compared with real
+ * Secret data, which would confirm a guess.
+ */
+function createStandIn(release: Release, { real, resolved }: PreparedBase): { release: Release; renderRef: string } {
+  const { metadata: { namespace = "", name }, status = {} } = release;
+  const renderRef = computeRenderRef({ namespace, name }, real);
+  const active = activeRender(status);
+  if (active?.renderRef !== renderRef) return { release, renderRef };
+  const renders = status.renders!.with(-1, { ...active, inputs: resolved.digests });
+  return { release: { ...release, status: { ...status, renders } }, renderRef };
+}
+
+async function addDoubts(
+  placeholders: Placeholders,
+  job: RenderJob,
+  objects: Objects,
+  base: PreparedBase | undefined,
+  isChanged: boolean,
+): Promise<void> {
+  const { doubts } = placeholders;
+  if (
+    objects.some(({ apiVersion, kind, metadata }) =>
+      hasPlaceholder([apiVersion, kind, metadata.namespace, metadata.name].join())
+    )
+  ) {
+    doubts.add("the name of an object comes from Secret data or a lookup");
+  }
+  if (base && !isChanged && haveSameTemplateInputs(job, base.job) && await base.isRepeatable()) return;
+  const effect = explainHiddenEffect(placeholders, job, base?.job, objects);
+  if (effect) doubts.add(effect);
+  else if (!isChanged && hasCharts(job)) {
+    doubts.add("the change has no effect with placeholders, but may have one with the real Secret data");
+  }
+}

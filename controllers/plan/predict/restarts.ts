@@ -1,0 +1,34 @@
+/** Predicts which workloads replace their Pods. @module */
+import { equalJson } from "../../../shared/base/json/mod.ts";
+import { field, replacesPods } from "../../../shared/cluster/deletion/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import { isRestartable } from "../../../shared/release/common/queries.ts";
+import type { ObjectPreview } from "../../../shared/release/preview/object_preview.ts";
+import type { Findings } from "./findings.ts";
+
+/**
+ * Compares the live object with the result of its dry run, which reflects defaults, ignored fields and mutations.
+ * @param isAssumed counts the template as changed whatever that comparison shows
+ */
+export function addRestart(findings: Findings, { key, live, desired }: ObjectPreview, isAssumed: boolean): void {
+  if (!live || !desired || !field(live, "spec", "template", "spec", "containers") || key.kind === "Job") return;
+  if (field(live, "spec", "replicas") === 0) return;
+  if (field(desired, "spec", "replicas") === 0) return findings.add("Note", key, "is scaled to zero, so its Pods stop");
+  const isChanged = isAssumed || !equalJson(field(live, "spec", "template"), field(desired, "spec", "template"));
+  if (!isRestartable(key)) {
+    if (isChanged) findings.add("Note", key, "its Pod template changes, so its controller may restart its Pods");
+  } else if (replacesPods(desired)) {
+    if (isChanged || (!replacesPods(live) && hasOutdatedPods(live))) findings.add("Restart", key);
+  } else if (isChanged) {
+    findings.add(
+      "Note",
+      key,
+      "its Pods keep running, because it is paused or its update strategy does not replace them",
+    );
+  }
+}
+
+function hasOutdatedPods({ status }: Unstructured): boolean {
+  const updated = field(status, "updatedReplicas") ?? field(status, "updatedNumberScheduled") ?? 0;
+  return Number(updated) < Number(field(status, "replicas") ?? field(status, "currentNumberScheduled") ?? 0);
+}

@@ -1,0 +1,92 @@
+/** How the plan role uses the Release controller's renderer and checks, without importing that role. @module */
+import type { Release } from "../../../shared/api/mod.ts";
+import type { Consequence, NotChecked, PlanDiff, PlanObject } from "../../../shared/api/plan/mod.ts";
+import type { Unstructured } from "../../../shared/kube/client/mod.ts";
+import type { SourceDeps } from "../../../shared/hub/source_use/mod.ts";
+import type { NotFetched } from "../../common/mod.ts";
+
+/** A Release at the base commit, or after the merge. */
+export interface ReleaseSide {
+  /** With defaults. If the Release exists, this has its UID and its current status. */
+  release: Release;
+  /** The result of `OpenChange.resolve`. */
+  sources: SourceDeps | NotFetched;
+  /**
+   * The ConfigMaps and Secrets in the hub that the change adds, edits or removes, as a parent renders them on this side.
+   * The key is `KIND/NAMESPACE/NAME`, and null means that the object does not exist. All others are read from the hub.
+   */
+  hubObjects?: ReadonlyMap<string, Unstructured | null> | undefined;
+  /** Like `hubObjects`, for the Release's target cluster, from which references with a `clusterNamespace` are read. */
+  targetObjects?: ReadonlyMap<string, Unstructured | null> | undefined;
+}
+
+/** An install has no `before`, and an uninstall has no `after`. */
+export interface ReleaseChange {
+  before?: ReleaseSide | undefined;
+  after?: ReleaseSide | undefined;
+}
+
+/** Both sides, rendered with placeholders for Secret data. */
+export interface RenderedChange {
+  /** Unset if the side does not exist or cannot be rendered. The objects are shared and must not be modified. */
+  before?: readonly Unstructured[] | undefined;
+  after?: readonly Unstructured[] | undefined;
+  /** Whether the merged side has called `lookup` or may use `.Capabilities`. */
+  readsCluster: boolean;
+  /** Reads the cluster and sends dry runs. It also reports why a side could not be rendered. */
+  predict(peers: readonly PlannedPeer[], signal: AbortSignal): Promise<Prediction>;
+  /** Explains how the merged side reads the edits of Releases that were not among its peers, if it does. */
+  checkReads(edits: ClusterEdits, signal: AbortSignal): Promise<ChangedRead | undefined>;
+}
+
+/** What a chart can see of the change on its cluster. */
+export interface ClusterEdits {
+  /** The objects that are added, edited or removed. An empty namespace stands for any. */
+  objects: readonly PlanObject[];
+  /** Entries of `.Capabilities.APIVersions`, in the form `GROUP/VERSION/KIND`. The kind of an APIService is `*`. */
+  added: readonly string[];
+  removed: readonly string[];
+}
+
+/** Why a chart is not checked. */
+export interface ChangedRead {
+  message: string;
+  isTransient?: boolean;
+}
+
+/** Another Release of the plan on the same cluster. It can take over or give up objects, and create namespaces and CRDs. */
+export interface PlannedPeer {
+  release: Release;
+  /** Its objects after the merge: empty if it is uninstalled, and unset if they are unknown. */
+  objects: readonly Unstructured[] | undefined;
+  /** The `before` of its {@link RenderedChange}. */
+  before?: readonly Unstructured[] | undefined;
+  isUninstalled?: boolean;
+}
+
+export interface Prediction {
+  /** Whether the Release belongs in the report. `notChecked` counts in either case. */
+  isChanged: boolean;
+  consequences: Consequence[];
+  holds: string[];
+  /** Equal keys mean equal diffs. */
+  diff?: PlanDiff & { key: string } | undefined;
+  renderRef?: string | undefined;
+  notChecked: Omit<NotChecked, "subject">[];
+  /** Whether something was not checked because of an outage, so that a later plan may be complete. */
+  isTransient: boolean;
+}
+
+/** Predicts the effect of a change on one Release. It writes nothing, and limits its own use of the processor. */
+export interface Predictor {
+  /** Whether the spec, the files or the hub objects that the Release reads differ. True if that is unknown. */
+  hasChangedInputs(before: ReleaseSide, after: ReleaseSide): Promise<boolean>;
+  /** Bad input and unavailable clusters become part of the prediction. @throws if the hub fails or `signal` aborts */
+  render(change: ReleaseChange, signal: AbortSignal): Promise<RenderedChange>;
+  summarizeEdits(peers: readonly PlannedPeer[]): ClusterEdits;
+  /** Whether {@link checkReader} may find something. It reads only the Release's spec and status. */
+  mayRead(release: Release, edits: ClusterEdits): boolean;
+  /** Explains how the edits alter the objects of a Release whose own inputs do not change, if they do. */
+  checkReader(base: ReleaseSide, edits: ClusterEdits, signal: AbortSignal): Promise<ChangedRead | undefined>;
+  close(): void;
+}

@@ -1,0 +1,23 @@
+/** The inputs of the comparison between a child and its parent. @module */
+import type { Release } from "../../api/mod.ts";
+import type { Informer, KubeClient, KubeObject } from "../../kube/client/mod.ts";
+import type { Shard } from "../../role/mod.ts";
+import type { SourceDeps } from "../source_use/mod.ts";
+
+export interface ParentDeps extends SourceDeps {
+  releases: Informer<Release>;
+  client: KubeClient;
+  shard?: Shard;
+  signal: AbortSignal;
+}
+
+/** An object that a Release may manage, and that is an input of a render. */
+export interface Child {
+  kind: "Release" | "ReleaseSet" | "ConfigMap" | "Secret";
+  /** Of a ConfigMap or Secret, only the metadata is needed. */
+  object: Pick<KubeObject, "metadata"> & { spec?: unknown };
+  /** The UID of the Release or ReleaseSet that renders it. */
+  readerUid: string | undefined;
+  /** The revisions that the render is about to read. `use` is an entry of `listSourceUses`. */
+  reads: readonly { use: Release; revision: string | undefined }[];
+}

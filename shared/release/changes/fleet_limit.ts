@@ -1,0 +1,72 @@
+/** Implements `spec.hub.maxDelete`, which keeps one commit from uninstalling the Releases that a Release manages. @module */
+import { goesToHub, GROUP, type Release } from "../../api/mod.ts";
+import type { KubeObject } from "../../kube/client/mod.ts";
+import { entryId, type EntryKey, formatObjectRef, managedEntries } from "../../status/inventory/mod.ts";
+import { formatCount, formatList } from "../../base/format/mod.ts";
+import { Blocked } from "../common/blocked.ts";
+import { POLL_MS } from "../common/requeue.ts";
+import type { Uses } from "../context.ts";
+import type { ApplyItem } from "../desired/items.ts";
+import { findUninstalls, type UninstallContext } from "./fleet_limit/find_uninstalls.ts";
+import { isConfirmed, isOverLimit } from "./limit.ts";
+
+const FLEET_KINDS: ReadonlySet<string> = new Set([
+  ...["Release", "ReleaseSet", "Cluster"].map((kind) => `${GROUP}/${kind}`),
+  "/Namespace",
+]);
+
+type LimitContext = Uses<"release" | "status" | "rendered">;
+
+/** Whether the object counts toward `spec.hub.maxDelete`. */
+export function isFleetObject(release: Release, { group = "", kind }: EntryKey): boolean {
+  return goesToHub(release, group) && FLEET_KINDS.has(`${group}/${kind}`);
+}
+
+/**
+ * Returns `Blocked` if the change affects more objects than the limit allows and has not been confirmed.
+ * @param before the objects that the Release had, the base of a percentage
+ */
+export function checkFleetLimit(
+  { release, status, rendered }: LimitContext,
+  change: string,
+  affected: readonly (EntryKey & { effect?: string })[],
+  before: readonly EntryKey[],
+): Blocked | undefined {
+  const max = release.spec.hub?.maxDelete ?? 0;
+  const total = before.filter((key) => isFleetObject(release, key)).length;
+  if (!isOverLimit(affected.length, total, max) || isConfirmed(release, status)) return undefined;
+  const names = formatList(affected.map((key) => formatObjectRef(key) + (key.effect ? ` (${key.effect})` : "")));
+  return new Blocked(
+    "PruneBlocked",
+    `${rendered.revision} would ${change} ${formatCount(affected.length, "object")} in the hub, more than ` +
+      `spec.hub.maxDelete: ${max} allows: ${names}. Restore them in the source, or ` +
+      `run "convoy sync ${release.metadata.name} --confirm-prune" to proceed, which can uninstall their applications`,
+  );
+}
+
+/** Like {@link checkUninstallingEdits}, but the caller decides how an edited Release is rendered. */
+export async function checkEdits(
+  ctx: LimitContext & UninstallContext,
+  items: readonly ApplyItem[],
+): Promise<Blocked | undefined> {
+  const { release, status } = ctx;
+  if (!release.spec.hub || isConfirmed(release, status)) return undefined;
+  const { uninstalls, members } = await findUninstalls(ctx, items);
+  const toKey = ({ kind = "Release", metadata: { namespace = "", name } }: KubeObject): EntryKey => ({
+    group: GROUP,
+    kind,
+    namespace,
+    name,
+  });
+  const before = managedEntries(ctx.inventory());
+  const affected = uninstalls.map(({ object, cause }) => ({ ...toKey(object), effect: cause }));
+  const total = [...before, ...members.map(toKey)];
+  const blocked = checkFleetLimit(ctx, "retire or remove the deletion guards of", affected, total);
+  if (!blocked) return undefined;
+  // The same confirmation also allows this rollout's prune, so the message must list the objects to be pruned too.
+  const ids = new Set(items.map(({ id }) => id));
+  const stale = release.spec.prune ? before.filter((entry) => !ids.has(entryId(entry))) : [];
+  const pruned = `. It also prunes ${formatCount(stale.length, "object")}: ${formatList(stale.map(formatObjectRef))}`;
+  // The result depends on other objects, whose changes do not enqueue this Release.
+  return new Blocked(blocked.reason, blocked.message + (stale.length > 0 ? pruned : ""), POLL_MS);
+}

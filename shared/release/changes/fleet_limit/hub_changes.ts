@@ -1,0 +1,111 @@
+/** Predicts what applying a Render would do to the objects in the hub. @module */
+import { goesToHub, grantSpec, GROUP, releaseSetSpec, releaseSpec } from "../../../api/mod.ts";
+import { equalJson, isObject, type JsonObject } from "../../../base/json/mod.ts";
+import { APPLY_MANAGER } from "../../../cluster/apply/mod.ts";
+import { getOwner } from "../../../cluster/target/mod.ts";
+import { keyOf, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
+import { entryId, type EntryKey, managedEntries } from "../../../status/inventory/mod.ts";
+import { getRelease } from "../../../hub/mod.ts";
+import type { HubChange } from "../../../releaseset/resolve/mod.ts";
+import { DELETION_POLICY_ANNOTATION } from "../../common/queries.ts";
+import type { Uses } from "../../context.ts";
+import type { ApplyItem } from "../../desired/items.ts";
+import { GUARD_FIELDS } from "./guards.ts";
+
+export type ChangeContext =
+  & Uses<
+    "release" | "status" | "releases" | "client" | "shard" | "target" | "inventory" | "signal"
+  >
+  & { renderer: Pick<Uses<"renderer">["renderer"], "loadContent"> };
+
+/** Whether the object is in the hub and can influence a Release. */
+function isHubInput({ release }: ChangeContext, { group = "", kind }: EntryKey): boolean {
+  return goesToHub(release, group) && (group === GROUP || (group === "" && ["ConfigMap", "Secret"].includes(kind)));
+}
+
+/** Returns the hub objects, and whether their manifests differ from the applied Render. */
+export async function listHubItems(
+  ctx: ChangeContext,
+  items: readonly ApplyItem[],
+): Promise<{ item: ApplyItem; isEdited: boolean }[]> {
+  const { release, status, renderer } = ctx;
+  const applied = status.renderRef === undefined ? undefined : await renderer.loadContent(release, status.renderRef);
+  const identify = (object: Unstructured): string => `${object.kind} ${keyOf(object)}`;
+  const manifests = new Map(applied?.objects.map((object) => [identify(object), object]));
+  return items.filter((item) => isHubInput(ctx, item))
+    .map((item) => ({ item, isEdited: !equalJson(manifests.get(identify(item.object)), item.object) }));
+}
+
+/** Returns the deletions of the hub objects that are no longer rendered. */
+export function listRemovals(ctx: ChangeContext, items: readonly ApplyItem[]): HubChange[] {
+  const ids = new Set(items.map(({ id }) => id));
+  return managedEntries(ctx.inventory())
+    .filter((entry) => ctx.release.spec.prune && isHubInput(ctx, entry) && !ids.has(entryId(entry)))
+    .map((entry) => ({ kind: entry.kind, key: keyOf({ metadata: entry }), before: undefined, after: undefined }));
+}
+
+/**
+ * Returns the live object, or undefined if it does not exist or may not be read. The apply reports a missing
+ * permission.
+ */
+export async function readLive(ctx: ChangeContext, item: ApplyItem): Promise<Unstructured | undefined> {
+  const { target, signal } = ctx;
+  if (item.kind === "Release") {
+    return await getRelease(ctx, keyOf({ metadata: item }), signal) as Unstructured | undefined;
+  }
+  return await (item.resource && target.client.get<Unstructured>(item.resource, item, { signal }).catch((error) => {
+    if (error instanceof StatusError && [403, 404].includes(error.code)) return undefined;
+    throw error;
+  }));
+}
+
+/** Returns the change of one object, or undefined if the apply would leave it as it is. */
+export async function predictChange(
+  ctx: ChangeContext,
+  item: ApplyItem,
+  live: Unstructured | undefined,
+): Promise<HubChange | undefined> {
+  // The apply rejects an object of another owner.
+  const owner = live && getOwner(live);
+  if (live && owner?.release !== keyOf(ctx.release) && owner?.uid !== ctx.release.metadata.uid) return undefined;
+  const after = await predictObject(ctx, item, live);
+  const content = ({ spec, data, metadata }: Unstructured): unknown =>
+    [
+      spec,
+      data,
+      metadata.annotations?.[DELETION_POLICY_ANNOTATION],
+      ...item.kind === "Cluster" ? [metadata.labels, metadata.annotations] : [],
+    ].map((part) => part ?? null);
+  if (!after || (live && equalJson(content(live), content(after)))) return undefined;
+  return { kind: item.kind, key: keyOf({ metadata: item }), before: live, after };
+}
+
+/**
+ * Returns the object as it would be after the apply. A dry run is used where possible, because it accounts for
+ * defaults, for removed fields, and for the fields that users have set with kubectl.
+ */
+async function predictObject(
+  ctx: ChangeContext,
+  item: ApplyItem,
+  live?: Unstructured,
+): Promise<Unstructured | undefined> {
+  const { object, resource, namespace } = item;
+  const manifest = { ...object, metadata: { ...object.metadata, ...(namespace && { namespace }) } };
+  const options = { fieldManager: APPLY_MANAGER, force: true, dryRun: true, signal: ctx.signal };
+  const predicted = resource &&
+    await ctx.target.client.apply<Unstructured>(resource, manifest, options).catch((error) => {
+      if (error instanceof StatusError && error.code < 500 && error.code !== 429) return undefined;
+      throw error;
+    });
+  if (predicted && (!live || getOwner(live)?.uid)) return predicted;
+  // The dry run is not reliable here, so estimate the result. If it was rejected, an earlier wave may still make the
+  // object acceptable. If the object is being adopted, the real apply also removes the fields that kubectl applied.
+  const base = predicted ?? { ...live, ...manifest };
+  const schema = { Release: releaseSpec, ReleaseSet: releaseSetSpec, Grant: grantSpec }[item.kind];
+  if (!schema) return base;
+  // It is unknown which live fields will remain. Assume the worst: the fields that limit deletions are removed.
+  const kept = Object.entries(isObject(live?.spec) ? live.spec : {}).filter(([field]) => !GUARD_FIELDS.includes(field));
+  const spec = schema.safeParse({ ...Object.fromEntries(kept), ...(isObject(object.spec) && object.spec) }).data;
+  // The API server rejects an invalid spec, so the live object would stay as it is.
+  return spec ? { ...base, metadata: manifest.metadata, spec: spec as JsonObject } : live;
+}

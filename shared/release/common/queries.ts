@@ -1,0 +1,84 @@
+/** Read-only queries on a Release's spec and status. @module */
+import { getRestoreState, type HealthState, type Release, type ReleaseStatus } from "../../api/mod.ts";
+import { selectMode } from "../../api/state/mod.ts";
+import { findCondition } from "../../kube/controller/mod.ts";
+
+/** The conditions that the Release controller owns. */
+export type ControllerCondition = "Applied" | "RolloutSucceeded" | "LifecycleSucceeded" | "Delayed";
+
+export function conditionStatus(status: ReleaseStatus, type: "Applied" | "LifecycleSucceeded"): string | undefined {
+  return findCondition(status.conditions, type)?.status;
+}
+
+/**
+ * Returns whether the latest rollout has succeeded, from the history. `RolloutSucceeded` can differ from it, for example
+ * after an automatic rollback or while a Render waits for a sync.
+ */
+export function rolloutStatus({ history }: ReleaseStatus): "True" | "False" | "Unknown" {
+  const result = history?.at(-1)?.result ?? "Progressing";
+  return result === "Progressing" ? "Unknown" : result === "Succeeded" || result === "Suspended" ? "True" : "False";
+}
+
+export function hasSucceeded(status: ReleaseStatus): boolean {
+  return rolloutStatus(status) === "True";
+}
+
+/** Whether the health loop cannot reach the cluster. After an outage it may reconnect later than the controller. */
+export function isHealthUnreachable(status: ReleaseStatus): boolean {
+  return findCondition(status.conditions, "Healthy")?.reason === "ClusterUnreachable";
+}
+
+export function isActionRunning(status: ReleaseStatus): boolean {
+  return conditionStatus(status, "LifecycleSucceeded") === "Unknown";
+}
+
+export function isSyncRequested(
+  { syncRequest, status }: { syncRequest: string | undefined; status: ReleaseStatus },
+): boolean {
+  return Boolean(syncRequest) && syncRequest !== status.handledSyncRequest;
+}
+
+export function isDeletedOrRetired({ metadata, spec }: Pick<Release, "metadata" | "spec">): boolean {
+  return metadata.deletionTimestamp !== undefined || spec.desiredState === "Retired";
+}
+
+/** Whether the Release applies nothing, so that no other Release may wait for it or hand objects over to it. */
+export function isPassive(release: Pick<Release, "metadata" | "spec">): boolean {
+  return selectMode(release) !== "Manage";
+}
+
+/** The Release annotation that, when set to `Orphan`, lets a deletion finish without deleting the Release's objects. */
+export const DELETION_POLICY_ANNOTATION = "convoy.kumodo.io/deletion-policy";
+
+/** Whether deleting the Release orphans its objects. */
+export function isOrphaned({ metadata, spec }: Pick<Release, "metadata" | "spec">): boolean {
+  const policy = metadata.annotations?.[DELETION_POLICY_ANNOTATION]?.trim().toLowerCase();
+  return spec.observeOnly || spec.deletionPolicy === "Orphan" || policy === "orphan";
+}
+
+/** Whether a health state lets a rollout proceed. */
+export function isHealthyOrSuspended(state: HealthState | undefined): boolean {
+  return state === "Healthy" || state === "Suspended";
+}
+
+/** Whether the Release was restored and has not been compared with its cluster yet. */
+export function isUnchecked(release: Release): boolean {
+  const state = getRestoreState(release);
+  return state !== undefined && !state.checked;
+}
+
+/** Whether the Cluster is frozen, and no override covers the Release's current spec and sync request. */
+export function isFrozen({ freeze }: Pick<ReleaseStatus, "freeze">): boolean {
+  return freeze !== undefined && (freeze.override?.renderRef ?? freeze.override?.revision) === undefined;
+}
+
+/** Whether a freeze postpones pruning. Only a rollout that is allowed to continue during the freeze may still prune. */
+export function isPruneFrozen(status: ReleaseStatus): boolean {
+  return isFrozen(status) && !status.freeze!.continuesRollout;
+}
+
+const RESTARTABLE_KINDS = new Set(["apps/Deployment", "apps/StatefulSet", "apps/DaemonSet"]);
+
+export function isRestartable({ group, kind }: { group?: string | undefined; kind: string }): boolean {
+  return RESTARTABLE_KINDS.has(`${group}/${kind}`);
+}

@@ -1,0 +1,65 @@
+/** The inputs of the decisions about a Release. They include no writer. Each function declares the ones that it reads. @module */
+import type { Target } from "../cluster/target/mod.ts";
+import type { Informer, KubeClient, Unstructured } from "../kube/client/mod.ts";
+import type { ArtifactStore } from "../render/artifact/mod.ts";
+import type { Clock } from "../base/runtime/mod.ts";
+import { HeartbeatMonitor } from "../status/heartbeat/mod.ts";
+import type { Shard } from "../role/mod.ts";
+import { ForeignReleases } from "./peers/foreign_releases.ts";
+import { PeerReleases } from "./peers/peers.ts";
+import { type Rendered, Renderer } from "./render/renderer.ts";
+import { MissingDependencyCache } from "../render/pipeline/mod.ts";
+import type {
+  GitRepository,
+  HelmRegistry,
+  OCIRegistry,
+  Release,
+  ReleaseInventory,
+  ReleaseStatus,
+  RequestedArtifact,
+} from "../api/mod.ts";
+import type { TargetDeps } from "./common/access.ts";
+
+export interface ReleaseDeps extends TargetDeps {
+  client: KubeClient;
+  artifacts: ArtifactStore;
+  clock: Clock;
+  heartbeats?: HeartbeatMonitor;
+  /**
+   * `shard` and `foreign` are set if the controller is sharded. `releases` then contains only the Releases of this
+   * shard's Clusters.
+   */
+  shard?: Shard;
+  foreign?: ForeignReleases | undefined;
+  peers: PeerReleases;
+  renderer: Renderer;
+  missingDependencies: MissingDependencyCache;
+  releases: Informer<Release>;
+  inventories: Informer<ReleaseInventory>;
+  repositories: Informer<GitRepository>;
+  registries: Readonly<Record<RequestedArtifact["kind"], Informer<HelmRegistry | OCIRegistry>>>;
+}
+
+export interface ReleaseContext extends ReleaseDeps {
+  release: Release;
+  /**
+   * The stored status, plus what the controller has added to it in this reconcile, such as pending requests.
+   */
+  status: Readonly<ReleaseStatus>;
+  /** Start of the reconcile by the wall clock, for the expiry of pins and mutations and for timestamps of other systems. */
+  wallTime: number;
+  signal: AbortSignal;
+  /** Returns the cached inventory, or the last written one if that is newer. */
+  inventory(): ReleaseInventory | undefined;
+}
+
+/** The context once the target cluster and the Render are known. */
+export interface RenderContext extends ReleaseContext {
+  target: Target;
+  rendered: Rendered;
+  /** The rendered objects, including hooks, with mutations and suspension applied. */
+  objects: readonly Unstructured[];
+}
+
+/** The part of the context that a step reads. */
+export type Uses<K extends keyof RenderContext> = Pick<RenderContext, K>;

@@ -1,0 +1,119 @@
+/** Finds the differences between two Renders that a rollout does not apply as they are. Reads no cluster. @module */
+import { activeRender, type Release } from "../../api/mod.ts";
+import { equalJson } from "../../base/json/mod.ts";
+import {
+  applyOverrides,
+  findMutationNames,
+  findSkip,
+  isAutoscaler,
+  isScaleTarget,
+  mayRecreate,
+  MutationError,
+  resolveIgnoreRules,
+  resolveObjectNamespace,
+} from "../../cluster/apply/mod.ts";
+import { field, findKeepMarker, isContainerKind, isStorage } from "../../cluster/deletion/mod.ts";
+import { changedFields, type ObjectNote } from "../../cluster/diff/mod.ts";
+import { diffPaths, type IgnoreRules } from "../../cluster/drift/mod.ts";
+import type { Unstructured } from "../../kube/client/mod.ts";
+import { getGroupVersionKind, isHook, isPrerequisite } from "../../render/pipeline/mod.ts";
+import { entryId } from "../../status/inventory/mod.ts";
+
+interface ChangeContext {
+  release: Release;
+  /** The Cluster's `spec.drift.ignore`. */
+  ignoreRules: IgnoreRules | undefined;
+  now: number;
+  /** Omits the notes on skips, recreations and deletions, which a dry run determines exactly. */
+  hasDryRun?: boolean;
+}
+
+/** Whether a diff that starts at this Render previews a rollout, instead of showing history. */
+export function isDeployedRender({ status }: Release, renderRef: string): boolean {
+  return renderRef === status?.renderRef || renderRef === activeRender(status)?.renderRef;
+}
+
+/** Returns notes for a rollout from the deployed objects to the new ones. They contain no values and no field paths. */
+export function explainChanges(
+  deployed: readonly Unstructured[],
+  objects: readonly Unstructured[],
+  ctx: ChangeContext,
+): ObjectNote[] {
+  const identify = (object: Unstructured): string => {
+    const namespace = resolveObjectNamespace(object, ctx.release, { namespaced: true });
+    return entryId({ ...getGroupVersionKind(object), namespace, name: object.metadata.name });
+  };
+  const before = new Map(deployed.filter((object) => !isHook(object)).map((object) => [identify(object), object]));
+  const autoscalers = objects.filter((object) => isAutoscaler(getGroupVersionKind(object)));
+  const remaining = new Set(objects.map(identify));
+  return [
+    ...objects.filter((object) => !isHook(object)).flatMap((object) => {
+      const old = before.get(identify(object));
+      return equalJson(old, object) ? [] : toNotes(object, explainChange(old, object, autoscalers, ctx));
+    }),
+    ...[...before].flatMap(([id, old]) =>
+      remaining.has(id) || ctx.hasDryRun ? [] : toNotes(old, explainRemoval(old, ctx.release))
+    ),
+  ];
+}
+
+function toNotes(object: Unstructured, messages: Iterable<string>): ObjectNote[] {
+  const { group, kind } = getGroupVersionKind(object);
+  const { namespace = "", name } = object.metadata;
+  return [...messages].map((message) => ({ group, kind, namespace, name, message }));
+}
+
+function* explainChange(
+  old: Unstructured | undefined,
+  object: Unstructured,
+  autoscalers: readonly Unstructured[],
+  ctx: ChangeContext,
+): Generator<string> {
+  const { release, now } = ctx;
+  let before: Unstructured | undefined;
+  let after: Unstructured;
+  try {
+    after = applyOverrides(object, release, now);
+    before = old && applyOverrides(old, release, now);
+  } catch (error) {
+    if (!(error instanceof MutationError)) throw error;
+    return yield error.message;
+  }
+  // Only the new manifest counts, because it can remove a marker that the old one has set.
+  const skip = findSkip(after, old && after);
+  if (ctx.hasDryRun && (skip || isPrerequisite(object))) return;
+  if (skip) return yield `will not be ${old ? "updated" : "created"}, because it has ${skip.marker}`;
+  if (old && isPrerequisite(object) && !release.spec.render.helm?.upgradeCRDs) {
+    return yield "is in the chart's crds/, which is not upgraded without spec.render.helm.upgradeCRDs";
+  }
+  const describe = (from = object, to = object): unknown => changedFields(from, to).map(({ path, to }) => [path, to]);
+  if (old ? !equalJson(describe(old, object), describe(before, after)) : !equalJson(object, after)) {
+    const overrides = findMutationNames(object, release, now).map((name) => `mutation ${name}`);
+    if (release.spec.desiredState === "Suspended") overrides.push("the suspension");
+    yield `the result will differ because of ${overrides.join(" and ")}`;
+  }
+  if (!before || equalJson(before, after)) return;
+  const namespace = resolveObjectNamespace(after, release, { namespaced: true });
+  const located = { ...after, metadata: { ...after.metadata, namespace } };
+  const ignore = resolveIgnoreRules(release, located, before, ctx).paths;
+  if (!equalJson(diffPaths(before, after), diffPaths(before, after, { ignore }))) {
+    yield "changes to fields in spec.drift.ignore will not be applied";
+  }
+  const isRescaled = field(before, "spec", "replicas") !== field(after, "spec", "replicas");
+  if (isRescaled && autoscalers.some((autoscaler) => isScaleTarget(autoscaler, object))) {
+    yield "the replica count will not be applied once its autoscaler has scaled it";
+  }
+  if (!ctx.hasDryRun && mayRecreate(after, release) === true) {
+    yield "will be deleted and recreated if an immutable field changes";
+  }
+}
+
+function* explainRemoval(old: Unstructured, release: Release): Generator<string> {
+  const reason = isPrerequisite(old)
+    ? "it is in the chart's crds/"
+    : !release.spec.prune
+    ? "spec.prune is false"
+    : findKeepMarker(old, "prune");
+  if (reason) yield `will not be deleted: ${reason}`;
+  else if (isStorage(old) || isContainerKind(old)) yield "will be deleted only if the protections for data allow it";
+}

@@ -1,0 +1,17 @@
+/** The decisions about a rollout that the Release controller shares with the previews of the API server and the CLI. @module */
+export { type RenderHook, selectHooks } from "./select_hooks.ts";
+export {
+  areHooksDisabled,
+  HOOKS_ANNOTATION,
+  isPostInstallPending,
+  previewHooks,
+  rolloutPhases,
+  selectAction,
+  selectRolloutHooks,
+} from "./rollout_hooks.ts";
+export { explainChanges, isDeployedRender } from "./explain_changes.ts";
+export * from "./install_previews.ts";
+export * from "./find_render.ts";
+export { assessBase } from "./unknown_base.ts";
+export * from "./plan_report.ts";
+export { describeChange, getRolloutKey, getTraceKey } from "./release_spans.ts";

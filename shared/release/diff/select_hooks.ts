@@ -1,0 +1,115 @@
+/** Selects the hooks of a Render and puts them in execution order. @module */
+import { findSkip } from "../../cluster/apply/mod.ts";
+import type { Unstructured } from "../../kube/client/mod.ts";
+import {
+  applyRank,
+  getGroupVersionKind,
+  type HookPhase,
+  hookPhases,
+  type HookSettings,
+  hookSettings,
+  isHook,
+  type RolloutAction,
+  runsToCompletion,
+} from "../../render/pipeline/mod.ts";
+
+/** Helm's install order. All other kinds follow alphabetically. */
+const HELM_KIND_ORDER: readonly string[] = `PriorityClass Namespace NetworkPolicy ResourceQuota LimitRange
+  PodSecurityPolicy PodDisruptionBudget ServiceAccount Secret ConfigMap StorageClass PersistentVolume
+  PersistentVolumeClaim CustomResourceDefinition ClusterRole ClusterRoleBinding Role RoleBinding Service DaemonSet Pod
+  ReplicationController ReplicaSet Deployment HorizontalPodAutoscaler StatefulSet Job CronJob IngressClass Ingress
+  APIService MutatingWebhookConfiguration ValidatingWebhookConfiguration`.split(/\s+/);
+
+/** A hook of a Render in one of its phases. `name` and `phase` are the key of its record. */
+export interface RenderHook extends HookSettings {
+  name: string;
+  phase: HookPhase;
+  /** Hooks of one phase run in this order. Equal numbers run concurrently. */
+  order: number;
+  /** The position of a Sync hook. Kinds that workloads depend on come before the wave's objects, all others after them. */
+  sync?: { wave: number; beforeObjects: boolean } | undefined;
+  group: string;
+  version: string;
+  kind: string;
+  object: Unstructured;
+  /** True for a Job or Pod. Other kinds succeed when they are applied. */
+  runsToCompletion: boolean;
+}
+
+/** Returns the hooks that run in these phases of an install, upgrade or rollback. */
+export function selectHooks(
+  objects: readonly Unstructured[],
+  phases: readonly HookPhase[],
+  action: RolloutAction,
+  completesInstall = false,
+): RenderHook[] {
+  const all = objects.filter(isHook);
+  const getRecordName = createRecordNamer(all);
+  return phases.flatMap((phase) => {
+    const actions: RolloutAction[] = completesInstall && phase === "PostApply" ? [action, "Install"] : [action];
+    const isInPhase = (object: Unstructured) => actions.some((one) => hookPhases(object, one).includes(phase));
+    const hooks = all.filter((object) => isInPhase(object) && !findSkip(object)).map(
+      (object): RenderHook => {
+        const settings = hookSettings(object);
+        const kind = getGroupVersionKind(object);
+        const beforeObjects = applyRank(kind.group, kind.kind) < applyRank("", "Pod");
+        const sync = phase === "Sync" ? { wave: settings.weight, beforeObjects } : undefined;
+        return {
+          ...settings,
+          ...kind,
+          name: getRecordName(object),
+          phase,
+          object,
+          runsToCompletion: runsToCompletion(kind),
+          order: 0,
+          sync,
+        };
+      },
+    ).sort(compareHooks)
+      // An install hook and an upgrade hook may share a name, but only one of them can be recorded.
+      .filter((hook, _, list) =>
+        hookPhases(hook.object, actions.at(-1)!).includes(phase) ||
+        list.every((other) => other === hook || other.name !== hook.name)
+      );
+    let order = 0;
+    return hooks.map((hook, i) => {
+      const previous = hooks[i - 1];
+      // Only a Job or Pod makes the following hooks wait.
+      if (
+        previous?.runsToCompletion && (hook.weight !== previous.weight || hook.isSequential || !hook.runsToCompletion)
+      ) order++;
+      return { ...hook, order };
+    });
+  });
+}
+
+function compareHooks(a: RenderHook, b: RenderHook): number {
+  const difference = a.weight - b.weight || Number(a.isSequential) - Number(b.isSequential);
+  if (difference !== 0 || !a.isSequential) return difference || Number(a.runsToCompletion) - Number(b.runsToCompletion);
+  // Helm compares names first, and kinds only for equal names.
+  return compareText(a.object.metadata.name, b.object.metadata.name) || helmRank(a) - helmRank(b) ||
+    compareText(a.kind, b.kind);
+}
+
+function helmRank({ kind }: RenderHook): number {
+  return HELM_KIND_ORDER.includes(kind) ? HELM_KIND_ORDER.indexOf(kind) : HELM_KIND_ORDER.length;
+}
+
+function compareText(a: string, b: string): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+/** Names a record `name` for a Job or Pod and `Kind/name` otherwise. An ambiguous name also gets group and namespace. */
+function createRecordNamer(hooks: readonly Unstructured[]): (object: Unstructured) => string {
+  const short = (object: Unstructured) => {
+    const { name } = object.metadata;
+    return runsToCompletion(getGroupVersionKind(object)) ? name : `${object.kind}/${name}`;
+  };
+  const qualified = (object: Unstructured) => {
+    const { group, kind } = getGroupVersionKind(object);
+    const { namespace = "", name } = object.metadata;
+    return `${group ? `${kind}.${group}` : kind}/${namespace}/${name}`;
+  };
+  const byName = Map.groupBy(hooks, short);
+  return (object) => new Set(byName.get(short(object))!.map(qualified)).size > 1 ? qualified(object) : short(object);
+}

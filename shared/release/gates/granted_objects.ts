@@ -1,0 +1,32 @@
+/** Rejects a Render that exceeds its Grant before any of it is applied. The target's client enforces the same limits. @module */
+import { checkGrantedObject, goesToHub, type Release } from "../../api/mod.ts";
+import { findSkip, resolveObjectNamespace } from "../../cluster/apply/mod.ts";
+import type { Target } from "../../cluster/target/mod.ts";
+import type { Unstructured } from "../../kube/client/mod.ts";
+import { getGroupVersionKind, isPrerequisite } from "../../render/pipeline/mod.ts";
+import { Blocked } from "../common/blocked.ts";
+import { formatObjectRef } from "../../status/inventory/mod.ts";
+import { findCustomKinds, findResource } from "../desired/items.ts";
+
+/** Checks objects and hooks. A chart's `crds/` is exempt, because a CRD that already exists is not written. */
+export async function checkGrantedObjects(
+  objects: readonly Unstructured[],
+  release: Release,
+  target: Target,
+): Promise<Blocked | undefined> {
+  if (!target.grant) return undefined;
+  const crds = findCustomKinds(objects);
+  for (const object of objects) {
+    if (isPrerequisite(object) || findSkip(object)) continue;
+    const groupKind = getGroupVersionKind(object);
+    const { group, kind } = groupKind;
+    if (goesToHub(release, group)) continue;
+    const scope = await findResource(target, groupKind) ?? crds.get(`${group}/${kind}`);
+    // The apply reports a kind that is not served.
+    if (!scope) continue;
+    const key = { group, kind, namespace: resolveObjectNamespace(object, release, scope), name: object.metadata.name };
+    const denied = checkGrantedObject(target.grant, key);
+    if (denied) return new Blocked("NotGranted", `Cannot apply ${formatObjectRef(key)}: ${denied}`);
+  }
+  return undefined;
+}

@@ -1,0 +1,148 @@
+/** Holds a rollout back until its lower cluster waves and its dependencies are ready. @module */
+import { GROUP, type Release, RELEASE_INVENTORIES, type ReleaseInventory } from "../../api/mod.ts";
+import { activePin, describeNotReady, readReleaseState } from "../../api/state/mod.ts";
+import { getOwner } from "../../cluster/target/mod.ts";
+import { ignoreNotFound, keyOf } from "../../kube/client/mod.ts";
+import { findCondition } from "../../kube/controller/mod.ts";
+import { managedEntries } from "../../status/inventory/mod.ts";
+import { getRelease } from "../../hub/mod.ts";
+import { Blocked } from "../common/blocked.ts";
+import { formatList } from "../../base/format/mod.ts";
+import { dependencyKeys, releasesOfTenant } from "../common/indexes.ts";
+import { toObjectKey } from "../common/object_key.ts";
+import { FAST_POLL_MS } from "../common/requeue.ts";
+import type { Uses } from "../context.ts";
+import { type DesiredState, isRollbackTarget, type SettledState } from "../desired/desired_state.ts";
+import { relatedReleases } from "../peers/foreign_releases.ts";
+import { checkLowerWaves, type DescribeUnready, listLowerWaves } from "./cluster_wave.ts";
+import { checkCycle, checkDependencies, listHealthDependencies } from "./dependencies.ts";
+
+const HEARTBEAT_POLL_MS = 1_000;
+
+type PredecessorContext = Uses<
+  | "release"
+  | "status"
+  | "releases"
+  | "foreign"
+  | "peers"
+  | "heartbeats"
+  | "wallTime"
+  | "signal"
+  | "inventories"
+  | "client"
+  | "shard"
+>;
+
+/**
+ * Returns `Blocked` if dependencies and cluster waves form a cycle through this Release. The fallback is exempt, so
+ * that the active Render is still maintained, and so is a pin of an installed application.
+ */
+export function checkOrderIsPossible(
+  ctx: PredecessorContext,
+  selected: DesiredState | SettledState,
+): Blocked | undefined {
+  return selected.isFallback || isPinnedInPlace(ctx, selected)
+    ? undefined
+    : checkCycle(relatedReleases(ctx), ctx.release);
+}
+
+/**
+ * Returns `Blocked` while a Release that comes before this one is not ready. Only a new or resumed rollout waits. A running
+ * rollout, a sync, a mutation, a pin and a rollback do not.
+ */
+export async function checkPredecessors(ctx: PredecessorContext, desired: DesiredState): Promise<Blocked | undefined> {
+  const { release, status, peers, wallTime } = ctx;
+  const { plan, rendered } = desired;
+  const isOrdered = plan.rollout === "Resume" || (plan.rollout === "Start" && !isRollbackTarget(status, rendered));
+  if (!isOrdered || (plan.rollout === "Start" && isPinnedInPlace(ctx, desired))) return undefined;
+  const releases = relatedReleases(ctx);
+  const behind = new Map<string, string | undefined>();
+  const describeUnready: DescribeUnready = (other, until) =>
+    describeNotReady(readReleaseState(other), until) ?? behind.get(keyOf(other)) ??
+      (!other.spec.observeOnly && peers.isBehind(other, release, rendered, wallTime)
+        ? "it has not applied this revision yet"
+        : undefined);
+  const others = release.spec.clusterWave > 0 ? releasesOfTenant(releases, release) : [];
+  const lower: Release[] = [];
+  for (const other of listLowerWaves(release, others)) {
+    if (!await awaitsPrune(ctx, other)) lower.push(other);
+  }
+  const compared = new Set([...lower, ...dependencyKeys(release).flatMap((key) => releases.get(key) ?? [])]);
+  for (const other of compared) {
+    if (other.spec.observeOnly || activePin(other, wallTime)) continue;
+    behind.set(keyOf(other), await peers.sets?.describeBehind(other, release));
+  }
+  return checkDependencies(releases, release, describeUnready) ?? checkLowerWaves(release, lower, describeUnready) ??
+    await checkFutureWaves(ctx, others) ??
+    confirmHealth(ctx, lower, listHealthDependencies(releases, release)) ??
+    await ctx.foreign?.confirmDependencies(release, ctx.signal);
+}
+
+/** Returns `Blocked` while a ReleaseSet has yet to create a Release of a lower cluster wave. */
+async function checkFutureWaves(
+  { release, peers }: PredecessorContext,
+  existing: readonly Release[],
+): Promise<Blocked | undefined> {
+  const future = await peers.sets?.listFutureLowerWaves(release, existing) ?? [];
+  if (future.length === 0) return undefined;
+  const names = formatList([...new Set(future.map(({ set }) => set.metadata.name))].sort());
+  const message =
+    `Cluster wave ${release.spec.clusterWave} waits for ReleaseSet ${names} to create its Releases of a ` +
+    "lower wave on this cluster";
+  return new Blocked("WaitingForClusterWave", message, FAST_POLL_MS);
+}
+
+/**
+ * Whether a Release of a lower wave was removed from its parent's Render and only waits to be pruned. Waiting for it
+ * would deadlock, because the parent prunes only after its other children are healthy.
+ */
+async function awaitsPrune(ctx: PredecessorContext, child: Release): Promise<boolean> {
+  const { inventories, client, shard, signal } = ctx;
+  if (findCondition(child.status?.conditions, "Applied")?.reason !== "WaitingForDependency") return false;
+  const owner = getOwner(child);
+  const parent = owner && await getRelease(ctx, owner.release, signal);
+  if (!parent?.spec.prune) return false;
+  // A shard caches only its own inventories.
+  const inventory = inventories.get(keyOf(parent)) ?? (shard &&
+    await ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, toObjectKey(parent.metadata), { signal })));
+  return managedEntries(inventory).some((entry) =>
+    entry.stale && entry.group === GROUP && entry.kind === "Release" && keyOf({ metadata: entry }) === keyOf(child)
+  );
+}
+
+/**
+ * Whether the Render was chosen explicitly for an application that is already installed: by `spec.pin`, or by a pin or
+ * rollback of a ReleaseSet's step. Such a rollout does not wait for other Releases. A new installation, as on a
+ * replaced cluster or after a retirement, still needs its dependencies.
+ */
+function isPinnedInPlace(
+  { release, status, peers, wallTime }: PredecessorContext,
+  { cluster }: DesiredState | SettledState,
+): boolean {
+  const isForced = status.renderRef !== undefined && peers.sets?.isForced(release) === true;
+  return (isForced || activePin(release, wallTime) !== undefined) && cluster.change !== "Replaced" &&
+    status.interruptedBy !== "Retirement";
+}
+
+/** Returns `Blocked` until the health loop has confirmed that the health of these Releases is current. */
+function confirmHealth(
+  { release, heartbeats }: PredecessorContext,
+  lower: readonly Release[],
+  dependencies: readonly Release[],
+): Blocked | undefined {
+  const assessed = [...new Set([...lower, ...dependencies])].filter(({ spec, status }) =>
+    status?.waves?.length || spec.observeOnly
+  );
+  if (!heartbeats || heartbeats.confirmHealth(`Release ${keyOf(release)}`, assessed)) return undefined;
+  const outage = assessed.map((other) => heartbeats.describeStale("health", other)).find(Boolean);
+  const names = formatList(assessed.map(({ metadata }) => metadata.name).sort());
+  const [reason, subject] = dependencies.length > 0
+    ? ["WaitingForDependency", "spec.dependsOn"] as const
+    : ["WaitingForClusterWave", `Cluster wave ${release.spec.clusterWave}`] as const;
+  const cause = outage ?? "the health loop's next heartbeat will confirm it";
+  return new Blocked(
+    reason,
+    `${subject} waits for the current health of ${names}: ${cause}`,
+    outage ? FAST_POLL_MS : HEARTBEAT_POLL_MS,
+  );
+}

@@ -1,0 +1,287 @@
+/**
+ * Tracks which revision each Release has rendered, so that objects can move between peers without being deleted. The
+ * peers of a Release are the other Releases of its namespace on the same Cluster.
+ *
+ * This state is only in memory. After a restart, no peer counts as having read a revision until it is reconciled, which
+ * delays pruning but does not change its result.
+ *
+ * @module
+ */
+import {
+  getSourceArtifact,
+  getSourceObject,
+  isPartial,
+  isSameRevision,
+  type SourceDeps,
+  type SourceOverlap,
+  sourceOverlap,
+} from "../../hub/source_use/mod.ts";
+import { type Followed, isSameSource, listFollowed, readHead, type SetOrder } from "../../releaseset/order/mod.ts";
+import {
+  activeRender,
+  getRestoreState,
+  listGenerators,
+  listImageUses,
+  listSourceUses,
+  type Release,
+  type ReleaseInventory,
+} from "../../api/mod.ts";
+import { canonicalJson } from "../../base/json/mod.ts";
+import { getOwner } from "../../cluster/target/mod.ts";
+import { type Informer, keyOf } from "../../kube/client/mod.ts";
+import { findCondition } from "../../kube/controller/mod.ts";
+import { managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts";
+import type { WriteThroughCache } from "../../status/release/mod.ts";
+import { releasesOfTenant } from "../common/indexes.ts";
+import { isDeletedOrRetired } from "../common/queries.ts";
+import { activePin, type AppliedReason, isCurrent } from "../../api/state/mod.ts";
+import { lagsBehindSharedImage } from "./shared_images.ts";
+import { hasOtherValuesCommit } from "./shared_values.ts";
+
+/** The reason why a peer has not rolled out a revision. Only `NotReadYet` is expected to resolve within moments. */
+export type PeerDelayReason =
+  | "NotReadYet"
+  | "OtherRevision"
+  | "NotCreated"
+  | "ChildNotCreated"
+  | "Pinned"
+  | AppliedReason;
+
+/** The source revision that a Release rendered last. */
+export interface RenderedRevision {
+  /** The Release's generation at the time of the render. */
+  generation?: number | undefined;
+  digest: string | undefined;
+  revision?: string;
+  renderRef: string;
+  /** A newer Render that cannot be rolled out yet, and the reason. */
+  next?: { renderRef: string; reason: PeerDelayReason };
+}
+
+export interface Peer {
+  release: Release;
+  /** Undefined if the peer's spec has changed since its last render, because it may now render other objects. */
+  lastRendered: RenderedRevision | undefined;
+  /** Returns the inventory entries of the peer's active Render, without stale ones. */
+  entries(): ManagedEntry[];
+}
+
+/** Bounds the memory use when one commit makes all Releases of a cluster wait for each other. */
+const MAX_TRACKED_PEERS = 16;
+
+interface PeerDeps {
+  releases: Pick<Informer<Release>, "byIndex" | "get">;
+  inventories: Pick<Informer<ReleaseInventory>, "get">;
+  writeCache: WriteThroughCache;
+  sources: SourceDeps;
+  /** Omitted in a preview. */
+  sets?: SetOrder;
+}
+
+/** Tracks the rendered revisions of all Releases and the waits between them. Keys are `namespace/name`. */
+export class PeerReleases {
+  /** Enqueues a Release. Set by the controller. */
+  enqueue: (key: string) => void = () => {};
+  readonly #lastRendered = new Map<string, RenderedRevision>();
+  readonly #retries = new Set<string>();
+  /** The wait graph, indexed in both directions. */
+  readonly #waitsFor = new Map<string, { pending: Set<string>; any: boolean }>();
+  readonly #awaitedBy = new Map<string, Set<string>>();
+
+  constructor(private readonly deps: PeerDeps) {}
+
+  get sets(): SetOrder | undefined {
+    return this.deps.sets;
+  }
+
+  /**
+   * Returns the namespace's other Releases on the same cluster, except observe-only ones. Terminating and retired ones are
+   * omitted by default.
+   */
+  list(release: Release, includeUninstalling = false): Peer[] {
+    const own = keyOf(release);
+    return releasesOfTenant(this.deps.releases, release)
+      .filter((other) => keyOf(other) !== own && (includeUninstalling || !isDeletedOrRetired(other)))
+      .filter((other) => !other.spec.observeOnly)
+      .map((other) => {
+        const key = keyOf(other);
+        const last = this.#lastRendered.get(key);
+        const isOld = (last?.generation ?? 0) < (other.metadata.generation ?? 0);
+        return {
+          release: other,
+          lastRendered: isOld ? undefined : last,
+          entries: () => this.#activeEntries(key, other, last),
+        };
+      });
+  }
+
+  /** Returns every Release of the namespace on the same cluster, including this one. */
+  listAll(release: Release): Release[] {
+    return releasesOfTenant(this.deps.releases, release);
+  }
+
+  /** Whether the peer has rendered the newest revision of its source with its current spec. */
+  isUpToDate({ release, lastRendered }: Peer): boolean {
+    const { status } = release;
+    const artifact = getSourceArtifact(release, this.deps.sources);
+    // The status of a restored peer says nothing about the current revision.
+    if (getRestoreState(release) && !(artifact && lastRendered)) return false;
+    if (!artifact) return status?.renderRef !== undefined;
+    if (lastRendered && isSameRevision(lastRendered, artifact)) return true;
+    // The status shows whether the peer rendered the revision before the controller restarted.
+    const applied = findCondition(status?.conditions, "Applied");
+    const { digest, revision = "" } = status?.source ?? {};
+    return applied?.status === "True" && isCurrent(applied, release) &&
+      isSameRevision({ digest, revision }, artifact);
+  }
+
+  /** Whether the controller has not yet tried to render the newest revision of the Release's source. */
+  hasUnattemptedRevision(release: Release): boolean {
+    const revision = getSourceArtifact(release, this.deps.sources)?.revision;
+    return revision !== undefined && revision !== release.status?.attemptedRevision;
+  }
+
+  /** Whether a Release that has not rendered its source waits only for Convoy's own work: a reconcile or a fetch, also of its parent or a generator. */
+  isInBacklog(release: Release, seen: Set<Release> = new Set()): boolean {
+    seen.add(release);
+    const applied = findCondition(release.status?.conditions, "Applied");
+    if (!applied || !isCurrent(applied, release)) return true;
+    if (applied.reason === "WaitingForDependency" && !release.status?.next) {
+      const { releases } = this.deps;
+      const parent = getOwner(release)?.release;
+      // A parent in another shard is not cached, so it is not known to be idle.
+      return [...parent ? [releases.get(parent)] : [], ...listGenerators(releases, release)].some((other) =>
+        !other || (!seen.has(other) && !other.spec.suspend &&
+          (this.isInBacklog(other, seen) || (!other.spec.pin && this.hasUnattemptedRevision(other))))
+      );
+    }
+    const uses = [...listSourceUses(release), ...listImageUses(release)];
+    const isSuspended = uses.some((use) => getSourceObject(this.deps.sources, use)?.spec.suspend);
+    return applied.reason === "Progressing" && !isSuspended;
+  }
+
+  sourceOverlap(a: Release, b: Release): SourceOverlap | undefined {
+    return sourceOverlap(a, b, this.deps.sources);
+  }
+
+  /**
+   * Whether a Release is still at another revision of the source that both read, so that its status is outdated. A pinned
+   * Release is never behind.
+   */
+  isBehind(
+    other: Release,
+    release: Release,
+    rendered: { digest?: string; revision: string },
+    wallTime: number,
+  ): boolean {
+    if (rendered.digest === undefined || activePin(other, wallTime)) return false;
+    return hasOtherValuesCommit(other, release, rendered) || this.#lagsBehindSnapshot(other, release) ||
+      lagsBehindSharedImage(this.deps.sources, other, release) ||
+      (this.sourceOverlap(release, other) === "object" && !isSameRevision(other.status?.source, rendered));
+  }
+
+  /**
+   * Whether a peer that is at another revision has nevertheless rendered every change that the Release's revision has
+   * for it. The peer may be at a later revision, or its ReleaseSet may have had no reason to update it.
+   */
+  async hasCaughtUp(peer: Peer, release: Release): Promise<boolean> {
+    const { sets, sources } = this.deps;
+    const other = peer.release;
+    if (!sets || !peer.lastRendered || !this.isUpToDate(peer)) return false;
+    const [own] = listFollowed(sources, release);
+    const [theirs] = listFollowed(sources, other);
+    if (!sets.haveSameHead(own!, theirs!)) return false;
+    return sets.findSet(other)
+      ? !await sets.describeBehind(other, release, !isSameSource(own!, theirs!))
+      : !isFixed(other, theirs!);
+  }
+
+  /**
+   * Whether `other` may be older than the snapshot at which a ReleaseSet holds the Release's source. Revisions cannot
+   * be ordered, so if `other` follows that source directly, it counts as current only at the source's newest revision.
+   */
+  #lagsBehindSnapshot(other: Release, release: Release): boolean {
+    const { sources } = this.deps;
+    const uses = listSourceUses(release);
+    const fixed = listFollowed(sources, release).filter((source, i) => isFixed(uses[i]!, source));
+    const { revision, valuesRevision } = other.status?.source ?? {};
+    return listFollowed(sources, other).some((source, i) =>
+      fixed.some((own) => isSameSource(own, source)) && !isFixed(listSourceUses(other)[i]!, source) &&
+      readHead(sources, source) !== [revision, valuesRevision][i]
+    );
+  }
+
+  isPartial(release: Release): boolean {
+    return isPartial(release, this.deps.sources);
+  }
+
+  #activeEntries(key: string, release: Release, lastRendered: RenderedRevision | undefined): ManagedEntry[] {
+    const { inventories, writeCache } = this.deps;
+    const renderRef = lastRendered?.renderRef ?? activeRender(release.status)?.renderRef;
+    return managedEntries(writeCache.latest("ReleaseInventory", key, inventories.get(key)))
+      .filter((m) => m.renderRef === renderRef);
+  }
+
+  /** Records a rendered revision, after the inventory is written. Enqueues Releases whose wait ends. */
+  recordRender(key: string, lastRendered: RenderedRevision): void {
+    const before = this.#lastRendered.get(key);
+    this.#lastRendered.set(key, lastRendered);
+    if (canonicalJson(before ?? null) !== canonicalJson(lastRendered)) this.#notify(key);
+  }
+
+  /** Reports a status change. The Release may have failed to render a revision that others wait for. */
+  recordStatusChange(key: string): void {
+    this.#notify(key);
+  }
+
+  /** Drops the state of a deleted or terminating Release. */
+  forget(key: string): void {
+    this.#lastRendered.delete(key);
+    this.#retries.delete(key);
+    this.#notify(key);
+    this.wait(key, []);
+  }
+
+  /**
+   * Registers a wait. The Release is enqueued once all of `others` have made progress, or one of them if `any` is set.
+   * To bound memory, a wait for all tracks only an evenly spread sample of a long list. A Release that is enqueued too
+   * early as a result registers its wait again.
+   */
+  wait(key: string, others: readonly string[], any = false): void {
+    for (const other of this.#waitsFor.get(key)?.pending ?? []) this.#awaitedBy.get(other)?.delete(key);
+    if (others.length === 0) return void this.#waitsFor.delete(key);
+    const tracked = any ? others : others.filter((_, i) => i % Math.ceil(others.length / MAX_TRACKED_PEERS) === 0);
+    this.#waitsFor.set(key, { pending: new Set(tracked), any });
+    for (const other of tracked) {
+      const waiting = this.#awaitedBy.get(other) ?? new Set();
+      this.#awaitedBy.set(other, waiting.add(key));
+    }
+  }
+
+  /** Makes the Release retry its conflicting objects immediately. */
+  retry(key: string): void {
+    this.#retries.add(key);
+    this.enqueue(key);
+  }
+
+  /** Returns whether {@link retry} was called for the Release since the last call. */
+  takeRetry(key: string): boolean {
+    return this.#retries.delete(key);
+  }
+
+  #notify(key: string): void {
+    const waiting = this.#awaitedBy.get(key);
+    this.#awaitedBy.delete(key);
+    for (const waiter of waiting ?? []) {
+      const waits = this.#waitsFor.get(waiter);
+      if (!waits?.pending.delete(key) || (!waits.any && waits.pending.size > 0)) continue;
+      this.#waitsFor.delete(waiter);
+      this.enqueue(waiter);
+    }
+  }
+}
+
+/** Whether a ReleaseSet holds the Release's Git or OCI source at one revision. */
+function isFixed({ spec: { source: { git, oci } } }: Release, followed: Followed): boolean {
+  return git ? git.repository !== followed.name : oci?.resolved !== undefined;
+}

@@ -1,0 +1,89 @@
+/** Loads the inputs of a render other than the source and `spec.render`: referenced values and capabilities. @module */
+import { LRUCache } from "lru-cache";
+import { clusterKey, type Release } from "../../api/mod.ts";
+import { canonicalJson } from "../../base/json/mod.ts";
+import { type Clock, limitEntries } from "../../base/runtime/mod.ts";
+import type { Target } from "../../cluster/target/mod.ts";
+import type { KubeClient } from "../../kube/client/mod.ts";
+import type { Capabilities } from "../../render/pipeline/mod.ts";
+import { Blocked, catchTargetErrors } from "../common/blocked.ts";
+import { FAST_POLL_MS } from "../common/requeue.ts";
+import {
+  type ReferencedValues,
+  type ReferenceWatches,
+  ValuesPendingError,
+  ValuesReader,
+} from "../../render/inputs/mod.ts";
+import { sha256 } from "../../hub/mod.ts";
+
+/**
+ * How long a cluster's capabilities are cached. They rarely change, and many Releases share a cluster. No watch reports
+ * a change, so a reconcile reads them again after this time. A sync request bypasses the cache.
+ */
+const CACHE_MS = 60_000;
+
+export interface RenderInputs extends ReferencedValues {
+  /** Digest of the target's capabilities, or "" if the chart is not known to use them. */
+  target: string;
+}
+
+export class RenderInputLoader {
+  readonly #values: ValuesReader;
+  readonly #capabilities = new LRUCache<string, { at: number; read: Promise<Capabilities> }>(limitEntries(10_000));
+  /** The latest capabilities digest of each Release whose chart uses them, by UID. */
+  readonly #capabilityDigests = new LRUCache<string, string>(limitEntries(50_000));
+
+  constructor(client: KubeClient, private readonly clock: Clock, watches?: ReferenceWatches) {
+    this.#values = new ValuesReader(client, clock, watches);
+  }
+
+  /**
+   * Reads the inputs. The capabilities of an unreachable target count as unchanged.
+   * @param refresh bypasses the caches
+   * @param refreshValues bypasses only the cache of referenced data
+   * @returns Blocked while a generated ConfigMap or Secret is not available
+   * @throws ValuesError if referenced data is missing, or TargetError if it is on an unreachable target
+   */
+  async read(
+    release: Release,
+    refresh: boolean,
+    target: () => Promise<Target>,
+    refreshValues = refresh,
+  ): Promise<RenderInputs | Blocked> {
+    const referenced = await this.#values.read(release, refreshValues, target).catch((error) => {
+      if (!(error instanceof ValuesPendingError)) throw error;
+      return new Blocked("WaitingForDependency", error.message, FAST_POLL_MS);
+    });
+    if (referenced instanceof Blocked) return referenced;
+    if (this.#capabilityDigests.has(release.metadata.uid ?? "")) {
+      await catchTargetErrors(release, () => this.capabilities(release, target, refresh));
+    }
+    return { ...referenced, target: this.#capabilityDigests.get(release.metadata.uid ?? "") ?? "" };
+  }
+
+  evictRelease(uid: string): void {
+    this.#capabilityDigests.delete(uid);
+  }
+
+  evictCluster(key: string): void {
+    this.#capabilities.delete(key);
+  }
+
+  /** Returns the target's capabilities. @throws TargetError if it is unreachable */
+  async capabilities(release: Release, target: () => Promise<Target>, refresh = false): Promise<Capabilities> {
+    const key = clusterKey(release);
+    const at = this.clock.monotonic();
+    let entry = this.#capabilities.get(key);
+    if (!entry || refresh || at - entry.at >= CACHE_MS) {
+      const read = target().then(async (cluster) => {
+        if (refresh) cluster.invalidateDiscovery();
+        return await cluster.capabilities();
+      });
+      this.#capabilities.set(key, entry = { at, read });
+      read.catch(() => this.#capabilities.delete(key));
+    }
+    const found = await entry.read;
+    this.#capabilityDigests.set(release.metadata.uid ?? "", sha256(canonicalJson(found)));
+    return found;
+  }
+}

@@ -1,0 +1,385 @@
+/** Renders the source of a Release and caches the latest result of each Release. @module */
+import { LRUCache } from "lru-cache";
+import { activeRender, type Cluster, type Release, type RenderRow, rendersSecrets } from "../../api/mod.ts";
+import type { Revisions } from "../../api/state/mod.ts";
+import { canonicalJson, stringifyJson } from "../../base/json/mod.ts";
+import { type Clock, limitEntries, type Metrics } from "../../base/runtime/mod.ts";
+import type { Redact } from "../../cluster/redaction/mod.ts";
+import type { Target } from "../../cluster/target/mod.ts";
+import { type Informer, keyOf, type KubeClient } from "../../kube/client/mod.ts";
+import { NotReadyError } from "../../kube/controller/mod.ts";
+import { ArtifactError, type ArtifactStore } from "../../render/artifact/mod.ts";
+import {
+  computeRenderRef,
+  createEngines,
+  createRenderRedactor,
+  EngineFailure,
+  type Engines,
+  evictRender,
+  findPublicImageParts,
+  getRender,
+  ignoresOverlay,
+  type InstallState,
+  installState,
+  nextRevision,
+  readChartVersion,
+  type ReadLog,
+  type RenderContent,
+  RenderError,
+  RenderGate,
+  type RenderMeter,
+  RenderStoreError,
+  type ResolvedRender,
+  resolveRender,
+  type SecretTexts,
+  TargetReader,
+} from "../../render/pipeline/mod.ts";
+import type { DecryptionKeys, SopsProgram } from "../../render/sops/mod.ts";
+import { Blocked } from "../common/blocked.ts";
+import { POLL_MS } from "../common/requeue.ts";
+import { checkEmptyRender, prepareJob } from "./prepare_job.ts";
+import { type ReferenceWatches, ValuesError, withClusterSecrets, withSecretNames } from "../../render/inputs/mod.ts";
+import { RenderInputLoader, type RenderInputs } from "./render_inputs.ts";
+import { getRevisions, type Source, sourceFailed } from "./source.ts";
+import { sha256 } from "../../hub/mod.ts";
+
+const CACHE_BYTES = 32 * 2 ** 20;
+/** The retry delay after an engine exceeded a limit. The render may succeed when the process is less busy. */
+const ENGINE_RETRY_MS = 300_000;
+
+/** What `status.versions` needs to know about a Render's inputs. `status.renders` records it for stored Renders. */
+type VersionInputs = Pick<RenderRow, "chart" | "publicImageParts">;
+
+/** The objects of one revision. They are shared and must not be modified. */
+export interface Rendered extends ResolvedRender, VersionInputs, Revisions {
+  renderRef: string;
+  /** Whether the inputs of a stored Render included Secrets or encrypted files, if that is known. */
+  secretInputs?: boolean;
+  /** Digest of the artifact. Unset for a pinned Render. */
+  digest?: string;
+  /** Whether this is the active Render, used because a newer one is blocked. */
+  isFallback?: boolean;
+  /** Removes Secret data from messages that the target cluster returns. */
+  mask: Redact;
+}
+
+/** A render's outcome without its objects, and the conditions under which it holds. */
+interface CachedRender {
+  /** The key that {@link renderInputs} returned for this render. */
+  inputs: string;
+  /** The part of the status that the render depended on. */
+  basis: string;
+  reads: ReadLog;
+  outcome: Blocked | Omit<ResolvedRender, "objects" | "lookedUpSecrets"> & VersionInputs & { renderRef: string };
+}
+
+/**
+ * Returns a key that identifies the inputs of a render, without reading its files. The key contains a digest of the
+ * files that the render depends on, not the revision, so a revision that changes none of them is not rendered again.
+ */
+export function renderInputs(release: Release, source: Source, inputs: RenderInputs): string {
+  const { valuesContent = "", images = [] } = source;
+  const digest = sha256(canonicalJson([inputs, valuesContent, ignoresOverlay(release), ...images]));
+  return canonicalJson([release.metadata.uid, source.content, source.path, release.spec.render, digest]);
+}
+
+export class Renderer {
+  readonly #engines: Engines;
+  readonly #gate = new RenderGate();
+  readonly #loader: RenderInputLoader;
+  readonly #artifacts: ArtifactStore;
+  readonly #client: KubeClient;
+  readonly #sops: SopsProgram | undefined;
+  /** The latest result of each Release, by UID. Older results are dropped, because their lookups may be stale. */
+  readonly #latest = new LRUCache<string, CachedRender>(limitEntries(50_000));
+  /** Rendered objects by `renderRef`. Evicted entries are read from the Render store. */
+  readonly #contents = new LRUCache<string, RenderContent & { secretInputs: boolean }>({
+    maxSize: CACHE_BYTES,
+    max: 4096,
+  });
+  /** Secret data among the inputs, by {@link renderInputs}. */
+  readonly #secrets = new LRUCache<string, SecretTexts>({ maxSize: CACHE_BYTES });
+  /** The renders in progress, by the UID of their Release. */
+  readonly #running = new Map<string, { abort: AbortController; meter: RenderMeter }>();
+  /** The UIDs of terminating Releases. A reconcile that began earlier must not start a render. */
+  readonly #terminating = new Set<string>();
+
+  constructor(
+    deps: {
+      artifacts: ArtifactStore;
+      client: KubeClient;
+      clock: Clock;
+      metrics?: Metrics;
+      references?: ReferenceWatches;
+      sops?: SopsProgram;
+    },
+  ) {
+    const runs = deps.metrics?.counter(
+      "convoy_render_engine_runs_total",
+      "Runs of Helm, Kustomize and Jsonnet. Renders with identical inputs share a run",
+      ["engine"],
+    );
+    this.#engines = createEngines({ onRun: (engine) => runs?.inc({ engine }) });
+    this.#artifacts = deps.artifacts;
+    this.#client = deps.client;
+    this.#loader = new RenderInputLoader(deps.client, deps.clock, deps.references);
+    this.#sops = deps.sops;
+  }
+
+  close(): void {
+    this.#engines.close();
+  }
+
+  /** Returns the render that is in progress for a Release. */
+  getProgress({ metadata: { uid = "" } }: Release): Pick<RenderMeter, "waitsFor"> | undefined {
+    return this.#running.get(uid)?.meter;
+  }
+
+  /**
+   * Cancels the renders of deleted Releases, and evicts what is cached for removed Releases, Clusters and Renders, until
+   * the returned function is called.
+   */
+  follow(releases: Pick<Informer<Release>, "addHandler">, clusters: Pick<Informer<Cluster>, "addHandler">): () => void {
+    const removers = [
+      releases.addHandler({
+        onUpdate: (old, release) => {
+          const { uid = "", deletionTimestamp } = release.metadata;
+          if (deletionTimestamp && !old.metadata.deletionTimestamp) this.#cancel(uid);
+          this.#evictRenders(old, release);
+        },
+        onDelete: (release) => this.#evictRelease(release),
+      }),
+      clusters.addHandler({ onDelete: (cluster) => this.#loader.evictCluster(keyOf(cluster)) }),
+    ];
+    return () => removers.forEach((remove) => remove());
+  }
+
+  #cancel(uid: string): void {
+    this.#terminating.add(uid);
+    this.#running.get(uid)?.abort.abort(createCanceledError());
+  }
+
+  /** Evicts the Renders that `current` no longer retains, and one that it has replaced, which is rarely read again. */
+  #evictRenders(old: Release, current?: Release): void {
+    const applied = old.status?.renderRef;
+    if (applied && applied !== current?.status?.renderRef) this.#contents.delete(applied);
+    for (const { renderRef } of old.status?.renders ?? []) {
+      if (current?.status?.renders?.some((row) => row.renderRef === renderRef)) continue;
+      this.#contents.delete(renderRef);
+      evictRender(this.#client, old.metadata.namespace ?? "", renderRef);
+    }
+  }
+
+  #evictRelease(release: Release): void {
+    const { uid = "" } = release.metadata;
+    this.#cancel(uid);
+    this.#terminating.delete(uid);
+    const latest = this.#latest.get(uid);
+    if (latest) this.#secrets.delete(latest.inputs);
+    if (latest && !(latest.outcome instanceof Blocked)) this.#contents.delete(latest.outcome.renderRef);
+    this.#latest.delete(uid);
+    this.#loader.evictRelease(uid);
+    this.#evictRenders(release);
+  }
+
+  /** Reads the inputs other than the source. `refresh` bypasses the cache. @returns Blocked with RenderFailed */
+  async readInputs(
+    release: Release,
+    refresh: boolean,
+    target: () => Promise<Target>,
+    refreshValues = refresh,
+  ): Promise<RenderInputs | Blocked> {
+    try {
+      return await this.#loader.read(release, refresh, target, refreshValues);
+    } catch (error) {
+      if (error instanceof ValuesError || error instanceof RenderError) {
+        return new Blocked("RenderFailed", error.message, POLL_MS);
+      }
+      throw error;
+    }
+  }
+
+  /**
+   * Returns the Render for the source, from the cache if its inputs are unchanged.
+   *
+   * A chart that reads `.Release.Revision` is first rendered with the previous number, to see whether anything else has
+   * changed. Otherwise each rollout would change the objects and cause another one.
+   *
+   * @returns Blocked with SourceFailed, RenderFailed or EmptyRender
+   * @throws NotReadyError if the Release is deleted meanwhile, or the reason of `signal`
+   */
+  async render(
+    release: Release,
+    source: Source,
+    values: RenderInputs,
+    target: () => Promise<Target>,
+    isClusterReplaced = false,
+    isReapplied = false,
+    signal?: AbortSignal,
+  ): Promise<Rendered | Blocked> {
+    const { status = {}, metadata: { namespace = "", name, uid = "" } } = release;
+    const inputs = renderInputs(release, source, values);
+    const state = installState(status, isClusterReplaced);
+    const basis = canonicalJson([state, activeRender(status)?.renderRef ?? "", nextRevision(status)]);
+    const cached = this.#latest.get(uid);
+    if (cached?.inputs === inputs) {
+      const { outcome } = cached;
+      const isValid = isActive(outcome, release, state)
+        ? !(isReapplied && "digests" in outcome)
+        : (cached.basis === basis && await new TargetReader(release, target).isUnchanged(cached.reads));
+      if (isValid) {
+        if (outcome instanceof Blocked) return outcome;
+        const content = await this.loadContent(release, outcome.renderRef);
+        if (content) return await this.#toRendered(release, source, inputs, { ...content, ...outcome });
+      }
+    }
+    const reader = new TargetReader(release, target);
+    const cacheOutcome = async (outcome: CachedRender["outcome"]) =>
+      this.#latest.set(uid, { inputs, basis, outcome, reads: await reader.log() });
+    if (this.#terminating.has(uid) && !release.metadata.deletionTimestamp) throw createCanceledError();
+    const abort = new AbortController();
+    const turn = { tenant: namespace, signal: signal ? AbortSignal.any([abort.signal, signal]) : abort.signal };
+    using meter = this.#gate.enter(turn);
+    this.#running.set(uid, { abort, meter });
+    let needsKeyService = false;
+    const keyService: DecryptionKeys["keyService"] = async (keys) => {
+      meter.waitsFor = "Decryption";
+      try {
+        return await this.#sops?.decrypt(namespace, keys, values.sopsCredentials, turn.signal);
+      } catch (error) {
+        needsKeyService = true;
+        throw error;
+      } finally {
+        meter.waitsFor = undefined;
+      }
+    };
+    try {
+      const capabilities = () => this.#loader.capabilities(release, target);
+      const job = await prepareJob(this.#artifacts, release, source, { ...values, keyService, capabilities }, meter);
+      const { size } = job.secrets;
+      if (size > 0) this.#secrets.set(inputs, job.secrets, { size: size + inputs.length });
+      const load = (renderRef: string) => this.loadContent(release, renderRef);
+      const artifactDigest = source.artifact.digest;
+      const result = await resolveRender(job, {
+        release,
+        state,
+        engines: meter.engines(this.#engines),
+        reader,
+        load,
+        artifactDigest,
+        isReapplied,
+      });
+      const resolved = withSecretNames(withClusterSecrets(result, values.clusterSecrets), [
+        ...job.secrets,
+        ...result.lookedUpSecrets ? reader.secrets : [],
+      ]);
+      const { objects, lookedUpSecrets, ...outcome } = resolved;
+      const renderRef = computeRenderRef({ namespace, name }, objects);
+      const content = { objects, lookedUpSecrets, inputs: resolved.inputs, secretInputs: rendersSecrets(release) };
+      this.#contents.set(renderRef, content, { size: stringifyJson(objects).length });
+      const hasSecrets = content.secretInputs || lookedUpSecrets !== undefined;
+      const versionInputs: VersionInputs = {
+        chart: readChartVersion(job),
+        publicImageParts: hasSecrets ? findPublicImageParts(objects, job, values.values) : undefined,
+      };
+      await cacheOutcome({ ...outcome, ...versionInputs, renderRef });
+      return await this.#toRendered(release, source, inputs, { ...resolved, ...versionInputs, renderRef });
+    } catch (error) {
+      // A canceled read of a file can surface as a problem of that file.
+      turn.signal.throwIfAborted();
+      if (error instanceof ArtifactError) return sourceFailed(error);
+      if (!(error instanceof RenderError)) throw error;
+      if (error.cause instanceof EngineFailure) return new Blocked("RenderFailed", error.message, ENGINE_RETRY_MS);
+      // No watch reports that a missing object or permission has appeared on the target cluster, or in a key service.
+      const blocked = new Blocked(
+        "RenderFailed",
+        error.message,
+        reader.hasRead || needsKeyService ? POLL_MS : undefined,
+      );
+      if (reader.hasRead) await cacheOutcome(blocked);
+      return blocked;
+    } finally {
+      if (this.#running.get(uid)?.meter === meter) this.#running.delete(uid);
+    }
+  }
+
+  /** Loads a stored Render. @returns Blocked with RenderFailed if it no longer exists */
+  async load(
+    release: Release,
+    { renderRef, revision, valuesRevision, images, rollout = 1, inputs: digests, chart, publicImageParts }: RenderRow,
+    origin: Pick<Rendered, "digest" | "isFallback">,
+  ): Promise<Rendered | Blocked> {
+    const content = await this.loadContent(release, renderRef);
+    if (!content) {
+      return new Blocked(
+        "RenderFailed",
+        `Render ${renderRef} of ${revision} is no longer stored: pin another Render, or unpin`,
+      );
+    }
+    const mask = await this.#createMask(release, renderRef, content);
+    return {
+      ...content,
+      ...origin,
+      renderRef,
+      revision,
+      valuesRevision,
+      images,
+      rollout,
+      digests,
+      chart,
+      publicImageParts,
+      notes: undefined,
+      inputs: "",
+      mask,
+    };
+  }
+
+  async #toRendered(
+    release: Release,
+    source: Source,
+    inputs: string,
+    resolved: ResolvedRender & VersionInputs & { renderRef: string },
+  ): Promise<Rendered | Blocked> {
+    const empty = checkEmptyRender(release, source, resolved.objects);
+    if (empty) return empty;
+    const mask = await this.#createMask(release, resolved.renderRef, resolved, this.#secrets.get(inputs));
+    return { ...resolved, ...getRevisions(source), digest: source.artifact.digest, mask };
+  }
+
+  /**
+   * Returns the function that removes Secret data from the target's messages. It also covers the previously applied
+   * Render, because the target can quote those objects until the new Render is fully applied.
+   */
+  async #createMask(
+    release: Release,
+    renderRef: string,
+    content: RenderContent,
+    secrets?: SecretTexts,
+  ): Promise<Redact> {
+    const applied = release.status?.renderRef ?? renderRef;
+    const replaced = applied === renderRef ? undefined : await this.loadContent(release, applied);
+    return createRenderRedactor(release, replaced ? [content, replaced] : [content], { secrets });
+  }
+
+  /** Returns the content of a Render, or undefined if it is neither cached nor stored. */
+  async loadContent(release: Release, renderRef: string): Promise<RenderContent | undefined> {
+    try {
+      return this.#contents.get(renderRef) ??
+        await getRender(this.#client, release.metadata.namespace ?? "", renderRef);
+    } catch (error) {
+      if (error instanceof RenderStoreError) return undefined;
+      throw error;
+    }
+  }
+}
+
+/** Ends the reconcile without a failure. The next one sees the deletion. */
+function createCanceledError(): NotReadyError {
+  return new NotReadyError("The render was canceled, because its Release was deleted", 0);
+}
+
+/** Whether the cached outcome is the active Render, which stays valid even if the objects that it looked up change. */
+function isActive(outcome: CachedRender["outcome"], { status }: Release, state: InstallState): boolean {
+  if (outcome instanceof Blocked || (state !== "Installed" && state !== "Installing")) return false;
+  return outcome.renderRef === activeRender(status)?.renderRef;
+}

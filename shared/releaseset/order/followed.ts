@@ -1,0 +1,57 @@
+/**
+ * Identifies the sources that Releases and sets follow. A set's Release reads Git through a snapshot, which is a copy
+ * of the GitRepository fixed at one commit, so snapshots are mapped back to their original.
+ * @module
+ */
+import {
+  findArtifactEntry,
+  followedArtifact,
+  getSourceRef,
+  listSourceUses,
+  ORIGINAL_REPOSITORY_ANNOTATION,
+  type Release,
+  type ReleaseSet,
+  type ReleaseSetStatus,
+} from "../../api/mod.ts";
+import type { SourceDeps } from "../../hub/source_use/mod.ts";
+
+/** An entry of a set's `status.sources`, with its namespace. */
+export type Followed = NonNullable<ReleaseSetStatus["sources"]>[number] & { namespace: string };
+
+/** Returns one entry for each of `listSourceUses`. */
+export function listFollowed({ repositories }: SourceDeps, release: Release): Followed[] {
+  return listSourceUses(release).map((use) => {
+    const { namespace, name } = getSourceRef(use);
+    const artifact = followedArtifact(use.spec);
+    if (artifact) {
+      return { kind: artifact.kind, namespace, name, artifact: artifact.name, reference: artifact.reference };
+    }
+    const original = repositories.get(`${namespace}/${name}`)?.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
+    return { kind: "GitRepository", namespace, name: original ?? name };
+  });
+}
+
+/** Adds the set's namespace to the sources that its status lists. */
+export function qualify({ metadata }: ReleaseSet, sources: ReleaseSetStatus["sources"] = []): Followed[] {
+  return sources.map((source) => ({ ...source, namespace: source.namespace ?? metadata.namespace ?? "" }));
+}
+
+/** Returns the repository of the set's items, at the revision that the set has read last. */
+export function getItemsSource(set: ReleaseSet): Followed | undefined {
+  const { git } = set.spec.items ?? {};
+  const revision = set.status?.itemsRevision;
+  return git && qualify(set, [{ kind: "GitRepository", name: git.repository, namespace: git.namespace, revision }])[0];
+}
+
+export function isSameSource(a: Followed, b: Followed): boolean {
+  return (["kind", "namespace", "name", "artifact", "reference"] as const).every((field) => a[field] === b[field]);
+}
+
+/** Returns the newest revision that has been fetched. */
+export function readHead({ repositories, registries }: SourceDeps, source: Followed): string | undefined {
+  const { kind, namespace, name, artifact = "", reference = "" } = source;
+  const key = `${namespace}/${name}`;
+  return kind === "GitRepository"
+    ? repositories.get(key)?.status?.artifact?.revision
+    : findArtifactEntry(registries[kind].get(key)?.status, { name: artifact, reference })?.revision;
+}

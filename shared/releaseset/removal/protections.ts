@@ -1,0 +1,61 @@
+/**
+ * Finds protections, such as `deletionPolicy: Orphan`, that a Release missed. If one edit adds a protection and removes
+ * a cluster, the set never updates that cluster's Release, and deleting it would uninstall the application.
+ * @module
+ */
+import { type Cluster, type Release, SET_ITEM } from "../../api/mod.ts";
+import { selectsCluster } from "../../api/releaseset/mod.ts";
+import type { ResolvedReleaseSet } from "../resolve/mod.ts";
+
+const PROTECTIONS = { observeOnly: true, deletionPolicy: "Orphan", prune: false, syncPolicy: "Manual" } as const;
+
+type Settings = Partial<Record<keyof typeof PROTECTIONS, unknown>>;
+
+/**
+ * Returns a protection that the Release lacks, such as `observeOnly: true`. One that cannot be evaluated counts as set.
+ * @param cluster undefined if the Cluster has been deleted
+ */
+export function findMissedProtection(
+  resolved: ResolvedReleaseSet,
+  release: Release,
+  cluster: Cluster | undefined,
+): string | undefined {
+  const candidates = listSettings(resolved, release, cluster);
+  const missed = (Object.keys(PROTECTIONS) as (keyof Settings)[]).find((field) =>
+    release.spec[field] !== PROTECTIONS[field] &&
+    candidates.some((spec) => spec[field] === PROTECTIONS[field] || String(spec[field]).includes("${{"))
+  );
+  if (missed) return `${missed}: ${PROTECTIONS[missed]}`;
+  const missesOrphan = getNamespacePolicy(release.spec) === "Delete" && keepsNamespace(resolved, candidates);
+  return missesOrphan ? "createNamespace.deletionPolicy: Orphan" : undefined;
+}
+
+/** Orphan is the default, so it also applies once nothing in the set can specify Delete. */
+function keepsNamespace({ set }: ResolvedReleaseSet, candidates: readonly Settings[]): boolean {
+  const { template, overrides = [] } = set.spec;
+  const mayDelete = getNamespacePolicy(template.spec) === "Delete" ||
+    overrides.some(({ spec, configMap }) => getNamespacePolicy(spec) !== undefined || configMap?.as === "Spec");
+  return !mayDelete || candidates.some((spec) => getNamespacePolicy(spec) === "Orphan");
+}
+
+function getNamespacePolicy(spec: object | undefined): string | undefined {
+  return (spec as Partial<Release["spec"]> | undefined)?.createNamespace?.deletionPolicy;
+}
+
+/** Returns the specs that the Release might have if it were still selected. */
+function listSettings(resolved: ResolvedReleaseSet, release: Release, cluster: Cluster | undefined): Settings[] {
+  const item = release.metadata.labels?.[SET_ITEM];
+  const built = (cluster ? resolved.resolveCluster(cluster).releases : [])
+    .flatMap(({ item, content }) => "digest" in content ? { item, spec: content.spec } : []);
+  const own = built.find((other) => other.item === item);
+  if (own) return [own.spec];
+  const { template, overrides = [] } = resolved.set.spec;
+  const matching = overrides.filter(({ clusters, items }) =>
+    (!items || items.includes(item ?? "")) &&
+    (selectsCluster(clusters, cluster ?? { metadata: { name: release.spec.cluster.name } }) ||
+      !cluster && clusters?.selector)
+  );
+  const merged: Settings = Object.assign({}, template.spec, ...matching.map(({ spec }) => spec));
+  // The other items of the cluster show what a ConfigMap sets.
+  return [merged, ...matching.some(({ configMap }) => configMap) ? built.map(({ spec }) => spec) : []];
+}

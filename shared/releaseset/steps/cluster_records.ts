@@ -1,0 +1,141 @@
+/**
+ * Records which content has passed and failed on each cluster. A record outlasts edits of the steps, a move to another
+ * step and the deletion of a Release. A revision only locates content, and many revisions give a cluster the same one.
+ * @module
+ */
+import type { PassedContent, SetRecord, SetRevisionStatus } from "../../api/mod.ts";
+import { sha256 } from "../../hub/mod.ts";
+import type { ClusterState, PlanInput, Workload } from "./types.ts";
+
+const MAX_PASSES = 5;
+const MAX_IDLE_WORKLOADS = 16;
+const DIGEST_LENGTH = 8;
+
+export interface ClusterRecord extends Omit<SetRecord, "clusters" | "passed"> {
+  /** Clusters share these lists, so they are replaced instead of changed. */
+  passed: readonly PassedContent[];
+  /** Describes the last pass: the digest of its Renders, then that of each workload without Pods, separated by spaces. */
+  digests: string;
+}
+
+export class ClusterRecords {
+  readonly #records = new Map<string, ClusterRecord>();
+  readonly #views = new Map<string, Map<string, ClusterState>>();
+
+  constructor(private readonly input: Pick<PlanInput, "progress" | "observe" | "formerClusters">) {
+    for (const { clusters, step, joined, passed = [], unproven, failure, hold } of input.progress.records ?? []) {
+      for (const [name, digests] of Object.entries(clusters)) {
+        this.#records.set(name, { step, joined, passed, unproven, failure, hold, digests });
+      }
+    }
+  }
+
+  get(cluster: string): ClusterRecord {
+    let record = this.#records.get(cluster);
+    if (record) return record;
+    record = { passed: [], digests: "", joined: this.input.progress.revisions[0]!.sequence };
+    this.#records.set(cluster, record);
+    return record;
+  }
+
+  /** Compares a cluster with a revision. Returns undefined if that is not retained. */
+  compare(cluster: string, id: string | undefined): ClusterState | undefined {
+    if (id === undefined) return undefined;
+    let view = this.#views.get(id);
+    if (!view) {
+      const isRetained = this.input.progress.revisions.some(({ revision, renderRef }) => revision === id && renderRef);
+      view = new Map((isRetained ? this.input.observe(id) : []).map((state) => [state.cluster, state]));
+      this.#views.set(id, view);
+    }
+    return view.get(cluster);
+  }
+
+  /** Compares a cluster with the content that passed on it last. */
+  compareWithPassed(cluster: string): ClusterState | undefined {
+    return this.compare(cluster, this.get(cluster).passed[0]?.revision);
+  }
+
+  /** Whether two revisions give the cluster the same Releases. */
+  isSame(cluster: string, id: string | undefined, other: string): boolean {
+    if (id === other) return true;
+    const a = this.compare(cluster, id)?.members;
+    const b = a && this.compare(cluster, other)?.members;
+    return a !== undefined && a.length === b?.length &&
+      a.every(({ item, digest }, i) => digest !== undefined && digest === b[i]!.digest && item === b[i]!.item);
+  }
+
+  /** Whether the revision has the content that passed on the cluster last. Different specs can render the same objects. */
+  isProven(cluster: string, id: string): boolean {
+    const { passed: [last], digests } = this.get(cluster);
+    if (!last) return false;
+    if (this.isSame(cluster, last.revision, id)) return true;
+    const renders = digestRenders(this.compare(cluster, id));
+    return renders !== undefined && digests.startsWith(renders);
+  }
+
+  /** Whether the workload's template was already without Pods in the cluster's last pass. */
+  wasAccepted(cluster: string, { untestedTemplate = "" }: Workload): boolean {
+    return this.get(cluster).digests.includes(` ${untestedTemplate.slice(-DIGEST_LENGTH)}`);
+  }
+
+  /** Whether the cluster has not recovered from a failure of the revision's content. */
+  hasFailed(cluster: string, id: string): boolean {
+    return this.isSame(cluster, this.get(cluster).failure?.revision, id);
+  }
+
+  pass(cluster: string, { revision, sequence = 0 }: SetRevisionStatus): void {
+    const record = this.get(cluster);
+    this.revokeAfter(cluster, sequence);
+    const [last] = record.passed;
+    if (!this.isProven(cluster, revision)) {
+      record.passed = [{ revision, first: sequence, last: sequence }, ...record.passed.slice(0, MAX_PASSES - 1)];
+      record.digests = "";
+    } else if (last!.last !== sequence) record.passed = record.passed.with(0, { ...last!, revision, last: sequence });
+    const state = this.compare(cluster, revision);
+    const renders = digestRenders(state);
+    if (!renders || state!.podsUnknown && record.digests) return;
+    const idle = state!.members.flatMap(({ workloads = [] }) => workloads)
+      .flatMap(({ untestedTemplate }) => untestedTemplate?.slice(-DIGEST_LENGTH) ?? []);
+    record.digests = [renders, ...idle.slice(0, MAX_IDLE_WORKLOADS)].join(" ");
+  }
+
+  /** Drops the contents that first passed after a sequence number, so that no rollback returns to them. */
+  revokeAfter(cluster: string, sequence: number): void {
+    const record = this.get(cluster);
+    if ((record.passed[0]?.first ?? 0) <= sequence) return;
+    record.passed = record.passed.filter(({ first }) => first <= sequence);
+    record.digests = "";
+  }
+
+  /** Returns the stored form, in which clusters with the same history share an entry. */
+  toStatus(): SetRecord[] {
+    const { progress: { revisions }, observe, formerClusters = [] } = this.input;
+    const selected = new Set(observe(revisions[0]!.revision).map(({ cluster }) => cluster));
+    const oldest = revisions.findLast(({ renderRef }) => renderRef)?.sequence ?? 0;
+    const valid = new Set(revisions.flatMap(({ revision, withdrawn }) => withdrawn ? [] : revision));
+    const groups = new Map<string, SetRecord>();
+    for (const name of [...selected, ...formerClusters.filter((name) => this.#records.has(name)).sort()]) {
+      const { step, joined = 0, passed, unproven, failure, hold, digests } = this.get(name);
+      const text = JSON.stringify({
+        step: selected.has(name) ? step : undefined,
+        joined: joined > oldest ? joined : undefined,
+        // Equal records must have equal text, whichever order the API server gave their keys.
+        passed: passed.length > 0 ? passed.map(({ revision, first, last }) => ({ revision, first, last })) : undefined,
+        unproven: unproven || undefined,
+        failure: failure && { revision: failure.revision, step: failure.step, rolledBack: failure.rolledBack },
+        // A cluster that has left the set has no gates, but must not start a withdrawn revision.
+        hold: selected.has(name) || hold?.revisions.some((id) => !valid.has(id)) ? hold : undefined,
+      });
+      if (!groups.has(text)) groups.set(text, { clusters: {}, ...JSON.parse(text) });
+      groups.get(text)!.clusters[name] = digests;
+    }
+    return [...groups.values()];
+  }
+}
+
+/** Returns undefined unless every Release has rolled out the spec of the revision. */
+function digestRenders(state: ClusterState | undefined): string | undefined {
+  const names = state?.members.map(({ current, renderRef }) => current ? renderRef : undefined) ?? [];
+  if (names.length === 0 || names.includes(undefined)) return undefined;
+  return (names.length === 1 ? names[0]! : sha256(names.join())).slice(-DIGEST_LENGTH);
+}

@@ -1,0 +1,99 @@
+/** The gates that a step passes before it starts a revision, and again before it updates any cluster. @module */
+import { findApproval, findSkip } from "../../api/state/mod.ts";
+import { readOpenChecks, waitForChecks } from "./checks.ts";
+import { finishedEarlier, formatClusters, participates, type StepContext } from "./context.ts";
+import type { ClusterState, StepClusters, Verdict } from "./types.ts";
+
+/** Returns the first gate that keeps the step from starting a revision. */
+export function checkStart(
+  context: StepContext,
+  revision: string,
+  { earlier, own, shared, later }: StepClusters,
+): Verdict | undefined {
+  if (![...own, ...listGuarded(context, later)].some(isOutdated)) return undefined;
+  const outdated = own.filter((state) => !state.current && participates(context, state));
+  const checked = (own.length > 0 ? own : shared).filter((state) => participates(context, state));
+  return checkPermission(context, revision, outdated.length > 0 ? outdated : checked) ?? checkTime(context, outdated) ??
+    (outdated.length > 0 ? checkObserved(earlier, context.record.find(revision)?.finishedAt) : undefined);
+}
+
+/** Returns the wait for the clusters that have the revision and whose health is stale. */
+export function checkObserved(states: readonly ClusterState[], finishedAt: string | undefined): Verdict | undefined {
+  const unobserved = states.filter((state) =>
+    state.current && state.healthOutage !== undefined && state.unreachableSince === undefined && !state.excluded &&
+    !finishedEarlier(state, finishedAt)
+  );
+  if (unobserved.length === 0) return undefined;
+  const message = `Waiting for the current health of ${formatClusters(unobserved)}: ${unobserved[0]!.healthOutage}`;
+  return { reason: "WaitingForObserver", message };
+}
+
+/** Returns the first gate that keeps the step from updating these clusters to its revision. */
+export function checkUpdate(context: StepContext, outdated: readonly ClusterState[]): Verdict | undefined {
+  if (outdated.length === 0) return undefined;
+  return checkPermission(context, context.record.status.revision!, outdated) ?? checkTime(context, outdated);
+}
+
+/**
+ * Returns the wait for an approval that later clusters need before the step passes its revision on. A step can have
+ * started without one: because of a pin, or because the revision changed none of the clusters that it had to guard then.
+ */
+export function checkPromotion(context: StepContext, { later }: StepClusters): Verdict | undefined {
+  const { input, step, record } = context;
+  const { revision } = record.revision!;
+  if (step.approval !== "Required" || findSkip(input.spec, record.status.step, revision)) return undefined;
+  // A cluster that is pinned to a newer revision also differs from this one, but does not wait for it.
+  const isWaiting = (state: ClusterState): boolean =>
+    isOutdated(state) && (!state.lastUpdate || record.isNewer(revision, state.lastUpdate.revision));
+  return listGuarded(context, later).some(isWaiting) ? checkApproval(context, revision) : undefined;
+}
+
+/** Lists the later clusters that rely on this step's gates, because no later step with an approval is sure to get them. */
+function listGuarded({ input, index }: StepContext, later: readonly ClusterState[]): ClusterState[] {
+  const approving = (input.spec.strategy.steps ?? []).flatMap(({ approval, upTo }, i) =>
+    i > index && approval === "Required" && upTo === "100%" ? i : []
+  );
+  return later.filter((state) => !approving.some((i) => state.steps[i]));
+}
+
+/** A held Release counts, because it gets the revision when its hold ends. */
+export function isOutdated({ current, members }: ClusterState): boolean {
+  return !current || members.some((member) => !member.current);
+}
+
+function checkPermission(
+  context: StepContext,
+  revision: string,
+  outdated: readonly ClusterState[],
+): Verdict | undefined {
+  if (context.input.spec.suspend) return { reason: "Suspended", message: "The rollout is suspended by spec.suspend" };
+  const unapproved = checkApproval(context, revision);
+  if (unapproved) return unapproved;
+  const open = readOpenChecks(context, "Before", revision, outdated);
+  return open.length === 0 ? undefined : waitForChecks(open);
+}
+
+function checkApproval({ input, step, record }: StepContext, revision: string): Verdict | undefined {
+  if (step.approval !== "Required" || record.status.approvedRevision === revision) return undefined;
+  const approval = findApproval(input.spec, record.status.step, revision);
+  if (!approval) {
+    const message = "Waiting for approval: run convoy approve, or POST …/approve";
+    return { reason: "WaitingForApproval", message, isStuck: true };
+  }
+  if (record.status.revision === revision) record.approve(approval);
+  return undefined;
+}
+
+function checkTime({ input: { opensAt, now } }: StepContext, outdated: readonly ClusterState[]): Verdict | undefined {
+  if (outdated.length === 0) return undefined;
+  if (opensAt === now) return checkFreeze(outdated);
+  const when = opensAt === undefined ? "none will open again" : `the next opens at ${new Date(opensAt).toISOString()}`;
+  const message = `No window in spec.strategy.windows is open and ${when}`;
+  return { reason: "WaitingForWindow", message, requeueAt: opensAt };
+}
+
+/** The step waits for its frozen clusters once it has updated the others. */
+export function checkFreeze(outdated: readonly ClusterState[]): Verdict | undefined {
+  if (outdated.length === 0 || !outdated.every(({ isFrozen }) => isFrozen)) return undefined;
+  return { reason: "Frozen", message: `Waiting for the end of the freeze of ${formatClusters(outdated)}` };
+}
