@@ -5,7 +5,9 @@ import { walkSource } from "./source_files.ts";
 
 const PAGE = await Deno.readTextFile(new URL("../../docs/development/status-ownership.md", import.meta.url));
 const SECTION = PAGE.slice(PAGE.indexOf("## Reconcile triggers"));
-const NAMED_FILES = new Set(SECTION.match(/(?<=`)(controllers|observer)\/[\w/]+\.ts(?=`)/g));
+const NAMED_FILES = new Set(
+  SECTION.match(/(?<=`)(controllers|observer|shared\/(hub|release|releaseset))\/[\w/]+\.ts(?=`)/g),
+);
 const TRIGGER_FOLDER = "controllers/release/triggers/";
 
 /** Subscribes to an informer, to Grants, to connections, to heartbeats or to a shard. */
