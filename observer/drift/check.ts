@@ -35,7 +35,7 @@ import {
   StatusError,
   type Unstructured,
 } from "../../shared/kube/client/mod.ts";
-import type { Redact } from "../../shared/cluster/redaction/mod.ts";
+import type { Redact } from "../../shared/masking/mod.ts";
 import { getManagedFieldsTime, type Target } from "../../shared/cluster/target/mod.ts";
 import type { CrdSchemas } from "./crd_schemas.ts";
 import type { DriftResult, StoredDrift } from "./cache.ts";

@@ -1,7 +1,7 @@
 /** Removes Secret data from the results of the health loop. @module */
 import type { HealthRuleObject, Release, ReleaseInventory } from "../../shared/api/mod.ts";
 import { stringifyJson } from "../../shared/base/json/mod.ts";
-import { createRedactor, type Redact } from "../../shared/cluster/redaction/mod.ts";
+import { createRedactor, type Redact } from "../../shared/masking/mod.ts";
 import type { Informer, KubeClient } from "../../shared/kube/client/mod.ts";
 import { loadRedactor } from "../../shared/render/pipeline/mod.ts";
 import { hookId, recordedHooks } from "../../shared/status/inventory/mod.ts";

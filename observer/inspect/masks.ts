@@ -3,7 +3,7 @@ import { LRUCache } from "lru-cache";
 import type { Release, ReleaseInventory } from "../../shared/api/mod.ts";
 import { stringifyJson } from "../../shared/base/json/mod.ts";
 import { createMask, listRoots, type Mask } from "../../shared/cluster/inspect/mod.ts";
-import { listSecretValues } from "../../shared/cluster/redaction/mod.ts";
+import { listSecretValues } from "../../shared/masking/mod.ts";
 import type { KubeClient, Unstructured } from "../../shared/kube/client/mod.ts";
 import {
   getRender,

@@ -1,7 +1,7 @@
 /** Turns the previews of objects into consequences. No part of a live object or of a dry run's result leaves this module. @module */
 import { formatList } from "../../../shared/base/format/mod.ts";
 import { checkOwnership, typingErrors } from "../../../shared/cluster/apply/mod.ts";
-import { createRedactor, type Redact } from "../../../shared/cluster/redaction/mod.ts";
+import { createRedactor, type Redact } from "../../../shared/masking/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import type { Uses } from "../../../shared/release/context.ts";

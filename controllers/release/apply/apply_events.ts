@@ -1,7 +1,7 @@
 /** Reports the side effects of a wave's applies, with one event per topic regardless of the number of objects. @module */
 import type { Release } from "../../../shared/api/mod.ts";
 import { type ApplyOutcome, unsupportedAnnotations } from "../../../shared/cluster/apply/mod.ts";
-import type { Redact } from "../../../shared/cluster/redaction/mod.ts";
+import type { Redact } from "../../../shared/masking/mod.ts";
 import type { EventRecorder } from "../../../shared/kube/controller/mod.ts";
 import { formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";

@@ -10,7 +10,7 @@ import {
   isSuspendable,
 } from "../../../shared/cluster/apply/mod.ts";
 import { isContainerKind, listField } from "../../../shared/cluster/deletion/mod.ts";
-import type { Redact } from "../../../shared/cluster/redaction/mod.ts";
+import type { Redact } from "../../../shared/masking/mod.ts";
 import { confirmResource, type Target } from "../../../shared/cluster/target/mod.ts";
 import { DiscoveryError, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { ApplyResult } from "../caches/apply_cache.ts";

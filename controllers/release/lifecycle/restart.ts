@@ -8,7 +8,7 @@ import { isObject } from "../../../shared/base/json/mod.ts";
 import { getLive, impersonation, LIFECYCLE_MANAGER } from "../../../shared/cluster/apply/mod.ts";
 import { field } from "../../../shared/cluster/deletion/mod.ts";
 import { assess } from "../../../shared/cluster/health/mod.ts";
-import type { Redact } from "../../../shared/cluster/redaction/mod.ts";
+import type { Redact } from "../../../shared/masking/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { entryId, formatObjectRef, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { createHealthContext } from "../apply/recheck_health.ts";

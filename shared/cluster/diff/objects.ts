@@ -1,6 +1,6 @@
 import { equalJson } from "../../base/json/mod.ts";
 import { parseApiVersion, type Unstructured } from "../../kube/client/mod.ts";
-import { listForms } from "../redaction/mod.ts";
+import { listForms } from "../../masking/mod.ts";
 import { maskSecret, maskTexts } from "./secrets.ts";
 
 /** Both versions of a changed object. Secret values are masked, so they are safe to display. */

@@ -2,7 +2,7 @@
 import { equalJson, isObject, type JsonObject, type JsonValue, setKey, stringifyJson } from "../../base/json/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { getOwn } from "../drift/mod.ts";
-import { isVocabulary, listSecretValues, replaceForms } from "../redaction/mod.ts";
+import { isVocabulary, listSecretValues, replaceForms } from "../../masking/mod.ts";
 
 const MASK = "***";
 /** The annotation in which kubectl stores a copy of the object, including Secret data. */

@@ -20,7 +20,7 @@ import {
   maskForms,
   type Redact,
   REDACTED,
-} from "../redaction/mod.ts";
+} from "../../masking/mod.ts";
 import { OWNER_ANNOTATION, OWNER_LABEL } from "../target/mod.ts";
 
 export interface MaskContext {

@@ -2,7 +2,7 @@
 import type { Release } from "../../api/mod.ts";
 import { isObject } from "../../base/json/mod.ts";
 import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
-import { createRedactor, type Redact } from "../../cluster/redaction/mod.ts";
+import { createRedactor, type Redact } from "../../masking/mod.ts";
 import type { GroupKind, Target } from "../../cluster/target/mod.ts";
 import { DiscoveryError, parseApiVersion, type Resource, type Unstructured } from "../../kube/client/mod.ts";
 import { entryId, type EntryKey, formatObjectRef } from "../../status/inventory/mod.ts";

@@ -2,7 +2,7 @@
 import { activeRender } from "../../api/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import { listKnownSecrets, type PlannedHook } from "../../cluster/diff/mod.ts";
-import { createRedactor } from "../../cluster/redaction/mod.ts";
+import { createRedactor } from "../../masking/mod.ts";
 import type { RenderContent, RolloutAction } from "../../render/pipeline/mod.ts";
 import { managedEntries } from "../../status/inventory/mod.ts";
 import { previewHooks } from "../diff/mod.ts";

@@ -5,7 +5,7 @@ import { DiscoveryError, type KubeClient, StatusError, type Unstructured } from 
 import type { EntryKey } from "../../status/inventory/mod.ts";
 import type { PeerReleases } from "../peers/peers.ts";
 import type { AddedFields, ObjectNote, ReportEntry } from "../../cluster/diff/mod.ts";
-import type { Redact } from "../../cluster/redaction/mod.ts";
+import type { Redact } from "../../masking/mod.ts";
 import type { Target } from "../../cluster/target/mod.ts";
 import type { ResolvedRender } from "../../render/pipeline/mod.ts";
 

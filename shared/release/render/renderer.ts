@@ -4,7 +4,7 @@ import { activeRender, type Cluster, type Release, type RenderRow, rendersSecret
 import type { Revisions } from "../../api/state/mod.ts";
 import { canonicalJson, stringifyJson } from "../../base/json/mod.ts";
 import { type Clock, limitEntries, type Metrics } from "../../base/runtime/mod.ts";
-import type { Redact } from "../../cluster/redaction/mod.ts";
+import type { Redact } from "../../masking/mod.ts";
 import type { Target } from "../../cluster/target/mod.ts";
 import { type Informer, keyOf, type KubeClient } from "../../kube/client/mod.ts";
 import { NotReadyError } from "../../kube/controller/mod.ts";

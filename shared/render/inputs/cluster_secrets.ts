@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { stringifyJson } from "../../base/json/mod.ts";
-import { findSecretNames } from "../../cluster/redaction/mod.ts";
+import { findSecretNames } from "../../masking/mod.ts";
 import type { RenderContent } from "../pipeline/mod.ts";
 
 /**

@@ -3,7 +3,7 @@ import { gunzipSync } from "node:zlib";
 import { formatNames } from "../../base/format/mod.ts";
 import { rendersSecrets } from "../../api/mod.ts";
 import { equalJson, parseJson, stringifyJson } from "../../base/json/mod.ts";
-import { createRedactor } from "../../cluster/redaction/mod.ts";
+import { createRedactor } from "../../masking/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { objectId, readChart } from "./helm/chart.ts";
 import { addDocument, type LocatedObject, readObjects } from "./common/documents.ts";

@@ -1,6 +1,6 @@
 /** The annotations and labels of Helm, Flux and Argo CD that affect applies and drift. See docs/reference/annotations.md. @module */
 import type { Unstructured } from "../../../kube/client/mod.ts";
-import type { Redact } from "../../redaction/mod.ts";
+import type { Redact } from "../../../masking/mod.ts";
 import { ownFields } from "./manager.ts";
 
 const FLUX_SSA = "kustomize.toolkit.fluxcd.io/ssa";

@@ -1,7 +1,7 @@
 /** Selects how text about a Release's objects is redacted, from what its Renders record. @module */
 import { type Release, rendersSecrets, toRenderName } from "../../../api/mod.ts";
 import { stringifyJson } from "../../../base/json/mod.ts";
-import { createRedactor, type Redact } from "../../../cluster/redaction/mod.ts";
+import { createRedactor, type Redact } from "../../../masking/mod.ts";
 import type { KubeClient } from "../../../kube/client/mod.ts";
 import { getRender, RenderStoreError, type StoredRender } from "../store/store.ts";
 

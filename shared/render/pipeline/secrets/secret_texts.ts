@@ -1,7 +1,7 @@
 import { isObject, type JsonValue } from "../../../base/json/mod.ts";
 import { parseDocuments, YamlError } from "../../../base/yaml/mod.ts";
 import { formatNumber } from "../../../base/format/mod.ts";
-import { createRedactor, type Redact } from "../../../cluster/redaction/mod.ts";
+import { createRedactor, type Redact } from "../../../masking/mod.ts";
 import type { HelmValues } from "../engine/contract.ts";
 import { createFileError } from "../common/error.ts";
 import { parseSetValue } from "../common/set_value.ts";

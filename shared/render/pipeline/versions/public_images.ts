@@ -8,7 +8,7 @@
  */
 import type { Release } from "../../../api/mod.ts";
 import { listImages } from "../../../api/preview/mod.ts";
-import { listSecretValues } from "../../../cluster/redaction/mod.ts";
+import { listSecretValues } from "../../../masking/mod.ts";
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import { selectManagedObjects } from "../annotations/hooks.ts";
 import type { RenderJob } from "../job/job.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import * as fc from "fast-check";
-import { runs } from "../../../tests/support/base/long.ts";
-import type { Unstructured } from "../../kube/client/mod.ts";
+import { runs } from "../../tests/support/base/long.ts";
+import type { Unstructured } from "../kube/client/mod.ts";
 import { createRedactor, findSecretNames } from "./mod.ts";
 import { findFragments, maskForms } from "./search.ts";
 

@@ -1,7 +1,7 @@
 /** Sorts the strings of manifests into names, which messages may show, and values. @module */
 import { Buffer } from "node:buffer";
-import { isObject } from "../../base/json/mod.ts";
-import type { Unstructured } from "../../kube/client/mod.ts";
+import { isObject } from "../base/json/mod.ts";
+import type { Unstructured } from "../kube/client/mod.ts";
 import { findFragments, listForms, maskForms, MIN_SECRET_LENGTH } from "./search.ts";
 import { isVocabulary } from "./vocabulary.ts";
 

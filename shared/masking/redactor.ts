@@ -6,8 +6,8 @@
  * @module
  */
 import { LRUCache } from "lru-cache";
-import { limitEntries } from "../../base/runtime/mod.ts";
-import type { Unstructured } from "../../kube/client/mod.ts";
+import { limitEntries } from "../base/runtime/mod.ts";
+import type { Unstructured } from "../kube/client/mod.ts";
 import { collectStrings, listSecretValues } from "./manifests.ts";
 import { findFragments, listForms, maskForms, REDACTED } from "./search.ts";
 import { isVocabulary } from "./vocabulary.ts";
