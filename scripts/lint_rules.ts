@@ -7,6 +7,36 @@ const MAY_USE_GLOBAL_TIME = /_test\.ts$|^cli\/(demo\/|run\/|commands\/(demo|run|
 const GLOBAL_TIME =
   /^(Date\.now|performance\.now|AbortSignal\.timeout|Temporal\.Now|setTimeout|setInterval|systemClock)$/;
 
+/** The modules that may match the text of a message, by the author of that text. */
+const MESSAGE_READERS: Record<string, string[]> = {
+  // The second module reads the status and the Events of Pods.
+  Kubernetes: ["shared/kube/client/kube_messages.ts", "shared/cluster/health/pod_causes.ts"],
+  // The second module reads the status output of gpg and ssh-keygen.
+  Git: ["controllers/sources/git/failure.ts", "controllers/sources/git/signature/verify.ts"],
+  "Helm and Kustomize": ["shared/render/pipeline/engine/failure.ts"],
+  Jsonnet: ["shared/render/pipeline/jsonnet/jsonnet.ts"],
+  Operators: ["shared/cluster/health/generic.ts"],
+  Databases: ["apiserver/storage/etcd/errors.ts", "apiserver/storage/sqlite/open.ts"],
+  CEL: ["shared/api/checks/pass.ts"],
+  Prometheus: ["controllers/releaseset/checks/prometheus_api.ts"],
+  "The runtime": ["shared/base/net/tunnel.ts", "shared/base/runtime/open_files.ts", "cli/cluster/hub.ts"],
+  // These modules reproduce the messages of kube-apiserver, whose wording is fixed.
+  "The API server": ["apiserver/generic/", "shared/kube/ssa/errors.ts"],
+  // Each of these modules also formats the text that it parses.
+  Convoy: ["shared/api/state/stored_text.ts", "apiserver/storage/value_codec.ts", "shared/api/preview/set_diff.ts"],
+  "Convoy, until their causes are typed": ["cli/wait/unpruned.ts", "observer/inspect/diff.ts"],
+};
+const PRODUCT_SOURCE = /^(apiserver|cli|controllers|observer|shared)\/(?!.*_test\.tsx?$)/;
+/** An expression that holds a message. Callbacks and string literals are removed before this is applied. */
+const MESSAGE = /(message|stderr|warning)(?![a-z])|^[\w.?!]*\b(error|cause|detail|problem)!?$|^String\(error\)/i;
+const SEARCHES = /^(includes|startsWith|endsWith|indexOf|lastIndexOf|match|matchAll|search|replace|replaceAll|split)$/;
+
+/** Whether an expression is fixed text: a constant, or a literal that has a word or the end of a sentence. */
+function isWording(source: string): boolean {
+  if (/^[A-Z][A-Z_]+$/.test(source)) return true;
+  return /^["'`/]/.test(source) && /[a-z]{3}|[.;] /i.test(source.replace(/\$\{.*?\}/g, ""));
+}
+
 const plugin: Deno.lint.Plugin = {
   name: "convoy",
   rules: {
@@ -19,6 +49,39 @@ const plugin: Deno.lint.Plugin = {
           context.report({ node, message: "Declare each variable in its own statement" });
         },
       }),
+    },
+    "no-message-matching": {
+      create(context) {
+        const path = relative(ROOT, context.filename);
+        const isReader = Object.values(MESSAGE_READERS).flat().some((reader) => path.startsWith(reader));
+        if (!PRODUCT_SOURCE.test(path) || isReader) return {};
+        const getText = (node: Deno.lint.Node) => context.sourceCode.getText(node);
+        const isMessage = (node: Deno.lint.Node) => MESSAGE.test(getText(node).replace(/=>.*|"[^"]*"/gs, ""));
+        const report = (node: Deno.lint.Node) =>
+          context.report({
+            node,
+            message: "Do not match the text of a message",
+            hint: "Pass a typed cause, or use a classifier from MESSAGE_READERS in scripts/lint_rules.ts",
+          });
+        const checkCall = (node: Deno.lint.CallExpression) => {
+          const { callee, arguments: [argument] } = node;
+          const member = callee.type === "ChainExpression" ? callee.expression : callee;
+          if (member.type !== "MemberExpression" || !argument) return;
+          const method = getText(member.property);
+          if (method === "test" || method === "exec") {
+            const isPunctuation = member.object.type === "Literal" && !isWording(getText(member.object));
+            if (isMessage(argument) && !isPunctuation) report(node);
+          } else if (SEARCHES.test(method) && isMessage(member.object) && isWording(getText(argument))) report(node);
+        };
+        return {
+          CallExpression: checkCall,
+          BinaryExpression(node) {
+            if (node.operator !== "===" && node.operator !== "!==") return;
+            const sides = [getText(node.left), getText(node.right)];
+            if (sides.some((side) => /^\S*message$/.test(side)) && sides.some(isWording)) report(node);
+          },
+        };
+      },
     },
     "no-global-time": {
       create(context) {

@@ -34,3 +34,38 @@ Deno.test("client commands take the time only from their Clock", () => {
   }
   assert.equal(countProblems("new Date(clock.now()); Date.parse(text); clock.after(1, f)", "cli/wait/poll.ts"), 0);
 });
+
+Deno.test("only classifiers match the text of a message", () => {
+  const matches = [
+    'error.message.includes("exceeded quota")',
+    'entry?.message?.startsWith("not assessed")',
+    '(message ?? "").toLowerCase().endsWith("found")',
+    'message?.split(". ")',
+    'message.replace(/^Cannot read /, "")',
+    "stored.message.startsWith(PREFIX)",
+    "/timed out/.test(reason + message)",
+    "pattern.exec(result.stderr)",
+    'cause.startsWith("No such key")',
+    'String(error).includes("denied")',
+    "next.message === AWAITS_APPLY",
+    '"Required value" !== message',
+  ];
+  for (const source of matches) {
+    for (const file of ["controllers/release/a.ts", "apiserver/ui/app/a.tsx"]) {
+      assert.equal(countProblems(source, file), 1, source);
+    }
+    for (const file of ["shared/kube/client/kube_messages.ts", "shared/a_test.ts", "tests/harness/a.ts"]) {
+      assert.equal(countProblems(source, file), 0, `${source} in ${file}`);
+    }
+  }
+  const others = [
+    'isKubeMessage(error.message, "QuotaExceeded")',
+    "before.message !== after.message",
+    'typeof message === "string"',
+    'message.split("\\n")',
+    'message.replace(/\\s+/g, " ")',
+    'message.replaceAll(secret, "[redacted]")',
+    'error.reason.startsWith("Signature")',
+  ];
+  for (const source of others) assert.equal(countProblems(source, "cli/a.ts"), 0, source);
+});

@@ -7,7 +7,13 @@ import {
   RELEASES,
   type ReleaseSet,
 } from "../../shared/api/mod.ts";
-import { formatState, listConditions, readReleaseState, readStaleness } from "../../shared/api/state/mod.ts";
+import {
+  formatStaleWarning,
+  formatState,
+  listConditions,
+  readReleaseState,
+  readStaleness,
+} from "../../shared/api/state/mod.ts";
 import { type JsonObject, parseJson } from "../../shared/base/json/mod.ts";
 import { createKubeClient, type ObjectKey } from "../../shared/kube/client/mod.ts";
 import { findCondition, type Lease, LEASES } from "../../shared/kube/controller/mod.ts";
@@ -95,7 +101,7 @@ export function withStaleWarnings(api: ApiHandler, history: StaleHistory): ApiHa
         : undefined;
       const warnings = LOOPS.flatMap((loop) => {
         const cause = describeStale(loop, release);
-        return cause ? `${LOOP_CONDITIONS[loop]} is stale: ${cause}` : [];
+        return cause ? formatStaleWarning(LOOP_CONDITIONS[loop], cause) : [];
       });
       if (warnings.length > 0) response.headers["warning"] = warningHeader(warnings);
       return response;

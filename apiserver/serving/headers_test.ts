@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { parseWarnings } from "../../shared/kube/client/http/warnings.ts";
+import { parseWarnings } from "../../shared/base/format/mod.ts";
 import { json, requestHttp1, requestHttp2, startListener } from "../../tests/support/serving/listener.ts";
 
 /** Returns one character per UTF-8 byte, which is how header values are represented. */

@@ -8,7 +8,7 @@ import { checkSqliteFile } from "./sqlite/check.ts";
 import { closeDatabase, syncFolder } from "./sqlite/wal.ts";
 import { openDatabase } from "./sqlite/open.ts";
 import { SqliteStatements } from "./sqlite/statements.ts";
-import { NO_KEYS, type ValueCodec } from "./value_codec.ts";
+import { lacksKeys, type ValueCodec } from "./value_codec.ts";
 
 /** The number of objects per transaction when writing a new SQLite file. */
 const BATCH_SIZE = 500;
@@ -33,7 +33,7 @@ export async function openSqliteSource(
     const location = problem.key === undefined ? "" : `${problem.key}: `;
     throw new Error(
       `Cannot migrate the store ${file}: ${location}${problem.message}.` +
-        (problem.message.includes(NO_KEYS) ? "" : ` For details, run convoy storage check --storage sqlite:${file}`),
+        (lacksKeys(problem) ? "" : ` For details, run convoy storage check --storage sqlite:${file}`),
     );
   }
   const store = new SqliteStorage(file, options);

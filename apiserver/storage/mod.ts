@@ -36,6 +36,6 @@ export { openStorage, type OpenStorageOptions } from "./open.ts";
 export { checkSqliteFile, type StorageReport } from "./sqlite/check.ts";
 export { SqliteStorage } from "./sqlite/store.ts";
 export { syncFolder } from "./sqlite/wal.ts";
-export { type EncodedValue, ENCRYPTED, NO_KEYS, plainCodec, type ValueCodec } from "./value_codec.ts";
+export { type EncodedValue, ENCRYPTED, lacksKeys, plainCodec, type ValueCodec } from "./value_codec.ts";
 export { follow, type Follower } from "./follow.ts";
 export { AGGREGATED_KEY, NAMESPACE_BINDINGS } from "./reserved_keys.ts";

@@ -14,8 +14,12 @@ const DEFLATE = 1;
 /** The format byte of encrypted values. See encryption.ts. */
 export const ENCRYPTED = 2;
 /** The reason reported for an encrypted value when no encryption configuration is loaded. */
-export const NO_KEYS =
-  "it is encrypted, and no encryption configuration was given: add --encryption-provider-config FILE";
+const NO_KEYS = "it is encrypted, and no encryption configuration was given: add --encryption-provider-config FILE";
+
+/** Whether a problem in the report of a storage check has that reason. */
+export function lacksKeys({ message }: { message: string }): boolean {
+  return message.includes(NO_KEYS);
+}
 
 /**
  * Converts values to and from their stored form. The default is {@link plainCodec}, which the encryption codec wraps.

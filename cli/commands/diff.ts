@@ -233,12 +233,9 @@ async function diffSides(
   const isLive = from === "live" || (options.folder === undefined && to === "live");
   if (options.folder === undefined && !isLive) {
     const query = `${path}/diff?${new URLSearchParams({ from, to })}`;
-    if (options.output !== "text") {
-      return formatReport(await client.raw<ReleaseDiff>({ method: "GET", path: query }), options.output);
-    }
-    const text = await convoy.text(query);
-    const incomplete = /^# Incomplete: (.*)$/m.exec(text)?.[1];
-    return { text, changedObjects: /^--- /m.test(text) ? 1 : 0, unknown: 0, incomplete };
+    const text = options.output === "text" ? await convoy.text(query) : undefined;
+    const result = formatReport(await client.raw<ReleaseDiff>({ method: "GET", path: query }), options.output);
+    return { ...result, text: text ?? result.text };
   }
   if (from === "live" && to === "live" && options.folder === undefined) {
     throw new UsageError("Cannot compare the live objects with themselves: select a Render with --from or --revision");

@@ -5,9 +5,7 @@ import {
   assess,
   type Assessment,
   crdExpectsStatus,
-  endWithRule,
   getField,
-  getRuleSuffix,
   getString,
   type HealthContext,
 } from "../../shared/cluster/health/mod.ts";
@@ -18,6 +16,7 @@ import { readObjectFiles } from "../local/object_files.ts";
 import { formatTable, parseFormat, serialize, UsageError } from "../common/output.ts";
 import { readHealthRules } from "../local/rule_files.ts";
 import type { CommandIo } from "./shared.ts";
+import { endWithRule, getRuleSuffix } from "../../shared/api/state/mod.ts";
 
 interface HealthOptions {
   filename: string[];

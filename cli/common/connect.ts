@@ -5,17 +5,18 @@ import type { Clock } from "../../shared/base/runtime/mod.ts";
 import {
   createKubeClient,
   hasReason,
+  isKubeMessage,
   type KubeClient,
   kubeconfigTransport,
   parseErrorResponse,
   parseKubeconfig,
-  parseWarnings,
   StatusError,
   type Transport,
 } from "../../shared/kube/client/mod.ts";
 import { kubectlKubeconfigFiles, type LoadedKubeconfig, loadKubeconfig } from "./kubeconfig.ts";
 import { UsageError } from "./output.ts";
 import { startTimeout } from "./timeout.ts";
+import { parseWarnings } from "../../shared/base/format/mod.ts";
 
 export interface ConnectOptions {
   kubeconfig?: string;
@@ -50,9 +51,8 @@ export async function withConnection<T>(
   try {
     return await action(api);
   } catch (error) {
-    if (
-      !hasReason(error, "NotFound") || error.status.details?.group !== GROUP || !error.message.endsWith(" not found")
-    ) throw error;
+    if (!hasReason(error, "NotFound") || error.status.details?.group !== GROUP) throw error;
+    if (!isKubeMessage(error.message, "NotFound")) throw error;
     throw new StatusError({ ...error.status, message: `${error.message} in namespace "${api.namespace}"` });
   } finally {
     api.client.close();

@@ -23,6 +23,7 @@ import {
   listStateWords,
   type OverallState,
   type Overview,
+  parseStaleWarnings,
   readReleaseState,
   type ReleaseState,
   type Staleness,
@@ -45,7 +46,6 @@ import { formatMemberSelector } from "../set/client.ts";
 import { suggestSetCommands } from "./set_next_steps.ts";
 import type { NamespaceFlag } from "./next_steps.ts";
 import type { WarnedConnection } from "./connection.ts";
-import { parseStaleWarnings } from "./stale_warnings.ts";
 
 interface Finding {
   state: OverallState;

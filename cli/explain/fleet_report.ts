@@ -47,6 +47,7 @@ function getGroupKey({ state, kind, reason, message, name, cluster = name }: Pro
   // The Cluster's own problem has the details of an outage.
   if (reason === "ClusterUnreachable") return [state, kind, reason].join();
   const names = new RegExp(`(?<![a-z0-9])(${RegExp.escape(name)}|${RegExp.escape(cluster)})(?![a-z0-9])`, "g");
+  // deno-lint-ignore convoy/no-message-matching -- This compares two messages, whatever their wording.
   return [state, kind, reason, message.replace(VARIABLE_TEXT, "*").replace(names, "*")].join();
 }
 

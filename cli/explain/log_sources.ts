@@ -34,12 +34,10 @@ export function listPodOwners({ objects, hooks }: ReleaseDetails): PodOwner[] {
 
 /** Returns the failed hooks, or else the running ones, the unhealthy workloads, all workloads or all hooks. */
 export function selectPodOwners(details: ReleaseDetails, onlyHooks: boolean): PodOwner[] {
-  const { conditions, hooks } = details;
+  const { release, conditions, hooks } = details;
   const objects = onlyHooks ? [] : details.objects;
   // The record of a failed hook remains after a later rollout that did not run it.
-  const isBlocked = conditions.some(({ status, reason, message }) =>
-    status !== "True" && /hook/i.test(reason + message)
-  );
+  const isBlocked = [...conditions, release.status?.remediation].some((cause) => cause?.reason === "HookFailed");
   const candidates: PodOwner[][] = [
     hooks.filter(({ state, phase }) => state === "Failed" && isBlocked && phase !== "OnFailure"),
     hooks.filter(({ state, phase }) => state === "Running" && phase !== "OnFailure"),

@@ -1,6 +1,7 @@
 /** Suggests the commands to run for a condition. @module */
 import { activeRender, getClusterRef, getSourceRef, type Release, RELEASE_SET } from "../../shared/api/mod.ts";
-import { describeTakeover, type ShownCondition } from "../../shared/api/state/mod.ts";
+import { describeTakeover, isMissingPath, type ShownCondition } from "../../shared/api/state/mod.ts";
+import { hasContainerLog } from "../../shared/cluster/health/mod.ts";
 
 export interface NextStep {
   command: string;
@@ -9,12 +10,6 @@ export interface NextStep {
 
 /** Returns the `-n` flag, with a leading space, that a command needs for an object in this namespace. */
 export type NamespaceFlag = (namespace: string) => string;
-
-/** Matches the causes of a container that has run, and therefore has a log. */
-const HAS_LOG = /exit code|is crashing|probe/;
-
-/** Matches the failure of a source that was fetched but does not contain the Release's path. */
-const MISSING_PATH = /^Cannot read .*: the path does not exist/;
 
 export function suggestNextSteps(release: Release, condition: ShownCondition, flag: NamespaceFlag): NextStep[] {
   const { name, namespace = "" } = release.metadata;
@@ -64,7 +59,7 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
         },
       ];
     case "SourceFailed":
-      if (MISSING_PATH.test(condition.message)) {
+      if (isMissingPath(condition.message)) {
         const set = release.metadata.labels?.[RELEASE_SET];
         const field = `source.${release.spec.source.git ? "git" : "oci"}.path`;
         return [
@@ -133,7 +128,7 @@ export function suggestNextSteps(release: Release, condition: ShownCondition, fl
       const canRollBack = condition.status === "False" && last?.result !== "Succeeded" && !isRollback &&
         history.some(({ result, renderRef }) => result === "Succeeded" && renderRef !== last?.renderRef);
       return [
-        HAS_LOG.test(condition.message)
+        hasContainerLog(condition.message)
           ? step("logs", "read the failing containers' logs")
           : step("tree", "show each object and its Pods"),
         ...(canRollBack ? [step("rollback", "return to the last successful rollout")] : []),

@@ -1,6 +1,7 @@
 /** Presents the objects and hooks of a Release's inventory. @module */
 import { type Release, RELEASE_INVENTORIES, type ReleaseInventory, RELEASES } from "../../shared/api/mod.ts";
 import {
+  parseStaleWarnings,
   readReleaseState,
   type ReleaseState,
   showConditions,
@@ -17,7 +18,6 @@ import {
 } from "../../shared/status/inventory/mod.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import type { WarnedConnection } from "./connection.ts";
-import { parseStaleWarnings } from "./stale_warnings.ts";
 
 export interface ShownObject extends EntryKey {
   wave: number;

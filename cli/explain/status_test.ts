@@ -3,7 +3,7 @@ import type { Release } from "../../shared/api/mod.ts";
 import { CONDITION_TYPES, readReleaseState, summarizeRelease } from "../../shared/api/state/mod.ts";
 import type { Problem } from "./fleet_problems.ts";
 import { buildFleetReport, formatFleetReport } from "./fleet_report.ts";
-import { parseStaleWarnings } from "./stale_warnings.ts";
+import { parseStaleWarnings } from "../../shared/api/state/mod.ts";
 
 function format(count: number, getMessage: (i: number) => string): string {
   const problems = Array.from({ length: count }, (_, i): Problem => ({

@@ -15,7 +15,8 @@ import {
 } from "../../shared/render/pipeline/mod.ts";
 import { DiskFiles } from "../local/disk_files.ts";
 import { removeCredentials } from "./credentials.ts";
-import { findMissingTarget, type Omissions, toLocalKustomization } from "./local_kustomization.ts";
+import { type Omissions, toLocalKustomization } from "./local_kustomization.ts";
+import { findMissingTarget } from "../../shared/render/pipeline/engine/mod.ts";
 
 /** An object of another tool. */
 export interface InputObject {

@@ -61,11 +61,6 @@ export function isRemote(entry: string): boolean {
   return parseRemote(entry, "Resource", "") !== undefined;
 }
 
-/** Returns `KIND/NAME` if Kustomize failed because the object of a patch does not exist. */
-export function findMissingTarget(message: string): string | undefined {
-  return /no matches for Id (\w+)\.[^/\s]*\/(\S+)\.[^.\s;]+;/.exec(message)?.slice(1).join("/");
-}
-
 /** Returns nothing for invalid YAML, which Kustomize reports. */
 function parseObjects(text: string): JsonObject[] {
   try {

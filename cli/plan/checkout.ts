@@ -30,7 +30,7 @@ export class Checkout {
     return new Promise((done, fail) => {
       const child = execFile("git", all, options, (error, stdout, stderr) => {
         if (!error) return done(Buffer.from(stdout));
-        const cause = String(stderr).trim().replace(/^fatal: /, "") || `exit code ${error.code}`;
+        const cause = String(stderr).trim() || `exit code ${error.code}`;
         fail(new Error(error.code === "ENOENT" ? "git is not installed" : `git ${args[0]} failed: ${cause}`));
       });
       // Git may exit without reading its input.

@@ -8,6 +8,7 @@ import { findChart, type InputFile, listFiles, mayDefineConvoyObjects, readInput
 import { buildKustomization, findKustomizations, type Kustomization } from "./kustomizations.ts";
 import { describeObject, type FieldProblem, isMeantForConvoy } from "./object_type.ts";
 import { Validator } from "./validator.ts";
+import { isKubeMessage } from "../../shared/kube/client/mod.ts";
 
 export interface Finding {
   file: string;
@@ -121,7 +122,7 @@ class ValidationRun {
       const findings: (Finding & { line: number })[] = [];
       for (const problem of await this.#validator.listProblems(object)) {
         // A patch has directives such as $patch, and omits required fields and even its apiVersion.
-        if (isPatch && (/^$|(^|\.)\$/.test(problem.field) || problem.message.startsWith("Required value"))) continue;
+        if (isPatch && (/^$|(^|\.)\$/.test(problem.field) || isKubeMessage(problem.message, "Required"))) continue;
         const matches = buildErrors.filter(({ key }) => key === identify(object, problem));
         for (const match of matches) match.isLocated = true;
         if (isComplete || problem.isUnknown || matches.length > 0) {

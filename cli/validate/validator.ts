@@ -5,7 +5,13 @@ import { MemoryStorage } from "../../apiserver/storage/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { type Clock, silentLogger } from "../../shared/base/runtime/mod.ts";
 import { getString } from "../../shared/cluster/health/mod.ts";
-import { createKubeClient, type KubeClient, StatusError } from "../../shared/kube/client/mod.ts";
+import {
+  createKubeClient,
+  isKubeMessage,
+  type KubeClient,
+  parseKubeMessage,
+  StatusError,
+} from "../../shared/kube/client/mod.ts";
 import { checkType, type FieldProblem } from "./object_type.ts";
 
 interface Server {
@@ -13,10 +19,6 @@ interface Server {
   handler: ApiHandler;
   admission: { close(): Promise<void> };
 }
-
-/** kube-apiserver's warning, whose end is cut off if there are too many. */
-const UNKNOWN_FIELD = /^unknown field "(.*?)"?$/s;
-const METADATA_TYPE = /cannot unmarshal (\w+) into Go struct field ObjectMeta\.(\S+) of type (\S+)$/;
 
 /** Validates objects with a dry run against an API server in this process, which has no listener and no data. */
 export class Validator {
@@ -38,7 +40,7 @@ export class Validator {
     const { error, warnings } = await this.#create(object, getString(object.metadata, "namespace"), "Warn");
     const findHint = (field: string): string | undefined =>
       warnings.find((warning) => warning.startsWith(`${field}: `))?.slice(field.length + 2);
-    const unknown = warnings.flatMap((warning) => UNKNOWN_FIELD.exec(warning)?.[1] ?? []).map((field) => ({
+    const unknown = warnings.flatMap((warning) => parseKubeMessage(warning, "UnknownField")[0] ?? []).map((field) => ({
       field,
       message: `unknown field: ${findHint(field) ?? "remove it, or check its spelling and indentation"}`,
       isUnknown: true,
@@ -47,7 +49,7 @@ export class Validator {
     const causes = error.status.details?.causes ?? [];
     if (causes.length === 0) return [...unknown, explainRejection(error)];
     const invalid = causes.map(({ field = "", message = "" }): FieldProblem => {
-      if (field === "<nil>") return { field: "", message: message.replace(/^Invalid value: null: /, "") };
+      if (field === "<nil>") return { field: "", message: parseKubeMessage(message, "InvalidObject")[0] ?? message };
       const hint = findHint(field) ?? suggestFix(message);
       return { field, message: hint ? `${message}: ${hint}` : message };
     });
@@ -103,7 +105,7 @@ export class Validator {
 
 /** kube-apiserver reports a wrong type in the metadata as a decoding error, which has no causes. */
 function explainRejection({ message }: StatusError): FieldProblem {
-  const [, found, field, expected] = METADATA_TYPE.exec(message) ?? [];
+  const [found, field, expected] = parseKubeMessage(message, "WrongMetadataType");
   if (!field) return { field: "", message };
   const fix = expected === "string" ? ": put quotes around the value" : "";
   return { field: `metadata.${field}`, message: `expected ${expected}, but found ${found}${fix}` };
@@ -111,9 +113,9 @@ function explainRejection({ message }: StatusError): FieldProblem {
 
 /** Adds the fix to those messages of kube-apiserver that have none. */
 function suggestFix(message: string): string | undefined {
-  if (message === "Required value") return "add this field";
-  if (/must be of type string: "(integer|number|boolean)"$/.test(message)) return "put quotes around the value";
-  if (/must be of type (integer|boolean): "string"$/.test(message)) return "write the value without quotes";
+  if (parseKubeMessage(message, "Required")[0] === "") return "add this field";
+  if (isKubeMessage(message, "NeedsQuotes")) return "put quotes around the value";
+  if (isKubeMessage(message, "NeedsNoQuotes")) return "write the value without quotes";
   if (/\$\{\w/.test(message)) return 'to substitute variables first, validate the output of "convoy render --set-var"';
   return undefined;
 }

@@ -1,5 +1,5 @@
 /** What Notifications and checks share when they call a URL from a Secret. @module */
-import { HostAllowlist, ProxyError } from "../../shared/base/net/mod.ts";
+import { HostAllowlist, NetworkTimeoutError, ProxyError } from "../../shared/base/net/mod.ts";
 import { DEFAULT_NOTIFICATION_HOSTS, type RoleOptions } from "../../shared/role/mod.ts";
 
 export function getAllowedHosts({ notificationHosts }: Pick<RoleOptions, "notificationHosts">): HostAllowlist {
@@ -8,8 +8,8 @@ export function getAllowedHosts({ notificationHosts }: Pick<RoleOptions, "notifi
 
 /** Error messages can contain the host, so only their code or their class is reported. */
 export function describeRequestError(error: unknown): string {
-  const { code, message = "" } = error as { code?: unknown; message?: string };
+  const { code } = error as { code?: unknown };
   if (error instanceof ProxyError) return "the proxy refused the connection or is unreachable";
   if (typeof code === "string" && /^[A-Z_]+$/.test(code)) return code;
-  return /timed out/.test(message) ? "the request timed out" : "the connection failed";
+  return error instanceof NetworkTimeoutError ? "the request timed out" : "the connection failed";
 }

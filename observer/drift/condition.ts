@@ -3,7 +3,6 @@ import type { Release } from "../../shared/api/mod.ts";
 import { activeMutations, matchesMutationTarget } from "../../shared/cluster/apply/mod.ts";
 import { entryId, type ManagedEntry } from "../../shared/status/inventory/mod.ts";
 import {
-  AWAITS_APPLY_MESSAGE,
   type ConditionResult,
   describeContest,
   isContested,
@@ -65,13 +64,11 @@ export function computeInSyncCondition(release: Release, entries: readonly Entry
     const changed = unchecked.flatMap(({ entry, interim }) =>
       interim?.state === "Drifted" || interim?.state === "Missing" ? describeDrift(entry, interim) : []
     );
-    return unknownCondition(
-      "NotChecked",
-      (isRollingOut(release)
-        ? AWAITS_APPLY_MESSAGE
-        : `${unchecked.length} of ${formatObjectCount(total)} not checked for drift yet; see the Applied condition`) +
-        (changed.length > 0 ? `. Changed while waiting to be applied: ${formatList(changed)}` : ""),
-    );
+    const message = isRollingOut(release)
+      ? "A new render is being applied and has not been checked for drift yet"
+      : `${unchecked.length} of ${formatObjectCount(total)} not checked for drift yet; see the Applied condition`;
+    if (changed.length === 0) return { ...unknownCondition("NotChecked", message), awaitsApply: isRollingOut(release) };
+    return unknownCondition("NotChecked", `${message}. Changed while waiting to be applied: ${formatList(changed)}`);
   }
   const match = `${formatObjectCount(total)} match${total === 1 ? "es" : ""} the render`;
   return {

@@ -7,9 +7,7 @@ import {
   assess,
   type Assessment,
   assessOnTarget,
-  AWAITING_OPERATOR,
   type CompiledHealthRules,
-  getRuleSuffix,
   type HealthContext,
   trackSpecChange,
 } from "../../shared/cluster/health/mod.ts";
@@ -28,6 +26,7 @@ import type { HealthCache } from "./cache.ts";
 import { observeEntry } from "./observe.ts";
 import type { StorageClasses } from "./storage_classes.ts";
 import type { EntryHealth } from "./condition.ts";
+import { getRuleSuffix, hasHealthPrefix } from "../../shared/api/state/mod.ts";
 
 /** The polling interval for an object that is not in the watch cache, and may therefore change without an event. */
 const UNWATCHED_POLL_MS = 30_000;
@@ -106,7 +105,7 @@ export async function assessEntries(
         isCurrent && entry.assessedRenderRef !== entry.renderRef,
       )
       : assessUnobserved(entry, observed, object, ctx);
-    const mayHaveChanged = !isManifestAssessed(entry) || stored.message.startsWith(AWAITING_OPERATOR);
+    const mayHaveChanged = !isManifestAssessed(entry) || hasHealthPrefix(entry.message, "AwaitingOperator");
     cached.version = trackSpecChange(object, cached.version, mayHaveChanged, monotonic);
     const assessment = applyGracePeriod(reported, cached.version, monotonic);
     if (assessment.state === "Healthy" && uid && generation !== undefined) cached.lastHealthy = { uid, generation };

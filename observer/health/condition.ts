@@ -1,5 +1,4 @@
 /** Computes the `Healthy` condition and `healthSummary` from per-object health states. @module */
-import { omitBuiltInRule } from "../../shared/cluster/health/mod.ts";
 import type { HealthState, Release } from "../../shared/api/mod.ts";
 import { type ManagedEntry, toRenderName } from "../../shared/status/inventory/mod.ts";
 import type { ConditionResult, HealthSummary } from "../../shared/status/release/mod.ts";
@@ -13,6 +12,7 @@ import {
   unknownCondition,
 } from "../live/mod.ts";
 import { formatList } from "../../shared/base/format/mod.ts";
+import { omitBuiltInRule } from "../../shared/api/state/mod.ts";
 
 /** An inventory entry and its health. `state` is undefined if the object has never been assessed. */
 export interface EntryHealth {

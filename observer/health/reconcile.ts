@@ -1,5 +1,4 @@
 /** The health loop's part of a reconcile. @module */
-import { endWithRule } from "../../shared/cluster/health/mod.ts";
 import type { HealthRuleObject, Release, ReleaseInventory, ReleaseSet } from "../../shared/api/mod.ts";
 import type { Informer, KubeClient } from "../../shared/kube/client/mod.ts";
 import {
@@ -33,6 +32,7 @@ import { findRecovery } from "./recovery.ts";
 import { createHealthRedactor, redactResults } from "./redact_results.ts";
 import { StorageClasses } from "./storage_classes.ts";
 import { computeHealthyCondition, findAssessedRender, summarizeHealth } from "./condition.ts";
+import { endWithRule } from "../../shared/api/state/mod.ts";
 
 type HealthDeps = ObserverDeps & { healthRules: Informer<HealthRuleObject>; sets: Informer<ReleaseSet> };
 type HealthResults = InventoryHealth & { hooks: HookHealth[]; target?: Target };

@@ -1,8 +1,7 @@
 /** Records the end of an object's last problem, so that a ReleaseSet restarts its soak even if it missed the problem. @module */
 import type { InventoryEntry, Release } from "../../shared/api/mod.ts";
-import { isSound } from "../../shared/api/state/mod.ts";
+import { isSound, omitBuiltInRule } from "../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
-import { omitBuiltInRule } from "../../shared/cluster/health/mod.ts";
 import type { EntryResult } from "./assess_entries.ts";
 import { getSetKey } from "./pods/soaks.ts";
 

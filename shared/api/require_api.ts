@@ -1,5 +1,5 @@
 /** Distinguishes a missing API from a missing object. @module */
-import { failure, parseErrorResponse, readErrorBody, type Transport } from "../kube/client/mod.ts";
+import { failure, isKubeMessage, parseErrorResponse, readErrorBody, type Transport } from "../kube/client/mod.ts";
 import { GROUP, VERSION } from "./resources.ts";
 
 /**
@@ -15,7 +15,7 @@ export function requireConvoyApi(transport: Transport): Transport {
       if (response.status !== 404 || !request.path.startsWith(`/apis/${GROUP}/`)) return response;
       const text = await readErrorBody(response);
       const { message, details } = parseErrorResponse(404, text, "").status;
-      const isUnserved = message?.startsWith("the server could not find the requested resource") ||
+      const isUnserved = isKubeMessage(message, "UnknownPath") ||
         details?.causes?.some(({ reason }) => reason === "UnexpectedServerResponse");
       if (!isUnserved) return { ...response, text: () => Promise.resolve(text) };
       const { status } = failure(

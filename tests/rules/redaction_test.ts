@@ -18,7 +18,10 @@ const LINES_OF_CONTEXT = 12;
 function findUnredacted({ path, text }: SourceFile): string[] {
   const lines = text.split("\n");
   return lines.flatMap((line, i) => {
-    const rest = line.replace(/\b(mask|redact)\([\w.]+\)|\.test\([\w.]+\)|\.message\.(includes|startsWith)\(/g, "");
+    const rest = line.replace(
+      /\b(mask|redact)\([\w.]+\)|isKubeMessage\([\w.]+|\.message\.(includes|startsWith)\(/g,
+      "",
+    );
     if (!/\b(error|e|cause)(\.status)?\.message\b|\$\{error\}|String\(error\)/.test(rest)) return [];
     const context = lines.slice(Math.max(0, i - LINES_OF_CONTEXT), i + 1);
     const narrowing = context.findLast((other) => /instanceof \w+Error|: StatusError/.test(other));

@@ -14,6 +14,7 @@ import { decodeOrKeep, type RejectedRequest } from "../../serving/mod.ts";
 import { parseYaml } from "../../../shared/base/yaml/mod.ts";
 import type { AuditSink } from "./log_file.ts";
 import type { AuditDecision, AuditPolicy, Stage } from "./policy.ts";
+import { parseKubeMessage } from "../../../shared/kube/client/mod.ts";
 
 export interface Audit {
   wrap(handler: ApiHandler): ApiHandler;
@@ -233,11 +234,9 @@ const MAX_DEPTH = 1_000;
 
 /** Removes the request body that a missing-kind error quotes in its message. */
 function redactQuotedBody(message: string): string {
-  const index = message.indexOf(MISSING_KIND_MESSAGE);
-  return index < 0 ? message : `${message.slice(0, index + MISSING_KIND_MESSAGE.length)} the body`;
+  const [start] = parseKubeMessage(message, "MissingKind");
+  return start ? `${start} the body` : message;
 }
-
-const MISSING_KIND_MESSAGE = "Object 'Kind' is missing in";
 
 function userToJson(user: UserInfo): JsonObject {
   return {

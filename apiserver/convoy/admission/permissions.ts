@@ -1,7 +1,7 @@
 /** Requires additional permissions for fields that act with more authority than the right to write the object. @module */
 import { GROUP } from "../../../shared/api/mod.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
-import { StatusError } from "../../../shared/kube/client/mod.ts";
+import { parseKubeMessage, StatusError } from "../../../shared/kube/client/mod.ts";
 import {
   type AdmissionRequest,
   authorize,
@@ -34,7 +34,7 @@ export async function requirePermissions(
       await authorize(authorizer, user, { isResourceRequest: true, path: "", ...defaults, ...permission });
     } catch (error) {
       if (!(error instanceof StatusError) || error.code !== 403) throw error;
-      throw forbidden({ group: GROUP, resource }, name, `${why}: ${error.message.replace(/^.*? is forbidden: /, "")}`);
+      throw forbidden({ group: GROUP, resource }, name, `${why}: ${parseKubeMessage(error.message, "Forbidden")[0]}`);
     }
   }
 }

@@ -83,7 +83,7 @@ function catchError(field: string, check: () => void): FieldError[] {
     return [];
   } catch (error) {
     if (!(error instanceof ExpressionError || error instanceof GlobError)) throw error;
-    return [invalid(field, error.message.replace(`${field}: `, ""))];
+    return [invalid(field, error instanceof ExpressionError ? error.problem : error.message)];
   }
 }
 

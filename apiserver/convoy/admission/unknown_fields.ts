@@ -4,12 +4,10 @@ import type { KindDefinition, KindVersion } from "../../generic/mod.ts";
 import type { OpenApiSchema } from "../../../shared/kube/ssa/mod.ts";
 import { GROUP } from "../../../shared/api/mod.ts";
 import { findClosest } from "./suggest.ts";
+import { parseKubeMessage } from "../../../shared/kube/client/mod.ts";
 
 /** Limits both the values examined and the hints returned per request. */
 const MAX_HINTS = 20;
-const UNKNOWN = /^unknown field "(.+)"$/s;
-const NOT_A_MAP = /^\.(.+): expected map, got .*\b(true|false)\b/s;
-const UNDECLARED = /^\.(.+): field not declared in schema$/s;
 
 /** Returns a hint for each unknown field that resembles a sibling field or exists elsewhere in the spec. */
 export function explainUnknown(
@@ -20,10 +18,10 @@ export function explainUnknown(
   if (kind.group !== GROUP) return [];
   const hints: string[] = [];
   for (const problem of problems.slice(0, MAX_HINTS)) {
-    const path = (UNKNOWN.exec(problem) ?? UNDECLARED.exec(problem))?.[1];
+    const path = parseKubeMessage(problem, "UnknownField")[0] ?? parseKubeMessage(problem, "UndeclaredField")[0];
     const hint = path === undefined ? undefined : suggestField(path, version.schema);
     if (hint !== undefined) hints.push(hint);
-    const [, field, value] = NOT_A_MAP.exec(problem) ?? [];
+    const [field, value] = parseKubeMessage(problem, "BooleanForMap");
     const node = field?.split(".").reduce(childSchema, version.schema as OpenApiSchema | undefined);
     hints.push(...suggestObject(node, value === "true", field ?? ""));
   }

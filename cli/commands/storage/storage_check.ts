@@ -3,8 +3,8 @@ import { silentLogger } from "../../../shared/base/runtime/mod.ts";
 import {
   checkEtcd,
   checkSqliteFile,
+  lacksKeys,
   loadEncryptionFile,
-  NO_KEYS,
   type StorageReport,
 } from "../../../apiserver/storage/mod.ts";
 import { addEtcdAccessFlags, completeEtcdOptions, type EtcdFlags } from "../../run/etcd_options.ts";
@@ -64,7 +64,7 @@ export function addStorageCheck(parent: Command, print: Print): void {
 
 function throwIfDamaged(report: StorageReport, options: { etcd: boolean; salvage: boolean }): void {
   const { file } = report;
-  if (report.problems.some((p) => p.message.includes(NO_KEYS))) {
+  if (report.problems.some(lacksKeys)) {
     throw new Error(
       `The store ${file} contains encrypted values: pass the server's --encryption-provider-config, or they are reported as lost`,
     );

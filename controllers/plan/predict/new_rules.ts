@@ -3,7 +3,7 @@ import { goesToHub, GROUP, matchesLabels } from "../../../shared/api/mod.ts";
 import { equalJson, type JsonObject } from "../../../shared/base/json/mod.ts";
 import { field, listField } from "../../../shared/cluster/deletion/mod.ts";
 import { parseQuantity } from "../../../shared/cluster/drift/mod.ts";
-import { parseApiVersion, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { isKubeMessage, parseApiVersion, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { Uses } from "../../../shared/release/context.ts";
 import { findResource } from "../../../shared/release/desired/items.ts";
 import type { ObjectPreview } from "../../../shared/release/preview/object_preview.ts";
@@ -75,7 +75,7 @@ export async function findEditedParameter(
   edits: readonly Unstructured[],
 ): Promise<string | undefined> {
   const others = edits.filter(({ kind, metadata }) => kind !== key.kind || metadata.name !== key.name);
-  if (!(cause instanceof StatusError && cause.message.includes("AdmissionPolicy")) || others.length === 0) {
+  if (!(cause instanceof StatusError && isKubeMessage(cause.message, "FromPolicy")) || others.length === 0) {
     return undefined;
   }
   const policies = await readLivePolicies(ctx);

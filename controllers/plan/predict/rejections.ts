@@ -1,11 +1,10 @@
 /** Decides whether the failure of a dry run shows that the rollout fails. @module */
 import { typingErrors } from "../../../shared/cluster/apply/mod.ts";
-import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { isKubeMessage, type KubeMessage, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { findCustomKinds } from "../../../shared/release/desired/items.ts";
 import { isTransient } from "../../../shared/release/changes/live.ts";
 import type { ObjectPreview } from "../../../shared/release/preview/object_preview.ts";
-import { isConflictMessage } from "../../../shared/release/changes/rejections.ts";
 import type { PlannedPeers } from "./planned_peers.ts";
 
 /** What the change does to the cluster before, or together with, the request that failed. */
@@ -17,19 +16,16 @@ export interface Surroundings {
   deleted: readonly EntryKey[];
 }
 
-/** The messages of kube-apiserver, and the kinds that can make it accept such a request. It has no codes for them. */
-const REMEDIES: readonly [message: RegExp, kind: RegExp][] = [
-  [/User ".*" cannot |attempting to grant|roles\.rbac\S* ".*" not found/, /^(Cluster)?Role(Binding)?$/],
-  [
-    /ValidatingAdmissionPolicy|admission webhook/,
-    /AdmissionPolicy|WebhookConfiguration$|^(Cluster)?Policy|^Namespace$/,
-  ],
-  [/quota/, /^(ResourceQuota|LimitRange)$/],
-  [/(minimum|maximum) \S+ usage/, /^LimitRange$/],
-  [/violates PodSecurity/, /^Namespace$/],
-  [/service ?account/i, /^ServiceAccount$/],
-  [/(Priority|Runtime|storage)[cC]lass/, /^(Priority|Runtime|Storage)Class$/],
-  [/\bGrant\b/, /^Grant$/],
+/** The messages of kube-apiserver, and the kinds that can make it accept such a request. */
+const REMEDIES: readonly [message: KubeMessage, kind: RegExp][] = [
+  ["NeedsRole", /^(Cluster)?Role(Binding)?$/],
+  ["FromAdmission", /AdmissionPolicy|WebhookConfiguration$|^(Cluster)?Policy|^Namespace$/],
+  ["NamesQuota", /^(ResourceQuota|LimitRange)$/],
+  ["LimitRangeViolated", /^LimitRange$/],
+  ["PodSecurityViolated", /^Namespace$/],
+  ["NamesServiceAccount", /^ServiceAccount$/],
+  ["NamesClass", /^(Priority|Runtime|Storage)Class$/],
+  ["NamesGrant", /^Grant$/],
 ];
 
 /** Whether the cluster could not answer, so that a later attempt may have another result. */
@@ -55,7 +51,7 @@ export function explainMissingDryRun({ key, cause }: ObjectPreview, around: Surr
       around.listEdits().some(({ kind, metadata }) => kind === "Namespace" && metadata.name === key.namespace);
     if (isCreated) return `no dry run is possible before the change has created namespace ${key.namespace}`;
   }
-  if (cause instanceof StatusError && cause.message.includes("does not support dry run")) {
+  if (cause instanceof StatusError && isKubeMessage(cause.message, "DryRunUnsupported")) {
     return "an admission webhook does not support dry runs";
   }
   return cause === "Conflict" ? undefined : explainNewSchema(key, around);
@@ -74,10 +70,10 @@ export function findRemedy(
   if (unknown) return `the objects of Release ${unknown} are unknown`;
   if (!(cause instanceof StatusError)) return undefined;
   const { message } = cause;
-  if (isConflictMessage(message) && deleted.some(({ kind }) => kind === key.kind)) {
+  if (isKubeMessage(message, "PossibleConflict") && deleted.some(({ kind }) => kind === key.kind)) {
     return `the change also deletes a ${key.kind}`;
   }
-  const kinds = REMEDIES.find(([pattern]) => pattern.test(message))?.[1];
+  const kinds = REMEDIES.find(([type]) => isKubeMessage(message, type))?.[1];
   const isSelf = ({ kind, metadata }: Unstructured) => kind === key.kind && metadata.name === key.name;
   const isNear = ({ kind, metadata }: Unstructured) =>
     (kind === "Namespace" ? metadata.name : metadata.namespace ?? key.namespace) === key.namespace;

@@ -29,6 +29,7 @@ import {
   type SharedInputs,
   SideRenderer,
 } from "./side_renderer.ts";
+import { isTemplateSyntaxError } from "../../../shared/render/pipeline/engine/mod.ts";
 
 type Objects = readonly Unstructured[];
 
@@ -180,10 +181,9 @@ async function renderMerged(
   const { replacesUnknownChart } = options;
   const result = await catchFailures(release, () => resolveMerged(ctx, renderer, job, base, options));
   if (result instanceof RenderFailure) {
-    // Go reports a syntax error before it runs any template.
     const mayBeCaused = placeholders.doubts.size > 0 ||
       (placeholders.isUsed && (hasCharts(job) || !base || hasMatchingPatch(job, placeholders)) &&
-        !/^Cannot render: Chart\.yaml: parse error at /.test(result.message));
+        !isTemplateSyntaxError(result.message));
     if (result.kind !== "Invalid" || !mayBeCaused) return result;
     return new RenderFailure(
       "Unknown",

@@ -12,7 +12,7 @@ import {
 import { isContainerKind, listField } from "../../../shared/cluster/deletion/mod.ts";
 import type { Redact } from "../../../shared/masking/mod.ts";
 import { confirmResource, type Target } from "../../../shared/cluster/target/mod.ts";
-import { DiscoveryError, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { DiscoveryError, isKubeMessage, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import type { ApplyResult } from "../caches/apply_cache.ts";
 import type { ApplyItem } from "../../../shared/release/desired/items.ts";
 import type { AcceptedOutcome } from "./apply_events.ts";
@@ -154,7 +154,7 @@ function classifyError(error: StatusError, item: ApplyItem, { target, mask }: Ap
     if (!error.status.details?.name) return describeUnserved(item);
   }
   // The status code of this error differs between Kubernetes versions.
-  if (error.message.includes("custom resource definition is terminating")) {
+  if (isKubeMessage(error.message, "CrdTerminating")) {
     return { state: "waiting", detail: "waits for its CustomResourceDefinition, which is being deleted" };
   }
   if (error.code === 403 && error.status.details?.causes?.some((c) => c.reason === "NamespaceTerminating")) {

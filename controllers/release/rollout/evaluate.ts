@@ -6,9 +6,8 @@ import {
   type ReleaseSpec,
   type ReleaseStatus,
 } from "../../../shared/api/mod.ts";
-import { describeRepair } from "../../../shared/api/state/mod.ts";
+import { describeRepair, omitBuiltInRule } from "../../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../../shared/base/runtime/mod.ts";
-import { omitBuiltInRule } from "../../../shared/cluster/health/mod.ts";
 import { entryId, type EntryKey, formatObjectRef } from "../../../shared/status/inventory/mod.ts";
 import { formatCount, formatList } from "../../../shared/base/format/mod.ts";
 import { isHealthyOrSuspended } from "../../../shared/release/common/queries.ts";

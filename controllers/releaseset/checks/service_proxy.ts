@@ -13,6 +13,7 @@ import { asServiceAccount, connectToCluster, TargetError } from "../../../shared
 import {
   keyOf,
   type KubeClient,
+  ResponseLimitError,
   StatusError,
   TARGET_LIMITS,
   TransportError,
@@ -124,7 +125,7 @@ function describeError(error: unknown): string | undefined {
   if (error instanceof TargetError) return "the Cluster cannot be used; see its condition Reachable";
   if (!(error instanceof StatusError || error instanceof UnexpectedResponseError)) {
     if (!(error instanceof TransportError)) return undefined;
-    return /exceeds the limit/.test(error.message)
+    return error instanceof ResponseLimitError
       ? "the response is too large; aggregate the series"
       : "the cluster is unreachable, or the request timed out";
   }

@@ -1,5 +1,5 @@
 /** Explains why a connection for a source failed. @module */
-import { HostDeniedError, ProxyError } from "../../../shared/base/net/mod.ts";
+import { HostDeniedError, NetworkTimeoutError, ProxyError } from "../../../shared/base/net/mod.ts";
 import { printable, SourceFailure } from "./failure.ts";
 
 /** Patterns for connection errors. They apply to the code and the message. The first match wins. */
@@ -16,7 +16,7 @@ const ERROR_PATTERNS: readonly [RegExp, SourceFailure["reason"], (host: string) 
     (host) => `the certificate of ${host} is not trusted; add its CA certificate to the Secret as ca.crt`,
   ],
   [
-    /ENOTFOUND|EAI_|ECONNREFUSED|UNREACH|ETIMEDOUT|EADDRNOTAVAIL|no connection within/,
+    /ENOTFOUND|EAI_|ECONNREFUSED|UNREACH|ETIMEDOUT|EADDRNOTAVAIL/,
     "HostUnreachable",
     (host) => `${host} cannot be reached; check the host in spec.url, DNS and the network`,
   ],
@@ -28,7 +28,7 @@ export function connectionFailure(error: unknown, host: string): SourceFailure {
     return new SourceFailure("HostUnreachable", `Cannot fetch from ${host}: ${printable(error.message, 300)}`);
   }
   const { code, message } = error as { code?: string; message?: string };
-  const text = `${code} ${message}`;
+  const text = error instanceof NetworkTimeoutError ? "ETIMEDOUT" : `${code} ${message}`;
   for (const [pattern, reason, describe] of ERROR_PATTERNS) {
     if (pattern.test(text)) return new SourceFailure(reason, `Cannot fetch: ${describe(host)}`);
   }

@@ -10,6 +10,7 @@ import type { Address } from "./address.ts";
 import { SecretValues, SourceFailure } from "../common/mod.ts";
 import { type GitOptions, runSshKeygen } from "./process.ts";
 import { fileRemote, sshRemote } from "./transport.ts";
+import { isGitError } from "./failure.ts";
 
 const PRIVATE_FILE = { mode: 0o600, flag: "wx" };
 
@@ -172,7 +173,7 @@ async function decryptIdentity(path: string, values: SecretValues, git: GitOptio
   if (!passphrase) return;
   const { stderr } = await runSshKeygen(["-p", "-N", "", "-f", path], git, `${passphrase}\n`);
   // Any other problem with the key is reported when ssh fails to authenticate.
-  if (stderr.includes("incorrect passphrase")) throw values.invalid("password", 'the wrong passphrase for "identity"');
+  if (isGitError(stderr, "WrongPassphrase")) throw values.invalid("password", 'the wrong passphrase for "identity"');
 }
 
 /** Quotes a value for the configuration of git or ssh. */

@@ -83,6 +83,20 @@ const ERROR_PATTERNS: readonly [RegExp, FailureReason, (host: string) => string]
   ],
 ];
 
+/** The errors that a caller handles itself. */
+const HANDLED_ERRORS = {
+  DiskFull: /^(?!remote:).*(no space left on device|out of diskspace|disk quota exceeded)/im,
+  FetchByIdDenied: /unadvertised|not our ref|not allow/,
+  ShallowUnsupported: /dumb http transport does not support shallow/,
+  NotARepository: /is this a git repository/,
+  MergeTreeUnsupported: /^usage: git merge-tree|unknown rev --write-tree/,
+  WrongPassphrase: /incorrect passphrase/,
+} as const;
+
+export function isGitError(stderr: string, type: keyof typeof HANDLED_ERRORS): boolean {
+  return HANDLED_ERRORS[type].test(stderr);
+}
+
 /** Describes an HTML response in place of a list of refs. */
 export function webPageFailure(reason: FailureReason, host: string): SourceFailure {
   const hint = "set spec.url to the clone URL, and check spec.secretRef and any proxy";

@@ -4,7 +4,7 @@ import { createPrivateKey } from "node:crypto";
 import { SignJWT } from "jose";
 import { LRUCache } from "lru-cache";
 import type { Secret } from "../../../shared/api/mod.ts";
-import { HostDeniedError, type HttpResponse, sendRequest } from "../../../shared/base/net/mod.ts";
+import { type HttpResponse, sendRequest } from "../../../shared/base/net/mod.ts";
 import { type Clock, limitEntries } from "../../../shared/base/runtime/mod.ts";
 import { orAbort } from "../../../shared/kube/client/mod.ts";
 import { sha256 } from "../../../shared/hub/mod.ts";
@@ -147,8 +147,9 @@ async function requestToken(
       },
       ...(body ? { method: "POST", body: JSON.stringify(body) } : {}),
     }).catch((error: Error) => {
-      if (error instanceof HostDeniedError) throw connectionFailure(error, new URL(app.api).host);
-      const reason = /certificate/i.test(error.message) ? "CertificateInvalid" : "HostUnreachable";
+      const cause = connectionFailure(error, new URL(app.api).host);
+      if (cause.reason === "HostDenied") throw cause;
+      const reason = cause.reason === "HostUnreachable" ? cause.reason : "CertificateInvalid";
       throw failure(app, reason, `${printable(error.message)}; check the network, githubAppBaseURL and ca.crt`);
     });
   let id: string | number;

@@ -8,6 +8,7 @@ import { type Environment, formatByteLimit } from "../../../shared/base/net/mod.
 import { diskFullFailure, SourceFailure } from "../common/mod.ts";
 import { readFileSync } from "node:fs";
 import { OUT_OF_FILES } from "../../../shared/base/runtime/mod.ts";
+import { isGitError } from "./failure.ts";
 
 export interface GitOptions {
   cwd: string;
@@ -124,8 +125,6 @@ export function runSshKeygen(args: readonly string[], options: GitOptions, input
   return run("ssh-keygen", args, options, undefined, input);
 }
 
-const DISK_FULL = /^(?!remote:).*(no space left on device|out of diskspace|disk quota exceeded)/im;
-
 async function run(
   program: string,
   args: readonly string[],
@@ -158,7 +157,7 @@ async function run(
   options.signal.throwIfAborted();
   overflow.signal.throwIfAborted();
   // git goes on to report what it could not write as invalid or interrupted, which callers would blame on the remote.
-  if (code !== 0 && DISK_FULL.test(stderr())) throw diskFullFailure();
+  if (code !== 0 && isGitError(stderr(), "DiskFull")) throw diskFullFailure();
   return { code, stdout: Buffer.concat(stdout), stderr: stderr(), headers: lastResponseHeaders(trace) };
 }
 

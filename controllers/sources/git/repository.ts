@@ -7,7 +7,7 @@ import { type Environment, formatByteLimit, parseRetryAfter, type PolicyProxy } 
 import type { Address } from "./address.ts";
 import { writeConfig } from "./credentials.ts";
 import { connectionFailure, getHostLimit, SecretValues, SourceFailure } from "../common/mod.ts";
-import { classifyGitError, webPageFailure } from "./failure.ts";
+import { classifyGitError, isGitError, webPageFailure } from "./failure.ts";
 import { pinSshAddress, startGitProxy } from "./host_limit.ts";
 import { findGitProxy, networkEnvironment } from "./network.ts";
 import { type GitOptions, type GitResult, runGit } from "./process.ts";
@@ -50,8 +50,6 @@ export interface FetchedCommit extends ResolvedRef {
   target: string;
 }
 
-/** Matches the errors of servers that do not allow fetching objects by ID. */
-const FETCH_BY_ID_DENIED = /unadvertised|not our ref|not allow/;
 /** The prefix of the local refs that receive the fetched commits. */
 const TARGET = "refs/convoy/target";
 
@@ -168,7 +166,7 @@ export class RemoteRepository {
     const filter = omit ? [`--filter=${omit === "content" ? "blob:none" : "tree:0"}`] : [];
     const specs = refs.map(({ ref, commit }, i) => `${ref || commit}:${TARGET}${i}`);
     let result = await this.#fetch(this.git, [`--depth=${depth}`, ...filter], specs);
-    if (result.code !== 0 && refs.some(({ ref }) => ref === "") && FETCH_BY_ID_DENIED.test(result.stderr)) {
+    if (result.code !== 0 && refs.some(({ ref }) => ref === "") && isGitError(result.stderr, "FetchByIdDenied")) {
       // The server does not allow fetching a commit by hash, so fetch all branches and tags to find it.
       const all = ["refs/heads/*:refs/convoy/heads/*", "refs/tags/*:refs/convoy/tags/*"];
       result = await this.#fetch(this.git, [], [...all, ...specs.filter((_, i) => refs[i]!.ref !== "")]);
@@ -204,7 +202,7 @@ export class RemoteRepository {
     if (missing.length === 0) return;
     // Git uses the same command to fetch the missing objects of a partial clone.
     const result = await this.#fetch(this.git, ["--filter=blob:none", "--stdin"], [], missing.join(""));
-    if (!FETCH_BY_ID_DENIED.test(result.stderr)) this.#throwIfFailed(result);
+    if (!isGitError(result.stderr, "FetchByIdDenied")) this.#throwIfFailed(result);
     else {
       // The server supports filters but not fetching blobs by ID, so fetch the complete commit instead.
       const { commits, depth } = this.#lastFetch!;
@@ -285,7 +283,7 @@ export class RemoteRepository {
         runGit([...configArgs, "fetch", ...fixed, ...flags, "--", "origin", ...specs], git, undefined, input);
       let result = await run(flags);
       // A static file server can send only the complete history.
-      if (result.stderr.includes("dumb http transport does not support shallow")) {
+      if (isGitError(result.stderr, "ShallowUnsupported")) {
         result = await run(flags.filter((flag) => !/^--(depth|deepen)=/.test(flag)));
       }
       if (await isTooLarge()) throw this.#tooLarge();
@@ -309,7 +307,7 @@ export class RemoteRepository {
     if (code === 0) return;
     if (failure) throw connectionFailure(failure.error, failure.host);
     const { host, url } = this.address;
-    if (isHtml(headers) && stderr.includes("is this a git repository")) throw webPageFailure("NotFound", host);
+    if (isHtml(headers) && isGitError(stderr, "NotARepository")) throw webPageFailure("NotFound", host);
     const retryAfterMs = parseRetryAfter((name) => headers.get(name), Date.now());
     throw classifyGitError(stderr, host, retryAfterMs, findGitProxy(url, this.#git.env));
   }

@@ -6,7 +6,7 @@
 import type { Release, ReleaseInventory } from "../../../shared/api/mod.ts";
 import { Semaphore } from "../../../shared/base/runtime/mod.ts";
 import { type Target, unconfined } from "../../../shared/cluster/target/mod.ts";
-import { keyOf, RateLimiter, type Unstructured } from "../../../shared/kube/client/mod.ts";
+import { isKubeMessage, keyOf, RateLimiter, type Unstructured } from "../../../shared/kube/client/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import {
   type AssessedHook,
@@ -216,5 +216,5 @@ function addCause(result: Result, cause: string): void {
   // A Pod's own message describes the same failure, but changes with every retry.
   if (!message || object?.kind === "Pod" && !object.metadata.deletionTimestamp) result.message = cause;
   // The health rules for Deployments and ReplicaSets already quote a rejected Pod creation (FailedCreate).
-  else if (!message.includes(cause) && !message.includes("FailedCreate")) result.message = `${message}; ${cause}`;
+  else if (!message.includes(cause) && !isKubeMessage(message, "FailedCreate")) result.message = `${message}; ${cause}`;
 }

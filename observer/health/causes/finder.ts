@@ -12,6 +12,7 @@ import {
 } from "../../../shared/cluster/health/mod.ts";
 import {
   hasReason,
+  isKubeMessage,
   type KubeClient,
   type KubeList,
   type ListOptions,
@@ -118,7 +119,7 @@ export class CauseFinder {
 
   async #inspect(pod: LiveObject, now: number): Promise<string | undefined> {
     const cause = describePod(pod, [], now);
-    if (!getString(pod, "spec", "nodeName") && (!cause || /volume/i.test(cause))) {
+    if (!getString(pod, "spec", "nodeName") && (!cause || isKubeMessage(cause, "NamesVolume"))) {
       const claim = await this.#findUnboundClaim(pod);
       if (claim) return `PersistentVolumeClaim ${claim} is not bound${cause ? `; ${cause}` : ""}`;
     }

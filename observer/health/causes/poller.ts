@@ -3,6 +3,7 @@ import { type Clock, type Logger, redactText, type Semaphore, sleep } from "../.
 import { type KubeClient, type RateLimiter, StatusError } from "../../../shared/kube/client/mod.ts";
 import { hasFinished } from "../hooks.ts";
 import { CauseFinder, isFailingJob, type LiveObject } from "./finder.ts";
+import { hasHealthPrefix, HEALTH_PREFIXES } from "../../../shared/api/state/mod.ts";
 
 /**
  * The polling interval grows while the cause stays the same. The first periodic search waits for the minimum interval,
@@ -12,7 +13,6 @@ const MIN_INTERVAL_MS = 2_000;
 const MAX_INTERVAL_MS = 10_000;
 const INTERVAL_STEP_MS = 500;
 const MAX_CAUSE_LENGTH = 400;
-const UNKNOWN_CAUSE = "cause unknown: ";
 
 export interface PollerDeps {
   client: KubeClient;
@@ -91,13 +91,13 @@ export class CausePoller {
     try {
       const release = await slots.acquire(signal);
       const workload = this.#workload;
-      const previous = this.cause?.startsWith(UNKNOWN_CAUSE) ? undefined : this.cause;
+      const previous = hasHealthPrefix(this.cause, "UnknownCause") ? undefined : this.cause;
       this.#setCause(await this.#finder.find(workload, previous, getTargetTime()).finally(release));
       if (hasFinished(workload) && !this.#finder.hasMorePages) this.stop();
     } catch (error) {
       if (error instanceof StatusError && error.code === 403) {
         const identity = this.#deps.isConfined ? "the Grant's ServiceAccount" : "the Cluster's credentials";
-        this.#setCause(this.cause ?? `${UNKNOWN_CAUSE}allow ${identity} to list pods and replicasets`);
+        this.#setCause(this.cause ?? `${HEALTH_PREFIXES.UnknownCause}allow ${identity} to list pods and replicasets`);
       } else if (!signal.aborted) {
         const { kind, metadata: { namespace, name } } = this.#workload;
         logger.debug("Cannot read the Pods of an unhealthy workload", { kind, namespace, name, error });

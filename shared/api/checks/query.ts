@@ -101,5 +101,5 @@ function parse(query: string, hint = ""): SyntaxNode {
 }
 
 function invalid(cause: string): ExpressionError {
-  return new ExpressionError(`${FIELD}: ${cause}`);
+  return new ExpressionError(FIELD, cause);
 }

@@ -33,7 +33,7 @@ function* validateExpressions({ prometheus, pass }: StepCheck): Generator<Proble
     if (prometheus) validateQuery(prometheus.query);
   } catch (error) {
     if (!(error instanceof ExpressionError)) throw error;
-    yield ["prometheus.query", error.message.replace("prometheus.query: ", "")];
+    yield ["prometheus.query", error.problem];
   }
 }
 

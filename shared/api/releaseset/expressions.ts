@@ -1,6 +1,6 @@
 /** Evaluates the `${{ CEL }}` expressions in the strings of a ReleaseSet. @module */
 import { Environment } from "@marcbachmann/cel-js";
-import { CelCompiler, CostBudget } from "../../base/cel/mod.ts";
+import { CelCompiler, CostBudget, isMissingKey } from "../../base/cel/mod.ts";
 import { isObject, type JsonObject, type JsonValue, setKey } from "../../base/json/mod.ts";
 import { parseDocuments, parseYaml, toYaml } from "../../base/yaml/mod.ts";
 import type { OpenApiSchema } from "../../kube/ssa/mod.ts";
@@ -25,6 +25,9 @@ const compiler = new CelCompiler(
 /** An expression is invalid or has no result. The message names the field. */
 export class ExpressionError extends Error {
   override readonly name = "ExpressionError";
+  constructor(field: string, readonly problem: string) {
+    super(`${field}: ${problem}`);
+  }
 }
 
 /** Expands strings with one set of variables, within one cost budget. Results are never expanded again. */
@@ -115,7 +118,8 @@ function splitExpressions(text: string, path: string): string[] {
     const end = findEnd(rest);
     if (end < 0) {
       throw new ExpressionError(
-        `${path}: an expression has no closing }} within ${MAX_SOURCE_LENGTH} characters. ` +
+        path,
+        `an expression has no closing }} within ${MAX_SOURCE_LENGTH} characters. ` +
           "For the literal text ${{, write ${{ '${{' }}",
       );
     }
@@ -147,8 +151,8 @@ function describeErrors<T>(path: string, source: string, run: () => T): T {
     return run();
   } catch (error) {
     const cause = (error as Error).message.split("\n")[0]!;
-    const hint = cause.startsWith("No such key") ? "; add it, or use a default as in [?'key'].orValue('')" : "";
-    throw new ExpressionError(`${path}: cannot evaluate "${source.slice(0, 100)}": ${cause.slice(0, 200)}${hint}`);
+    const hint = isMissingKey(error) ? "; add it, or use a default as in [?'key'].orValue('')" : "";
+    throw new ExpressionError(path, `cannot evaluate "${source.slice(0, 100)}": ${cause.slice(0, 200)}${hint}`);
   }
 }
 

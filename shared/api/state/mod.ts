@@ -21,4 +21,5 @@ export * from "./set_approval.ts";
 export * from "./set_records.ts";
 export * from "./set_rollback.ts";
 export * from "./set_verdict.ts";
+export * from "./stored_text.ts";
 export * from "./versions.ts";

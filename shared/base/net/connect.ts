@@ -57,7 +57,7 @@ export async function openSocket(url: URL, options: ConnectOptions, signal?: Abo
   const step = <T>(promise: Promise<T>): Promise<T> => Promise.race([promise, failed.promise]);
   const stopTimer = clock.after(
     connectTimeoutMs,
-    () => failed.reject(new Error(`no connection within ${connectTimeoutMs / 1000} s`)),
+    () => failed.reject(new NetworkTimeoutError(`no connection within ${connectTimeoutMs / 1000} s`)),
   );
   const onAbort = () => failed.reject(signal!.reason);
   signal?.addEventListener("abort", onAbort, { once: true });
@@ -158,3 +158,6 @@ function describeSocketError(error: unknown): string {
   const { message, code } = error as { message?: string; code?: string };
   return message || code || "the connection failed";
 }
+
+/** A connection or a request took too long. */
+export class NetworkTimeoutError extends Error {}

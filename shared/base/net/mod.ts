@@ -1,7 +1,7 @@
 /** Outgoing connections: trust roots, proxies, timeouts, Retry-After and response size limits. @module */
 export { ConnectionAgent } from "./agent.ts";
 export { formatByteLimit, hasMoreValues, limitBytes, ResponseTooLargeError } from "./body.ts";
-export { type ConnectOptions, openSocket } from "./connect.ts";
+export { type ConnectOptions, NetworkTimeoutError, openSocket } from "./connect.ts";
 export { normalizeGitUrl } from "./git_url.ts";
 export { HostAllowlist } from "./host_allowlist.ts";
 export {

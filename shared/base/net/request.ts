@@ -4,6 +4,7 @@ import { type Clock, systemClock } from "../runtime/mod.ts";
 import { limitBytes } from "./body.ts";
 import { parseRetryAfter } from "./retry_after.ts";
 import { HttpSession, type SessionOptions, type SessionRequest } from "./session.ts";
+import { NetworkTimeoutError } from "./connect.ts";
 
 export interface RequestOptions extends SessionOptions, SessionRequest {
   /** Timeout for the complete response. @default 30_000 */
@@ -36,7 +37,7 @@ export async function sendRequest(address: URL | string, options: RequestOptions
   const timeout = new AbortController();
   const stopTimer = clock.after(
     timeoutMs,
-    () => timeout.abort(new Error(`the request to ${url.host} timed out after ${timeoutMs / 1000} s`)),
+    () => timeout.abort(new NetworkTimeoutError(`the request to ${url.host} timed out after ${timeoutMs / 1000} s`)),
   );
   try {
     const signal = AbortSignal.any([timeout.signal, options.signal ?? []].flat());

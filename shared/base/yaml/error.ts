@@ -20,6 +20,8 @@ export class YamlError extends Error {
         | "InvalidMerge"
         | "ControlCharacter"
         | "MissingIndentation"
+        | "TabIndentation"
+        | "TooDeep"
         | "TooLarge";
       anchor?: string;
     } = {},

@@ -52,7 +52,9 @@ export class Section {
     try {
       return parseEvents(text, { maxDepth: counter as unknown as number });
     } catch (error) {
-      throw error instanceof RangeError ? this.createError(0, `nesting exceeds ${maxDepth} levels`) : error;
+      throw error instanceof RangeError
+        ? this.createError(0, `nesting exceeds ${maxDepth} levels`, { code: "TooDeep" })
+        : error;
     }
   }
 

@@ -153,7 +153,9 @@ function convertError({ reason, mark }: YAMLException, section: Section, note: s
   // These two reasons quote the tag, which may be an unquoted password.
   const tagProblem = /^(undeclared tag handle|tag name cannot contain such characters)/.exec(reason)?.[0];
   if (tagProblem) return section.createError(offset, `${tagProblem}; quote a value that starts with !${note}`);
-  return section.createError(offset, reason.replace(/exceeded maxDepth \((\d+)\)/, "exceeds $1 levels") + note);
+  const problem = reason.replace(/exceeded maxDepth \((\d+)\)/, "exceeds $1 levels");
+  if (problem !== reason) return section.createError(offset, problem + note, { code: "TooDeep" });
+  return section.createError(offset, reason + note, reason.startsWith("tab ") ? { code: "TabIndentation" } : {});
 }
 
 /** Replaces a comment that directly follows a closing quote, a bracket, `|` or `>` with spaces. kubectl accepts it. */

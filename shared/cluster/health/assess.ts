@@ -26,6 +26,7 @@ import {
 } from "./storage_network.ts";
 import { type Assessment, HEALTH_ANNOTATION, type HealthContext, type KindRule, MAX_MESSAGE_LENGTH } from "./types.ts";
 import { assessDaemonSet, assessDeployment, assessReplicaSet, assessStatefulSet } from "./workloads.ts";
+import { formatRuleSuffix, HEALTH_PREFIXES } from "../../api/state/mod.ts";
 
 /** The API groups of Kubernetes itself. The group of a custom kind always contains a dot. */
 const BUILT_IN_GROUP =
@@ -88,7 +89,7 @@ function evaluateRules(object: JsonObject, ctx: HealthContext): Assessment {
     return progressing(names.length ? `being deleted, waiting for finalizers: ${names.join(", ")}` : "being deleted");
   }
   if (isIgnored(object)) {
-    return healthy(`not assessed because ${HEALTH_ANNOTATION} is set to Ignore`);
+    return healthy(`${HEALTH_PREFIXES.Ignored}because ${HEALTH_ANNOTATION} is set to Ignore`);
   }
   const uid = getString(object, "metadata", "uid");
   // A Release that is in its own render would otherwise wait for its own rollout.
@@ -112,7 +113,7 @@ function evaluateRules(object: JsonObject, ctx: HealthContext): Assessment {
 }
 
 function nameRule(result: Assessment, rule: string): Assessment {
-  const suffix = ` (rule: ${rule})`;
+  const suffix = formatRuleSuffix(rule);
   return { ...result, message: toSingleLine(result.message, MAX_MESSAGE_LENGTH - suffix.length) + suffix };
 }
 

@@ -9,6 +9,7 @@ import { getNumber } from "./helpers.ts";
 import { comparePods } from "./outdated_pods.ts";
 import { formatSelector, PODS } from "./pod_selector.ts";
 import type { Assessment, HealthContext } from "./types.ts";
+import { formatRuleSuffix } from "../../api/state/mod.ts";
 
 const CRDS_PATH = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const CACHE_TTL_MS = 30_000;
@@ -53,7 +54,7 @@ export async function assessOnTarget(
   if (result === false) return assess(live, { ...ctx, now, expectsStatus: () => false });
   const message = result === true
     ? waiting.message
-    : `cannot determine whether the kind ${live.kind} gets a status: ${result} (rule: generic)`;
+    : `cannot determine whether the kind ${live.kind} gets a status: ${result}${formatRuleSuffix("generic")}`;
   return { ...waiting, message, after: Math.min(waiting.after ?? Infinity, CACHE_TTL_MS) };
 }
 

@@ -1,9 +1,10 @@
 /** Compiles and evaluates the CEL expressions of HealthRules and `spec.healthRules`. @module */
 import { Environment } from "@marcbachmann/cel-js";
 import { HEALTH_STATE_FIELDS, type HealthRuleSpec } from "../../api/mod.ts";
-import { CelCompiler, type CelExpression, CostBudget, CostLimitError } from "../../base/cel/mod.ts";
+import { CelCompiler, type CelExpression, CostBudget, CostLimitError, isMissingKey } from "../../base/cel/mod.ts";
 import { isObject, type JsonObject, type JsonValue, setKey } from "../../base/json/mod.ts";
 import { type Assessment, type CompiledHealthRules, MAX_MESSAGE_LENGTH } from "./types.ts";
+import { formatRuleSuffix } from "../../api/state/mod.ts";
 
 /** Smaller numbers, such as replica counts, stay visible. */
 const MIN_SECRET_NUMBER = 1000;
@@ -92,7 +93,7 @@ export function compileHealthRules(
       };
       for (const { name, spec } of byKind.get(`${group}/${kind}`) ?? []) {
         const result = evaluateRule(spec, value, quotable, evaluateWithinLimits);
-        const suffix = ` (rule: ${name})`;
+        const suffix = formatRuleSuffix(name);
         if (result) {
           return {
             ...result,
@@ -156,9 +157,7 @@ function evaluate(source: string, type: ResultType, object: JsonValue, budget: C
       return { error: `the expression is too costly: ${error.message}. ${COST_HINT}`, isTooCostly: true };
     }
     const cause = summarizeError(error);
-    return {
-      error: cause.startsWith("No such key") ? `${cause}. Use has() or .? for a field that may be unset` : cause,
-    };
+    return { error: isMissingKey(error) ? `${cause}. Use has() or .? for a field that may be unset` : cause };
   }
 }
 

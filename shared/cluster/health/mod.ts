@@ -5,7 +5,6 @@ export type { Assessment, CompiledHealthRules, HealthContext, StorageClassInfo }
 export { crdExpectsStatus } from "./expected_status.ts";
 export { getField, getItems, getNumber, getString, matchCondition } from "./helpers.ts";
 export { assessOnTarget } from "./assess_on_target.ts";
-export { endWithRule, getRuleSuffix, omitBuiltInRule } from "./rule_name.ts";
-export { applyGracePeriod, AWAITING_OPERATOR, type ObservedVersion, trackSpecChange } from "./spec_change.ts";
+export { applyGracePeriod, type ObservedVersion, trackSpecChange } from "./spec_change.ts";
 export { formatSelector, PODS } from "./pod_selector.ts";
-export { describePod, describeRejection } from "./pod_causes.ts";
+export { describePod, describeRejection, hasContainerLog } from "./pod_causes.ts";

@@ -151,3 +151,8 @@ export function describeRejection(message: string): string {
     .replace(/, used: \S+,/, ",");
   return `pod cannot be created (FailedCreate): ${detail}`;
 }
+
+/** Whether a message includes the cause of a container that has run, and therefore has a log. */
+export function hasContainerLog(message: string): boolean {
+  return /exit code|is crashing|probe/.test(message);
+}

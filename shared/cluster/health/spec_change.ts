@@ -4,11 +4,11 @@ import { isObject, type JsonObject, type JsonValue } from "../../base/json/mod.t
 import { isCustomKind, isIgnored } from "./assess.ts";
 import { isBlank } from "./generic.ts";
 import { getNumber, selectFields } from "./helpers.ts";
-import { getRuleSuffix } from "./rule_name.ts";
 import type { Assessment } from "./types.ts";
+import { getRuleSuffix, HEALTH_PREFIXES } from "../../api/state/mod.ts";
 
+/** `HEALTH_PREFIXES.AwaitingOperator` names this period. */
 const GRACE_MS = 10_000;
-export const AWAITING_OPERATOR = `waiting up to ${GRACE_MS / 1000}s for the operator to react to the spec change`;
 const GENERATION_PARENTS = ["status", "status.conditions.*", "status.*.*.conditions.*"];
 
 export interface ObservedVersion {
@@ -52,5 +52,5 @@ function reportsGeneration(object: JsonObject): boolean {
 export function applyGracePeriod(result: Assessment, version: ObservedVersion | undefined, now: number): Assessment {
   const after = version ? version.graceEndsAt - now : 0;
   if (after <= 0 || result.state !== "Healthy" && result.state !== "Suspended") return result;
-  return { state: "Progressing", message: AWAITING_OPERATOR + getRuleSuffix(result.message), after };
+  return { state: "Progressing", message: HEALTH_PREFIXES.AwaitingOperator + getRuleSuffix(result.message), after };
 }

@@ -1,6 +1,6 @@
 /** Retries requests that a target cluster rejects with 429 Too Many Requests. @module */
 import { type Clock, sleep } from "../../base/runtime/mod.ts";
-import { StatusError } from "../../kube/client/mod.ts";
+import { isKubeMessage, StatusError } from "../../kube/client/mod.ts";
 import { TargetError } from "./contract.ts";
 
 /** Maximum total delay of the retries of one request. */
@@ -8,7 +8,7 @@ const MAX_WAIT_MS = 60_000;
 
 /** Whether the server is overloaded. An admission webhook can use the same code to reject one object. */
 export function isThrottled(error: unknown): error is StatusError {
-  return error instanceof StatusError && error.code === 429 && !error.message.startsWith("admission webhook ");
+  return error instanceof StatusError && error.code === 429 && !isKubeMessage(error.message, "FromWebhook");
 }
 
 /**

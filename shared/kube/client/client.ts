@@ -20,7 +20,7 @@ import { discardBody, parseErrorResponse, readErrorBody, readJsonResponse } from
 import { type ListSize, ResponseLimiter, ResponseLimitError, type ResponseLimits } from "./http/response_limits.ts";
 import type { KubeList, KubeObject, ObjectKey, Resource } from "./types.ts";
 import { type Exchange, OriginVerifier } from "./http/verify_origin.ts";
-import { parseWarnings } from "./http/warnings.ts";
+import { parseWarnings } from "../../base/format/mod.ts";
 
 export interface KubeClientOptions {
   /** Maximum sustained number of requests per second. @default no limit */

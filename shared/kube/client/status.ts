@@ -1,4 +1,5 @@
 /** The Status object that an API server returns for a failed request, and the matching error class. @module */
+import { isKubeMessage } from "./kube_messages.ts";
 
 export interface StatusCause {
   reason?: string;
@@ -59,7 +60,7 @@ export function hasReason(error: unknown, reason: string): error is StatusError 
 /** Whether authentication failed. Credentials that are no longer accepted can also cause a 403 for an anonymous user. */
 export function isAuthenticationError(error: unknown): error is StatusError {
   return error instanceof StatusError &&
-    (error.code === 401 || error.code === 403 && /"system:(anonymous|unauthenticated)"/.test(error.message));
+    (error.code === 401 || error.code === 403 && isKubeMessage(error.message, "AnonymousUser"));
 }
 
 /** Resolves with undefined if the request fails with NotFound. */

@@ -2,15 +2,9 @@
 import { isObject } from "../../base/json/mod.ts";
 import { toDryRunReplacement } from "../../cluster/apply/mod.ts";
 import { field, listField } from "../../cluster/deletion/mod.ts";
-import { keyOf, type Unstructured } from "../../kube/client/mod.ts";
+import { isKubeMessage, keyOf, type Unstructured } from "../../kube/client/mod.ts";
 
-const CONFLICT = /already|conflict|duplicate|in use|unique|overlap|only (one|have one)|exceeded quota/i;
 const HOST_FIELD = /^(hosts?|hostnames?|fqdn)$/;
-
-/** Whether an API error could be caused by another object. */
-export function isConflictMessage(message: string): boolean {
-  return CONFLICT.test(message);
-}
 
 /**
  * Returns the candidates that cause the rejection. A conflict can hide other errors, so where the contested values are known,
@@ -25,15 +19,15 @@ export async function findValueHolders(
   candidates: readonly Unstructured[],
   dryRun: (object: Unstructured) => Promise<string | undefined>,
 ): Promise<Unstructured[]> {
-  if (message.includes("exceeded quota")) return [];
-  if (successor.kind === "Service" && message.includes("already allocated")) {
+  if (isKubeMessage(message, "QuotaExceeded")) return [];
+  if (successor.kind === "Service" && isKubeMessage(message, "AlreadyAllocated")) {
     const holders = candidates.filter((old) => !getAllocations(old).isDisjointFrom(getAllocations(successor)));
     if (holders.length === 0) return [];
     const error = await dryRun(holders.reduce(toDryRunReplacement, successor));
     // A full quota of Services has room again once the old one is deleted.
-    return error === undefined || error.includes("exceeded quota") ? holders : [];
+    return error === undefined || isKubeMessage(error, "QuotaExceeded") ? holders : [];
   }
-  if (!/denied (the )?request|is forbidden/.test(message)) return [];
+  if (!isKubeMessage(message, "Denied")) return [];
   const words = message.split(/[^\w./-]+/).map((word) => word.replace(/\.$/, ""));
   const named = candidates.filter((old) => isNamed(old, successor, message, words));
   // The message blames an object that is not stale, so deleting stale ones would not help.

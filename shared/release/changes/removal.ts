@@ -7,7 +7,7 @@ import {
   type Denial,
   unlessForbidden,
 } from "../../cluster/deletion/mod.ts";
-import { DiscoveryError, type ObjectKey, type Resource, StatusError } from "../../kube/client/mod.ts";
+import { DiscoveryError, isKubeMessage, type ObjectKey, type Resource, StatusError } from "../../kube/client/mod.ts";
 import { loadRedactor } from "../../render/pipeline/mod.ts";
 import { entryId, type EntryKey, type ManagedEntry } from "../../status/inventory/mod.ts";
 import { forEachLimit } from "../../base/runtime/mod.ts";
@@ -86,7 +86,8 @@ export async function removeEntry(
     if (!(error instanceof StatusError)) throw error;
     const { user } = !target.grant && impersonation(release).impersonate || {};
     // Suggest a fix only if the impersonated user was denied. Reads use the Cluster's own user instead.
-    const isUser = user && error.code === 403 && (error.message.includes(user) || !/\bUser "/.test(error.message));
+    const isUser = user && error.code === 403 &&
+      (error.message.includes(user) || !isKubeMessage(error.message, "NamesUser"));
     const fix = isUser ? `; ${user} needs that permission, or change spec.serviceAccountName` : "";
     return { kind: "failed", reason: `cannot be deleted: ${await redact(error.message)}${fix}` };
   }

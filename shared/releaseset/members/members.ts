@@ -17,7 +17,7 @@ import {
 import { type ReleaseContent, specContains } from "../../api/releaseset/mod.ts";
 import { parseStepRevision, readFreeze, readReleaseState, type StepRevision } from "../../api/state/mod.ts";
 import { canonicalJson, equalJson } from "../../base/json/mod.ts";
-import { isOlder } from "../../kube/client/mod.ts";
+import { isKubeMessage, isOlder } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import type { HeartbeatMonitor } from "../../status/heartbeat/mod.ts";
 import { formatNames } from "../../base/format/mod.ts";
@@ -236,7 +236,7 @@ function observeMember(
   member.age = position < 0 ? input.revisions.length : position;
 
   const rejection = input.rejected.get(key);
-  const retryMs = rejection?.message.includes("exceeded quota") ? QUOTA_RETRY_MS : REJECTED_RETRY_MS;
+  const retryMs = isKubeMessage(rejection?.message, "QuotaExceeded") ? QUOTA_RETRY_MS : REJECTED_RETRY_MS;
   if (rejection && input.monotonicNow - rejection.at >= retryMs) input.rejected.delete(key);
   else if (rejection?.digest === content.digest && (!member.current || member.needsPin)) {
     member.needsPin = false;

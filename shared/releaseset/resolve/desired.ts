@@ -168,7 +168,7 @@ export class ResolvedReleaseSet {
     if (spec.where !== undefined) {
       const isSelected = expander!.expand(spec.where, "spec.where");
       if (isSelected === false) return undefined;
-      if (isSelected !== true) throw new ExpressionError("spec.where: the result must be true or false");
+      if (isSelected !== true) throw new ExpressionError("spec.where", "the result must be true or false");
     }
     let { variables } = spec;
     for (const [i, override] of (spec.overrides ?? []).entries()) {

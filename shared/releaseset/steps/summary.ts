@@ -1,6 +1,6 @@
 /** Describes the state of each step, and derives the set's `RolloutSucceeded` condition from them. @module */
 import type { StepStatus } from "../../api/mod.ts";
-import { describeStep as formatStep, findApproval, findSkip } from "../../api/state/mod.ts";
+import { describeStep as formatStep, findApproval, findSkip, formatStepMessage } from "../../api/state/mod.ts";
 import { formatCount, formatNames } from "../../base/format/mod.ts";
 import type { Updates } from "./budget.ts";
 import {
@@ -86,14 +86,14 @@ export function describeStep(result: StepResult, updates: Updates): void {
   const lagging = verdict === result.running ? undefined : describeLagging(result, updates);
   // A step that holds no later cluster back passes without the Releases that the set cannot write, but it has not succeeded.
   const blocked = state === "Done" && !findSkip(input.spec, status.step, revision) ? findBlockCause(own) : undefined;
-  const message = [
+  const message = formatStepMessage(
     verdict?.message,
     blocked,
     describeWithdrawn(result),
     describeTargets(result),
     lagging,
     result.queueHint,
-  ].filter(Boolean).join(". ");
+  );
   Object.assign(
     status,
     {

@@ -14,6 +14,7 @@ import type { ArtifactRecovery } from "./recovery.ts";
 import { expandDirectoryLinks, resolveDirectoryLink } from "./links.ts";
 import { PathDigests } from "./path_digest.ts";
 import { checkPath, normalizePath, sha256, sortTree, Tree, treeDigest, type TreeEntry } from "./tree.ts";
+import { formatMissingPath } from "../../api/state/mod.ts";
 
 interface DiskArtifactStoreOptions extends FetchOptions {
   /** Size limits of artifacts. @default {@link defaultLimits} */
@@ -119,8 +120,10 @@ export class DiskArtifactStore implements ArtifactStore {
     const tree = await this.#loadTree(ref.digest) ?? await this.#downloadTree(ref);
     const found = tree.resolve(normalized);
     if (!found) {
-      const problem = `the path does not exist; ${tree.describeNearest(normalized)}`;
-      throw new ArtifactError("NotFound", `Cannot read "${path}" of ${ref.revision}: ${problem}`);
+      throw new ArtifactError(
+        "NotFound",
+        `${formatMissingPath(path, ref.revision)}; ${tree.describeNearest(normalized)}`,
+      );
     }
     const entries = "file" in found ? [{ ...found.file, path: normalized }] : tree.listEntries(found.folder);
     const files = entries.filter((e) => resolveDirectoryLink(tree, e) === undefined).map((e) =>

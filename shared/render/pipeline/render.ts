@@ -7,7 +7,15 @@ import { createRedactor } from "../../masking/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { objectId, readChart } from "./helm/chart.ts";
 import { addDocument, type LocatedObject, readObjects } from "./common/documents.ts";
-import { EngineError, EngineFailure, type EngineFile, type HelmOutput, type KustomizeJob } from "./engine/mod.ts";
+import {
+  EngineError,
+  EngineFailure,
+  type EngineFile,
+  type HelmOutput,
+  isEncodingError,
+  type KustomizeJob,
+  omitAnchorNames,
+} from "./engine/mod.ts";
 import { createFileError, createProblem, MAX_PROBLEMS, RenderError, type RenderProblem } from "./common/error.ts";
 import { findUnmatchedEntries } from "./job/ignored_settings.ts";
 import { normalizeImageName } from "./images/image_name.ts";
@@ -295,7 +303,6 @@ function tryGunzip(data: Uint8Array): Uint8Array | undefined {
   }
 }
 
-const ENCODING_ERROR = /\butf-?(8|16)\b|control characters are not allowed|invalid Unicode character/i;
 const TEXT_FILE = /\.(ya?ml|json|tpl|env)$/i;
 
 /** Runs an engine and reports its error as a problem of `file`. */
@@ -311,11 +318,11 @@ async function runEngine<T>(
     if (!(error instanceof EngineError) && !(error instanceof EngineFailure)) throw error;
     if (error instanceof EngineFailure && error.kind === "Closed") throw error;
     // The engines' errors for a wrong encoding do not name the encoding, and often not the file.
-    const suspects = ENCODING_ERROR.test(error.message) ? inputs.filter(({ path }) => TEXT_FILE.test(path)) : [];
+    const suspects = isEncodingError(error.message) ? inputs.filter(({ path }) => TEXT_FILE.test(path)) : [];
     const causes = suspects.flatMap(({ path, data }) => findEncodingProblems(reword(`/${path}`).slice(1), data));
-    // The name of an unknown anchor may be an unquoted password that starts with *.
-    const message = error.message.replace(/unknown anchor '.*?' referenced/g, "unknown anchor referenced");
-    throw new RenderError([...causes, createProblem(file, 0, reword(message))], { cause: error });
+    throw new RenderError([...causes, createProblem(file, 0, reword(omitAnchorNames(error.message)))], {
+      cause: error,
+    });
   }
 }
 

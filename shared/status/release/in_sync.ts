@@ -10,6 +10,8 @@ const MANAGER = "convoy-drift";
 export type ConditionResult = Pick<Condition, "status" | "reason" | "message"> & {
   /** The Render that a True or False result describes. */
   renderRef?: string | undefined;
+  /** The result is Unknown only because the controller is applying a new Render. */
+  awaitsApply?: boolean;
 };
 
 /**
@@ -20,7 +22,7 @@ export type ConditionResult = Pick<Condition, "status" | "reason" | "message"> &
 export async function writeInSync(
   deps: WriterDeps,
   cached: Release,
-  { renderRef, ...condition }: ConditionResult,
+  { renderRef, awaitsApply: _, ...condition }: ConditionResult,
   now: number,
 ): Promise<WriteResult> {
   const release = deps.writeCache.newest(cached);

@@ -30,9 +30,6 @@ export const WRITE_DELAYS_MS = {
 
 export const PROGRESS_DELAY_MS: number = WRITE_DELAYS_MS.controllerProgress;
 
-/** The message of `InSync` while it only waits for the controller. */
-export const AWAITS_APPLY_MESSAGE = "A new render is being applied and has not been checked for drift yet";
-
 /** Returns how many milliseconds the Release controller may delay its change from `before` to `next`. */
 export function selectControllerDelay(before: ReleaseStatus, next: ReleaseStatus): number {
   if (!statusChanged(before, next) || !equalJson(withoutProgress(before), withoutProgress(next))) return 0;
@@ -56,7 +53,7 @@ export function selectObserverDelay(
     return phase === "Starting" ? WRITE_DELAYS_MS.firstRollout : WRITE_DELAYS_MS.firstStatus;
   }
   const isOnlyProgress = stored.reason === "InSync"
-    ? next.message === AWAITS_APPLY_MESSAGE
+    ? next.awaitsApply
     : stored.reason === "Progressing" && next.reason === "Progressing" && stored.message !== next.message;
   return isOnlyProgress && isCurrent(stored, release) ? WRITE_DELAYS_MS.observerProgress : 0;
 }

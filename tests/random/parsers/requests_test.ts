@@ -10,7 +10,7 @@ import { parseChallenges } from "../../../controllers/sources/registry/challenge
 import { matchesLabels } from "../../../shared/api/schema/label_selector.ts";
 import type { JsonObject } from "../../../shared/base/json/mod.ts";
 import { StatusError } from "../../../shared/kube/client/mod.ts";
-import { parseWarnings } from "../../../shared/kube/client/http/warnings.ts";
+import { parseWarnings } from "../../../shared/base/format/mod.ts";
 import { hostileText, parseOrReject, tokenSoup } from "../../support/base/fuzz.ts";
 import { runs } from "../../support/base/long.ts";
 

@@ -3,6 +3,8 @@ import { useEffect, useState } from "preact/hooks";
 import { ApiError, request, requestJson, toApiError } from "./client.ts";
 import { listAndWatch, type ListFormat, type Loaded } from "./list_watch.ts";
 import { apiPath, type KubeObject, RELEASES, type Resource } from "./resources.ts";
+import { parseStaleWarnings } from "../../../../shared/api/state/mod.ts";
+import { parseWarnings } from "../../../../shared/base/format/mod.ts";
 
 export type { Loaded };
 
@@ -109,8 +111,7 @@ export function useStale(namespace: string, release?: string): StaleCauses {
       const response = await request(path, { signal }).catch(() => undefined);
       await response?.text().catch(() => {});
       const warning: string = response ? response.headers.get("warning") ?? "" : last;
-      const matches = [...warning.matchAll(/"(\w+) is stale: ((?:[^"\\]|\\.)*)"/g)];
-      if (warning !== last) set({ data: Object.fromEntries(matches.map(([, type, cause]) => [type, cause])) });
+      if (warning !== last) set({ data: parseStaleWarnings(parseWarnings(warning)) });
       last = warning;
     }
   }).data ?? NOT_STALE;

@@ -6,7 +6,7 @@
  */
 import { desiredObject, impersonation, sendApply } from "../../../../shared/cluster/apply/mod.ts";
 import { ClusterReader } from "../../../../shared/cluster/deletion/mod.ts";
-import { DiscoveryError, StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
+import { DiscoveryError, isKubeMessage, StatusError, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 import { entryId, type EntryKey, formatObjectRef, type ManagedEntry } from "../../../../shared/status/inventory/mod.ts";
 import { canCheckPeers, checkPruneLimit, type PruneResult } from "../../../../shared/release/changes/prune.ts";
 import { formatList } from "../../../../shared/base/format/mod.ts";
@@ -21,7 +21,7 @@ import { locateEntry } from "../../../../shared/release/changes/live.ts";
 import { previewRemoval, type RemoveOptions } from "../../../../shared/release/changes/removal.ts";
 import { removeEntries } from "../remove.ts";
 import { findQuotaBlockers } from "./quota.ts";
-import { findValueHolders, isConflictMessage } from "../../../../shared/release/changes/rejections.ts";
+import { findValueHolders } from "../../../../shared/release/changes/rejections.ts";
 import { findWorkloadBlockers, isWorkload } from "./workloads.ts";
 
 /** Quotas and admission webhooks notice a deletion with a delay. This many retries take about 15 seconds. */
@@ -87,7 +87,7 @@ async function findApplyBlockers(
   // Get the full error from a dry run, because the cached message may be masked or shortened. The cached one is still
   // needed if the dry run succeeds, because a dry run allocates no cluster IPs and misses conflicts over them.
   const message = await dryRun(successor) ?? result.detail;
-  if (!isConflictMessage(message)) return [];
+  if (!isKubeMessage(message, "PossibleConflict")) return [];
   const live = await readLive(ctx, entries, reader);
   const candidates = [...live.keys()];
   const holders = await findValueHolders(successor, message, candidates, dryRun);

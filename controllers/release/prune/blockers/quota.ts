@@ -1,7 +1,7 @@
 /** Finds the stale objects whose deletion makes room in a ResourceQuota. @module */
 import { type ClusterReader, field, listField, unlessForbidden } from "../../../../shared/cluster/deletion/mod.ts";
 import { parseQuantity } from "../../../../shared/cluster/drift/mod.ts";
-import type { Resource, Unstructured } from "../../../../shared/kube/client/mod.ts";
+import { parseKubeMessage, type Resource, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 
 const QUOTAS: Resource = {
   group: "",
@@ -10,7 +10,6 @@ const QUOTAS: Resource = {
   kind: "ResourceQuota",
   namespaced: true,
 };
-const EXCEEDED = /exceeded quota: (\S+), requested: (\S+), used: (\S+), limited: (\S+)/;
 
 interface QuotaRejection {
   message: string;
@@ -28,10 +27,10 @@ export async function findQuotaBlockers(
   { message, namespace, copies, consumers, terminating = [] }: QuotaRejection,
   reader: ClusterReader,
 ): Promise<Unstructured[]> {
-  const [, name, ...lists] = EXCEEDED.exec(message) ?? [];
-  if (!name) return [];
+  const [name, ...lists] = parseKubeMessage(message, "QuotaExceeded");
+  if (!name || lists.includes(undefined)) return [];
   const [requested, used, hard] = lists.map((list) =>
-    Object.fromEntries(list.split(",").map((pair) => pair.split("=")))
+    Object.fromEntries(list!.split(",").map((pair) => pair.split("=")))
   );
   // Prefer the quota's current status, because the figures in the message may be outdated.
   const status = await unlessForbidden(reader.get(QUOTAS, name, namespace).then((quota) => quota?.status ?? {})) ??

@@ -8,7 +8,7 @@ import {
   listField,
   PODS,
 } from "../../../../shared/cluster/deletion/mod.ts";
-import type { Unstructured } from "../../../../shared/kube/client/mod.ts";
+import { isKubeMessage, type KubeMessage, type Unstructured } from "../../../../shared/kube/client/mod.ts";
 import type { Uses } from "../../context.ts";
 import { findQuotaBlockers } from "./quota.ts";
 import { EVENTS } from "../../../../shared/api/mod.ts";
@@ -66,12 +66,13 @@ async function blocksPod(old: Unstructured, pod: Unstructured, reader: ClusterRe
   const oldNode = field(old, "spec", "nodeName");
   if (!oldNode || field(pod, "status", "phase") !== "Pending") return false;
   const scheduling = String(listField(pod, "status", "conditions").find((c) => c.reason === "Unschedulable")?.message);
-  if (scheduling.includes("free ports") && !getHostPorts(old).isDisjointFrom(getHostPorts(pod))) return true;
+  const reports = (type: KubeMessage): boolean => isKubeMessage(scheduling, type);
+  if (reports("NoFreePorts") && !getHostPorts(old).isDisjointFrom(getHostPorts(pod))) return true;
   if (old.metadata.namespace !== pod.metadata.namespace) return false;
-  if (scheduling.includes("anti-affinity") && (hasAntiAffinityTo(pod, old) || hasAntiAffinityTo(old, pod))) return true;
+  if (reports("AntiAffinity") && (hasAntiAffinityTo(pod, old) || hasAntiAffinityTo(old, pod))) return true;
   for (const name of getClaimNames(old).intersection(getClaimNames(pod))) {
     const modes = String(field(await reader.get(CLAIMS, name, pod.metadata.namespace), "spec", "accessModes"));
-    if (modes === "ReadWriteOncePod" && scheduling.includes("ReadWriteOncePod")) return true;
+    if (modes === "ReadWriteOncePod" && reports("ClaimInUse")) return true;
     if (modes === "ReadWriteOnce" && node && node !== oldNode && isAwaitingVolumes(pod)) return true;
   }
   return false;

@@ -1,6 +1,7 @@
 /** Runs the git commands of a merge, which contact no server. @module */
 import { printable, SourceFailure } from "../../common/mod.ts";
 import { type GitOptions, runGit } from "../process.ts";
+import { isGitError } from "../failure.ts";
 
 const MAX_OUTPUT_BYTES = 64 * 2 ** 20;
 /** The author and time of generated commits. They are fixed, so that equal changes get equal commit IDs. */
@@ -14,7 +15,7 @@ export async function readGit(
 ): Promise<{ code: number; text: string }> {
   const { code, stdout, stderr } = await runGit(args, git, MAX_OUTPUT_BYTES, input);
   if (code !== null && codes.includes(code)) return { code, text: stdout.toString("utf8").trim() };
-  const cause = /^usage: git merge-tree|unknown rev --write-tree/.test(stderr)
+  const cause = isGitError(stderr, "MergeTreeUnsupported")
     ? "plans require git 2.38 or later where Convoy runs"
     : `git ${args[0]} failed: ${printable(stderr.split("\n")[0]!)}`;
   throw mergeFailure(cause);

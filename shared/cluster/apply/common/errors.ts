@@ -5,7 +5,13 @@
  * @module
  */
 import { isObject } from "../../../base/json/mod.ts";
-import { type StatusCause, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
+import {
+  isKubeMessage,
+  parseKubeMessage,
+  type StatusCause,
+  StatusError,
+  type Unstructured,
+} from "../../../kube/client/mod.ts";
 
 /** Longer messages are truncated in the middle, because a server may quote an entire pod template. */
 const MAX_MESSAGE_LENGTH = 500;
@@ -35,7 +41,7 @@ export function explainRejection(error: StatusError, object: Unstructured): Stat
 
 /** Whether a server warning can be shown without revealing Secret data. */
 export function isSafeWarning(warning: string, object: Unstructured): boolean {
-  return !isSecret(object) || /^unknown field "|\bis deprecated\b/.test(warning);
+  return !isSecret(object) || isKubeMessage(warning, "ValuelessWarning");
 }
 
 function truncateMiddle(text: string): string {
@@ -51,17 +57,15 @@ function formatSecretError(error: StatusError): string {
   const reason = error.reason || `HTTP ${error.code}`;
   if (fields.length > 0) return `${reason}: ${fields.join("; ")}`;
   // The server's own messages about permissions, names and conflicts quote no value.
-  const isSafe = error.code === 404 || error.code === 409 || /^\S+ "[^"]*" is forbidden: User "/.test(error.message);
+  const isSafe = error.code === 404 || error.code === 409 || isKubeMessage(error.message, "RbacDenied");
   return isSafe ? truncateMiddle(error.message) : `${reason} ${REDACTED}`;
 }
 
-/** Field error types that quote no value. Other errors are reduced to their type. */
-const SAFE_CAUSE = /^(Required value|Forbidden)\b/;
-
+/** Reduces a field error that can quote a value to its type. */
 function redactCause(cause: StatusCause): StatusCause {
   const { message = "" } = cause;
-  if (SAFE_CAUSE.test(message)) return cause;
-  const immutable = message.endsWith(": field is immutable") ? ": field is immutable" : "";
+  if (isKubeMessage(message, "ValuelessCause")) return cause;
+  const immutable = isKubeMessage(message, "FieldImmutable") ? ": field is immutable" : "";
   return { ...cause, message: `${message.split(":")[0]}${immutable}` };
 }
 
@@ -71,7 +75,7 @@ const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$
 function explainInvalidBase64(message: string, object: Unstructured): string | undefined {
   const field = isSecret(object) ? "data" : "binaryData";
   const values = object[field];
-  if (!/\billegal base64 data\b/.test(message) || !isObject(values)) return undefined;
+  if (!isKubeMessage(message, "InvalidBase64") || !isObject(values)) return undefined;
   const invalid = Object.keys(values).filter((key) => !BASE64.test(String(values[key] ?? "").replace(/[\r\n]/g, "")));
   const names = invalid.length > 0 ? invalid.map((key) => `${field}.${key}`).join(", ") : field;
   return `${names} must be base64-encoded: use ${isSecret(object) ? "stringData" : "data"} for plain text`;
@@ -79,8 +83,7 @@ function explainInvalidBase64(message: string, object: Unstructured): string | u
 
 /** Returns the schema errors that server-side apply found in the manifest, or undefined for any other error. */
 export function typingErrors({ message }: StatusError): string[] | undefined {
-  const found = /^failed to create typed patch object \(.*?\): (?:errors:\n)?(.*)$/s.exec(message);
-  return found?.[1]?.split("\n").map((line) => line.trim());
+  return parseKubeMessage(message, "TypingErrors")[0]?.split("\n").map((line) => line.trim());
 }
 
 function explainTypingErrors(error: StatusError, object: Unstructured): string | undefined {
@@ -91,22 +94,23 @@ function explainTypingErrors(error: StatusError, object: Unstructured): string |
 
 /** Extracts the unknown fields from a strict decoding error, which also quotes the entire object. */
 function unknownFields({ message }: StatusError): string | undefined {
-  const fields = /strict decoding error: ((?:unknown field "[^"]*"(?:, )?)+)$/.exec(message)?.[1];
+  const [fields] = parseKubeMessage(message, "StrictDecoding");
   return fields && truncateMiddle(fields);
 }
 
 function explainTypingError(text: string, object: Unstructured): string {
-  const unknown = /^(.*): field not declared in schema$/.exec(text);
+  const [unknown] = parseKubeMessage(text, "UndeclaredField");
   if (unknown) {
     const schema = `the target cluster's schema for ${object.apiVersion} ${object.kind}`;
-    return `unknown field ${unknown[1]}: ${schema} has no such field`;
+    return `unknown field .${unknown}: ${schema} has no such field`;
   }
-  const typed = /^(.*): expected (string|numeric|boolean|list|map)\b[^,]*, got (.*)$/.exec(text);
-  if (!typed) return isSecret(object) ? text.replace(/, got .*/, "") : text;
-  const [, field, expected, got] = typed;
+  const [field, expected, got] = parseKubeMessage(text, "WrongType");
+  if (!expected) return isSecret(object) ? text.replace(/, got .*/, "") : text;
   const value = /^&value\.valueUnstructured\{Value:(.*)\}$/.exec(got!)?.[1];
   const actual = value === undefined || isSecret(object) ? "" : `, not ${value}`;
   const type =
-    { string: "a string", numeric: "a number", boolean: "a boolean", list: "a list", map: "a map" }[expected!];
-  return `${field} must be ${type}${actual}${expected === "string" && value !== undefined ? ": put it in quotes" : ""}`;
+    { string: "a string", numeric: "a number", boolean: "a boolean", list: "a list", map: "a map" }[expected];
+  return `.${field} must be ${type}${actual}${
+    expected === "string" && value !== undefined ? ": put it in quotes" : ""
+  }`;
 }

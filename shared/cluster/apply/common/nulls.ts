@@ -5,14 +5,14 @@
  * @module
  */
 import { isObject, type JsonObject, type JsonValue, setKey } from "../../../base/json/mod.ts";
-import type { StatusError, Unstructured } from "../../../kube/client/mod.ts";
-
-const NULL_REJECTED = /^Invalid value: "null": .* in body must be of type \w+: "null"$/;
+import { isKubeMessage, type StatusError, type Unstructured } from "../../../kube/client/mod.ts";
 
 /** Returns the body without the rejected nulls, or undefined if the error has another cause. */
 export function withoutNulls(body: Unstructured, { code, status }: StatusError): Unstructured | undefined {
   const causes = status.details?.causes ?? [];
-  if (code !== 422 || causes.length === 0 || !causes.every((c) => c.field && NULL_REJECTED.test(c.message ?? ""))) {
+  if (
+    code !== 422 || causes.length === 0 || !causes.every((c) => c.field && isKubeMessage(c.message, "NullRejected"))
+  ) {
     return undefined;
   }
   let result: JsonValue = body as unknown as JsonObject;

@@ -8,7 +8,7 @@ import type { Release } from "../../../api/mod.ts";
 import { hasExpired } from "../../../api/state/mod.ts";
 import { canonicalJson, cloneJson, equalJson, isObject, type JsonObject } from "../../../base/json/mod.ts";
 import { jsonPatch, mergePatch, PatchError } from "../../../kube/patch/mod.ts";
-import { parseApiVersion, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
+import { parseApiVersion, parseKubeMessage, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
 import { findSkip } from "../common/annotations.ts";
 import { findDroppedFields, mergeByKey, type MissingItems } from "./mutation_lists.ts";
 import { ObjectSizes } from "../common/size_limits.ts";
@@ -242,7 +242,7 @@ function mutate(object: Unstructured, mutation: Mutation): MutationStep {
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;
     // The error quotes the object, which may contain Secret data.
-    const key = /does not contain declared merge key: (\w+)$/.exec(error.message)?.[1];
+    const [key] = parseKubeMessage(error.message, "MissingMergeKey");
     throw fail(
       key
         ? `a list item in strategicMergePatch lacks its merge key "${key}"`

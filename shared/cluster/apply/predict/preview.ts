@@ -1,7 +1,7 @@
 /** Predicts the outcome of {@link ./apply.ts applyObject}, including creation and recreation. @module */
 import type { Release } from "../../../api/mod.ts";
 import { parseJson, stringifyJson } from "../../../base/json/mod.ts";
-import { type Resource, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
+import { isKubeMessage, type Resource, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
 import type { Target } from "../../target/mod.ts";
 import { findSkip } from "../common/annotations.ts";
 import { type ApplyOptions, type ApplyOutcome, findObstacle } from "../apply.ts";
@@ -66,7 +66,7 @@ async function validateCreation({ target, resource, desired, options }: Recreati
   } catch (error) {
     if (isStrict || !(error instanceof StatusError)) throw error;
     // An object that is pruned may still hold the address or port.
-    if (typingErrors(error) || (error.code === 422 && !error.message.includes("already allocated"))) throw error;
+    if (typingErrors(error) || (error.code === 422 && !isKubeMessage(error.message, "AlreadyAllocated"))) throw error;
   }
 }
 

@@ -1,6 +1,6 @@
 /** Predicts what taking over an object from another tool would change. @module */
 import type { Release } from "../../../api/mod.ts";
-import { type Resource, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
+import { isKubeMessage, type Resource, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
 import { OWNER_ANNOTATION, OWNER_LABEL } from "../../target/mod.ts";
 import { findAutoscaledPaths } from "../preserve/autoscaled.ts";
 import { dryRunApply } from "./dry_run.ts";
@@ -58,7 +58,7 @@ export async function predictTakeover(...args: Parameters<typeof dryRunApply>): 
 
 /** Distinguishes RBAC from an admission denial, which would also fail the takeover. */
 function isPatchDenied(error: unknown): boolean {
-  return error instanceof StatusError && error.code === 403 && /cannot patch resource/.test(error.message);
+  return error instanceof StatusError && error.code === 403 && isKubeMessage(error.message, "PatchDenied");
 }
 
 async function mergeLocally(

@@ -4,14 +4,15 @@
  *
  * @module
  */
-import type { ManagedFieldsEntry, StatusError, Unstructured } from "../../../kube/client/mod.ts";
+import {
+  isKubeMessage,
+  type ManagedFieldsEntry,
+  type StatusError,
+  type Unstructured,
+} from "../../../kube/client/mod.ts";
 import { unionFields } from "../common/manager.ts";
 import { withFields } from "./managed_fields.ts";
 import { typingErrors } from "../common/errors.ts";
-
-/** Matches errors caused by a removed API version, a failing conversion webhook or a schema mismatch. */
-const CONVERSION_FAILED =
-  /invalid group\/version|failed to convert|conversion webhook|field not declared in schema|: expected (string|numeric|boolean|list|map)\b/;
 
 export function hasOtherVersions({ apiVersion, metadata }: Unstructured): boolean {
   return metadata.managedFields?.some((entry) => entry.apiVersion !== apiVersion) ?? false;
@@ -19,7 +20,8 @@ export function hasOtherVersions({ apiVersion, metadata }: Unstructured): boolea
 
 /** Whether migrating the object's `managedFields` to its current API version may fix the error. */
 export function needsMigration(live: Unstructured, error: StatusError): boolean {
-  return error.code === 500 && !typingErrors(error) && CONVERSION_FAILED.test(error.message) && hasOtherVersions(live);
+  return error.code === 500 && !typingErrors(error) && isKubeMessage(error.message, "ConversionFailed") &&
+    hasOtherVersions(live);
 }
 
 export function migrateEntries(managedFields: readonly ManagedFieldsEntry[], apiVersion: string): ManagedFieldsEntry[] {

@@ -8,7 +8,9 @@ import { goesToHub, type Release } from "../../../api/mod.ts";
 import { dataLossWarning, type DeleteOptions, DeletionGuard, isContainerKind, isStorage } from "../../deletion/mod.ts";
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
 import {
+  isKubeMessage,
   parseApiVersion,
+  parseKubeMessage,
   type Resource,
   type StatusCause,
   StatusError,
@@ -167,24 +169,20 @@ function requestOptions({ options: { impersonate, signal } }: Recreation): Recre
   return { ...(impersonate && { impersonate }), ...(signal && { signal }) };
 }
 
-/** Matches the messages that API servers and CRD validation rules use for an immutable field. */
-const IMMUTABLE =
-  /immutable|(may not|must not|cannot|can not|can't) (be )?changed?\b|updates? (to .* (is|are) forbidden|may not change)|\boldSelf\b/i;
-
 /** Returns the immutable fields that caused the error, or undefined if it has any other cause. */
 export function immutableFields(error: StatusError): string[] | undefined {
   if (error.code !== 422 && error.code !== 403 && error.code !== 400) return undefined;
   const causes = error.status.details?.causes ?? [];
   // A webhook may respond without causes.
   if (causes.length === 0) {
-    return /denied the request/.test(error.message) && IMMUTABLE.test(error.message) ? [] : undefined;
+    return isKubeMessage(error.message, "WebhookDenied") && isKubeMessage(error.message, "Immutable") ? [] : undefined;
   }
   return causes.every(isImmutable) ? [...new Set(causes.map((c) => c.field ?? ""))].filter(Boolean) : undefined;
 }
 
 function isImmutable({ field = "", message = "" }: StatusCause): boolean {
   // An immutable metadata field (uid, name) means that this is a different object.
-  return !field.startsWith("metadata") && IMMUTABLE.test(message);
+  return !field.startsWith("metadata") && isKubeMessage(message, "Immutable");
 }
 
 export function immutableFieldError(error: StatusError, fields: readonly string[], hint: string): StatusError {
@@ -244,7 +242,7 @@ const OBJECT_COUNT_QUOTA = /^(count\/\S+|pods|services(\.\w+)?|secrets|configmap
 /** Whether the dry run failed only because the old object occupies its name or its share of a quota. */
 function isBlockedByOldObject(error: StatusError): boolean {
   if (error.reason === "AlreadyExists") return true;
-  const requested = /exceeded quota: \S+, requested: (\S+), used: /.exec(error.message)?.[1];
+  const [, requested] = parseKubeMessage(error.message, "QuotaExceeded");
   return error.code === 403 && requested !== undefined &&
     requested.split(",").every((part) => OBJECT_COUNT_QUOTA.test(part));
 }

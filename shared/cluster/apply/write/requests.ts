@@ -2,6 +2,7 @@
 import { equalJson, isObject, type JsonObject, type JsonValue } from "../../../base/json/mod.ts";
 import {
   failure,
+  isKubeMessage,
   keyOf,
   type ObjectKey,
   type Patch,
@@ -143,7 +144,7 @@ async function sendPatch(
   } catch (error) {
     // A failed `test` is a 422 without causes. So are some webhook denials.
     if (!(error instanceof StatusError) || error.code !== 422 || error.status.details?.causes?.length) throw error;
-    if (error.message.includes("denied the request")) throw error;
+    if (isKubeMessage(error.message, "WebhookDenied")) throw error;
     throw failure(409, "Conflict", `${live.kind} ${keyOf(live)} was modified concurrently; the apply will be retried`);
   }
 }

@@ -6,7 +6,13 @@
  */
 import type { Pattern } from "../../drift/mod.ts";
 import { isObject } from "../../../base/json/mod.ts";
-import { type ManagedFieldsEntry, type Resource, StatusError, type Unstructured } from "../../../kube/client/mod.ts";
+import {
+  isKubeMessage,
+  type ManagedFieldsEntry,
+  type Resource,
+  StatusError,
+  type Unstructured,
+} from "../../../kube/client/mod.ts";
 import type { Target } from "../../target/mod.ts";
 import { allowsUnknownFields } from "../common/annotations.ts";
 import { migrateEntries, needsMigration } from "./api_versions.ts";
@@ -16,9 +22,6 @@ import { mergeManifest } from "./merge.ts";
 import { immutableFields } from "./recreate.ts";
 import { typingErrors } from "../common/errors.ts";
 import { type RequestOptions, sendApply, sendChanges, withCreatePrecondition } from "./requests.ts";
-
-/** Matches errors about duplicate or missing list keys, which only server-side apply rejects. */
-const LIST_KEY_ERROR = /duplicate entries for key|associative list/;
 
 export interface WriteContext {
   target: Pick<Target, "client">;
@@ -112,13 +115,14 @@ function needsClientSideMerge(error: StatusError, manifest: Unstructured): boole
   const errors = typingErrors(error);
   if (errors) {
     const isAllowedField = (text: string): boolean =>
-      text.endsWith("field not declared in schema") && allowsUnknownFields(manifest);
-    return errors.every((text) => LIST_KEY_ERROR.test(text) || isAllowedField(text));
+      isKubeMessage(text, "UndeclaredField") && allowsUnknownFields(manifest);
+    return errors.every((text) => isKubeMessage(text, "InvalidListKey") || isAllowedField(text));
   }
   // The live object may also have a list with duplicate or missing keys.
-  if (error.code === 500) return LIST_KEY_ERROR.test(error.message);
+  if (error.code === 500) return isKubeMessage(error.message, "InvalidListKey");
   // The server drops nulls from custom resources in every request except an apply.
-  return error.code === 422 && (error.status.details?.causes ?? []).some((c) => c.message?.endsWith(': "null"'));
+  return error.code === 422 &&
+    (error.status.details?.causes ?? []).some((c) => isKubeMessage(c.message, "EndsWithNull"));
 }
 
 /** Whether a validation error could be caused by live fields that the manifest does not set. */

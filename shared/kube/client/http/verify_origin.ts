@@ -13,6 +13,7 @@ import { type TransportRequest, type TransportResponse, UnexpectedResponseError 
 import { type ApiPath, parseApiPath } from "../paths.ts";
 import { AUDIT_ID_HEADER, discardBody, findUnexpectedBody } from "./response.ts";
 import { failure, hasReason, ignoreNotFound, isAuthenticationError, StatusError } from "../status.ts";
+import { isKubeMessage, parseKubeMessage } from "../kube_messages.ts";
 
 /** The cause of the 503 for a resource that discovery no longer describes as the caller knew it. */
 export const DISCOVERY_CHANGED = "DiscoveryChanged";
@@ -20,8 +21,6 @@ export const DISCOVERY_CHANGED = "DiscoveryChanged";
 const CRD_GROUP = "apiextensions.k8s.io";
 /** Codes that mean the same from a proxy: the request is too large, or must be sent again later. */
 const SAME_FROM_PROXY: readonly number[] = [413, 429];
-/** The plain-text responses of kube-apiserver for an unavailable extension server. */
-const EXTENSION_UNAVAILABLE = /^(service unavailable|error trying to reach service: .*)$/s;
 
 /** A request with its response. */
 export interface Exchange {
@@ -67,7 +66,7 @@ export class OriginVerifier {
     const hasAuditId = AUDIT_ID_HEADER in response.headers;
     const body = findUnexpectedBody(error);
     if (body !== undefined) {
-      const isExtension = error.code === 503 && !this.#sendsAuditId && EXTENSION_UNAVAILABLE.test(body);
+      const isExtension = error.code === 503 && !this.#sendsAuditId && isKubeMessage(body, "ExtensionUnavailable");
       return isExtension || hasAuditId && error.code >= 400 ? error : unexpected(exchange, "without a Status");
     }
     const isFromProxy = error.code < 400 || error.code === 502 ||
@@ -174,7 +173,7 @@ function describeStatus(error: StatusError): string {
 
 /** A webhook can deny a request with any code. */
 function isWebhookDenial(error: StatusError): boolean {
-  return error.message.startsWith("admission webhook ");
+  return isKubeMessage(error.message, "FromWebhook");
 }
 
 function namesRequestedObject({ status: { details }, message }: StatusError, path: ApiPath): boolean {
@@ -202,9 +201,7 @@ function namesRelatedObject({ status: { details } }: StatusError, { group, subre
 
 /** Whether a Status denies access to a gateway's own object for the cluster, such as a Cluster of Rancher. */
 function deniesOtherResource({ status: { details }, message }: StatusError, path: ApiPath | undefined): boolean {
-  const [, verb, resource = ""] =
-    /^\S+ "[^"]*" is forbidden: User ".*" cannot (\w+) resource "([^"]+)"/.exec(message) ??
-      [];
+  const [verb, resource = ""] = parseKubeMessage(message, "RbacDenied");
   if (!verb || verb === "impersonate" || path?.subresource) return false;
   return resource.endsWith("/proxy") || resource === "clusters" && (details?.group ?? "") !== path?.group;
 }

@@ -17,6 +17,7 @@ import { type KubeClient, UnexpectedResponseError, type WatchEvent } from "../co
 import { isStatus, toStatusError } from "../http/response.ts";
 import { StatusError } from "../status.ts";
 import { isOlder, keyOf, type KubeObject, type Resource } from "../types.ts";
+import { isKubeMessage } from "../kube_messages.ts";
 
 /** Receives the objects and changes that a reflector observes. */
 interface ReflectorSink<T> {
@@ -417,5 +418,5 @@ function toWatchError(event: { object: unknown }): Error {
 function isTooLarge(error: StatusError): boolean {
   return error.code === 504 &&
     (error.status.details?.causes?.some((c) => c.reason === "ResourceVersionTooLarge") === true ||
-      error.message.startsWith("Too large resource version"));
+      isKubeMessage(error.message, "ResourceVersionTooLarge"));
 }

@@ -62,10 +62,10 @@ export function parseKubeconfigDocument(text: string, options: { label: string; 
     return combine(parse("1.1"), parse("1.2"), 0);
   } catch (error) {
     if (!(error instanceof YamlError)) throw error;
-    if (error.problem.includes(`exceeds ${MAX_DEPTH} levels`)) throw fail(tooDeep);
+    if (error.details.code === "TooDeep") throw fail(tooDeep);
     if (error.details.code === "TooLarge") throw fail(error.problem);
     // The parser's message may quote the file, so it is not passed on.
-    const hint = error.problem.startsWith("tab ") ? "; indent with spaces, not tabs" : "";
+    const hint = error.details.code === "TabIndentation" ? "; indent with spaces, not tabs" : "";
     throw fail(`it is not valid YAML (line ${error.line}, column ${error.column})${hint}`);
   }
 }

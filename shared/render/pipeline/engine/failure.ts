@@ -1,3 +1,4 @@
+/** The errors of the engines, and the classification of their messages. @module */
 import type { HelmOutput } from "./contract.ts";
 
 /** An error that Helm or Kustomize reported about its input. The message may contain Secret data. */
@@ -35,4 +36,56 @@ export class EngineFailure extends Error {
     const line = /^(?:fatal error|panic): .*/m.exec(text)?.[0] ?? text.split("\n")[0]!;
     return new EngineFailure("Crashed", `the engine crashed (${line.slice(0, 200)})`);
   }
+}
+
+export function isEncodingError(message: string): boolean {
+  return /\butf-?(8|16)\b|control characters are not allowed|invalid Unicode character/i.test(message);
+}
+
+/** Go reports a syntax error before it runs any template. */
+export function isTemplateSyntaxError(message: string): boolean {
+  return /^[\w ]+: Chart\.yaml: parse error at /.test(message);
+}
+
+/** Returns `KIND/NAME` if Kustomize failed because the object of a patch does not exist. */
+export function findMissingTarget(message: string): string | undefined {
+  return /no matches for Id (\w+)\.[^/\s]*\/(\S+)\.[^.\s;]+;/.exec(message)?.slice(1).join("/");
+}
+
+/** The name of an unknown anchor may be an unquoted password that starts with `*`. */
+export function omitAnchorNames(message: string): string {
+  return message.replace(/unknown anchor '.*?' referenced/g, "unknown anchor referenced");
+}
+
+const HEADING = "the values do not match values.schema.json in these charts:\n";
+
+/** Rewrites the schema validator's nested list as one line, and returns any other error of Helm unchanged. */
+export function formatSchemaError(message: string): string {
+  if (!message.startsWith(HEADING)) return message;
+  const charts = message.slice(HEADING.length).split(/\n(?=\S+:\n)/).map((block) => {
+    const [label, ...lines] = block.split("\n");
+    return `of chart ${label} ${formatProblems(lines)}`;
+  });
+  return `the values do not match values.schema.json ${charts.join("; ")}`;
+}
+
+/** Puts the indented causes of a problem, such as the alternatives of `anyOf`, in parentheses. */
+function formatProblems(lines: readonly string[]): string {
+  let text = "";
+  let depth = 0;
+  for (const line of lines) {
+    const [, indent = "", pointer = "", problem = line] = /^((?: {2})*)- at '(.*?)': (.*)$/.exec(line) ?? [];
+    const level = indent.length / 2;
+    if (level > depth) text += ` ${"(".repeat(level - depth)}`;
+    else if (text) text += `${")".repeat(depth - level)}; `;
+    text += pointer ? `${formatPath(pointer)}: ${problem}` : problem;
+    depth = level;
+  }
+  return text + ")".repeat(depth);
+}
+
+/** Converts a JSON pointer to a path such as `ports[0].name`. */
+function formatPath(pointer: string): string {
+  return pointer.slice(1).replace(/\/(\d+)(?=\/|$)/g, "[$1]").replaceAll("/", ".")
+    .replaceAll("~1", "/").replaceAll("~0", "~");
 }

@@ -14,15 +14,14 @@ import type {
   KustomizeJob,
   KustomizeOutput,
 } from "./contract.ts";
-import { EngineError, TemplateError } from "./failure.ts";
-import { formatSchemaError } from "./schema_error.ts";
+import { EngineError, formatSchemaError, TemplateError } from "./failure.ts";
 import { decodeResult, encodeJob } from "./frame.ts";
 import { compileEngines, getWorkerUrl, loadMemory } from "./load.ts";
 import { EnginePool } from "./pool.ts";
 import { SharedResults } from "./shared_results.ts";
 
 export type * from "./contract.ts";
-export { EngineError, EngineFailure } from "./failure.ts";
+export * from "./failure.ts";
 
 /** RSA keys are limited because each takes seconds of CPU time that the engine's timeout does not cover. */
 const MAX_RSA_KEYS = 16;

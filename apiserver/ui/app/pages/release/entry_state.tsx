@@ -5,6 +5,7 @@ import type { StaleCauses } from "../../api/hooks.ts";
 import { Badge, type Tone } from "../../components/badge.tsx";
 import { withQuery } from "../../router.ts";
 import { Bar } from "../common/layout.tsx";
+import { omitBuiltInRule } from "../../../../../shared/api/state/mod.ts";
 
 interface EntryProps {
   entry: InventoryEntry;
@@ -36,7 +37,7 @@ export function severity(entry: InventoryEntry): number {
 export function describeProblem({ state, message, drift }: InventoryEntry): string {
   const managers = drift?.changedBy?.map(({ manager }) => manager).join(", ");
   return [
-    state !== "Healthy" && message?.replace(" (rule: built-in)", ""),
+    state !== "Healthy" && omitBuiltInRule(message ?? ""),
     drift?.state === "Drifted" && `Changed${managers ? ` by ${managers}` : ""}: ${drift.fields?.join(", ") ?? ""}`,
   ].filter(Boolean).join("\n");
 }

@@ -8,6 +8,7 @@ import {
   formatStepState,
   getFinalStep,
   listActivePins,
+  parseStepNotes,
   readFreeze,
   type StepPin,
 } from "../../../../../shared/api/state/mod.ts";
@@ -105,7 +106,7 @@ export function StepCard(
 /** Returns the step's message, unless the other parts of the card already contain it. */
 function describeState({ status }: ReleaseSet, { step, state, message }: StepStatus): string | undefined {
   // The first sentence only repeats the state.
-  if (state === "WaitingForApproval" || state === "Soaking") return message?.split(". ").slice(1).join(". ");
+  if (state === "WaitingForApproval" || state === "Soaking") return parseStepNotes(message);
   if (state === "Pending") return `Waiting for the earlier steps${message ? `. ${message}` : ""}`;
   const isDeployed = status?.history?.findLast((entry) => entry.step === step)?.result === "Deployed";
   return state === "Pinned" && isDeployed ? undefined : message;

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { parseWarnings } from "./warnings.ts";
+import { parseWarnings } from "./warning_header.ts";
 
 Deno.test("parseWarnings() parses single, multiple and escaped warnings and skips malformed ones", () => {
   assert.deepEqual(parseWarnings(undefined), []);

@@ -1,0 +1,66 @@
+/**
+ * Formats and parses the facts that Convoy stores or sends only as text. Other versions of Convoy read and write the same
+ * text, so its wording must not change.
+ * @module
+ */
+import type { Staleness } from "./release_state.ts";
+
+/** Returns the API server's warning about a condition whose loop is down or behind. */
+export function formatStaleWarning(type: string, cause: string): string {
+  return `${type} is stale: ${cause}`;
+}
+
+export function parseStaleWarnings(warnings: readonly string[]): Staleness {
+  const matches = warnings.map((warning) => /^(\w+) is stale: (.*)/.exec(warning));
+  return Object.fromEntries(matches.filter((match) => match !== null).map(([, type, cause]) => [type, cause]));
+}
+
+export function formatMissingPath(path: string, revision: string): string {
+  return `Cannot read "${path}" of ${revision}: the path does not exist`;
+}
+
+export function isMissingPath(message: string): boolean {
+  return /^Cannot read .*: the path does not exist/.test(message);
+}
+
+/** Returns the message of a ReleaseSet's step: its verdict, then further notes. */
+export function formatStepMessage(...sentences: (string | undefined)[]): string {
+  return sentences.filter(Boolean).join(". ");
+}
+
+export function parseStepNotes(message = ""): string {
+  return message.split(". ").slice(1).join(". ");
+}
+
+/** The start of the health message, or of the cause, of an inventory entry. */
+export const HEALTH_PREFIXES = {
+  Ignored: "not assessed ",
+  AwaitingOperator: "waiting up to 10s for the operator to react to the spec change",
+  UnknownCause: "cause unknown: ",
+} as const;
+
+export function hasHealthPrefix(message: string | undefined, type: keyof typeof HEALTH_PREFIXES): boolean {
+  return message?.startsWith(HEALTH_PREFIXES[type]) === true;
+}
+
+/** Returns the suffix with which a health message names the rule that decided. */
+export function formatRuleSuffix(rule = "built-in"): string {
+  return ` (rule: ${rule})`;
+}
+
+/** Returns the suffix for a message from `assess`, which itself names every rule except the built-in one. */
+export function getRuleSuffix(message: string): string {
+  if (hasHealthPrefix(message, "Ignored")) return "";
+  const start = message.lastIndexOf("(rule: ");
+  return start < 0 ? formatRuleSuffix() : ` ${message.slice(start)}`;
+}
+
+/** Ends a message with `suffix`, even if a cause was appended or has replaced the rule's own text. */
+export function endWithRule(message: string, suffix = ""): string {
+  return (` ${message}`.replace(suffix, "") + suffix).trim();
+}
+
+/** Shortens a message for a list of objects, in which the default rule would be repeated for each one. */
+export function omitBuiltInRule(message: string): string {
+  return message.replace(formatRuleSuffix(), "");
+}
