@@ -9,7 +9,6 @@ import {
   createEngines,
   describeProblem,
   getRenderDefaults,
-  installState,
   listValuesPaths,
   prepareRender,
   type RenderContent,
@@ -95,7 +94,7 @@ export async function renderFolder(
       // The name of a hook with generateName depends on its file's path in the source.
       job.files = job.files.map((file) => ({ ...file, path: cleanPath(root + file.path.slice(folder.length)) }));
     }
-    const resolved = await resolveRender(job, { release, state: installState(release.status), engines, reader, load });
+    const resolved = await resolveRender(job, { release, engines, reader, load });
     return withClusterSecrets(resolved, inputs.clusterSecrets);
   } catch (error) {
     if (!(error instanceof RenderError)) throw error;

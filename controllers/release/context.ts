@@ -1,5 +1,5 @@
 /** The inputs of the reconcile steps. Each step declares the members that it reads. @module */
-import type { Grant, HealthRuleObject } from "../../shared/api/mod.ts";
+import type { HealthRuleObject } from "../../shared/api/mod.ts";
 import type { Metrics } from "../../shared/base/runtime/mod.ts";
 import type { Informer } from "../../shared/kube/client/mod.ts";
 import type { EventRecorder } from "../../shared/kube/controller/mod.ts";
@@ -7,20 +7,21 @@ import type { WriterDeps } from "../../shared/status/release/mod.ts";
 import type { ReleaseCaches } from "./caches/cache_store.ts";
 import type { ReferenceOwners } from "./render/reference_owners.ts";
 import type { ReferenceWatches } from "../../shared/render/inputs/mod.ts";
-import type { SetPreviews } from "./render/set_previews.ts";
 import type { StatusWriter } from "./common/status_writer.ts";
 import type { ReleaseContext, ReleaseDeps, RenderContext } from "../../shared/release/context.ts";
+import { PreviewRenderer } from "../../shared/release/render/preview_renderer.ts";
+import { SetRevisions } from "./render/set_revisions.ts";
 
 /** Clients and informers that all reconciles share. */
 export interface ReconcilerDeps extends ReleaseDeps {
   events: EventRecorder;
   metrics: Metrics;
   writer: WriterDeps;
-  setPreviews: SetPreviews;
+  previews: PreviewRenderer;
+  setRevisions: SetRevisions;
   references: ReferenceWatches;
   referenceOwners: Pick<ReferenceOwners, "listManaged">;
   healthRules: Informer<HealthRuleObject>;
-  grants: Informer<Grant>;
   /** Keys of Clusters whose connection was lost. */
   lostClusters: Set<string>;
   /** Keys of Releases that wait for their chart's dependencies to be fetched. */

@@ -1,25 +1,10 @@
 /** Sets up the Release controller: informers, triggers and a queue partitioned by cluster. @module */
 import {
-  type Cluster,
   clusterKey,
-  CLUSTERS,
-  createGrantLister,
   getRateLimit,
-  GIT_REPOSITORIES,
-  type GitRepository,
-  type Grant,
-  GRANTS,
   HEALTH_RULES,
   type HealthRuleObject,
-  HELM_REGISTRIES,
-  type HelmRegistry,
-  OCI_REGISTRIES,
-  type OCIRegistry,
-  type Release,
-  RELEASE_INVENTORIES,
   RELEASE_SETS,
-  type ReleaseInventory,
-  RELEASES,
   type ReleaseSet,
   tenantKey,
 } from "../../shared/api/mod.ts";
@@ -37,10 +22,12 @@ import { ReleaseReconciler } from "./reconcile.ts";
 import { ReferenceOwners } from "./render/reference_owners.ts";
 import { ReferenceWatches } from "../../shared/render/inputs/mod.ts";
 import { Renderer } from "../../shared/release/render/renderer.ts";
-import { SetPreviews } from "./render/set_previews.ts";
 import { addTriggers } from "./triggers/mod.ts";
 import { exportReleaseConditions, pruneDownloads, runRoleController } from "../common/mod.ts";
 import { SetOrder } from "../../shared/releaseset/order/mod.ts";
+import { getReleaseInformers, listInformers } from "../../shared/release/common/informers.ts";
+import { PreviewRenderer } from "../../shared/release/render/preview_renderer.ts";
+import { SetRevisions } from "./render/set_revisions.ts";
 
 // Workers mostly wait for targets. With few workers, a few hanging clusters would block all others.
 const DEFAULT_WORKERS = 64;
@@ -53,41 +40,31 @@ export const releaseRole: Role = {
   group: "controller-manager",
   shardable: true,
   async run(ctx) {
-    const informers = {
-      releases: ctx.informers.for<Release>(RELEASES),
-      inventories: ctx.informers.for<ReleaseInventory>(RELEASE_INVENTORIES),
-      healthRules: ctx.informers.for<HealthRuleObject>(HEALTH_RULES),
-      clusters: ctx.informers.for<Cluster>(CLUSTERS),
-      grants: ctx.informers.for<Grant>(GRANTS),
-      repositories: ctx.informers.for<GitRepository>(GIT_REPOSITORIES),
-      registries: {
-        HelmRegistry: ctx.informers.for<HelmRegistry | OCIRegistry>(HELM_REGISTRIES),
-        OCIRegistry: ctx.informers.for<HelmRegistry | OCIRegistry>(OCI_REGISTRIES),
-      },
-    };
+    const informers = getReleaseInformers(ctx);
+    const healthRules = ctx.informers.for<HealthRuleObject>(HEALTH_RULES);
     addIndexes(informers.releases);
     const sets = ctx.informers.for<ReleaseSet>(RELEASE_SETS);
     const writer = createWriterDeps(ctx);
     const { clock, logger } = ctx;
     const references = new ReferenceWatches({ clock, logger });
     const sops = new SopsProgram({ allowlist: ctx.options.credentialPlugins, clock, logger });
-    const listGrants = createGrantLister(informers.grants);
     const deps: ReconcilerDeps = {
       ...ctx,
       ...informers,
       writer,
-      listGrants,
+      healthRules,
       foreign: ctx.shard && new ForeignReleases(ctx, informers.releases, ctx.shard),
       peers: new PeerReleases({
         ...informers,
         writeCache: writer.writeCache,
         sources: informers,
-        sets: new SetOrder({ ...ctx, ...informers, listGrants, sets }),
+        sets: new SetOrder({ ...ctx, ...informers, sets }),
       }),
       references,
       referenceOwners: new ReferenceOwners(ctx.client, clock),
       renderer: new Renderer({ ...ctx, references, sops }),
-      setPreviews: new SetPreviews({ ...ctx, sops }, sets),
+      previews: new PreviewRenderer(ctx),
+      setRevisions: new SetRevisions(ctx.client, sets),
       missingDependencies: new MissingDependencyCache(ctx.artifacts),
       lostClusters: new Set(),
       waitingForCharts: new Set(),
@@ -98,15 +75,7 @@ export const releaseRole: Role = {
       await runRoleController(ctx, {
         name: "release",
         informer: informers.releases,
-        waitForInformers: [
-          sets,
-          informers.inventories,
-          informers.healthRules,
-          informers.clusters,
-          informers.grants,
-          informers.repositories,
-          ...Object.values(informers.registries),
-        ],
+        waitForInformers: [sets, healthRules, ...listInformers(informers)],
         reconcile: (key, { signal }) => reconciler.reconcile(key, signal),
         defaultWorkers: DEFAULT_WORKERS,
         // The queue has one partition for each namespace and Cluster. A partition's budget of workers grows only while
@@ -127,14 +96,13 @@ export const releaseRole: Role = {
           exportReleaseConditions(deps.metrics, deps.releases, deps.heartbeats),
           observeRolloutDurations(deps.metrics, deps.releases),
           deps.renderer.follow(deps.releases, deps.clusters),
-          deps.setPreviews.renderer.follow(deps.releases, deps.clusters),
           ...addTriggers(deps, enqueue),
         ],
       });
     } finally {
       for (const remove of removers) remove();
       deps.renderer.close();
-      deps.setPreviews.close();
+      deps.previews.close();
       deps.foreign?.close();
       references.close();
       sops.close();

@@ -1,16 +1,17 @@
 /** Stores the Render that a suspended, pinned or waiting Release would apply, for `status.next`. @module */
-import { activeRender, nextRender, type ReleaseStatus } from "../../shared/api/mod.ts";
-import { activePin, haveSameImages, pickRevisions, reasonHas } from "../../shared/api/state/mod.ts";
+import { activeRender, type ReleaseStatus } from "../../shared/api/mod.ts";
+import { activePin, pickRevisions, reasonHas } from "../../shared/api/state/mod.ts";
 import { rfc3339 } from "../../shared/base/runtime/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { ArtifactPendingError } from "../../shared/render/artifact/mod.ts";
-import { deleteRender, putRender } from "../../shared/render/pipeline/mod.ts";
 import { Blocked, catchTargetErrors } from "../../shared/release/common/blocked.ts";
 import type { Uses } from "./context.ts";
 import { type CandidateContext, preferredCandidate, sourceCandidate } from "./desired/candidates.ts";
 import { handOverEarly } from "./prune/handover.ts";
 import type { Rendered } from "../../shared/release/render/renderer.ts";
 import type { Outcome } from "./status/outcome.ts";
+import { deleteUnreferenced, storeRender } from "./retention.ts";
+import { equalJson } from "../../shared/base/json/mod.ts";
 
 export type NextContext = CandidateContext & Uses<"client" | "inventory" | "writer" | "events" | "signal">;
 
@@ -27,12 +28,9 @@ export async function reconcileNextRender(ctx: NextContext, blocked: Blocked | u
   const isHeld = reasonHas(reason, "holdsRender");
   const isPinned = (!blocked || reason === "Retired") && activePin(release, wallTime);
   if (!isHeld && !isPinned) return { next: await replaceNext(ctx, undefined) };
-  const rendered = await catchTargetErrors(release, async () => {
-    // If the Release is held back, its next Render is the pinned one, if any. If the pin is already in effect, the next
-    // Render is the one from the source.
-    const candidate = await (isHeld ? preferredCandidate : sourceCandidate)(ctx, false);
-    return candidate instanceof Blocked ? candidate : await candidate.load();
-  });
+  // If the Release is held back, its next Render is the pinned one, if any. If the pin is already in effect, the next
+  // Render is the one from the source.
+  const rendered = await loadCandidate(ctx, isHeld ? preferredCandidate : sourceCandidate);
   // A render error is reported only once the Release is no longer held back.
   if (rendered instanceof Blocked) return {};
   const renderRef = activeRender(status)?.renderRef ?? "";
@@ -82,10 +80,7 @@ export async function renderForApproval(ctx: NextContext, outcome: Outcome): Pro
   if (!blocked || approval?.revision === undefined || ctx.release.metadata.deletionTimestamp) return undefined;
   if (sourceRender) return sourceRender;
   try {
-    const rendered = await catchTargetErrors(ctx.release, async () => {
-      const candidate = await sourceCandidate(ctx, false);
-      return candidate instanceof Blocked ? candidate : await candidate.load();
-    });
+    const rendered = await loadCandidate(ctx, sourceCandidate);
     if (rendered instanceof Blocked) {
       return reasonHas(rendered.reason, "endsApproval") || reasonHas(rendered.reason, "targetUnavailable")
         ? null
@@ -107,25 +102,24 @@ export async function replaceNext(
   rendered: Rendered | undefined,
   onStored?: () => Promise<unknown>,
 ): Promise<ReleaseStatus["next"]> {
-  const previous = nextRender(status);
-  if (previous?.renderRef === rendered?.renderRef) {
-    await onStored?.();
+  const previous = status.next;
+  let next: ReleaseStatus["next"];
+  if (rendered) {
+    const { renderRef, revision, images } = rendered;
     // A commit that changes no object produces the same Render, so only the revisions are updated.
-    if (!previous || !rendered) return previous;
-    const { revision, images } = rendered;
-    return previous.revision === revision && haveSameImages(previous.images, images)
+    const { size, objects, time } = previous?.renderRef === renderRef
       ? previous
-      : { ...previous, revision, images };
+      : { ...await storeRender(client, release, rendered), time: rfc3339(now) };
+    next = { renderRef, size, objects, time, revision, ...images && { images } };
   }
-  const next = rendered && {
-    ...await putRender(client, release, rendered.revision, rendered.objects, rendered.inputs, rendered.lookedUpSecrets),
-    revision: rendered.revision,
-    ...rendered.images && { images: rendered.images },
-    time: rfc3339(now),
-  };
   await onStored?.();
-  if (previous && ![status.setPreview, ...status.renders ?? []].some((row) => row?.renderRef === previous.renderRef)) {
-    await deleteRender(client, release.metadata.namespace ?? "", previous);
-  }
-  return next;
+  await deleteUnreferenced({ release, status, client }, { next });
+  return equalJson(previous, next) ? previous : next;
+}
+
+function loadCandidate(ctx: NextContext, select: typeof sourceCandidate): Promise<Rendered | Blocked> {
+  return catchTargetErrors(ctx.release, async () => {
+    const candidate = await select(ctx, false);
+    return candidate instanceof Blocked ? candidate : await candidate.load();
+  });
 }

@@ -1,19 +1,39 @@
-/** Applies the retention policy by deleting expired Renders. @module */
+/** Stores a Release's Renders, and deletes each one when the status stops referring to it. @module */
 import { durationMs, type Release, type ReleaseStatus, type RenderRow } from "../../shared/api/mod.ts";
-import { deleteRender } from "../../shared/render/pipeline/mod.ts";
+import { deleteRender, putRender } from "../../shared/render/pipeline/mod.ts";
 import { managedEntries } from "../../shared/status/inventory/mod.ts";
 import type { Uses } from "./context.ts";
+import type { KubeClient } from "../../shared/kube/client/mod.ts";
+import type { Rendered } from "../../shared/release/render/renderer.ts";
+
+type References = Pick<ReleaseStatus, "renders" | "next" | "setPreview">;
+
+export function storeRender(client: KubeClient, release: Release, rendered: Rendered): ReturnType<typeof putRender> {
+  return putRender(client, release, rendered.revision, rendered.objects, rendered.inputs, rendered.lookedUpSecrets);
+}
+
+/** Deletes the Renders that lose their last reference with this change of the status. */
+export async function deleteUnreferenced(
+  { release, status, client }: Uses<"release" | "status" | "client">,
+  change: References,
+): Promise<void> {
+  const list = ({ renders = [], next, setPreview }: References) => [renders, next ?? [], setPreview ?? []].flat();
+  const remaining = new Set(list({ ...status, ...change }).map(({ renderRef }) => renderRef));
+  for (const { renderRef, size = 0 } of list(status)) {
+    if (!renderRef || remaining.has(renderRef)) continue;
+    await deleteRender(client, release.metadata.namespace ?? "", { renderRef, size });
+  }
+}
 
 /**
  * Returns the names of the Renders that are exempt from the retention policy: the applied one, the active one, the
- * pinned one, the previewed one and those of a remediation. A pin to a revision protects the newest Render of that revision.
+ * pinned one and those of a remediation. A pin to a revision protects the newest Render of that revision.
  */
 export function protectedRenders(status: ReleaseStatus, pin: Release["spec"]["pin"]): string[] {
   const rows = status.renders ?? [];
   const pinned = pin?.revision === undefined ? undefined : rows.findLast((row) => row.revision === pin.revision);
   const remediation = [status.lastSuccessfulRenderRef, status.remediation?.renderRef];
-  const previewed = status.setPreview?.renderRef;
-  return [previewed, status.renderRef, rows.at(-1)?.renderRef, pin?.renderRef, pinned?.renderRef, ...remediation]
+  return [status.renderRef, rows.at(-1)?.renderRef, pin?.renderRef, pinned?.renderRef, ...remediation]
     .filter((r) => r !== undefined);
 }
 
@@ -53,6 +73,6 @@ export async function deleteExpiredRenders(
   const needed = protectedRenders(status, release.spec.pin);
   if (split(needed).drop.length === 0) return renders;
   const { keep, drop } = split([...needed, ...managedEntries(inventory()).map((entry) => entry.renderRef)]);
-  for (const row of drop) await deleteRender(client, release.metadata.namespace ?? "", row);
+  await deleteUnreferenced({ release, status, client }, { renders: keep });
   return drop.length > 0 ? keep : renders;
 }

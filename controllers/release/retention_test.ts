@@ -97,3 +97,13 @@ Deno.test("splitRenders() drops Renders older than maxAge unless they are protec
   const { keep, drop } = splitRenders(rows, { count: 10, maxAge: "48h" }, new Set(["a"]), NOW);
   assert.deepEqual([refs(keep), refs(drop)], [["a", "c"], ["b"]]);
 });
+
+Deno.test("deleteExpiredRenders() does not delete an expired Render that is pending or previewed", async () => {
+  for (const field of ["next", "setPreview"]) {
+    const { client, names } = fakeStore({ a: 1, b: 1, c: 1 });
+    const release = { metadata: { name: "web", namespace: "team" }, spec: {} } as Release;
+    const status = { renders: rows, [field]: rows[0], resolvedRetentionPolicy: { count: 1 } };
+    await deleteExpiredRenders({ release, status, now: NOW, client, inventory: () => undefined });
+    assert.deepEqual([...names], ["a", "c"], field);
+  }
+});

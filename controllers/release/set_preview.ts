@@ -11,7 +11,6 @@ import {
   type Release,
   RELEASE_SET,
   RELEASES,
-  type ReleaseStatus,
   SET_ITEM,
 } from "../../shared/api/mod.ts";
 import { readAwaitedRevision, type SetPreview } from "../../shared/api/preview/mod.ts";
@@ -19,13 +18,11 @@ import { pickRevisions } from "../../shared/api/state/mod.ts";
 import { equalJson, type JsonValue, stringifyJson } from "../../shared/base/json/mod.ts";
 import { changedFields } from "../../shared/cluster/diff/mod.ts";
 import { keyOf, type Unstructured } from "../../shared/kube/client/mod.ts";
-import { deleteRender, putRender } from "../../shared/render/pipeline/mod.ts";
 import type { Uses } from "./context.ts";
-import type { CandidateContext } from "./desired/candidates.ts";
-import type { PreviewResult } from "../../shared/release/render/preview_queue.ts";
-import { describeError, renderContent, type RenderedPreview } from "../../shared/release/preview/install_renderer.ts";
+import { deleteUnreferenced, storeRender } from "./retention.ts";
+import type { PreviewError, PreviewRequest } from "../../shared/release/render/preview_renderer.ts";
 
-type PreviewContext = CandidateContext & Uses<"client" | "setPreviews">;
+type PreviewContext = Uses<"release" | "status" | "client" | "clusters" | "previews" | "setRevisions">;
 
 const MAX_SETTINGS = 50;
 const MAX_VALUE_LENGTH = 200;
@@ -35,13 +32,13 @@ const MAX_ERROR_LENGTH = 1024;
  * Returns the new `status.setPreview`. The preview is rendered in the background, so this returns the stored value
  * until the result is ready. A finished render enqueues the Release.
  */
-export async function reconcileSetPreview(ctx: PreviewContext): Promise<ReleaseStatus["setPreview"]> {
-  const { release, status, client, setPreviews: { queue } } = ctx;
+export async function reconcileSetPreview(ctx: PreviewContext): Promise<SetPreview | undefined> {
+  const { release, status, client, previews } = ctx;
   const { setPreview: stored } = status;
   const key = keyOf(release);
   const awaited = readAwaitedRevision({ ...release, status });
   if (!awaited || awaited.preview?.renderRef) {
-    queue.remove(key);
+    previews.remove(key);
     return awaited ? stored : await replacePreview(ctx, undefined);
   }
   const baseRenderRef = activeRender(status)?.renderRef;
@@ -51,67 +48,44 @@ export async function reconcileSetPreview(ctx: PreviewContext): Promise<ReleaseS
     ...baseRenderRef && { baseRenderRef },
   };
   const id = stringifyJson([release.metadata.uid ?? "", basis]);
-  const result = queue.poll(key, id, (signal) => renderPreview(ctx, awaited.revision, signal));
+  const result = previews.poll(key, id, () => loadRequest(ctx, awaited.revision));
   if (!result) return stored;
   if ("error" in result) {
     return await replacePreview(ctx, { ...basis, error: result.error.slice(0, MAX_ERROR_LENGTH), complete: false });
   }
-  const { release: next, rendered, settings, warning } = result.value;
-  const { revision, objects, inputs, lookedUpSecrets } = rendered;
-  const { renderRef, size } = await putRender(
-    client,
-    { ...release, spec: next.spec },
-    revision,
-    objects,
-    inputs,
-    lookedUpSecrets,
-  );
+  const { release: next, warning } = result;
+  const settings = listChangedSettings(release, next);
+  const { renderRef, size } = await storeRender(client, { ...release, spec: next.spec }, result);
   const preview = await replacePreview(ctx, {
     ...basis,
     renderRef,
-    ...pickRevisions(rendered),
+    ...pickRevisions(result),
     size,
     complete: !warning,
     ...warning && { warning },
     ...settings?.length && { settings },
   });
-  queue.remove(key);
+  previews.remove(key);
   return preview;
 }
 
 /** Deletes the Render of the stored preview, unless something else refers to it. */
-async function replacePreview(
-  { release, status, client }: PreviewContext,
-  preview: SetPreview | undefined,
-): Promise<SetPreview | undefined> {
-  const { setPreview: stored, next, renders = [] } = status;
-  if (equalJson(stored, preview)) return stored;
-  const { renderRef, size = 0 } = stored ?? {};
-  if (renderRef && ![preview, next, ...renders].some((row) => row?.renderRef === renderRef)) {
-    await deleteRender(client, release.metadata.namespace ?? "", { renderRef, size });
-  }
+async function replacePreview(ctx: PreviewContext, preview: SetPreview | undefined): Promise<SetPreview | undefined> {
+  if (equalJson(ctx.status.setPreview, preview)) return ctx.status.setPreview;
+  await deleteUnreferenced(ctx, { setPreview: preview });
   return preview;
 }
 
-async function renderPreview(
-  ctx: PreviewContext,
-  id: string,
-  signal: AbortSignal,
-): Promise<PreviewResult<RenderedPreview>> {
-  const { release, status, clusters, setPreviews } = ctx;
+async function loadRequest(ctx: PreviewContext, id: string): Promise<PreviewRequest | PreviewError> {
+  const { release, status, clusters, setRevisions } = ctx;
   const cluster = clusters.get(clusterKey(release));
   if (!cluster) return { error: `Cluster ${clusterKey(release)} not found` };
-  const revision = await setPreviews.loadRevision(release, id).catch(describeError);
-  if (revision && "error" in revision) return revision;
+  const revision = await setRevisions.load(release, id);
   const item = release.metadata.labels?.[SET_ITEM];
   const content = revision?.resolveCluster(cluster).find((member) => member.item === item)?.content;
   if (!content) return { error: "the ReleaseSet does not retain that revision, or it does not have this Release" };
   if (!("digest" in content)) return { error: content.message };
-  const deps = { ...ctx, renderer: setPreviews.renderer };
-  const followsSource = revision!.inputs.pinKeys === undefined;
-  const result = await renderContent(deps, { ...release, status }, content, followsSource, signal);
-  if ("error" in result) return result;
-  return { value: { ...result.value, settings: listChangedSettings(release, result.value.release) } };
+  return { current: { ...release, status }, content, followsSource: revision!.inputs.pinKeys === undefined };
 }
 
 function listChangedSettings(current: Release, next: Release): SetPreview["settings"] {

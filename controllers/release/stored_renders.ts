@@ -12,13 +12,13 @@ import { hasChildren } from "./status/compute.ts";
  * @param ctx its `status` must be the result of `computeStatus`
  */
 export async function retainRenders(
-  ctx: NextContext & Uses<"statusWriter" | "setPreviews">,
+  ctx: NextContext & Uses<"statusWriter" | "previews" | "setRevisions">,
   blocked: Blocked | undefined,
 ): Promise<void> {
   const { release, status, statusWriter } = ctx;
   if (release.metadata.deletionTimestamp) return;
   const { next, sourceRender } = { ...status, ...await reconcileNextRender(ctx, blocked) };
-  const renders = await deleteExpiredRenders(ctx);
+  const renders = await deleteExpiredRenders({ ...ctx, status: { ...status, next } });
   const setPreview = await reconcileSetPreview({ ...ctx, status: { ...status, next, renders } });
   const recorded = hasChildren(release, ctx.inventory()) ? sourceRender : status.sourceRender;
   const isSame = next === status.next && renders === status.renders && setPreview === status.setPreview &&

@@ -1,20 +1,10 @@
 /** The `releaseset` role: its informers and the events that enqueue a ReleaseSet. @module */
 import {
   type Cluster,
-  CLUSTERS,
-  createGrantLister,
-  GIT_REPOSITORIES,
   type GitRepository,
-  type Grant,
-  GRANTS,
-  HELM_REGISTRIES,
   listSourceUses,
-  OCI_REGISTRIES,
   type Release,
-  RELEASE_INVENTORIES,
   RELEASE_SETS,
-  type ReleaseInventory,
-  RELEASES,
   type ReleaseSet,
   sourceObjectKey,
   SYNC_REQUESTED_AT,
@@ -30,9 +20,9 @@ import { addIndexes, findOwningSets, listInNamespace } from "./indexes.ts";
 import { owningSetKey, SNAPSHOT_OWNER } from "../../shared/releaseset/names.ts";
 import { ReleaseSetReconciler } from "./reconcile.ts";
 import { listReferenceOwners } from "./sources/reference_store.ts";
-import type { Registries } from "./sources/types.ts";
 import { exportConditions, getAllowedHosts, pruneDownloads, runRoleController } from "../common/mod.ts";
-import { createInstallRenderer } from "../../shared/release/preview/install_renderer.ts";
+import { getReleaseInformers, listInformers, type ReleaseInformers } from "../../shared/release/common/informers.ts";
+import { PreviewRenderer } from "../../shared/release/render/preview_renderer.ts";
 
 /** Delay that combines a burst of events, such as the initial list of Clusters, into one reconcile. */
 const DEBOUNCE_MS = 200;
@@ -41,63 +31,34 @@ const CLEANUP_DELAY_MS = 3_000;
 /** The same for finished previews, each batch of which changes the status. */
 const PREVIEW_DELAY_MS = 1_000;
 
-interface Informers {
-  sets: Informer<ReleaseSet>;
-  releases: Informer<Release>;
-  inventories: Informer<ReleaseInventory>;
-  clusters: Informer<Cluster>;
-  repositories: Informer<GitRepository>;
-  registries: Registries;
-  grants: Informer<Grant>;
-}
+type Informers = ReleaseInformers & { sets: Informer<ReleaseSet> };
 
 export const releaseSetRole: Role = { name: "releaseset", group: "controller-manager", run };
 
 async function run(ctx: RoleContext): Promise<void> {
-  const informers: Informers = {
-    sets: ctx.informers.for<ReleaseSet>(RELEASE_SETS),
-    releases: ctx.informers.for<Release>(RELEASES),
-    inventories: ctx.informers.for<ReleaseInventory>(RELEASE_INVENTORIES),
-    clusters: ctx.informers.for<Cluster>(CLUSTERS),
-    grants: ctx.informers.for<Grant>(GRANTS),
-    repositories: ctx.informers.for<GitRepository>(GIT_REPOSITORIES),
-    registries: { HelmRegistry: ctx.informers.for(HELM_REGISTRIES), OCIRegistry: ctx.informers.for(OCI_REGISTRIES) },
-  };
+  const informers: Informers = { ...getReleaseInformers(ctx), sets: ctx.informers.for(RELEASE_SETS) };
   addIndexes(informers);
   const writeCache = new WriteThroughCache();
-  const listGrants = createGrantLister(informers.grants);
   let queue: Enqueue | undefined;
   const checks = new CheckRunner({
     ...ctx,
     allowExecPlugins: ctx.options.allowExecPlugins,
     credentialPlugins: ctx.options.credentialPlugins,
-    listGrants,
+    listGrants: informers.listGrants,
     hosts: getAllowedHosts(ctx.options),
     onResult: (key) => queue?.addAfter(key, DEBOUNCE_MS),
   });
-  const installRenderer = createInstallRenderer(ctx, (key) => queue?.addAfter(key, PREVIEW_DELAY_MS));
-  const reconciler = new ReleaseSetReconciler({
-    ...ctx,
-    ...informers,
-    listGrants,
-    writeCache,
-    checks,
-    installRenderer,
-  });
+  const previews = new PreviewRenderer(ctx);
+  // The key of a preview is that of its set, followed by one more segment.
+  previews.onResult = (key) => queue?.addAfter(key.slice(0, key.lastIndexOf("/")), PREVIEW_DELAY_MS);
+  const reconciler = new ReleaseSetReconciler({ ...ctx, ...informers, writeCache, checks, previewRenderer: previews });
   const unfollow = writeCache.follow(informers.sets);
   try {
     await runRoleController(ctx, {
       name: "releaseset",
       informer: informers.sets,
       syncAnnotation: SYNC_REQUESTED_AT,
-      waitForInformers: [
-        informers.releases,
-        informers.inventories,
-        informers.clusters,
-        informers.grants,
-        informers.repositories,
-        ...Object.values(informers.registries),
-      ],
+      waitForInformers: listInformers(informers),
       reconcile: (key, { signal }) => reconciler.reconcile(key, signal),
       addHandlers(enqueue): (() => void)[] {
         queue = enqueue;
@@ -116,7 +77,7 @@ async function run(ctx: RoleContext): Promise<void> {
   } finally {
     unfollow();
     checks.close();
-    installRenderer.close();
+    previews.close();
   }
 }
 

@@ -1,5 +1,5 @@
 /** Keeps the previews of the Releases that a set's waiting steps are going to create. No gate reads them. @module */
-import type { ReleaseSet, StepStatus } from "../../shared/api/mod.ts";
+import { RELEASE_SET, type ReleaseSet, SET_ITEM, type StepStatus } from "../../shared/api/mod.ts";
 import type { InstallPreview } from "../../shared/api/preview/mod.ts";
 import { listSteps } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
@@ -9,6 +9,9 @@ import { inParallel } from "../../shared/base/runtime/mod.ts";
 import type { SetDeps } from "./deps.ts";
 import type { PendingInstall } from "./upcoming.ts";
 import { isRejection } from "./writes.ts";
+import type { ReleaseContent } from "../../shared/api/releaseset/mod.ts";
+import type { PreviewRequest } from "../../shared/release/render/preview_renderer.ts";
+import { setLabel } from "../../shared/hub/mod.ts";
 
 const MAX_ERROR_LENGTH = 1024;
 
@@ -29,7 +32,7 @@ export class InstallPreviews {
   readonly #requested = new Set<string>();
   #isLoaded = false;
 
-  constructor(private readonly deps: Pick<SetDeps, "client" | "installRenderer">, private readonly setKey: string) {}
+  constructor(private readonly deps: Pick<SetDeps, "client" | "previewRenderer">, private readonly setKey: string) {}
 
   /** Stores the finished previews, and returns the steps with their `pending.previewRef`. It never waits for a render. */
   async update(set: ReleaseSet, steps: readonly StepStatus[], installs: PendingInstall[]): Promise<StepStatus[]> {
@@ -91,15 +94,16 @@ export class InstallPreviews {
       this.#previews.set(name, { ...basis, error: problem!.message });
       return this.#cancel(name);
     }
-    if (this.#previews.get(name)?.renderRef || !this.deps.installRenderer) return;
+    if (this.#previews.get(name)?.renderRef || !this.deps.previewRenderer) return;
     this.#requested.add(name);
-    const result = this.deps.installRenderer.poll({ set, name, item, content });
+    const request = createInstallRequest(set, name, { item, content });
+    const result = this.deps.previewRenderer.poll(`${this.setKey}/${name}`, content.digest, () => request);
     if (!result) return;
     if ("error" in result) {
       return void this.#previews.set(name, { ...basis, error: result.error.slice(0, MAX_ERROR_LENGTH) });
     }
-    const { warning } = result.value;
-    const renderRef = await this.#put(putInstallRender(this.deps.client, set, result.value));
+    const { warning } = result;
+    const renderRef = await this.#put(putInstallRender(this.deps.client, set, result));
     const outcome = renderRef
       ? { renderRef, ...warning && { warning } }
       : { error: "the API server rejects its Render" };
@@ -127,6 +131,17 @@ export class InstallPreviews {
   }
 
   #cancel(name: string): void {
-    if (this.#requested.delete(name)) this.deps.installRenderer?.remove(this.setKey, name);
+    if (this.#requested.delete(name)) this.deps.previewRenderer?.remove(`${this.setKey}/${name}`);
   }
+}
+
+/** Returns the request to render a Release of the set as if it did not exist yet. */
+export function createInstallRequest(
+  { metadata, spec }: ReleaseSet,
+  name: string,
+  { item, content }: { item: string | undefined; content: ReleaseContent },
+): PreviewRequest {
+  const labels = { [RELEASE_SET]: setLabel(metadata.name), ...item !== undefined && { [SET_ITEM]: item } };
+  const current = { metadata: { namespace: metadata.namespace ?? "", name, labels } };
+  return { current, content, followsSource: spec.strategy.commits === "Follow" };
 }

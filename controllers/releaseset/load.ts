@@ -69,7 +69,7 @@ export class SetCaches {
       inputs: new InputReader(set),
       writer: new ReleaseWriter(this.deps),
       previews: new InstallPreviews(this.deps, key),
-      workloads: new WorkloadPreviews(this.deps.installRenderer, key),
+      workloads: new WorkloadPreviews(this.deps.previewRenderer, key),
       soakTimer: new SoakTimer(),
       delayTimer: new DelayTimer(),
     };

@@ -2,10 +2,11 @@
 import type { ReleaseSet } from "../../shared/api/mod.ts";
 import { isObject } from "../../shared/base/json/mod.ts";
 import type { Unstructured } from "../../shared/kube/client/mod.ts";
-import type { InstallRenderer } from "../../shared/release/preview/install_renderer.ts";
 import { releaseName } from "../../shared/releaseset/names.ts";
 import type { ObservedMember } from "../../shared/releaseset/members/members.ts";
 import type { Workload } from "../../shared/releaseset/steps/mod.ts";
+import { PreviewRenderer } from "../../shared/release/render/preview_renderer.ts";
+import { createInstallRequest } from "./install_previews.ts";
 
 interface Manifest extends Pick<Workload, "kind" | "name"> {
   replicas: unknown;
@@ -16,7 +17,7 @@ export class WorkloadPreviews {
   readonly #results = new Map<string, Manifest[] | undefined>();
   readonly #used = new Set<string>();
 
-  constructor(private readonly renderer: InstallRenderer | undefined, private readonly setKey: string) {}
+  constructor(private readonly renderer: PreviewRenderer | undefined, private readonly setKey: string) {}
 
   /** Returns undefined while the render runs. If it fails, the Release's present workloads stand in. */
   predict(
@@ -25,14 +26,14 @@ export class WorkloadPreviews {
   ): readonly Workload[] | undefined {
     if (!this.renderer || !content) return workloads;
     const name = releaseName(set.metadata.name, cluster, item);
-    const id = `${name} ${content.digest}`;
+    const id = `${this.setKey}/${name} ${content.digest}`;
     this.#used.add(id);
     if (!this.#results.get(id)) {
       this.#results.set(id, undefined);
-      const result = this.renderer.poll({ set, id, name, item, content });
+      const result = this.renderer.poll(id, content.digest, () => createInstallRequest(set, name, { item, content }));
       if (!result || "error" in result) return result && workloads;
-      this.#results.set(id, result.value.objects.flatMap(readManifest));
-      this.renderer.remove(this.setKey, id);
+      this.#results.set(id, result.objects.flatMap(readManifest));
+      this.renderer.remove(id);
     }
     return this.#results.get(id)!.map(({ kind, name, replicas }) => {
       const live = workloads.find((other) => other.kind === kind && other.name === name);
@@ -48,7 +49,7 @@ export class WorkloadPreviews {
   /** Drops the predictions that nothing has asked for since the last call. */
   deleteUnused(): void {
     for (const id of this.#results.keys().filter((id) => !this.#used.has(id))) {
-      this.renderer?.remove(this.setKey, id);
+      this.renderer?.remove(id);
       this.#results.delete(id);
     }
     this.#used.clear();

@@ -5,7 +5,7 @@ import { basename, join } from "node:path";
 import { DiskFiles } from "../../cli/local/disk_files.ts";
 import { tuneAllocator } from "../../shared/base/allocator/mod.ts";
 import { sleep, systemClock } from "../../shared/base/runtime/mod.ts";
-import { createEngines, type Engines, prepareRender, renderRelease } from "../../shared/render/pipeline/mod.ts";
+import { createEngines, type Engines, prepareRender, renderJob } from "../../shared/render/pipeline/mod.ts";
 import { IDLE_MS } from "../../shared/render/pipeline/engine/pool.ts";
 import { CHARTS_DIR } from "../../tests/inputs/mod.ts";
 import { pinnedProgram } from "../../tests/external/kube/binaries.ts";
@@ -128,7 +128,7 @@ async function renderEmbedded(engines: Engines, folder: string, i: number): Prom
   const job = await prepareRender(new DiskFiles(), folder.slice(1), {}, { releaseName: "web", values });
   // An unused file makes each job different, because identical jobs share one run.
   if (job.type === "Kustomize") job.job.files = [...job.job.files, { path: `unused-${i}`, data: new Uint8Array() }];
-  const { objects } = await renderRelease(job, { engines });
+  const { objects } = await renderJob(job, { engines });
   if (objects.length === 0) throw new Error(`Rendering ${folder} produced no objects`);
 }
 

@@ -10,7 +10,7 @@ import {
   type Engines,
   ListedFiles,
   prepareRender,
-  renderRelease,
+  renderJob,
   type RenderSettings,
 } from "../../shared/render/pipeline/mod.ts";
 import { sha256 } from "../../shared/render/artifact/mod.ts";
@@ -94,7 +94,7 @@ function render(texts: readonly string[], settings: RenderSettings = {}): Run {
   return async () => {
     const job = await prepareRender(files, "", settings, { releaseName: "a" });
     // Plain manifests need no engine.
-    const { objects } = await renderRelease(job, { engines: {} as Engines });
+    const { objects } = await renderJob(job, { engines: {} as Engines });
     return computeRenderRef({ namespace: "a", name: "a" }, objects);
   };
 }

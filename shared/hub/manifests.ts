@@ -2,7 +2,7 @@
 import type { Release } from "../api/mod.ts";
 import { resolveObjectNamespace } from "../cluster/apply/mod.ts";
 import { type KubeClient, parseApiVersion, type Unstructured } from "../kube/client/mod.ts";
-import { getRender, RenderStoreError, selectManagedObjects } from "../render/pipeline/mod.ts";
+import { selectManagedObjects, tryGetRender } from "../render/pipeline/mod.ts";
 import { entryId, type EntryKey, entryKey, type ManagedEntry } from "../status/inventory/mod.ts";
 
 /** The annotations that set an object's wave, in order of precedence. */
@@ -62,12 +62,7 @@ export async function loadStoredObjects(
   release: Release,
   client: KubeClient,
 ): Promise<readonly Unstructured[] | undefined> {
-  try {
-    return (await getRender(client, release.metadata.namespace ?? "", renderRef)).objects;
-  } catch (error) {
-    if (error instanceof RenderStoreError) return undefined;
-    throw error;
-  }
+  return (await tryGetRender(client, release.metadata, renderRef))?.objects;
 }
 
 /**

@@ -1,6 +1,6 @@
 /** The inputs of the decisions about a Release. They include no writer. Each function declares the ones that it reads. @module */
 import type { Target } from "../cluster/target/mod.ts";
-import type { Informer, KubeClient, Unstructured } from "../kube/client/mod.ts";
+import type { KubeClient, Unstructured } from "../kube/client/mod.ts";
 import type { ArtifactStore } from "../render/artifact/mod.ts";
 import type { Clock } from "../base/runtime/mod.ts";
 import { HeartbeatMonitor } from "../status/heartbeat/mod.ts";
@@ -9,18 +9,11 @@ import { ForeignReleases } from "./peers/foreign_releases.ts";
 import { PeerReleases } from "./peers/peers.ts";
 import { type Rendered, Renderer } from "./render/renderer.ts";
 import { MissingDependencyCache } from "../render/pipeline/mod.ts";
-import type {
-  GitRepository,
-  HelmRegistry,
-  OCIRegistry,
-  Release,
-  ReleaseInventory,
-  ReleaseStatus,
-  RequestedArtifact,
-} from "../api/mod.ts";
+import type { Release, ReleaseInventory, ReleaseStatus } from "../api/mod.ts";
 import type { TargetDeps } from "./common/access.ts";
+import type { ReleaseInformers } from "./common/informers.ts";
 
-export interface ReleaseDeps extends TargetDeps {
+export interface ReleaseDeps extends TargetDeps, ReleaseInformers {
   client: KubeClient;
   artifacts: ArtifactStore;
   clock: Clock;
@@ -34,10 +27,6 @@ export interface ReleaseDeps extends TargetDeps {
   peers: PeerReleases;
   renderer: Renderer;
   missingDependencies: MissingDependencyCache;
-  releases: Informer<Release>;
-  inventories: Informer<ReleaseInventory>;
-  repositories: Informer<GitRepository>;
-  registries: Readonly<Record<RequestedArtifact["kind"], Informer<HelmRegistry | OCIRegistry>>>;
 }
 
 export interface ReleaseContext extends ReleaseDeps {

@@ -11,7 +11,7 @@ import { PER_RELEASE_FIELDS, type ReleaseContent } from "../../../shared/api/rel
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { setLabel } from "../../../shared/hub/mod.ts";
 import type { PreviewedMember } from "../predict/set.ts";
-import { previewUpdate } from "../../../shared/release/render/preview_update.ts";
+import { previewUpdate } from "../../../shared/release/render/preview_renderer.ts";
 import type { PlanContext } from "./types.ts";
 
 /** Returns the Release without a request. It lacks the fields that other managers have added to the set's. */

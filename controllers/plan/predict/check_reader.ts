@@ -52,7 +52,8 @@ export async function checkReader(
     },
   };
   // The chart and its values are those of the base, so they may have real Secret data. The objects are only compared.
-  const resolve = async (renderer: SideRenderer) => (await renderer.resolveReal(await renderer.prepareReal())).objects;
+  const resolve = async (renderer: SideRenderer) =>
+    (await renderer.render(await renderer.prepareReal(), "Real")).objects;
   const results = [await useRenderer(ctx, side, resolve), await useRenderer({ ...ctx, loader }, side, resolve)];
   const failure = results.filter((result) => result instanceof RenderFailure).map(explainFailure).find(Boolean);
   const [now, later] = results.map((result) => result instanceof RenderFailure ? result.message : result);

@@ -4,22 +4,11 @@ import type { SopsProgram } from "../../../shared/render/sops/mod.ts";
 import type { Uses } from "../../../shared/release/context.ts";
 import type { RenderInputLoader } from "../../../shared/release/render/render_inputs.ts";
 import type { Pacer } from "./pacer.ts";
-import type { TargetDeps } from "../../../shared/release/common/access.ts";
+import type { ReleaseInformers } from "../../../shared/release/common/informers.ts";
 
 /** `targets` are read-only, and no rollout uses the engines. */
-export interface PlanContext extends
-  TargetDeps,
-  Uses<
-    | "client"
-    | "clock"
-    | "artifacts"
-    | "missingDependencies"
-    | "releases"
-    | "inventories"
-    | "repositories"
-    | "registries"
-    | "signal"
-  > {
+export interface PlanContext
+  extends ReleaseInformers, Uses<"targets" | "client" | "clock" | "artifacts" | "missingDependencies" | "signal"> {
   engines: Engines;
   pacer: Pacer;
   gate: RenderGate;

@@ -7,7 +7,12 @@ import { activeRender, getRestoreState } from "../../../shared/api/mod.ts";
 import { type Mode, selectMode } from "../../../shared/api/state/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { keyOf, StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import { computeRenderRef, hasSecretInputs, type StoredRender } from "../../../shared/render/pipeline/mod.ts";
+import {
+  computeRenderRef,
+  hasSecretInputs,
+  type StoredRender,
+  tryGetRender,
+} from "../../../shared/render/pipeline/mod.ts";
 import { entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import type { PlannedPeer, Prediction, ReleaseChange } from "./types.ts";
 import { isOrphaned } from "../../../shared/release/common/queries.ts";
@@ -23,7 +28,7 @@ import { PlannedPeers } from "./planned_peers.ts";
 import { predictRollout } from "./predict_rollout.ts";
 import { predictUninstall } from "./predict_uninstall.ts";
 import { type MergedRender, renderChange, type RenderedSides } from "./render_change.ts";
-import { catchFailures, loadRender, RenderFailure } from "./side_renderer.ts";
+import { catchFailures, RenderFailure } from "./side_renderer.ts";
 
 type PredictContext = Omit<ClusterContext, "target"> & { deployed: StoredRender | undefined };
 
@@ -50,7 +55,7 @@ export async function predict(
     findings: new Findings(),
     peers: new PlannedPeers(base, release, peers),
     inventory: () => inventory,
-    deployed: active && await loadRender(base, release, active.renderRef),
+    deployed: active && await tryGetRender(base.client, release.metadata, active.renderRef),
   };
   const settings = before && after ? listChangedSettings(before.release, after.release) : [];
   if (settings.length > 0) ctx.findings.add("Note", undefined, `Changed settings: ${settings.join(", ")}`);

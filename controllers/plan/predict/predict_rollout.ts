@@ -9,6 +9,7 @@ import {
   createRenderRedactor,
   installState,
   isHook,
+  tryGetRender,
 } from "../../../shared/render/pipeline/mod.ts";
 import { explainChanges, type RenderHook, selectRolloutHooks } from "../../../shared/release/diff/mod.ts";
 import { entryId, type EntryKey } from "../../../shared/status/inventory/mod.ts";
@@ -27,7 +28,6 @@ import { reportNewRules } from "./new_rules.ts";
 import type { MergedRender } from "./render_change.ts";
 import { type ReportContext, reportPreviews } from "./report_previews.ts";
 import { addRestart } from "./restarts.ts";
-import { loadRender } from "./side_renderer.ts";
 import { listHiddenRenders, withholdGuesses } from "./withhold_guesses.ts";
 
 type Objects = readonly Unstructured[];
@@ -207,7 +207,7 @@ async function findFleetHold(
     ...ctx,
     status,
     rendered,
-    renderer: { loadContent: (release, renderRef) => loadRender(ctx, release, renderRef) },
+    renderer: { loadContent: (release, renderRef) => tryGetRender(ctx.client, release.metadata, renderRef) },
     // The controller renders the edited spec with its real Secrets, which a plan must not do.
     explainEmptyRender: () => Promise.resolve("has allowEmpty, so this applies if it renders no objects"),
   }, items);

@@ -1,7 +1,7 @@
 /** Predicts what deleting or retiring a Release does to its cluster. @module */
 import { goesToHub } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
-import { createRenderRedactor, isHook, type StoredRender } from "../../../shared/render/pipeline/mod.ts";
+import { createRenderRedactor, isHook, type StoredRender, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
 import { entryKey, managedEntries } from "../../../shared/status/inventory/mod.ts";
 import { Blocked } from "../../../shared/release/common/blocked.ts";
 import {
@@ -18,7 +18,6 @@ import { locateManifest, previewCreation } from "./creations.ts";
 import { reportNewRules } from "./new_rules.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import { reportPreviews } from "./report_previews.ts";
-import { loadRender } from "./side_renderer.ts";
 
 /** @param isDeleted false for a retirement, which leaves the namespace */
 export async function predictUninstall(
@@ -77,7 +76,7 @@ async function predictNamespace(ctx: ClusterContext, peers: PeerReleases): Promi
 async function predictDeleteHooks(ctx: ClusterContext, peers: PeerReleases): Promise<ObjectPreview[]> {
   const { release, findings } = ctx;
   const renderRef = findDeleteHookRender(release);
-  const { objects = [] } = renderRef && await loadRender(ctx, release, renderRef) || {};
+  const { objects = [] } = renderRef && await tryGetRender(ctx.client, release.metadata, renderRef) || {};
   const hooks = selectDeleteHooks(objects, release, ctx.clock.now());
   if (hooks instanceof Blocked) {
     findings.add("Reject", undefined, hooks.message);

@@ -1,21 +1,4 @@
 /** Predicts changes for the plan role, with the code of the Release controller but without its workers and engines. @module */
-import {
-  type Cluster,
-  CLUSTERS,
-  createGrantLister,
-  GIT_REPOSITORIES,
-  type GitRepository,
-  type Grant,
-  GRANTS,
-  HELM_REGISTRIES,
-  type HelmRegistry,
-  OCI_REGISTRIES,
-  type OCIRegistry,
-  type Release,
-  RELEASE_INVENTORIES,
-  type ReleaseInventory,
-  RELEASES,
-} from "../../../shared/api/mod.ts";
 import { equalJson } from "../../../shared/base/json/mod.ts";
 import { createBackgroundTargets, createTargets } from "../../../shared/cluster/target/mod.ts";
 import { createEngines, MissingDependencyCache, RenderGate } from "../../../shared/render/pipeline/mod.ts";
@@ -33,6 +16,7 @@ import { listPeerChanges, recordBase } from "./planned_peers.ts";
 import { predict } from "./predict.ts";
 import { renderChange } from "./render_change.ts";
 import { findSideSource, RenderFailure } from "./side_renderer.ts";
+import { getReleaseInformers, listInformers } from "../../../shared/release/common/informers.ts";
 
 /** The owner label of a dry run needs a UID, also for a Release that does not exist yet. */
 const PLANNED_UID = "00000000-0000-0000-0000-000000000000";
@@ -74,32 +58,20 @@ export function createPredictor(role: RoleContext): Predictor {
 async function createContext(role: RoleContext, cleanup: DisposableStack): Promise<PlanContext> {
   const { client, clock, logger, artifacts, informers, options, signal } = role;
   const own = <T extends { close(): void }>(resource: T): T => cleanup.adopt(resource, () => resource.close());
-  const caches = {
-    releases: informers.for<Release>(RELEASES),
-    inventories: informers.for<ReleaseInventory>(RELEASE_INVENTORIES),
-    clusters: informers.for<Cluster>(CLUSTERS),
-    grants: informers.for<Grant>(GRANTS),
-    repositories: informers.for<GitRepository>(GIT_REPOSITORIES),
-  };
-  const registries = {
-    HelmRegistry: informers.for<HelmRegistry | OCIRegistry>(HELM_REGISTRIES),
-    OCIRegistry: informers.for<HelmRegistry | OCIRegistry>(OCI_REGISTRIES),
-  };
+  const caches = getReleaseInformers(role);
   addIndexes(caches.releases);
-  await Promise.all(Object.values({ ...caches, ...registries }).map((informer) => informer.whenSynced(signal)));
+  await Promise.all(listInformers(caches).map((informer) => informer.whenSynced(signal)));
   const { allowExecPlugins, credentialPlugins } = options;
   const targets = options.sharded
     ? own(createTargets({ client, clock, logger, informers, signal, allowExecPlugins, credentialPlugins }))
     : role.targets;
   return {
     ...caches,
-    registries,
     client,
     clock,
     artifacts,
     signal,
     targets: createBackgroundTargets(targets, { clusters: caches.clusters, clock }),
-    listGrants: createGrantLister(caches.grants),
     missingDependencies: new MissingDependencyCache(artifacts),
     engines: own(createEngines({ workers: 1 })),
     pacer: own(new Pacer({ ...caches, clock })),

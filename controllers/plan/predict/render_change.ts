@@ -10,10 +10,11 @@ import {
   type RenderContent,
   type RenderJob,
   type ResolvedRender,
+  tryGetRender,
 } from "../../../shared/render/pipeline/mod.ts";
 import { hasPlaceholder } from "./placeholders/placeholder.ts";
 import type { ReleaseChange, ReleaseSide } from "./types.ts";
-import { checkEmptyRender } from "../../../shared/release/render/prepare_job.ts";
+import { checkEmptyRender } from "../../../shared/release/render/render_release.ts";
 import type { PlanContext } from "./context.ts";
 import { replaceGuesses } from "./guesses.ts";
 import { Placeholders } from "./placeholders/placeholders.ts";
@@ -21,14 +22,7 @@ import { isKnownPure } from "./placeholders/purity.ts";
 import { createNameRestorer, haveSameShape, restoreValues } from "./placeholders/restore.ts";
 import { haveSameTemplateInputs } from "./placeholders/template_inputs.ts";
 import { countActions, explainHiddenEffect, hasMatchingPatch } from "./placeholders/uses.ts";
-import {
-  catchFailures,
-  findSideSource,
-  loadRender,
-  RenderFailure,
-  type SharedInputs,
-  SideRenderer,
-} from "./side_renderer.ts";
+import { catchFailures, findSideSource, RenderFailure, type SharedInputs, SideRenderer } from "./side_renderer.ts";
 import { isTemplateSyntaxError } from "../../../shared/render/pipeline/engine/mod.ts";
 
 type Objects = readonly Unstructured[];
@@ -142,22 +136,16 @@ async function renderBase(renderer: SideRenderer, job: RenderJob, placeholders: 
   const hasSecrets = rendersSecrets(renderer.side.release) || placeholders.doubts.size > 0;
   const realJob = hasSecrets ? await renderer.prepareReal() : job;
   placeholders.hidesTemplates ||= countActions(realJob) > countActions(job);
-  const real = await renderer.resolveReal(realJob);
-  const resolved = hasSecrets || !isKnownPure(job) ? await renderer.render(job, "Fixed", real.rollout) : real;
-  const current =
-    (renderer.reader.hasRead && resolved !== real ? await renderer.renderReal(realJob, real.rollout) : real).objects;
-  const isRepeatable = async () => equalJson((await renderer.renderReal(realJob, real.rollout)).objects, real.objects);
+  const real = await renderer.render(realJob, "Real");
+  const { rollout } = real;
+  // With a revision, the lookups are repeated, as in any rollout.
+  const repeat = async () => (await renderer.render(realJob, "Real", { rollout })).objects;
+  const resolved = hasSecrets || !isKnownPure(job) ? await renderer.render(job, "Fixed", { rollout }) : real;
+  const current = renderer.reader.hasRead && resolved !== real ? await repeat() : real.objects;
+  const isRepeatable = async () => equalJson(await repeat(), real.objects);
+  const prepared = { job, resolved, hasSecrets, current, real: real.objects, isRepeatable };
   if (equalJson(resolved.objects, real.objects) && equalJson(current, real.objects)) {
-    return {
-      job,
-      resolved,
-      hasSecrets,
-      current,
-      shown: real.objects,
-      real: real.objects,
-      restoreNames: (objects) => objects,
-      isRepeatable,
-    };
+    return { ...prepared, shown: real.objects, restoreNames: (objects) => objects };
   }
   const restoreNames = createNameRestorer(resolved.objects, real.objects);
   const shown = restoreNames(resolved.objects);
@@ -166,7 +154,7 @@ async function renderBase(renderer: SideRenderer, job: RenderJob, placeholders: 
       "Secret data, a lookup or a generated value determines which objects or fields are rendered",
     );
   }
-  return { job, resolved, hasSecrets, current, shown, real: real.objects, restoreNames, isRepeatable };
+  return { ...prepared, shown, restoreNames };
 }
 
 async function renderMerged(
@@ -243,23 +231,19 @@ async function resolveMerged(
     if (standIn) return renderRef === standIn.renderRef ? base!.resolved : undefined;
     // Whether the pipeline reuses that Render would show whether the change has guessed its values.
     if (replacesUnknownChart && renderRef === activeRender(release.status)?.renderRef) return undefined;
-    const render = await loadRender(ctx, release, renderRef);
+    const render = await tryGetRender(ctx.client, release.metadata, renderRef);
     if (!render || render.secretInputs || render.lookedUpSecrets) return undefined;
     stored.add(render.objects);
     return render;
   };
-  const { objects, rollout, action } = await renderer.resolve(
-    job,
-    keepsValues ? "Fixed" : "Fresh",
-    standIn?.release ?? release,
-    load,
-  );
+  const options = { release: standIn?.release ?? release, load };
+  const { objects, rollout, action } = await renderer.render(job, keepsValues ? "Fixed" : "Fresh", options);
   if (!hasCharts(job)) return { shown: objects, fresh: objects, next: objects, action };
   // A stored Render may have real generated values.
   const mayBeRandom = renderer.hasGenerated || stored.has(objects);
-  const shown = mayBeRandom ? (await renderer.render(job, "Fixed", rollout)).objects : objects;
+  const shown = mayBeRandom ? (await renderer.render(job, "Fixed", { rollout })).objects : objects;
   const fresh = keepsValues && base?.real === base?.shown
-    ? (await renderer.render(job, "Fresh", rollout)).objects
+    ? (await renderer.render(job, "Fresh", { rollout })).objects
     : objects;
   return { shown, fresh, next: objects, action };
 }

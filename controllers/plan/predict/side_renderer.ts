@@ -1,33 +1,25 @@
 /** Runs the steps of the render pipeline for one side of a change. @module */
 import type { Release } from "../../../shared/api/mod.ts";
-import { requireGrant } from "../../../shared/cluster/target/mod.ts";
 import { ArtifactError, ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
 import { type ReplaceData, ValuesError, type ValuesReader } from "../../../shared/render/inputs/mod.ts";
 import {
   EngineFailure,
   type Engines,
-  getRender,
-  installState,
   type LookupResponse,
-  renderAtRevision,
-  type RenderContent,
   RenderError,
   type RenderJob,
   type RenderMeter,
-  RenderStoreError,
+  type ResolveContext,
   type ResolvedRender,
-  resolveRender,
-  type StoredRender,
   TargetReader,
+  tryGetRender,
 } from "../../../shared/render/pipeline/mod.ts";
 import type { DecryptionKeys } from "../../../shared/render/sops/mod.ts";
 import type { ReleaseSide } from "./types.ts";
-import { getSourceObject } from "../../../shared/hub/source_use/mod.ts";
 import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
-import { addContentDigest, currentArtifact, type Source } from "../../../shared/release/render/source.ts";
+import type { Source } from "../../../shared/release/render/source.ts";
 import { getTarget } from "../../../shared/release/common/access.ts";
-import { resolveDependencies } from "../../../shared/release/render/charts.ts";
-import { prepareJob } from "../../../shared/release/render/prepare_job.ts";
+import { loadSource, prepareJob, renderRelease } from "../../../shared/release/render/render_release.ts";
 import type { PlanContext } from "./context.ts";
 import { type GeneratedValues, withPlaceholders } from "./placeholders/engines.ts";
 import type { Placeholders } from "./placeholders/placeholders.ts";
@@ -54,16 +46,7 @@ export async function findSideSource(
   if ("notFetched" in sources) {
     return new RenderFailure(sources.isTransient ? "Transient" : "Unknown", sources.notFetched);
   }
-  return await catchFailures(release, async () => {
-    const found = currentArtifact({ ...ctx, ...sources, release });
-    const digested = found instanceof Blocked ? found : await addContentDigest(found, release, ctx.artifacts);
-    if (digested instanceof Blocked) return digested;
-    return await resolveDependencies(digested, release, {
-      missingDependencies: ctx.missingDependencies,
-      grant: requireGrant(ctx, release),
-      getSourceObject: () => getSourceObject(sources, release),
-    });
-  });
+  return await catchFailures(release, () => loadSource({ ...ctx, ...sources, release }));
 }
 
 /** Converts the errors that bad input or an unavailable cluster causes. */
@@ -84,17 +67,6 @@ export async function catchFailures<T>(release: Release, run: () => Promise<T | 
     if (!(error instanceof RenderError)) throw error;
     return new RenderFailure(error.cause instanceof EngineFailure ? "Unknown" : "Invalid", error.message);
   }
-}
-
-/** Returns undefined if the Render is no longer stored. */
-export function loadRender(
-  { client }: PlanContext,
-  { metadata }: Release,
-  renderRef: string,
-): Promise<StoredRender | undefined> {
-  return getRender(client, metadata.namespace ?? "", renderRef).catch((error) =>
-    error instanceof RenderStoreError ? undefined : Promise.reject(error)
-  );
 }
 
 /** What both sides share, so that they see the same inputs. */
@@ -136,30 +108,18 @@ export class SideRenderer {
     );
   }
 
-  /** Returns what the Release controller renders from the base. The result must not be shown. */
-  resolveReal(job: RenderJob): Promise<ResolvedRender> {
-    const { release } = this.side;
-    const load = (renderRef: string) => loadRender(this.ctx, release, renderRef);
-    return resolveRender(job, { ...this.#getContext(this.#getEngines()), load });
-  }
-
-  /** Like {@link resolveReal}, but repeats the lookups, as any rollout does. */
-  renderReal(job: RenderJob, rollout: number): Promise<ResolvedRender> {
-    return renderAtRevision(job, this.#getContext(this.#getEngines()), rollout);
-  }
-
-  /** Selects the Render as the Release controller does, given this status and these stored Renders. */
-  resolve(
+  /**
+   * Renders as the Release controller does.
+   * @param generated with `Real`, lookups and generated values get no placeholders, so the result must not be shown
+   */
+  render(
     job: RenderJob,
-    generated: GeneratedValues,
-    release: Release,
-    load: (renderRef: string) => Promise<RenderContent | undefined>,
+    generated: GeneratedValues | "Real",
+    { release = this.side.release, ...options }: Partial<ResolveContext> = {},
   ): Promise<ResolvedRender> {
-    return resolveRender(job, { ...this.#getContext(this.#protect(generated)), release, load });
-  }
-
-  render(job: RenderJob, generated: GeneratedValues, rollout: number): Promise<ResolvedRender> {
-    return renderAtRevision(job, this.#getContext(this.#protect(generated)), rollout);
+    const engines = generated === "Real" ? this.#getEngines() : this.#protect(generated);
+    const load = (renderRef: string) => tryGetRender(this.ctx.client, release.metadata, renderRef);
+    return renderRelease(release, this.source, { job, engines, reader: this.reader, load, ...options });
   }
 
   readonly #connect = () => getTarget({ ...this.ctx, release: this.side.release });
@@ -176,11 +136,6 @@ export class SideRenderer {
       ...getKeys(values.sopsCredentials),
       capabilities,
     }, shared.meter);
-  }
-
-  #getContext(engines: Engines): Parameters<typeof renderAtRevision>[1] {
-    const { side: { release }, reader, source } = this;
-    return { release, reader, engines, state: installState(release.status), artifactDigest: source.artifact.digest };
   }
 
   #protect(generated: GeneratedValues): Engines {

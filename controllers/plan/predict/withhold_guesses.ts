@@ -3,14 +3,13 @@ import { Buffer } from "node:buffer";
 import { goesToHub, GROUP } from "../../../shared/api/mod.ts";
 import { checkOwnership, formatOwner } from "../../../shared/cluster/apply/mod.ts";
 import { StatusError, type Unstructured } from "../../../shared/kube/client/mod.ts";
-import { hasSecretInputs, isPrerequisite } from "../../../shared/render/pipeline/mod.ts";
+import { hasSecretInputs, isPrerequisite, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
 import type { EntryKey } from "../../../shared/status/inventory/mod.ts";
 import { createManifestFinder } from "../../../shared/hub/mod.ts";
 import { findLive } from "../../../shared/release/changes/live.ts";
 import { mapLimit, type ObjectPreview } from "../../../shared/release/preview/object_preview.ts";
 import { listGuesses, SUBSTITUTE } from "./guesses.ts";
 import type { ClusterContext, Rollout } from "./cluster_context.ts";
-import { loadRender } from "./side_renderer.ts";
 
 type Objects = readonly Unstructured[];
 
@@ -98,7 +97,7 @@ export async function withholdGuesses(
 async function loadEarlierRenders(ctx: ClusterContext): Promise<Objects[]> {
   const { release } = ctx;
   const rows = (release.status?.renders ?? []).slice(0, -1).filter(({ inputs }) => !inputs || inputs.pure);
-  const renders = await Promise.all(rows.map(({ renderRef }) => loadRender(ctx, release, renderRef)));
+  const renders = await Promise.all(rows.map(({ renderRef }) => tryGetRender(ctx.client, release.metadata, renderRef)));
   return renders.flatMap((render) => render && !hasSecretInputs(release, [render]) ? [render.objects] : []);
 }
 

@@ -1,6 +1,4 @@
 /** The three origins of a Render: the source, a pin, and the active Render as a fallback. @module */
-import { getSourceObject } from "../../../shared/hub/source_use/mod.ts";
-import { requireGrant } from "../../../shared/cluster/target/mod.ts";
 import { activeRender, appliedRender, getRestoreState } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { Blocked } from "../../../shared/release/common/blocked.ts";
@@ -9,21 +7,17 @@ import { activePin, haveSameRevisions, pickRevisions, reasonHas } from "../../..
 import type { Uses } from "../context.ts";
 import { getTarget } from "../../../shared/release/common/access.ts";
 import { isMovingRemote } from "../../../shared/render/pipeline/mod.ts";
-import { resolveDependencies } from "../../../shared/release/render/charts.ts";
 import { renderInputs } from "../../../shared/release/render/renderer.ts";
-import {
-  addContentDigest,
-  type ArtifactContext,
-  currentArtifact,
-  type FoundSource,
-  getRevisions,
-  type Source,
-} from "../../../shared/release/render/source.ts";
+import { currentArtifact, type FoundSource, getRevisions } from "../../../shared/release/render/source.ts";
 import { checkParents, confirmValues, type ParentContext } from "./parent.ts";
 import { findPinnedRender } from "./pin.ts";
 import type { Candidate } from "../../../shared/release/desired/desired_state.ts";
-type SourceContext = ArtifactContext & ParentContext & Uses<"artifacts" | "missingDependencies" | "waitingForCharts">;
-export type CandidateContext = SourceContext & Uses<"status" | "now" | "wallTime" | "renderer" | "targets" | "peers">;
+import { loadSource, type SourceContext } from "../../../shared/release/render/render_release.ts";
+
+export type CandidateContext =
+  & SourceContext
+  & ParentContext
+  & Uses<"status" | "now" | "wallTime" | "renderer" | "targets" | "peers" | "waitingForCharts">;
 
 /** Returns the pinned Render if there is a pin, otherwise the source's. `refresh` bypasses cached values. */
 export async function preferredCandidate(ctx: CandidateContext, refresh: boolean): Promise<Candidate | Blocked> {
@@ -41,15 +35,18 @@ export async function preferredCandidate(ctx: CandidateContext, refresh: boolean
 
 /** Returns the Render of the source's current artifact. */
 export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): Promise<Candidate | Blocked> {
-  const { release, status, renderer, peers } = ctx;
+  const { release, status, renderer, peers, waitingForCharts } = ctx;
   const target = () => getTarget(ctx);
   const found = currentArtifact(ctx);
   if (found instanceof Blocked) return found;
   const parents = await checkParents(ctx, found);
   if (parents instanceof Blocked) return parents;
-  const source = await loadSource(ctx, found);
+  // Register before reading the source object, so that any later change of its dependencies triggers a reconcile.
+  const source = await loadSource({ ...ctx, onDependencies: () => waitingForCharts.add(keyOf(release)) }, found);
   if (source instanceof Blocked) return source;
-  const inputs = await renderer.readInputs(release, refresh, target, refresh || parents.mayHaveNewValues);
+  // A remote that is not fixed to one version can change with any fetch, even if the source's artifact does not.
+  if (!source.remotes?.some(({ dependency }) => isMovingRemote(dependency))) waitingForCharts.delete(keyOf(release));
+  const inputs = await renderer.loader.read(release, target, { refresh, refreshValues: parents.mayHaveNewValues });
   const outdated = parents.hasManagedValues && await confirmValues(ctx, found, currentArtifact(ctx));
   if (outdated) return outdated;
   if (inputs instanceof Blocked) return inputs;
@@ -58,8 +55,8 @@ export async function sourceCandidate(ctx: CandidateContext, refresh: boolean): 
     inputs: renderInputs(release, source, inputs),
     source: { ...getRevisions(source), digest },
     async load(cluster) {
-      const isReplaced = cluster === "Replaced";
-      const rendered = await renderer.render({ ...release, status }, source, inputs, target, isReplaced, refresh);
+      const options = { inputs, target, isClusterReplaced: cluster === "Replaced", isReapplied: refresh };
+      const rendered = await renderer.render({ ...release, status }, source, options);
       if (rendered instanceof Blocked && rendered.reason === "EmptyRender") {
         // An empty render claims no objects, so peers need not wait for this Release.
         const renderRef = activeRender(status)?.renderRef ?? "";
@@ -125,25 +122,4 @@ export function appliedCandidate(
     source: { ...revisions, digest },
     load: () => renderer.load(release, { ...row, revision, images: revisions.images }, { digest }),
   };
-}
-
-async function loadSource(ctx: SourceContext, found: FoundSource): Promise<Source | Blocked> {
-  const { release, artifacts, waitingForCharts } = ctx;
-  const source = await addContentDigest(found, release, artifacts);
-  if (source instanceof Blocked) return source;
-  const origin = () => {
-    // Register before reading the source object, so that any later change of its dependencies triggers a reconcile.
-    waitingForCharts.add(keyOf(release));
-    return getSourceObject(ctx, release);
-  };
-  const complete = await resolveDependencies(source, release, {
-    missingDependencies: ctx.missingDependencies,
-    grant: requireGrant(ctx, release),
-    getSourceObject: origin,
-  });
-  // A remote that is not fixed to one version can change with any fetch, even if the source's artifact does not. A
-  // Release with such a remote therefore stays registered.
-  const isSettled = !(complete instanceof Blocked) && !complete.remotes?.some((r) => isMovingRemote(r.dependency));
-  if (isSettled) waitingForCharts.delete(keyOf(release));
-  return complete;
 }

@@ -1,5 +1,4 @@
 /** Mode Manage: rolls the pinned or newest Render out, or maintains the active one while that is blocked. @module */
-import { putRender } from "../../../shared/render/pipeline/mod.ts";
 import { Blocked, catchTargetErrors } from "../../../shared/release/common/blocked.ts";
 import { formatList } from "../../../shared/base/format/mod.ts";
 import type { ReconcileContext } from "../context.ts";
@@ -29,6 +28,7 @@ import { withRenderReports } from "../status/waiting.ts";
 import { confirmTimeout } from "./confirm_timeout.ts";
 import type { Mode } from "./mode.ts";
 import { continueObservation } from "./observe.ts";
+import { storeRender } from "../retention.ts";
 
 type Subject = DesiredState | SettledState;
 
@@ -95,14 +95,9 @@ async function rollOut(ctx: ReconcileContext, subject: DesiredState, blocked: Bl
     ? { ...subject, plan: { ...plan, scope: "All" } }
     : subject;
   // The Render of a new rollout is stored first, because the status refers to it.
-  const stored = plan.rollout !== "Start" ? undefined : await putRender(
-    client,
-    { ...release, status: ctx.status },
-    rendered.revision,
-    rendered.objects,
-    rendered.inputs,
-    rendered.lookedUpSecrets,
-  );
+  const stored = plan.rollout === "Start"
+    ? await storeRender(client, { ...release, status: ctx.status }, rendered)
+    : undefined;
   if (stored && rendered.notes?.length) events.event(release, "Normal", "RenderNotes", formatList(rendered.notes));
   const outcome: Outcome = {
     blocked,

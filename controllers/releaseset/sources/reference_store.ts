@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { type Release, RELEASE_SETS, RELEASES, type Render, RENDERS } from "../../../shared/api/mod.ts";
 import type { Clock } from "../../../shared/base/runtime/mod.ts";
 import { ignoreNotFound, type KubeClient } from "../../../shared/kube/client/mod.ts";
-import { computeRenderRef, getRender, putSharedRender, RenderStoreError } from "../../../shared/render/pipeline/mod.ts";
+import { computeRenderRef, putSharedRender, tryGetRender } from "../../../shared/render/pipeline/mod.ts";
 import {
   decodePinnedReferences,
   encodePinnedReferences,
@@ -116,12 +116,8 @@ async function listStored(
 }
 
 async function readSalt(client: KubeClient, namespace: string, name: string): Promise<string | undefined> {
-  try {
-    return decodePinnedReferences((await getRender(client, namespace, name)).objects)?.salt;
-  } catch (error) {
-    if (error instanceof RenderStoreError) return undefined;
-    throw error;
-  }
+  const render = await tryGetRender(client, { namespace }, name);
+  return render && decodePinnedReferences(render.objects)?.salt;
 }
 
 async function deleteChunks(

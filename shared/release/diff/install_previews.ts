@@ -6,9 +6,9 @@
 import { API_VERSION, type Release, RELEASES, type ReleaseSet } from "../../api/mod.ts";
 import type { InstallPreview } from "../../api/preview/mod.ts";
 import type { KubeClient, Unstructured } from "../../kube/client/mod.ts";
-import { getRender, putRender, type StoredRender } from "../../render/pipeline/mod.ts";
+import { getRender, putRender, type RenderContent, type StoredRender } from "../../render/pipeline/mod.ts";
 
-export interface InstallRender extends Pick<StoredRender, "objects" | "revision" | "lookedUpSecrets"> {
+export interface InstallRender extends RenderContent, Pick<StoredRender, "revision"> {
   /** The Release as its set would create it. */
   release: Release;
 }

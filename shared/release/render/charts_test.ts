@@ -7,7 +7,7 @@ import {
   type MissingDependency,
   prepareRender,
   RenderError,
-  renderRelease,
+  renderJob,
   type SourceFiles,
 } from "../../render/pipeline/mod.ts";
 import { assertBlocked, unblocked } from "../../../tests/support/release/blocked.ts";
@@ -98,7 +98,7 @@ Deno.test("addCharts() adds dependencies under charts/ without applying the pare
     const plain = new ListedFiles(await store.files(web, "."));
     const render = async (files: SourceFiles) => {
       const job = await prepareRender(files, "web", {}, { releaseName: "r" });
-      return (await renderRelease(job, { engines })).objects.map((o) => o.metadata.name);
+      return (await renderJob(job, { engines })).objects.map((o) => o.metadata.name);
     };
     const charts = [{ path: "web/charts/redis-17.3.1.tgz", artifact: redis }];
     assert.deepEqual((await render(addCharts(plain, charts, store))).sort(), ["cache", "long"]);

@@ -5,12 +5,13 @@ import { canonicalJson } from "../../base/json/mod.ts";
 import { type Clock, limitEntries } from "../../base/runtime/mod.ts";
 import type { Target } from "../../cluster/target/mod.ts";
 import type { KubeClient } from "../../kube/client/mod.ts";
-import type { Capabilities } from "../../render/pipeline/mod.ts";
+import { type Capabilities, RenderError } from "../../render/pipeline/mod.ts";
 import { Blocked, catchTargetErrors } from "../common/blocked.ts";
-import { FAST_POLL_MS } from "../common/requeue.ts";
+import { FAST_POLL_MS, POLL_MS } from "../common/requeue.ts";
 import {
   type ReferencedValues,
   type ReferenceWatches,
+  ValuesError,
   ValuesPendingError,
   ValuesReader,
 } from "../../render/inputs/mod.ts";
@@ -41,18 +42,18 @@ export class RenderInputLoader {
    * Reads the inputs. The capabilities of an unreachable target count as unchanged.
    * @param refresh bypasses the caches
    * @param refreshValues bypasses only the cache of referenced data
-   * @returns Blocked while a generated ConfigMap or Secret is not available
-   * @throws ValuesError if referenced data is missing, or TargetError if it is on an unreachable target
+   * @returns Blocked if referenced data is missing, invalid or not generated yet
+   * @throws TargetError if referenced data is on an unreachable target
    */
   async read(
     release: Release,
-    refresh: boolean,
     target: () => Promise<Target>,
-    refreshValues = refresh,
+    { refresh = false, refreshValues = false },
   ): Promise<RenderInputs | Blocked> {
-    const referenced = await this.#values.read(release, refreshValues, target).catch((error) => {
-      if (!(error instanceof ValuesPendingError)) throw error;
-      return new Blocked("WaitingForDependency", error.message, FAST_POLL_MS);
+    const referenced = await this.#values.read(release, refresh || refreshValues, target).catch((error) => {
+      if (error instanceof ValuesPendingError) return new Blocked("WaitingForDependency", error.message, FAST_POLL_MS);
+      if (!(error instanceof ValuesError || error instanceof RenderError)) throw error;
+      return new Blocked("RenderFailed", error.message, POLL_MS);
     });
     if (referenced instanceof Blocked) return referenced;
     if (this.#capabilityDigests.has(release.metadata.uid ?? "")) {

@@ -17,7 +17,6 @@ import {
   type Engines,
   evictRender,
   findPublicImageParts,
-  getRender,
   ignoresOverlay,
   type InstallState,
   installState,
@@ -28,17 +27,16 @@ import {
   RenderError,
   RenderGate,
   type RenderMeter,
-  RenderStoreError,
   type ResolvedRender,
-  resolveRender,
   type SecretTexts,
   TargetReader,
+  tryGetRender,
 } from "../../render/pipeline/mod.ts";
 import type { DecryptionKeys, SopsProgram } from "../../render/sops/mod.ts";
 import { Blocked } from "../common/blocked.ts";
 import { POLL_MS } from "../common/requeue.ts";
-import { checkEmptyRender, prepareJob } from "./prepare_job.ts";
-import { type ReferenceWatches, ValuesError, withClusterSecrets, withSecretNames } from "../../render/inputs/mod.ts";
+import { checkEmptyRender, prepareJob, type RenderOptions, renderRelease } from "./render_release.ts";
+import type { ReferenceWatches } from "../../render/inputs/mod.ts";
 import { RenderInputLoader, type RenderInputs } from "./render_inputs.ts";
 import { getRevisions, type Source, sourceFailed } from "./source.ts";
 import { sha256 } from "../../hub/mod.ts";
@@ -63,6 +61,12 @@ export interface Rendered extends ResolvedRender, VersionInputs, Revisions {
   mask: Redact;
 }
 
+interface RendererOptions extends Pick<RenderOptions, "isClusterReplaced" | "isReapplied"> {
+  inputs: RenderInputs;
+  target(): Promise<Target>;
+  signal?: AbortSignal;
+}
+
 /** A render's outcome without its objects, and the conditions under which it holds. */
 interface CachedRender {
   /** The key that {@link renderInputs} returned for this render. */
@@ -84,9 +88,9 @@ export function renderInputs(release: Release, source: Source, inputs: RenderInp
 }
 
 export class Renderer {
+  readonly loader: RenderInputLoader;
   readonly #engines: Engines;
   readonly #gate = new RenderGate();
-  readonly #loader: RenderInputLoader;
   readonly #artifacts: ArtifactStore;
   readonly #client: KubeClient;
   readonly #sops: SopsProgram | undefined;
@@ -122,7 +126,7 @@ export class Renderer {
     this.#engines = createEngines({ onRun: (engine) => runs?.inc({ engine }) });
     this.#artifacts = deps.artifacts;
     this.#client = deps.client;
-    this.#loader = new RenderInputLoader(deps.client, deps.clock, deps.references);
+    this.loader = new RenderInputLoader(deps.client, deps.clock, deps.references);
     this.#sops = deps.sops;
   }
 
@@ -149,7 +153,7 @@ export class Renderer {
         },
         onDelete: (release) => this.#evictRelease(release),
       }),
-      clusters.addHandler({ onDelete: (cluster) => this.#loader.evictCluster(keyOf(cluster)) }),
+      clusters.addHandler({ onDelete: (cluster) => this.loader.evictCluster(keyOf(cluster)) }),
     ];
     return () => removers.forEach((remove) => remove());
   }
@@ -178,25 +182,8 @@ export class Renderer {
     if (latest) this.#secrets.delete(latest.inputs);
     if (latest && !(latest.outcome instanceof Blocked)) this.#contents.delete(latest.outcome.renderRef);
     this.#latest.delete(uid);
-    this.#loader.evictRelease(uid);
+    this.loader.evictRelease(uid);
     this.#evictRenders(release);
-  }
-
-  /** Reads the inputs other than the source. `refresh` bypasses the cache. @returns Blocked with RenderFailed */
-  async readInputs(
-    release: Release,
-    refresh: boolean,
-    target: () => Promise<Target>,
-    refreshValues = refresh,
-  ): Promise<RenderInputs | Blocked> {
-    try {
-      return await this.#loader.read(release, refresh, target, refreshValues);
-    } catch (error) {
-      if (error instanceof ValuesError || error instanceof RenderError) {
-        return new Blocked("RenderFailed", error.message, POLL_MS);
-      }
-      throw error;
-    }
   }
 
   /**
@@ -208,15 +195,8 @@ export class Renderer {
    * @returns Blocked with SourceFailed, RenderFailed or EmptyRender
    * @throws NotReadyError if the Release is deleted meanwhile, or the reason of `signal`
    */
-  async render(
-    release: Release,
-    source: Source,
-    values: RenderInputs,
-    target: () => Promise<Target>,
-    isClusterReplaced = false,
-    isReapplied = false,
-    signal?: AbortSignal,
-  ): Promise<Rendered | Blocked> {
+  async render(release: Release, source: Source, options: RendererOptions): Promise<Rendered | Blocked> {
+    const { inputs: values, target, isClusterReplaced = false, isReapplied = false, signal } = options;
     const { status = {}, metadata: { namespace = "", name, uid = "" } } = release;
     const inputs = renderInputs(release, source, values);
     const state = installState(status, isClusterReplaced);
@@ -254,25 +234,19 @@ export class Renderer {
       }
     };
     try {
-      const capabilities = () => this.#loader.capabilities(release, target);
+      const capabilities = () => this.loader.capabilities(release, target);
       const job = await prepareJob(this.#artifacts, release, source, { ...values, keyService, capabilities }, meter);
       const { size } = job.secrets;
       if (size > 0) this.#secrets.set(inputs, job.secrets, { size: size + inputs.length });
-      const load = (renderRef: string) => this.loadContent(release, renderRef);
-      const artifactDigest = source.artifact.digest;
-      const result = await resolveRender(job, {
-        release,
-        state,
+      const resolved = await renderRelease(release, source, {
+        job,
         engines: meter.engines(this.#engines),
         reader,
-        load,
-        artifactDigest,
+        load: (renderRef) => this.loadContent(release, renderRef),
+        clusterSecrets: values.clusterSecrets,
+        isClusterReplaced,
         isReapplied,
       });
-      const resolved = withSecretNames(withClusterSecrets(result, values.clusterSecrets), [
-        ...job.secrets,
-        ...result.lookedUpSecrets ? reader.secrets : [],
-      ]);
       const { objects, lookedUpSecrets, ...outcome } = resolved;
       const renderRef = computeRenderRef({ namespace, name }, objects);
       const content = { objects, lookedUpSecrets, inputs: resolved.inputs, secretInputs: rendersSecrets(release) };
@@ -306,9 +280,10 @@ export class Renderer {
   /** Loads a stored Render. @returns Blocked with RenderFailed if it no longer exists */
   async load(
     release: Release,
-    { renderRef, revision, valuesRevision, images, rollout = 1, inputs: digests, chart, publicImageParts }: RenderRow,
+    row: RenderRow,
     origin: Pick<Rendered, "digest" | "isFallback">,
   ): Promise<Rendered | Blocked> {
+    const { renderRef, revision, valuesRevision, images, rollout = 1, inputs: digests, chart, publicImageParts } = row;
     const content = await this.loadContent(release, renderRef);
     if (!content) {
       return new Blocked(
@@ -317,21 +292,8 @@ export class Renderer {
       );
     }
     const mask = await this.#createMask(release, renderRef, content);
-    return {
-      ...content,
-      ...origin,
-      renderRef,
-      revision,
-      valuesRevision,
-      images,
-      rollout,
-      digests,
-      chart,
-      publicImageParts,
-      notes: undefined,
-      inputs: "",
-      mask,
-    };
+    const recorded = { renderRef, revision, valuesRevision, images, rollout, digests, chart, publicImageParts };
+    return { ...content, ...origin, ...recorded, notes: undefined, inputs: "", mask };
   }
 
   async #toRendered(
@@ -363,13 +325,7 @@ export class Renderer {
 
   /** Returns the content of a Render, or undefined if it is neither cached nor stored. */
   async loadContent(release: Release, renderRef: string): Promise<RenderContent | undefined> {
-    try {
-      return this.#contents.get(renderRef) ??
-        await getRender(this.#client, release.metadata.namespace ?? "", renderRef);
-    } catch (error) {
-      if (error instanceof RenderStoreError) return undefined;
-      throw error;
-    }
+    return this.#contents.get(renderRef) ?? await tryGetRender(this.#client, release.metadata, renderRef);
   }
 }
 

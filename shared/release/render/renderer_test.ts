@@ -68,9 +68,9 @@ class Scenario {
     const target = async () => this.#target;
     const digest = JSON.stringify({ "Chart.yaml": chart, "templates/a.yaml": this.template, "values.yaml": values });
     const source = { artifact: { digest, revision: "main", lastUpdateTime: "" }, path: ".", content: digest };
-    const inputs = await this.renderer.readInputs(this.release, true, target);
+    const inputs = await this.renderer.loader.read(this.release, target, { refresh: true });
     assert.ok(!(inputs instanceof Blocked));
-    return await this.renderer.render(this.release, source, inputs, target, isClusterReplaced);
+    return await this.renderer.render(this.release, source, { inputs, target, isClusterReplaced });
   }
 
   async render(values = "", isClusterReplaced = false): Promise<Rendered> {
@@ -242,7 +242,10 @@ Deno.test("Renderer", async (t) => {
     const source = { artifact: { digest, revision: "main", lastUpdateTime: "" }, path: ".", content: digest };
     const inputs = { values: [], variables: [], clusterSecrets: [], target: "" };
     const render = async (): Promise<Rendered> =>
-      await scenario.renderer.render(release, source, inputs, () => Promise.reject(new Error("unused"))) as Rendered;
+      await scenario.renderer.render(release, source, {
+        inputs,
+        target: () => Promise.reject(new Error("unused")),
+      }) as Rendered;
     release.spec.render.kustomize = { namePrefix: "x-" };
     release.status = { observedGeneration: 1 };
     const ignored = await render();

@@ -3,7 +3,7 @@ import { API_VERSION, type Cluster, type ReleaseSet } from "../../api/mod.ts";
 import { type ReleaseContent, usesExpressions } from "../../api/releaseset/mod.ts";
 import { equalJson } from "../../base/json/mod.ts";
 import type { KubeClient, Unstructured } from "../../kube/client/mod.ts";
-import { getRender, putRender, RenderStoreError } from "../../render/pipeline/mod.ts";
+import { putRender, tryGetRender } from "../../render/pipeline/mod.ts";
 import { sortByKey } from "../../hub/mod.ts";
 import {
   type ClusterFacts,
@@ -126,13 +126,6 @@ export class SetRevision {
 export async function loadRevision(client: KubeClient, set: ReleaseSet, id: string): Promise<SetRevision | undefined> {
   const renderRef = set.status?.revisions?.find(({ revision }) => revision === id)?.renderRef;
   if (!renderRef) return undefined;
-  try {
-    const { objects: [object] } = await getRender(client, set.metadata.namespace ?? "", renderRef);
-    return object?.kind === "ReleaseSetRevision"
-      ? new SetRevision(set, object["spec"] as unknown as Inputs)
-      : undefined;
-  } catch (error) {
-    if (error instanceof RenderStoreError) return undefined;
-    throw error;
-  }
+  const object = (await tryGetRender(client, set.metadata, renderRef))?.objects[0];
+  return object?.kind === "ReleaseSetRevision" ? new SetRevision(set, object["spec"] as unknown as Inputs) : undefined;
 }

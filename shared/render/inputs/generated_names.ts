@@ -2,7 +2,7 @@
 import { clusterKey, type Release, RELEASE_SET } from "../../api/mod.ts";
 import { resolveObjectNamespace } from "../../cluster/apply/mod.ts";
 import type { KubeClient, Unstructured } from "../../kube/client/mod.ts";
-import { getRender, RenderStoreError, selectManagedObjects } from "../pipeline/mod.ts";
+import { selectManagedObjects, tryGetRender } from "../pipeline/mod.ts";
 import { ValuesError, ValuesPendingError } from "./errors.ts";
 import type { ObjectReference } from "./object_reference.ts";
 
@@ -48,10 +48,7 @@ export async function findGeneratedObject(
     new ValuesPendingError(`Waiting for Release ${generatedBy} to generate ${title}: ${cause}`);
   if (!generator) return wait("it is not found in this namespace; create it or correct generatedBy");
   const { sourceRender } = generator.status ?? {};
-  const render = sourceRender &&
-    await getRender(client, generator.metadata.namespace ?? "", sourceRender.renderRef).catch((error) => {
-      if (!(error instanceof RenderStoreError)) throw error;
-    });
+  const render = sourceRender && await tryGetRender(client, generator.metadata, sourceRender.renderRef);
   if (!render) return wait("it has no current Render with a ConfigMap or Secret; check its status");
   const objects = selectManagedObjects(render.objects).filter((object) =>
     object.apiVersion === "v1" && object.kind === kind && removeHashSuffix(object.metadata.name) === name &&

@@ -1,10 +1,10 @@
 /** Reads the ConfigMap and Secret data that a ReleaseSet pinned for a Release. @module */
 import type { Release } from "../../api/mod.ts";
 import type { KubeClient } from "../../kube/client/mod.ts";
-import { getRender, RenderStoreError } from "../pipeline/mod.ts";
 import { ValuesError } from "./errors.ts";
 import { type DataReference, decodePinnedReferences, findPinnedData, listHubReferences } from "./pinned_references.ts";
 import type { Data } from "./referenced_data.ts";
+import { tryGetRender } from "../pipeline/mod.ts";
 
 /**
  * Returns the pinned data by entry of the Release's own `valuesFrom` and `variablesFrom`. Nothing else in the Render is
@@ -19,9 +19,7 @@ export async function readPinnedData(
   const references = listHubReferences(spec);
   const found = new Map<DataReference, Data>();
   if (name === undefined || references.length === 0) return found;
-  const render = await getRender(client, namespace, name).catch((error) => {
-    if (!(error instanceof RenderStoreError)) throw error;
-  });
+  const render = await tryGetRender(client, { namespace }, name);
   const pinned = render && decodePinnedReferences(render.objects);
   if (!pinned) {
     throw new ValuesError(

@@ -7,7 +7,7 @@ import {
   ListedFiles,
   prepareRender,
   type RenderContext,
-  renderRelease,
+  renderJob,
   type RenderSettings,
 } from "./mod.ts";
 
@@ -32,7 +32,7 @@ Deno.test("file forms", async (t) => {
     return prepareRender(new ListedFiles(listed), "app", settings, { releaseName: "web", ...context });
   };
   const render = async (...input: Parameters<typeof prepare>) =>
-    (await renderRelease(await prepare(...input), { engines })).objects;
+    (await renderJob(await prepare(...input), { engines })).objects;
   const summarize = async (...input: Parameters<typeof prepare>) =>
     (await render(...input)).map(({ metadata, data }) => `${metadata.name}=${(data as { a: string }).a}`).join(" ");
   try {
@@ -45,7 +45,7 @@ Deno.test("file forms", async (t) => {
       }
     });
     await t.step("line breaks that kubectl reads differently cause a warning and keep their value", async () => {
-      const run = async (text: string) => await renderRelease(await prepare({ "a.yaml": text }), { engines });
+      const run = async (text: string) => await renderJob(await prepare({ "a.yaml": text }), { engines });
       const cases: [string, string, number, RegExp][] = [
         [configMap("a", "|\n    x\n    y").replaceAll("\n", "\r\r\n"), "\nx\n\ny\n", 1, /CR CR LF/],
         [configMap("a", '"x\u0085y"'), "x\u0085y", 5, /U\+0085/],

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { ParseBudget, parseDocuments } from "../../base/yaml/mod.ts";
-import { type Engines, ListedFiles, prepareRender, RenderGate, renderRelease, type RenderSettings } from "./mod.ts";
+import { type Engines, ListedFiles, prepareRender, RenderGate, renderJob, type RenderSettings } from "./mod.ts";
 
 const MIB = 2 ** 20;
 const object = (name: string | number) => `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a${name}}\n`;
@@ -11,7 +11,7 @@ const aliases = (count: number) => `text: &t ${"x".repeat(500_000)}\ncopies:\n${
 /** Renders plain manifests, which needs no engine. The files are named by their position. */
 async function render(texts: readonly string[], settings: RenderSettings = {}) {
   const files = new ListedFiles(texts.map((text, i) => ({ path: `${i}.yaml`, read: async () => Buffer.from(text) })));
-  return await renderRelease(await prepareRender(files, "", settings, { releaseName: "a" }), {
+  return await renderJob(await prepareRender(files, "", settings, { releaseName: "a" }), {
     engines: {} as Engines,
   });
 }

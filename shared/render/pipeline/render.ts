@@ -87,7 +87,7 @@ export async function renderObjects(job: RenderJob, tools: RenderTools): Promise
  * Like {@link renderObjects}, and adds the Release's namespace, common labels and common annotations.
  * @throws RenderError also for conflicting duplicates and invalid hook annotations
  */
-export async function renderRelease(job: RenderJob, tools: ReleaseTools): Promise<RenderedRelease> {
+export async function renderJob(job: RenderJob, tools: ReleaseTools): Promise<RenderedRelease> {
   const previous = job.settings.helm?.keepGenerated ? await tools.previous?.() : undefined;
   const findPrevious = previous && createCounterpartFinder(previous);
   const earlier: EarlierObject | undefined = findPrevious ? async (o) => findPrevious(o) : tools.earlier;

@@ -11,7 +11,7 @@ import {
   type RenderedRelease,
   RenderError,
   type RenderJob,
-  renderRelease,
+  renderJob,
   type RenderSettings,
   selectManagedObjects,
   type SourceFiles,
@@ -52,11 +52,11 @@ interface Fixture {
 }
 
 /** The steps share one engine, because starting it takes longer than all of them together. */
-Deno.test("renderRelease()", async (t) => {
+Deno.test("renderJob()", async (t) => {
   const engines: Engines = createEngines({ workers: 1 });
   const job: Fixture["job"] = (files, folder, settings = {}, context = {}) =>
     prepareRender(files, folder, settings, { releaseName: "r", ...context });
-  const render: Fixture["render"] = async (...input) => await renderRelease(await job(...input), { engines });
+  const render: Fixture["render"] = async (...input) => await renderJob(await job(...input), { engines });
   try {
     for (const [name, step] of Object.entries(steps)) await t.step(name, () => step({ engines, job, render }));
   } finally {
@@ -416,7 +416,7 @@ subjects: [{kind: ServiceAccount, name: app, namespace: default}, {kind: Service
       });
     const render = async (version: number, keepGenerated: boolean, previous?: Unstructured[]) => {
       const settings = { helm: { includeCRDs: true, keepGenerated } };
-      const rendered = await renderRelease(await job(files(version), "web", settings), {
+      const rendered = await renderJob(await job(files(version), "web", settings), {
         engines,
         previous: () => Promise.resolve(previous),
       });

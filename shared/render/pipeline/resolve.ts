@@ -15,12 +15,12 @@ import { findInstalledRevision } from "./helm/application.ts";
 import { unmarkPrerequisite } from "./annotations/crds.ts";
 import { EngineFailure, type Engines } from "./engine/mod.ts";
 import { describeProblem, RenderError } from "./common/error.ts";
-import { type InstallState, newestRender, nextRevision } from "./helm/install_state.ts";
+import { type InstallState, installState, newestRender, nextRevision } from "./helm/install_state.ts";
 import { atRevision, type ChartJob, type RenderJob } from "./job/job.ts";
 import { createCounterpartFinder, type EarlierObject } from "./helm/keep_generated.ts";
 import { selectManagedObjects } from "./annotations/hooks.ts";
 import { applyOrder } from "./manifests/order.ts";
-import { type RenderedRelease, renderOffline, renderRelease } from "./render.ts";
+import { type RenderedRelease, renderJob, renderOffline } from "./render.ts";
 import { secretData, withLiveValues } from "./secrets/secret_data.ts";
 import { requireRead, type TargetReader } from "./helm/target_reader.ts";
 import { sha256 } from "../artifact/mod.ts";
@@ -46,9 +46,12 @@ export interface ResolvedRender extends RenderContent {
   action?: "Install" | "Upgrade";
 }
 
-interface ResolveContext {
+export interface ResolveContext {
   release: Release;
-  state: InstallState;
+  /** Whether the target is another cluster than the one of the last rollout. */
+  isClusterReplaced?: boolean;
+  /** Renders with this `.Release.Revision`, without regard to stored Renders. */
+  rollout?: number;
   engines: Engines;
   reader: TargetReader;
   /** Digest of the source artifact, if there is one. */
@@ -61,20 +64,15 @@ interface ResolveContext {
 
 /** Returns the active Render if it is up to date, and otherwise a new one. @throws RenderError */
 export async function resolveRender(job: RenderJob, context: ResolveContext): Promise<ResolvedRender> {
+  if (context.rollout !== undefined) {
+    const load = () => Promise.resolve(undefined);
+    return await new Resolver(job, { ...context, load }, undefined).resolveChanged(context.rollout);
+  }
   const rows = context.release.status?.renders ?? [];
   const row = activeRender(context.release.status);
   const content = row && await context.load(row.renderRef);
   const active = row && content && { ...content, row, rollout: row.rollout ?? rows.length };
   return await new Resolver(job, context, active).resolve();
-}
-
-/** Renders the job with this `.Release.Revision`, without regard to stored Renders. @throws RenderError */
-export function renderAtRevision(
-  job: RenderJob,
-  context: Omit<ResolveContext, "load">,
-  rollout: number,
-): Promise<ResolvedRender> {
-  return new Resolver(job, { ...context, load: () => Promise.resolve(undefined) }, undefined).resolveChanged(rollout);
 }
 
 interface ActiveRender extends RenderContent {
@@ -85,17 +83,19 @@ interface ActiveRender extends RenderContent {
 class Resolver {
   readonly #status: ReleaseStatus;
   readonly #isPerRollout: boolean;
+  readonly #state: InstallState;
   #isRenamed = false;
   readonly #renders = new Map<number, Promise<RenderedRelease>>();
   readonly #offline = new Map<number, Promise<string>>();
 
   constructor(readonly job: RenderJob, readonly context: ResolveContext, readonly active: ActiveRender | undefined) {
     this.#status = context.release.status ?? {};
+    this.#state = installState(this.#status, context.isClusterReplaced);
     this.#isPerRollout = job.type === "Helm" && job.isPerRollout;
   }
 
   async resolve(): Promise<ResolvedRender> {
-    const { state } = this.context;
+    const state = this.#state;
     const next = nextRevision(this.#status);
     const installRevision = this.#isPerRollout ? 1 : next;
     if (state === "Installed") {
@@ -129,7 +129,7 @@ class Resolver {
   }
 
   async #findInstalled(): Promise<number | undefined> {
-    const { job, context: { reader, release, state } } = this;
+    const { job, context: { reader, release } } = this;
     // A chart may reject an install because it finds its own objects.
     const objects = async () => (await this.#tryRender(1) ?? await this.#tryRender(2) ?? await this.#render(1)).objects;
     const hasHelmHooks = async () => (await objects()).some(({ metadata }) => metadata.annotations?.["helm.sh/hook"]);
@@ -137,7 +137,7 @@ class Resolver {
     return await findInstalledRevision(reader, {
       releaseName: job.type === "Helm" ? job.job.releaseName : release.metadata.name,
       namespace: job.namespace,
-      countsOwnObjects: state === "ClusterReplaced",
+      countsOwnObjects: this.#state === "ClusterReplaced",
       objects,
     });
   }
@@ -222,7 +222,7 @@ class Resolver {
     const isSameSource = artifactDigest !== undefined && artifactDigest === this.#status.source?.digest;
     const earlier: EarlierObject | undefined = isSameSource ? async (object) => find(object) : undefined;
     const previous = async () => active.objects;
-    const rendered = await renderRelease(job, { engines, earlier, previous }).catch(ignoreRenderError);
+    const rendered = await renderJob(job, { engines, earlier, previous }).catch(ignoreRenderError);
     return rendered !== undefined && haveSameObjects(rendered, active);
   }
 
@@ -242,13 +242,12 @@ class Resolver {
   async #findStored(rendered: RenderedRelease, rollout: number): Promise<ResolvedRender | undefined> {
     const { next } = this.#status;
     const newest = newestRender(this.#status);
-    const { state, load } = this.context;
     const candidates = [
-      newest && (state === "Installed" || !this.#isPerRollout) && { ...newest, rollout: newest.rollout ?? 1 },
+      newest && (this.#state === "Installed" || !this.#isPerRollout) && { ...newest, rollout: newest.rollout ?? 1 },
       next && { ...next, rollout },
     ];
     for (const candidate of candidates) {
-      const stored = candidate && await load(candidate.renderRef);
+      const stored = candidate && await this.context.load(candidate.renderRef);
       if (!candidate || !stored) continue;
       const isSameJob = stored.inputs === atRevision(this.job, candidate.rollout).digest;
       const isUsable = isSameJob && !rendered.dependsOnTarget;
@@ -298,7 +297,7 @@ class Resolver {
     if (!this.#renders.has(key)) {
       this.#renders.set(
         key,
-        renderRelease(atRevision(this.job, key), { engines, reader, earlier: this.#selectEarlierSource() }),
+        renderJob(atRevision(this.job, key), { engines, reader, earlier: this.#selectEarlierSource() }),
       );
     }
     return this.#renders.get(key)!;
@@ -317,7 +316,7 @@ class Resolver {
 
   /** Selects where generated values come from. A repeated install always preserves them, because volumes may have survived. */
   #selectEarlierSource(): EarlierObject | undefined {
-    const { state } = this.context;
+    const state = this.#state;
     const stored = createCounterpartFinder(this.active?.objects ?? []);
     const live: EarlierObject = (object) => this.#readLive(object);
     // After a restore, the cluster may already have the values that a lost Render generated.

@@ -9,7 +9,7 @@ import {
   prepareRender,
   type RenderContext,
   RenderError,
-  renderRelease,
+  renderJob,
   type RenderSettings,
   TargetReader,
 } from "./mod.ts";
@@ -40,7 +40,7 @@ Deno.test("renders for several clusters", async (t) => {
   const render = async (texts: Record<string, string>, { settings = {}, reader, ...context }: Inputs = {}) => {
     const files = Object.entries(texts).map(([path, text]) => ({ path, read: async () => Buffer.from(text) }));
     const job = await prepareRender(new ListedFiles(files), "", settings, { releaseName: "web", ...context });
-    return (await renderRelease(job, { engines, reader })).objects[0]!;
+    return (await renderJob(job, { engines, reader })).objects[0]!;
   };
   /** Renders concurrently and then once more. Returns the values and the number of runs. */
   const renderAll = async (texts: Record<string, string>, inputs: (cluster: number) => Inputs = () => ({})) => {

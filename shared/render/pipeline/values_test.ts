@@ -5,7 +5,7 @@ import {
   ListedFiles,
   prepareRender,
   type RenderContext,
-  renderRelease,
+  renderJob,
   type RenderSettings,
 } from "./mod.ts";
 
@@ -26,7 +26,7 @@ Deno.test("Helm values", async (t) => {
   const prepare = (helm: object, context: Partial<RenderContext>) =>
     prepareRender(CHART, "web", { helm } as RenderSettings, { releaseName: "r", ...context });
   const render = async (helm: object, context: Partial<RenderContext> = {}) => {
-    const { objects } = await renderRelease(await prepare(helm, context), { engines });
+    const { objects } = await renderJob(await prepare(helm, context), { engines });
     return JSON.parse((objects[0]!.data as { v: string }).v);
   };
   const at = (targetPath: string, text: string): ChartValues => ({ name: "entry", targetPath, text, isSecret: true });

@@ -5,7 +5,7 @@ import {
   type ManifestFile,
   prepareRender,
   type RenderedRelease,
-  renderRelease,
+  renderJob,
   type RenderSettings,
 } from "../../../shared/render/pipeline/mod.ts";
 
@@ -15,5 +15,5 @@ export async function renderManifests(
   settings: RenderSettings = {},
 ): Promise<RenderedRelease> {
   const job = await prepareRender(new ListedFiles(files), "", { ...settings, type: "Manifests" }, { releaseName: "r" });
-  return await renderRelease(job, { engines: {} as Engines });
+  return await renderJob(job, { engines: {} as Engines });
 }

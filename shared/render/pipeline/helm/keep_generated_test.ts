@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Unstructured } from "../../../kube/client/mod.ts";
 import { createCounterpartFinder } from "./keep_generated.ts";
-import { createEngines, ListedFiles, prepareRender, renderRelease } from "../mod.ts";
+import { createEngines, ListedFiles, prepareRender, renderJob } from "../mod.ts";
 
 const secret = (name: string, body: string) => `apiVersion: v1\nkind: Secret\nmetadata: {name: ${name}}\n${body}\n`;
 const pod = (annotations: string, spec = "{}") =>
@@ -18,7 +18,7 @@ Deno.test("generated values are preserved", async (t) => {
       .map(([path, text]) => ({ path, read: async () => new TextEncoder().encode(text) }));
     const settings = { helm: { includeCRDs: true, keepGenerated: true, values: { ...values } } };
     const job = await prepareRender(new ListedFiles(files), ".", settings, { releaseName: "r" });
-    return await renderRelease(job, { engines, earlier: async (object) => createCounterpartFinder(earlier)(object) });
+    return await renderJob(job, { engines, earlier: async (object) => createCounterpartFinder(earlier)(object) });
   };
 
   await t.step("a checksum changes exactly when the Secret that it covers does", async () => {

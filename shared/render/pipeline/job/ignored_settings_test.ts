@@ -1,13 +1,6 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import {
-  createEngines,
-  describeProblem,
-  ListedFiles,
-  prepareRender,
-  renderRelease,
-  type RenderSettings,
-} from "../mod.ts";
+import { createEngines, describeProblem, ListedFiles, prepareRender, renderJob, type RenderSettings } from "../mod.ts";
 
 type Files = Record<string, string | Uint8Array>;
 
@@ -24,7 +17,7 @@ Deno.test("input without effect", async (t) => {
   const render = async (texts: Files, settings: RenderSettings) => {
     const files = Object.entries(texts).map(([path, text]) => ({ path, read: async () => Buffer.from(text) }));
     const job = await prepareRender(new ListedFiles(files), ".", settings, { releaseName: "r" });
-    return await renderRelease(job, { engines });
+    return await renderJob(job, { engines });
   };
   const check = async (files: Files, settings: RenderSettings, expected: string[]): Promise<void> => {
     const { notes } = await render(files, settings);

@@ -5,7 +5,7 @@ import {
   ListedFiles,
   prepareRender,
   type RenderedRelease,
-  renderRelease,
+  renderJob,
   type RenderSettings,
 } from "../mod.ts";
 
@@ -29,7 +29,7 @@ function prepare(texts: Files, settings: RenderSettings = {}, ignoresOverlay = f
 
 Deno.test("folders of kustomizations, inline patches and Jsonnet", async (t) => {
   const engines = createEngines({ workers: 1 });
-  const render: Render = async (...args) => await renderRelease(await prepare(...args), { engines });
+  const render: Render = async (...args) => await renderJob(await prepare(...args), { engines });
   try {
     for (const [name, step] of Object.entries(steps)) await t.step(name, () => step(render));
   } finally {

@@ -7,7 +7,7 @@ import {
   prepareRender,
   type RenderContext,
   RenderError,
-  renderRelease,
+  renderJob,
   type RenderSettings,
 } from "../mod.ts";
 
@@ -33,7 +33,7 @@ Deno.test("SOPS-encrypted files", async (t) => {
       ageKeys: [ageKey],
       ...context,
     });
-    const { objects } = await renderRelease(job, { engines });
+    const { objects } = await renderJob(job, { engines });
     return { job, objects: Object.fromEntries(objects.map((o) => [`${o.kind}/${o.metadata.name}`, o])) };
   };
   const assertRejected = async (message: RegExp, ...input: Parameters<typeof render>) => {

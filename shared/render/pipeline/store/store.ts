@@ -166,13 +166,8 @@ function createOwnerReference(
   return { apiVersion: API_VERSION, kind, name: metadata.name, uid: metadata.uid ?? "" };
 }
 
-async function find(client: KubeClient, namespace: string, name: string): Promise<Render | undefined> {
-  try {
-    return await client.get<Render>(RENDERS, { namespace, name });
-  } catch (error) {
-    if (hasReason(error, "NotFound")) return undefined;
-    throw error;
-  }
+function find(client: KubeClient, namespace: string, name: string): Promise<Render | undefined> {
+  return ignoreNotFound(client.get<Render>(RENDERS, { namespace, name }));
 }
 
 async function createOrAdopt(client: KubeClient, render: Render, owner: OwnerReference): Promise<void> {
@@ -204,12 +199,11 @@ export async function deleteRender(
   namespace: string,
   { renderRef, size }: Pick<RenderRow, "renderRef" | "size">,
 ): Promise<void> {
-  const first = await ignoreNotFound(client.get<Render>(RENDERS, { namespace, name: renderRef }));
+  const first = await find(client, namespace, renderRef);
   // If chunk 0 is already deleted, estimate an upper bound for the chunk count from the size after gzip and base64.
   const chunks = first ? first.spec.chunks : Math.ceil((size * 1.001 + 100) * 4 / 3 / CHUNK_CHARACTERS);
   for (let chunk = 0; chunk < chunks; chunk++) {
-    const name = chunk === 0 ? renderRef : `${renderRef}.${chunk}`;
-    await ignoreNotFound(client.delete(RENDERS, { namespace, name }));
+    await ignoreNotFound(client.delete(RENDERS, { namespace, name: chunkName(renderRef, chunk) }));
   }
 }
 
@@ -251,6 +245,20 @@ export async function getRender(client: KubeClient, namespace: string, renderRef
     running.set(key, read);
   }
   return await read;
+}
+
+/** Like {@link getRender}, but returns undefined if the Render is missing or damaged. */
+export async function tryGetRender(
+  client: KubeClient,
+  { namespace = "" }: { namespace?: string },
+  renderRef: string,
+): Promise<StoredRender | undefined> {
+  try {
+    return await getRender(client, namespace, renderRef);
+  } catch (error) {
+    if (error instanceof RenderStoreError) return undefined;
+    throw error;
+  }
 }
 
 async function readRender(

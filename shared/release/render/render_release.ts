@@ -1,4 +1,8 @@
-/** Builds the render job for a Release's source, and implements `spec.allowEmpty`. @module */
+/**
+ * The path from a Release's spec and sources to its Render: `loadSource`, `prepareJob` and `renderRelease`. Rollouts,
+ * previews and plans all take it. They differ in the referenced data and the engines that they pass.
+ * @module
+ */
 import type { Release } from "../../api/mod.ts";
 import type { Unstructured } from "../../kube/client/mod.ts";
 import { ArtifactError, type ArtifactStore } from "../../render/artifact/mod.ts";
@@ -8,21 +12,69 @@ import {
   isSyncHook,
   listArtifact,
   ListedFiles,
+  MissingDependencyCache,
   mountRemotes,
   prepareRender,
   type RenderContext,
   type RenderJob,
   type RenderMeter,
+  type ResolveContext,
+  type ResolvedRender,
+  resolveRender,
   selectManagedObjects,
   type SourceFiles,
 } from "../../render/pipeline/mod.ts";
 import { Blocked } from "../common/blocked.ts";
-import { addCharts } from "./charts.ts";
-import type { Source } from "./source.ts";
+import { addCharts, resolveDependencies } from "./charts.ts";
+import { addContentDigest, type ArtifactContext, currentArtifact, type FoundSource, type Source } from "./source.ts";
+import { requireGrant } from "../../cluster/target/mod.ts";
+import { getSourceObject } from "../../hub/source_use/mod.ts";
+import { withClusterSecrets, withSecretNames } from "../../render/inputs/mod.ts";
 
 const EMPTY_RENDER_HINT = "the path in spec.source, or set spec.allowEmpty: true if this is intended";
 
-/** @throws ArtifactError, RenderError */
+export interface SourceContext extends ArtifactContext {
+  artifacts: ArtifactStore;
+  missingDependencies: MissingDependencyCache;
+  /** Called before the fetched dependencies are read from the source object. */
+  onDependencies?(): void;
+}
+
+export interface RenderOptions extends Omit<ResolveContext, "release" | "artifactDigest"> {
+  /** The result of {@link prepareJob}. A plan renders one job several times. */
+  job: RenderJob;
+  /** The referenced values that come from Secrets on the target cluster. */
+  clusterSecrets?: readonly string[];
+}
+
+/** Returns the source with its digest and its dependencies, within the current Grants. */
+export async function loadSource(
+  ctx: SourceContext,
+  found: FoundSource | Blocked = currentArtifact(ctx),
+): Promise<Source | Blocked> {
+  const { release, artifacts, missingDependencies } = ctx;
+  if (found instanceof Blocked) return found;
+  const source = await addContentDigest(found, release, artifacts);
+  if (source instanceof Blocked) return source;
+  return await resolveDependencies(source, release, {
+    missingDependencies,
+    grant: requireGrant(ctx, release),
+    getSourceObject() {
+      ctx.onDependencies?.();
+      return getSourceObject(ctx, release);
+    },
+  });
+}
+
+/** Returns the Render that the Release deploys from the source, and records its Secret data. @throws RenderError */
+export async function renderRelease(release: Release, source: Source, options: RenderOptions): Promise<ResolvedRender> {
+  const { job, reader, clusterSecrets = [] } = options;
+  const resolved = await resolveRender(job, { ...options, release, artifactDigest: source.artifact.digest });
+  const lookedUp = resolved.lookedUpSecrets ? reader.secrets : [];
+  return withSecretNames(withClusterSecrets(resolved, clusterSecrets), [...job.secrets, ...lookedUp]);
+}
+
+/** Reads the files of the source that the render needs. @throws ArtifactError, RenderError */
 export async function prepareJob(
   artifacts: ArtifactStore,
   release: Release,
