@@ -8,9 +8,15 @@ import { tuneAllocator } from "./shared/base/allocator/mod.ts";
 
 if (import.meta.main) {
   tuneAllocator();
+  let isPipeClosed = false;
   const createPrinter = (stream: { writeSync(b: Uint8Array): number }) => (text: string) => {
-    const bytes = new TextEncoder().encode(text + "\n");
-    for (let offset = 0; offset < bytes.length;) offset += stream.writeSync(bytes.subarray(offset));
+    const bytes = new TextEncoder().encode(isPipeClosed ? "" : text + "\n");
+    try {
+      for (let offset = 0; offset < bytes.length;) offset += stream.writeSync(bytes.subarray(offset));
+    } catch (error) {
+      isPipeClosed = error instanceof Deno.errors.BrokenPipe;
+      throw error;
+    }
   };
   const code = await runCommands(await loadCommands(Deno.args), Deno.args, {
     print: createPrinter(Deno.stdout),
@@ -18,5 +24,6 @@ if (import.meta.main) {
     confirm: createConfirm(),
     version: { convoy: VERSION, deno: Deno.version.deno, platform: `${Deno.build.os}/${Deno.build.arch}` },
   });
-  process.exit(code);
+  // Shells report 141 for a program that SIGPIPE has ended.
+  process.exit(isPipeClosed ? 141 : code);
 }

@@ -17,6 +17,7 @@ import {
   notificationSpec,
   notificationStatus,
   ociRegistrySpec,
+  ORIGINAL_REPOSITORY_ANNOTATION,
   planSpec,
   planStatus,
   registryStatus,
@@ -43,6 +44,7 @@ import {
   type VersionChange,
 } from "../../shared/api/state/mod.ts";
 import { parseBucketFilter } from "./bucket_filter.ts";
+import type { KubeObject } from "../../shared/kube/client/mod.ts";
 
 interface KindEntry {
   kind: string;
@@ -294,6 +296,12 @@ function buildSchema(entry: KindEntry): OpenApiSchema {
   };
 }
 
+/** A table without a selector omits the copies that ReleaseSets make. */
+const omitCopies: NonNullable<KindDefinition["parseFilter"]> = (query, isTable) => {
+  if (!isTable || query.get("labelSelector") || query.get("fieldSelector")) return undefined;
+  return (parse) => !(parse() as unknown as KubeObject).metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
+};
+
 let cached: KindDefinition[] | undefined;
 
 /** Returns the definitions of Convoy's kinds, which are served with custom resource semantics. */
@@ -310,6 +318,7 @@ export function kindDefinitions(): KindDefinition[] {
     namespaced: !entry.clusterScoped,
     flavor: "custom" as const,
     ...(BUCKETED.some(({ kind }) => kind === entry.kind) ? { parseFilter: parseBucketFilter } : {}),
+    ...(entry.kind === "GitRepository" ? { parseFilter: omitCopies } : {}),
     versions: [{
       name: VERSION,
       served: true,

@@ -250,7 +250,7 @@ export interface KindDefinition {
   ttlSeconds?: number;
   strategy?: KindStrategy;
   /** Returns a filter for lists and watches from query parameters of this kind. @throws StatusError 400 */
-  parseFilter?(query: URLSearchParams): ObjectFilter | undefined;
+  parseFilter?(query: URLSearchParams, isTable: boolean): ObjectFilter | undefined;
   /**
    * Retains objects that the finalizers of other objects may need. In a terminating namespace, they are deleted after
    * all other kinds. During foreground deletion, they outlive an owner whose deletion they do not block.

@@ -4,6 +4,7 @@ import {
   CLUSTERS,
   getClusterRef,
   GIT_REPOSITORIES,
+  GROUP,
   HELM_REGISTRIES,
   type HelmRegistry,
   type Notification,
@@ -12,7 +13,9 @@ import {
   ORIGINAL_REPOSITORY_ANNOTATION,
   PULL_REQUESTS_LISTED,
   type Release,
+  RELEASE_INVENTORIES,
   RELEASE_SETS,
+  type ReleaseInventory,
   RELEASES,
   type ReleaseSet,
 } from "../../shared/api/mod.ts";
@@ -33,6 +36,7 @@ import {
 import {
   collectionPath,
   hasReason,
+  ignoreNotFound,
   keyOf,
   type KubeObject,
   type ListOptions,
@@ -46,6 +50,9 @@ import { formatMemberSelector } from "../set/client.ts";
 import { suggestSetCommands } from "./set_next_steps.ts";
 import type { NamespaceFlag } from "./next_steps.ts";
 import type { WarnedConnection } from "./connection.ts";
+import { ignoreForbidden } from "../common/forbidden.ts";
+import { entryId, managedEntries } from "../../shared/status/inventory/mod.ts";
+import { formatCount } from "../../shared/base/format/mod.ts";
 
 interface Finding {
   state: OverallState;
@@ -125,6 +132,7 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
   }
 
   const releaseQuery = releaseSet ? { ...query, labelSelector: formatMemberSelector(releaseSet) } : query;
+  const parents: Problem[] = [];
   let stale: Map<string, Staleness> | undefined;
   for await (const release of listAll<Release>(api.client, RELEASES, releaseQuery)) {
     if (!stale && api.getWarnings().length > 0) stale = await findStaleReleases(api, releaseQuery);
@@ -137,6 +145,11 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
     for (const name of overview.flags) fleet.flags[name] = (fleet.flags[name] ?? 0) + 1;
     const { problems, holds } = inspectRelease(state, overview);
     for (const finding of problems) add(release, finding, release.spec.cluster.name);
+    const isUnhealthy = overview.overall === "Failing" &&
+      ["Healthy", "RolloutSucceeded"].includes(overview.cause!.type);
+    if (release.spec.hub && isUnhealthy && overview.cause!.reason !== "HookFailed") {
+      parents.push(fleet.problems.at(-1)!);
+    }
     for (const finding of holds) add(release, finding, release.spec.cluster.name, fleet.holds);
   }
   if (states) return fleet;
@@ -153,7 +166,17 @@ export async function findProblems(api: WarnedConnection, scope: FleetScope, fla
   await check(CLUSTERS, inspectCluster);
   for (const resource of [GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES]) await check(resource, inspectSource);
   await check<Notification>(NOTIFICATIONS, (notification) => requireTrue(notification, "Ready"));
+  for (const parent of parents) await referToChildren(api, parent, fleet.problems);
   return fleet;
+}
+
+/** Replaces the message of a parent if it only repeats the failures of children that are listed too. */
+async function referToChildren({ client }: WarnedConnection, parent: Problem, all: readonly Problem[]): Promise<void> {
+  const inventory = await ignoreForbidden(ignoreNotFound(client.get<ReleaseInventory>(RELEASE_INVENTORIES, parent)));
+  const failed = managedEntries(inventory).filter(({ state }) => state === "Degraded" || state === "Missing");
+  const listed = new Set(all.map((problem) => entryId({ ...problem, group: GROUP })));
+  if (failed.length === 0 || !failed.every((entry) => listed.has(entryId(entry)))) return;
+  parent.message = `It manages ${formatCount(failed.length, "failing object")} of this list`;
 }
 
 /** The reasons whose problem already reports a hold. */
@@ -239,7 +262,8 @@ function inspectReleaseSet(set: ReleaseSet, now: number): Finding[] {
       nextNamespace: suggested?.namespace,
     })),
     ...unbuilt,
-    ...requireFalse(set, "DeletionBlocked", "DeletionPending"),
+    ...requireFalse(set, "DeletionBlocked").map((one) => ({ ...one, next: `convoy approve ${name} --deletion` })),
+    ...requireFalse(set, "DeletionPending"),
   ];
 }
 

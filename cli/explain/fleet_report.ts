@@ -109,7 +109,7 @@ function formatGroup(
   const subject = names.length === 1 ? `${kind} ${names[0]}` : formatCount(names.length, kind);
   const place = clusters.length > 1 ? ` on ${clusters.length} clusters` : clusters[0] ? ` on ${clusters[0]}` : "";
   return [
-    `${title}: ${subject}${place} (${detail})`,
+    `${title}: ${subject}${place}${detail === title ? "" : ` (${detail})`}`,
     ...(names.length > 1 ? [formatNames(names, maxNames)] : []),
     message.replace(/\s+/g, " "),
     `Next: ${next}`,

@@ -66,7 +66,7 @@ export function buildReleaseReport(
     ...cause ? suggestNextSteps(release, cause, flag) : [],
     // Ending a pin would bring back the revision that it avoids, which is no fix for a failure.
     ...holds.flatMap(({ end }) =>
-      end && overall !== "Failing" ? { ...end, command: end.command + flag(namespace) } : []
+      end && overall !== "Failing" && overall !== "Drifted" ? { ...end, command: end.command + flag(namespace) } : []
     ),
   ];
   const images = formatVersionChange(readImages(release), ", ") || undefined;

@@ -139,5 +139,6 @@ function describeWait(set: ReleaseSet, step: number): string {
   const cause = problem && !progress.includes(problem.message)
     ? `; cluster ${problem.cluster}: ${problem.reason}: ${problem.message}`
     : "";
-  return `${describeStep(set, step)} is ${state}: ${progress}${cause}`;
+  const advice = state === "WaitingForApproval" ? `; run "convoy approve ${set.metadata.name}"` : "";
+  return `${describeStep(set, step)} is ${state}: ${progress}${cause}${advice}`;
 }

@@ -400,7 +400,7 @@ Deno.test("ReleaseSet: a step reports the freeze that delays its return from an 
   await set.assertState("Unknown WaitingForApproval", "a:hotfix p:v1 q:hotfix");
   assert.equal(
     await set.message(2),
-    `Waiting for approval: run convoy approve, or POST …/approve. ${prefix} ${frozen}`,
+    `Waiting for approval. ${prefix} ${frozen}`,
   );
   await set.wait(50);
   await set.settle();

@@ -199,7 +199,7 @@ const STATES: Record<string, [Changes, string, string]> = {
   ],
   "drifted": [
     { conditions: { InSync: "False Drifted" } },
-    "Failing,Drifted",
+    "Drifted",
     "RolledOut Succeeded+ Success done Healthy",
   ],
   "degraded after the rollout": [

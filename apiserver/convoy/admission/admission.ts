@@ -27,6 +27,7 @@ import { describeSetRequests, voidPinnedApprovals } from "./set_requests.ts";
 import { checkSourceHost } from "./source_hosts.ts";
 import { limitEarlierSyncRequest } from "./sync_policy.ts";
 import { explainUnknown, suggestEnumValues } from "./unknown_fields.ts";
+import { enableExpressions } from "./set_expressions.ts";
 
 interface Admission extends Required<Pick<ApiServerOptions, "admit" | "onDeleted" | "explainUnknown">> {
   close(): Promise<void>;
@@ -98,6 +99,7 @@ export async function openAdmission(
     async admit(object, old, request) {
       const { group, kind, subresource, user } = request;
       if (group !== GROUP || subresource === "status") return;
+      if (kind === "ReleaseSet") enableExpressions(object, old);
       // An action subresource has been authorized, and records its own user.
       await requirePermissions(authorizer, object, request, [
         ...subresource ? [] : attributeRequests(kind, object, old, { by: user.name, at: rfc3339(clock.now()) }),

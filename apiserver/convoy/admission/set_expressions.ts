@@ -13,6 +13,23 @@ import { asArray, type FieldError, objectField, objectItems } from "../../generi
 const MAX_EXPRESSIONS = 2000;
 const ENABLE = "set spec.variables, even to {}, to enable expressions";
 
+/**
+ * Sets `spec.variables` if every `${{ }}` reads the cluster. Other tools use the same syntax, and text that the stored
+ * set treats as literal must stay so.
+ */
+export function enableExpressions(set: JsonObject, old: JsonObject = {}): void {
+  const listLiterals = (spec: JsonObject): string[] =>
+    usesExpressions(spec)
+      ? []
+      : listExpressions([spec["template"] ?? null, spec["overrides"] ?? null], "").flatMap(([, text]) =>
+        text.split("${{").slice(1)
+      );
+  const spec = objectField(set, "spec");
+  const literals = listLiterals(spec);
+  if (literals.length === 0 || listLiterals(objectField(old, "spec")).length > 0) return;
+  if (literals.every((text) => /^[^}]*(?<![\w.-])cluster[.[]/.test(text))) spec["variables"] = {};
+}
+
 export function checkSetExpressions(spec: JsonObject): FieldError[] {
   return usesExpressions(spec) ? [...checkSyntax(spec), ...checkItems(spec)] : checkLiterals(spec);
 }

@@ -147,7 +147,7 @@ export async function listObjects(
   format: ResponseFormat,
 ): Promise<ServerResponse> {
   const { kind, version } = served;
-  const selector = parseSelector(query, served);
+  const selector = parseSelector(query, served, format.as === "Table");
   // Like kube-apiserver's watch cache, ignore the limit when resourceVersion is "0".
   const limit = query.get("resourceVersion") === "0" && !query.get("continue") ? 0 : parseLimit(query);
   parseInt64Parameter(query, "timeoutSeconds");

@@ -128,14 +128,18 @@ export interface Selector {
 }
 
 /** Parses the label and field selectors of a request. Returns undefined if it selects all objects. @throws StatusError 400 */
-export function parseSelector(query: URLSearchParams, { kind, version }: ServedResource): Selector | undefined {
+export function parseSelector(
+  query: URLSearchParams,
+  { kind, version }: ServedResource,
+  isTable = false,
+): Selector | undefined {
   const labels = parseLabelSelector(query.get("labelSelector") ?? "");
   const kindFields = version.selectable.map((s) => s.replace(/^\./, ""));
   const known = new Set(
     kindFields.includes("metadata.name") ? kindFields : ["metadata.name", "metadata.namespace", ...kindFields],
   );
   const fields = parseFieldSelector(query.get("fieldSelector") ?? "", known, !kind.custom && kindFields.length === 0);
-  const filter = kind.def.parseFilter?.(query);
+  const filter = kind.def.parseFilter?.(query, isTable);
   if (labels.length === 0 && fields.length === 0 && !filter) return undefined;
   const hints: string[] = [];
   for (const r of labels) {

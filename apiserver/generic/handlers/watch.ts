@@ -66,7 +66,7 @@ export async function watch(
   query: URLSearchParams,
   format: ResponseFormat,
 ): Promise<ServerResponse> {
-  const selector = parseSelector(query, served);
+  const selector = parseSelector(query, served, format.as === "Table" && !name);
   const plan = parseWatchPlan(query);
   let prefix = namespace ? `${served.kind.prefix}${namespace}/` : served.kind.prefix;
   const singleName = name || (namespace || !served.kind.def.namespaced ? selector?.name : undefined);

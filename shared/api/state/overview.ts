@@ -16,7 +16,7 @@ import {
 } from "./release_state.ts";
 
 /** The most urgent first. `Paused` is a state that a user requested. */
-export const OVERALL_STATES = ["Failing", "Stale", "Waiting", "Paused", "Ready"] as const;
+export const OVERALL_STATES = ["Failing", "Stale", "Drifted", "Waiting", "Paused", "Ready"] as const;
 export type OverallState = typeof OVERALL_STATES[number];
 
 /** What is shown in addition to the overall state. An observed Release that has been compared is `Matching` or `Differing`. */
@@ -116,12 +116,14 @@ function selectOverall(state: ReleaseState): Omit<Overview, "flags"> {
     !(type === "LifecycleSucceeded" && status === "False" && isActionSuperseded(state)) &&
     !((type === "InSync" || type === "Healthy") && hasNothingToCheck(state, type))
   );
-  const main = findMainCondition(conditions.filter((condition) => !isDelay(condition)));
+  const drift = conditions.find(({ type, status }) => type === "InSync" && status === "False");
+  const main = findMainCondition(conditions.filter((condition) => !isDelay(condition) && condition !== drift));
   if (main && (main.status === "False" || main.reason === "ClusterUnreachable")) {
     return { overall: "Failing", cause: main };
   }
   const stale = conditions.find(({ status }) => status === "Stale");
   if (stale) return { overall: "Stale", cause: stale };
+  if (drift) return { overall: "Drifted", cause: drift };
   const delay = conditions.find(isDelay);
   if (delay) return { overall: "Waiting", cause: delay };
   if (main) return { overall: reasonHas(main.reason, "requested") ? "Paused" : "Waiting", cause: main };

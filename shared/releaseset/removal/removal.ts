@@ -112,9 +112,7 @@ export function planRemoval(input: RemovalInput): Removal {
       "Unless deletionPolicy is Orphan, this deletes the objects that no other Release takes over, and the data in them. " +
       `Correct spec.clusters or the clusters' labels${
         spec.items ? ", restore the items" : ""
-      }, or approve: convoy approve --deletion, or POST …/approve with deletion: confirm${
-        isOnlyLimited && spec.items ? MOVE_NOTE : ""
-      }`;
+      }, or approve the deletion${isOnlyLimited && spec.items ? MOVE_NOTE : ""}`;
     return { delete: [], status, blocked: { message: blocked, releases: deletable }, isOnlyLimited };
   }
   const delay = durationMs(spec.deletionDelay);

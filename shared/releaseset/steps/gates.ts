@@ -76,10 +76,7 @@ function checkPermission(
 function checkApproval({ input, step, record }: StepContext, revision: string): Verdict | undefined {
   if (step.approval !== "Required" || record.status.approvedRevision === revision) return undefined;
   const approval = findApproval(input.spec, record.status.step, revision);
-  if (!approval) {
-    const message = "Waiting for approval: run convoy approve, or POST …/approve";
-    return { reason: "WaitingForApproval", message, isStuck: true };
-  }
+  if (!approval) return { reason: "WaitingForApproval", message: "Waiting for approval", isStuck: true };
   if (record.status.revision === revision) record.approve(approval);
   return undefined;
 }

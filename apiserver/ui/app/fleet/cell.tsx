@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { RELEASES } from "../api/resources.ts";
 import { Icon } from "../components/icon.tsx";
 import { objectHref } from "../router.ts";
-import { type FleetRelease, getTone, isNotable, SIGNAL_TITLES } from "./model.ts";
+import { type FleetRelease, isNotable, SIGNAL_TITLES, TONES } from "./model.ts";
 import type { ShownVersion } from "./versions.ts";
 
 /** `wide` has the four signals, `compact` has one symbol for the state, and `dense` also shares the version with its neighbors. */
@@ -36,7 +36,7 @@ export function Cell({ release, version, density }: CellProps): JSX.Element {
     // Speech input finds a link by its visible text.
     shownText,
   ].filter(Boolean);
-  const signals = (density === "wide" ? tones : [getTone(release)]).map((tone, i) => (
+  const signals = (density === "wide" ? tones : [TONES[release.state]]).map((tone, i) => (
     <span key={i} class={`signal tone-${tone}`}>
       <Icon name={tone} />
     </span>

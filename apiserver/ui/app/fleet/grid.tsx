@@ -1,10 +1,11 @@
 /** The grid of applications by clusters. Only the visible rows and columns are rendered. @module */
 import type { JSX } from "preact";
+import { HUB_CLUSTER } from "../../../../shared/api/browser/mod.ts";
 import { Icon } from "../components/icon.tsx";
 import { useViewport, visibleRange } from "../components/virtual_list.tsx";
 import { withQuery } from "../router.ts";
 import { Cell, type Density, versionClass } from "./cell.tsx";
-import { getTone, type Line, SIGNAL_TITLES } from "./model.ts";
+import { type Line, SIGNAL_TITLES, TONES } from "./model.ts";
 import { compareVersions } from "./versions.ts";
 
 /** In pixels, as in fleet.css. */
@@ -48,8 +49,10 @@ export function Grid({ rows, columns }: { rows: Line[]; columns: Line[] }): JSX.
             {columnGap(firstColumn)}
             {shown.map(({ key, name }, index) => (
               <th key={key} scope="col" aria-colindex={firstColumn + index + 2}>
-                <a class="truncate" href={withQuery({ cluster: name })} title={`Show only cluster ${name}`}>
-                  {density === "wide" && <Icon name="Clusters" />} {name}
+                <a class="truncate" href={withQuery({ cluster: name })} title={`Show only the Releases on ${name}`}>
+                  {name === HUB_CLUSTER
+                    ? "Convoy itself"
+                    : <>{density === "wide" && <Icon name="Clusters" />} {name}</>}
                 </a>
                 {density === "wide" && (
                   <div class="signals" aria-hidden="true">{SIGNAL_TITLES.map((t) => <span key={t}>{t}</span>)}</div>
@@ -96,7 +99,7 @@ function RowHeader({ row }: { row: Line }): JSX.Element {
         )}
       </div>
       <div class="muted truncate">
-        <span class={`summary tone-${getTone(all[0]!)}`}>{count} of {all.length} {state.toLowerCase()}</span>
+        <span class={`summary tone-${TONES[state]}`}>{count} of {all.length} {state.toLowerCase()}</span>
         <span class="namespace">{` · ${metadata.namespace}`}</span>
       </div>
     </th>

@@ -1,5 +1,12 @@
 /** Turns the table of Releases into the Fleet's grid. @module */
-import { OVERALL_STATES, type OverallState, STATE_WORDS, type StateWord } from "../../../../shared/api/state/mod.ts";
+import {
+  OVERALL_STATES,
+  type OverallState,
+  parseStepRevision,
+  STATE_WORDS,
+  type StateWord,
+} from "../../../../shared/api/state/mod.ts";
+import { HUB_CLUSTER, SET_NEXT, SET_ROLLOUT } from "../../../../shared/api/browser/mod.ts";
 import type { ListFormat } from "../api/list_watch.ts";
 import { GROUP, type KubeObject } from "../api/resources.ts";
 import { conditionTone, SIGNALS, type Tone } from "../components/badge.tsx";
@@ -100,9 +107,9 @@ function getTones(statuses: string[]): Tone[] {
 
 /** Only for a table without the State column, such as that of an older API server. */
 function guessState(statuses: string[]): string {
-  if (statuses.includes("False")) {
-    return statuses[SIGNALS.indexOf("InSync")] === "False" ? "Failing,Drifted" : "Failing";
-  }
+  const isDrifted = statuses[SIGNALS.indexOf("InSync")] === "False";
+  if (getTones(statuses).includes("bad")) return isDrifted ? "Failing,Drifted" : "Failing";
+  if (isDrifted) return "Drifted";
   return statuses.includes("Stale") ? "Stale" : statuses.includes("Unknown") ? "Waiting" : "Ready";
 }
 
@@ -129,11 +136,6 @@ export function search(releases: FleetRelease[], query: string): FleetRelease[] 
   }, releases);
 }
 
-/** Returns the tone of the overall state. A Release whose only failure is drift has the tone of drift. */
-export function getTone({ state, tones }: FleetRelease): Tone {
-  return state === "Failing" && tones.includes("warn") && !tones.includes("bad") ? "warn" : TONES[state];
-}
-
 /** A failing Release can also be stale. */
 export function hasState({ words, statuses }: FleetRelease, wanted: StateWord): boolean {
   return words.includes(wanted) || (wanted === "Stale" && statuses.includes("Stale"));
@@ -158,12 +160,8 @@ export function sortByUrgency(releases: FleetRelease[]): FleetRelease[] {
   const byName = releases.toSorted(({ metadata: a }, { metadata: b }) =>
     compare(a.namespace, b.namespace) || compare(a.name, b.name)
   );
-  // Drift is the least urgent failure, and a ready Release with a flag comes before the other ready ones.
-  const groups = Map.groupBy(byName, (release) => {
-    const { state } = release;
-    const isLessUrgent = state === "Failing" ? getTone(release) === "warn" : !isNotable(release);
-    return OVERALL_STATES.indexOf(state) * 2 + Number(isLessUrgent);
-  });
+  // A ready Release with a flag comes before the other ready ones.
+  const groups = Map.groupBy(byName, (one) => OVERALL_STATES.indexOf(one.state) * 2 + Number(!isNotable(one)));
   return [...groups].sort(([a], [b]) => a - b).flatMap(([, group]) => group);
 }
 
@@ -171,30 +169,34 @@ const collator = new Intl.Collator("en", { numeric: true });
 
 /**
  * Rows appear in the order of their first Release, and so do the columns with a failure. Sorted Releases therefore put
- * the failures at the top left. The other columns follow by name, so that a rollout does not move them.
+ * the failures at the top left. The other columns follow in the order of promotion, then by name. The hub comes last.
  */
 export function buildGrid(releases: FleetRelease[]): { rows: Line[]; columns: Line[] } {
   const rows = new Map<string, Line>();
   const columns = new Map<string, Line>();
+  const steps = new Map<string, number>();
   function add(lines: Map<string, Line>, key: string, name: string, crossing: string, release: FleetRelease): void {
     if (!lines.has(key)) lines.set(key, { key, name, releases: new Map() });
     lines.get(key)!.releases.set(crossing, release);
   }
   for (const release of releases) {
-    const { application, cluster, metadata: { namespace, name } } = release;
+    const { application, cluster, metadata: { namespace, name, annotations } } = release;
     // A second Release of an application on the same cluster gets its own row.
     const shared = `${namespace}/${application}`;
     const isTaken = rows.get(shared)?.releases.has(cluster);
     const key = isTaken ? `${shared}/${name}` : shared;
     add(rows, key, application, cluster, release);
     add(columns, cluster, cluster, key, release);
+    const step = parseStepRevision(annotations?.[SET_NEXT] ?? annotations?.[SET_ROLLOUT])?.step ?? 1;
+    steps.set(cluster, Math.max(step, steps.get(cluster) ?? 1));
   }
+  const rank = ({ name }: Line): number => name === HUB_CLUSTER ? Infinity : steps.get(name)!;
   const { failing = [], others = [] } = Object.groupBy(
     columns.values(),
     ({ releases: [first] }) => first![1].state === "Failing" ? "failing" : "others",
   );
   return {
     rows: [...rows.values()],
-    columns: [...failing, ...others.sort((a, b) => collator.compare(a.name, b.name))],
+    columns: [...failing, ...others.sort((a, b) => rank(a) - rank(b) || collator.compare(a.name, b.name))],
   };
 }

@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { formatCount, formatRevision } from "./common/format.ts";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { FLAGS, OVERALL_STATES, parseVersionChange, type StateWord } from "../../../../shared/api/state/mod.ts";
+import { HUB_CLUSTER } from "../../../../shared/api/browser/mod.ts";
 import { useList, useStale } from "../api/hooks.ts";
 import { RELEASES } from "../api/resources.ts";
 import { Badge } from "../components/badge.tsx";
@@ -16,7 +17,6 @@ import {
   buildGrid,
   createTableFormat,
   type FleetRelease,
-  getTone,
   hasState,
   markStale,
   parseStateFilter,
@@ -37,7 +37,7 @@ const COLUMNS: Column<FleetRelease>[] = [
   },
   { title: "Namespace", width: "9%", isSecondary: true, cell: ({ metadata }) => metadata.namespace },
   { title: "Cluster", width: "12%", isSecondary: true, cell: ({ cluster }) => cluster },
-  { title: "State", width: "16%", cell: (row) => <Badge tone={getTone(row)}>{row.words.join(", ")}</Badge> },
+  { title: "State", width: "16%", cell: (row) => <Badge tone={TONES[row.state]}>{row.words.join(", ")}</Badge> },
   {
     title: "Version",
     cell: ({ version, chart, images }) => (
@@ -70,8 +70,9 @@ export function FleetPage(): JSX.Element {
   const format = useMemo(createTableFormat, []);
   const list = useList(RELEASES, { namespace, format, refresh: staleTypes.join() });
   const releases = useMemo(() => sortByUrgency(markStale(list.data ?? [], staleTypes)), [list.data, stale]);
-  const clusters = useMemo(() => new Set(releases.map(({ cluster }) => cluster)).size, [releases]);
-  const subtitle = `${formatCount(releases.length, "Release")} on ${formatCount(clusters, "cluster")}` +
+  const clusters = useMemo(() => new Set(releases.map(({ cluster }) => cluster)), [releases]);
+  const targets = clusters.size - Number(clusters.has(HUB_CLUSTER));
+  const subtitle = `${formatCount(releases.length, "Release")} on ${formatCount(targets, "cluster")}` +
     (list.isPartial ? " so far, loading more…" : "");
   return (
     <>
@@ -122,7 +123,9 @@ function Fleet({ releases }: { releases: FleetRelease[] }): JSX.Element {
   const filters = [["Application", application, setApplication], ["Cluster", cluster, setCluster]] as const;
   const count = (word: StateWord) => found.filter((release) => hasState(release, word)).length;
   const toggle = (word: StateWord) => setState(word === state ? "" : word.toLowerCase());
-  const flags = FLAGS.filter((flag) => flag !== "Paused").map((flag) => [flag, count(flag)] as const)
+  const flags = FLAGS.filter((flag) => flag !== "Paused" && flag !== "Drifted").map((flag) =>
+    [flag, count(flag)] as const
+  )
     .filter(([flag, total]) => total > 0 || flag === state);
   return (
     <>

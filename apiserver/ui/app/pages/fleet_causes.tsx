@@ -2,7 +2,11 @@
 import type { JSX } from "preact";
 import type { Release, ReleaseSet } from "../../../../shared/api/mod.ts";
 import {
+  describeRevision,
+  describeStep,
   explainHolds,
+  getRolloutCondition,
+  listSteps,
   readReleaseState,
   type ReleaseState,
   type ShownCondition,
@@ -51,7 +55,7 @@ function Cause({ release, others }: { release: FleetRelease; others: number }): 
   const cause = model && findCause(model);
   const holds = model && (!cause || state === "Paused") ? explainHolds(model) : [];
   const message = formatRevision(holds.map(({ message }) => message).join(". ") || (cause?.message ?? ""));
-  const word = holds[0]?.hold ?? (cause?.type === "InSync" && state === "Failing" ? "Drifted" : undefined);
+  const word = holds[0]?.hold ?? (state === "Drifted" ? state : undefined);
   const page = objectHref(RELEASES, namespace, name);
   const explanation = holds.length > 0 || cause?.type === "InSync" && !word ? page : causeHref(namespace, name, cause);
   return (
@@ -83,28 +87,42 @@ function findCause(model: ReleaseState): ShownCondition | undefined {
 /** Lists the ReleaseSets that have failed or wait at a gate. Their Releases can be ready, so the grid does not show that. */
 export function StoppedSets({ namespace }: { namespace: string }): JSX.Element | null {
   const { data = [] } = useList<ReleaseSet>(RELEASE_SETS, { namespace });
-  const stopped = data.flatMap(({ metadata, status }) => {
-    const condition = status?.conditions?.find(({ type }) => type === "RolloutSucceeded");
+  const stopped = data.flatMap((set) => {
+    const condition = getRolloutCondition(set);
     const gate = SET_GATES.indexOf(condition?.reason ?? "");
-    return condition && (condition.status === "False" || gate >= 0) ? [{ metadata, condition, gate }] : [];
+    return condition && (condition.status === "False" || gate >= 0) ? [{ set, gate }] : [];
   }).sort((a, b) => a.gate - b.gate);
   if (stopped.length === 0) return null;
   return (
     <ul class="causes" aria-label="ReleaseSets that need attention">
-      {stopped.slice(0, SHOWN).map(({ metadata: { uid, namespace = "", name }, condition }) => (
-        <li key={uid}>
-          <Badge tone={conditionTone(condition.type, condition)}>{condition.reason}</Badge>
-          <span class="subject">
-            <a class="truncate" href={objectHref(RELEASE_SETS, namespace, name)}>ReleaseSet {name}</a>
-          </span>
-          <span class="cause muted" title={condition.message}>{condition.message}</span>
-        </li>
-      ))}
+      {stopped.slice(0, SHOWN).map(({ set }) => <StoppedSet key={set.metadata.uid} set={set} />)}
       {stopped.length > SHOWN && (
         <li>
           <a href="/ui/releasesets">{stopped.length - SHOWN} more</a>
         </li>
       )}
     </ul>
+  );
+}
+
+function StoppedSet({ set }: { set: ReleaseSet }): JSX.Element {
+  const { namespace = "", name } = set.metadata;
+  const condition = getRolloutCondition(set)!;
+  const page = objectHref(RELEASE_SETS, namespace, name);
+  const gate = listSteps(set).find(({ state, reason }) =>
+    state === "WaitingForApproval" && reason === condition.reason
+  );
+  const message = gate?.nextRevision
+    ? `Revision ${describeRevision(set, gate.nextRevision)} waits for approval of ${describeStep(set, gate.step)}`
+    : condition.message;
+  return (
+    <li>
+      <Badge tone={conditionTone(condition.type, condition)}>{condition.reason}</Badge>
+      <span class="subject">
+        <a class="truncate" href={page}>ReleaseSet {name}</a>
+      </span>
+      <span class="cause muted" title={message}>{message}</span>
+      {gate && <a class="button explanation" href={page}>Review</a>}
+    </li>
   );
 }

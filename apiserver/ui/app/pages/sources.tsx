@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import type { GitRepository, HelmRegistry, RegistryStatus, Release } from "../../../../shared/api/mod.ts";
+import { ORIGINAL_REPOSITORY_ANNOTATION } from "../../../../shared/api/browser/mod.ts";
 import { useList, useObject } from "../api/hooks.ts";
 import { GIT_REPOSITORIES, HELM_REGISTRIES, OCI_REGISTRIES, type Resource } from "../api/resources.ts";
 import { Badge } from "../components/badge.tsx";
@@ -75,6 +76,12 @@ const ARTIFACT_COLUMNS: Column<Artifact>[] = [
   },
 ];
 
+/** The copies that ReleaseSets make are listed only if they fail. */
+function isListed(source: Source): boolean {
+  return !source.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION] ||
+    findCondition(source, "Ready")?.status === "False";
+}
+
 export function SourcesPage(): JSX.Element {
   const namespace = useNamespace();
   const lists = SOURCE_RESOURCES.map((resource) => useList<Source>(resource, { namespace }));
@@ -83,6 +90,7 @@ export function SourcesPage(): JSX.Element {
     () =>
       isLoaded
         ? lists.flatMap((list, i) => list.data?.map((item) => ({ ...item, kind: SOURCE_RESOURCES[i]!.kind })) ?? [])
+          .filter(isListed)
         : undefined,
     [isLoaded, ...lists.map((list) => list.data)],
   );

@@ -67,13 +67,16 @@ export function History({ release, entries }: HistoryProps): JSX.Element {
     },
     {
       title: "Commit",
-      width: "18%",
-      cell: ({ commit }) => <strong class="message">{commit?.subject}</strong>,
+      width: "22%",
+      cell: ({ commit }) => (
+        <>
+          <strong class="message">{commit?.subject}</strong>
+          <p class="message muted small">{commit?.author}</p>
+        </>
+      ),
     },
-    { title: "Author", cell: ({ commit }) => <span class="message">{commit?.author}</span> },
     {
       title: "Trigger",
-      width: "30%",
       cell: (row) => (
         <>
           <span class="message">{describeTrigger(row)}</span>
