@@ -5,7 +5,7 @@ import { silentLogger, systemClock } from "../../../shared/base/runtime/mod.ts";
 import { eventually } from "../../../tests/support/base/mod.ts";
 import { startSystem } from "../../../tests/harness/system.ts";
 import { addIndexes } from "../../../shared/release/common/indexes.ts";
-import { enqueueOnDependencyChange } from "./dependents.ts";
+import { onDependencyChange } from "./releases.ts";
 
 Deno.test("a status write enqueues the dependents, but never its own Release, also in a cycle", async () => {
   await using system = await startSystem({ clusters: [], flags: { role: ["apiserver"] } });
@@ -20,7 +20,7 @@ Deno.test("a status write enqueues the dependents, but never its own Release, al
   addIndexes(releases);
   try {
     await releases.whenSynced();
-    enqueueOnDependencyChange(releases, (key) => enqueued.push(key));
+    onDependencyChange({ releases } as never, { add: (key: string) => enqueued.push(key) } as never);
     const status = { source: { revision: "main@sha1:0002" } };
     const options = { subresource: "status" };
     enqueued.length = 0;

@@ -1,27 +1,21 @@
 /** Everything that enqueues a Release, apart from its own spec, its sync annotation and the periodic resync. @module */
 import { reportQueued } from "../status/waiting.ts";
 import { onAccessChange, onClusterChange, onConnectionChange } from "./clusters.ts";
-import { onDriftChange, onHealthChange, onHealthMessageChange, onHookChange, onStalenessChange } from "./observer.ts";
-import { onClusterWaveChange, onDependencyChange, onHandoverProgress, onParentApply, onRestore } from "./releases.ts";
+import { onInventoryChange, onStalenessChange } from "./observer.ts";
+import { onDependencyChange, onReleaseProgress, onRestore, onSetProgress } from "./releases.ts";
 import { onSetPreview } from "./set_preview.ts";
-import { onArtifactChange, onFetchFinished, onReferenceChange, onRemoteDependencyChange } from "./sources.ts";
+import { onReferenceChange, onSourceChange } from "./sources.ts";
 import type { Trigger } from "./types.ts";
 
-/** One entry for each row of the Release controller's table in docs/development/status-ownership.md, which gives the reasons. */
+/** One entry for each trigger in the Release controller's table in docs/development/status-ownership.md, which gives the reasons. */
 export const TRIGGERS: Readonly<Record<string, Trigger>> = {
-  clusterWave: onClusterWaveChange,
-  health: onHealthChange,
-  hook: onHookChange,
-  healthMessage: onHealthMessageChange,
-  drift: onDriftChange,
-  staleness: onStalenessChange,
+  release: onReleaseProgress,
+  inventory: onInventoryChange,
   dependency: onDependencyChange,
-  parent: onParentApply,
-  handover: onHandoverProgress,
+  set: onSetProgress,
+  staleness: onStalenessChange,
   restore: onRestore,
-  artifact: onArtifactChange,
-  fetch: onFetchFinished,
-  remoteDependency: onRemoteDependencyChange,
+  source: onSourceChange,
   reference: onReferenceChange,
   cluster: onClusterChange,
   connection: onConnectionChange,

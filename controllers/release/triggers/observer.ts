@@ -9,41 +9,19 @@ import type { Trigger } from "./types.ts";
 const MESSAGE_DEBOUNCE_MS = 500;
 
 /** Health, hook and drift results have priority, so that running rollouts finish before new ones start. */
-export const onHealthChange: Trigger = ({ inventories }, enqueue) => [inventories.addHandler({
-  onUpdate(old, inventory) {
-    // A change in the number of entries is the controller's own write and gets no priority.
-    const hasPriority = old.inventory?.length === inventory.inventory?.length;
-    if (healthChanged(old, inventory)) enqueue.add(keyOf(inventory), hasPriority);
-  },
-  onDelete: (inventory) => enqueue.add(keyOf(inventory)),
-})];
-
-export const onHookChange: Trigger = ({ inventories }, enqueue) => [inventories.addHandler({
-  onUpdate(old, inventory) {
-    if (hooksChanged(old, inventory)) enqueue.add(keyOf(inventory), true);
-  },
-})];
-
-export const onDriftChange: Trigger = ({ inventories, releases }, enqueue) => [inventories.addHandler({
-  onUpdate(old, inventory) {
-    const key = keyOf(inventory);
-    if (releases.get(key)?.spec.drift.mode === "Correct" && driftChanged(old, inventory)) enqueue.add(key, true);
-  },
-})];
-
-/**
- * Enqueues a Release with an unfinished rollout or lifecycle action when the message of an unhealthy object changes.
- * Its conditions quote these messages, and would otherwise be outdated.
- */
-export const onHealthMessageChange: Trigger = ({ inventories, releases, writer }, enqueue) => [inventories.addHandler({
+export const onInventoryChange: Trigger = ({ inventories, releases, writer }, enqueue) => [inventories.addHandler({
   onUpdate(old, inventory) {
     const key = keyOf(inventory);
     const release = releases.get(key);
-    if (!release || !isUnfinished(writer.writeCache.newest(release))) return;
-    // If a state changed too, `onHealthChange` or `onHookChange` has already enqueued the Release.
-    if (healthChanged(old, inventory) || hooksChanged(old, inventory)) return;
-    if (healthMessagesChanged(old, inventory)) enqueue.addAfter(key, MESSAGE_DEBOUNCE_MS);
+    const needsCorrection = release?.spec.drift.mode === "Correct" && driftChanged(old, inventory);
+    if (needsCorrection || hooksChanged(old, inventory)) return enqueue.add(key, true);
+    // A change in the number of entries is the controller's own write and gets no priority.
+    if (healthChanged(old, inventory)) return enqueue.add(key, old.inventory?.length === inventory.inventory?.length);
+    // The conditions of an unfinished rollout or lifecycle action quote the messages of unhealthy objects.
+    const quotesMessages = release && isUnfinished(writer.writeCache.newest(release));
+    if (quotesMessages && healthMessagesChanged(old, inventory)) enqueue.addAfter(key, MESSAGE_DEBOUNCE_MS);
   },
+  onDelete: (inventory) => enqueue.add(keyOf(inventory)),
 })];
 
 /**

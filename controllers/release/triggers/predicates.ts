@@ -25,13 +25,13 @@ export function appliedOrHealthyChanged(old: Release, release: Release): boolean
 
 /** Whether a change can end, start or alter the wait of the Releases that name this one in `spec.dependsOn`. */
 export function readinessChanged(old: Release, release: Release): boolean {
-  const summarize = (one: Release): unknown => [
+  return appliedOrHealthyChanged(old, release) || hasChanged(old, release, (one) => [
     one.metadata.generation ?? 0,
     one.status?.source ?? null,
+    one.status?.attemptedGenerators ?? null,
     findCondition(one.status?.conditions, "Applied")?.reason ?? "",
     ...(["Applied", "RolledOut"] as const).map((until) => describeNotReady(readReleaseState(one), until) === undefined),
-  ];
-  return appliedOrHealthyChanged(old, release) || !equalJson(summarize(old), summarize(release));
+  ]);
 }
 
 /**
@@ -39,13 +39,12 @@ export function readinessChanged(old: Release, release: Release): boolean {
  * applied a wave or a Render, or has another reason in `Applied`.
  */
 export function applyChanged(old: Release, release: Release): boolean {
-  const summarize = ({ status }: Release): unknown => [
+  return hasChanged(old, release, ({ status }) => [
     status?.sourceRender ?? null,
     status?.renderRef ?? "",
     status?.waves?.map(({ applied, objects }) => applied === objects) ?? [],
     findCondition(status?.conditions, "Applied")?.reason ?? "",
-  ];
-  return !equalJson(summarize(old), summarize(release));
+  ]);
 }
 
 /** Whether the entries, or the health results that a rollout acts on, changed. The controller's own fields do not count. */
@@ -94,20 +93,14 @@ export function restoreChanged(old: Release, { metadata }: Release): boolean {
 }
 
 export function sourceChanged(old: GitRepository, source: GitRepository): boolean {
-  const a = old.status;
-  const b = source.status;
-  return a?.artifact?.digest !== b?.artifact?.digest || a?.artifact?.revision !== b?.artifact?.revision ||
-    a?.observedGeneration !== b?.observedGeneration ||
-    !equalJson(summarizeReady(old), summarizeReady(source));
+  return hasChanged(old, source, ({ status }) => {
+    const { status: ready, reason, message } = findCondition(status?.conditions, "Ready") ?? {};
+    return [status?.artifact?.digest, status?.artifact?.revision, status?.observedGeneration, ready, reason, message];
+  });
 }
 
 export function dependenciesChanged(old: Pick<GitRepository | HelmRegistry, "status">, source: typeof old): boolean {
   return !equalJson(old.status?.dependencies, source.status?.dependencies);
-}
-
-function summarizeReady({ status }: GitRepository): unknown {
-  const ready = findCondition(status?.conditions, "Ready");
-  return ready && [ready.status, ready.reason, ready.message];
 }
 
 /**
@@ -118,33 +111,21 @@ export function entryChanged(
   old: HelmRegistry | OCIRegistry,
   registry: HelmRegistry | OCIRegistry,
 ): (release: Release) => boolean {
-  const a = old.status;
-  const b = registry.status;
   // When the status catches up with the registry's spec or falls behind it, every Release is affected.
-  const affectsAll = isCurrent(a, old) !==
-      isCurrent(b, registry) ||
-    findCondition(a?.conditions, "Ready")?.observedGeneration !==
-      findCondition(b?.conditions, "Ready")?.observedGeneration;
-  if (affectsAll) return () => true;
-  const before = new Map((a?.artifacts ?? []).map((e) => [entryKey(e), e]));
-  const changed = new Set<string>();
-  for (const entry of b?.artifacts ?? []) {
-    const previous = before.get(entryKey(entry));
-    before.delete(entryKey(entry));
-    if (
-      previous?.digest !== entry.digest || previous?.revision !== entry.revision || previous?.reason !== entry.reason ||
-      previous?.message !== entry.message
-    ) changed.add(entryKey(entry));
-  }
-  for (const removed of before.keys()) changed.add(removed);
+  const affectsAll = hasChanged(old, registry, (one) => [
+    isCurrent(one.status, one),
+    findCondition(one.status?.conditions, "Ready")?.observedGeneration,
+  ]);
   // The name of an image depends on the URL, and its selection on the suspension.
-  const hasNewSpec = old.metadata.generation !== registry.metadata.generation;
-  return ({ spec }) =>
-    hasNewSpec && spec.images !== undefined ||
-    changed.size > 0 &&
-      [requestedArtifact(spec) ?? [], spec.images?.map(requestedImage) ?? []].flat().some((one) =>
-        changed.has(entryKey(one))
-      );
+  const affectsImages = old.metadata.generation !== registry.metadata.generation;
+  const [before, after] = [old, registry].map(({ status }) =>
+    new Map(status?.artifacts?.map((e) => [entryKey(e), [e.digest, e.revision, e.reason, e.message].join("\n")]))
+  );
+  return ({ spec }) => {
+    if (affectsAll || (affectsImages && spec.images)) return true;
+    const requests = [requestedArtifact(spec) ?? [], spec.images?.map(requestedImage) ?? []].flat();
+    return requests.map(entryKey).some((key) => before!.get(key) !== after!.get(key));
+  };
 }
 
 function entryKey({ name, reference }: { name: string; reference: string }): string {
@@ -153,7 +134,13 @@ function entryKey({ name, reference }: { name: string; reference: string }): str
 
 export function clusterChanged(old: Cluster, cluster: Cluster): boolean {
   return old.metadata.generation !== cluster.metadata.generation ||
-    old.status?.clusterID !== cluster.status?.clusterID ||
-    findCondition(old.status?.conditions, "Reachable")?.status !==
-      findCondition(cluster.status?.conditions, "Reachable")?.status;
+    hasChanged(
+      old,
+      cluster,
+      ({ status }) => [status?.clusterID, findCondition(status?.conditions, "Reachable")?.status],
+    );
+}
+
+function hasChanged<T>(old: T, current: T, summarize: (object: T) => unknown[]): boolean {
+  return !equalJson(summarize(old), summarize(current));
 }

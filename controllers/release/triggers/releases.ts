@@ -2,14 +2,19 @@
 import { GROUP, type Release } from "../../../shared/api/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { managedEntries } from "../../../shared/status/inventory/mod.ts";
-import { releasesInLaterWaves, releasesOfTenant } from "../../../shared/release/common/indexes.ts";
+import {
+  dependencyKeys,
+  releasesDependingOn,
+  releasesInLaterWaves,
+  releasesOfTenant,
+} from "../../../shared/release/common/indexes.ts";
 import { relatedReleases } from "../../../shared/release/peers/foreign_releases.ts";
-import { enqueueOnDependencyChange } from "./dependents.ts";
-import { appliedOrHealthyChanged, applyChanged, restoreChanged } from "./predicates.ts";
+import { appliedOrHealthyChanged, applyChanged, readinessChanged, restoreChanged } from "./predicates.ts";
 import type { Trigger } from "./types.ts";
 
-/** Higher cluster waves wait for lower ones to roll out. Lower ones wait for higher ones to be deleted. */
-export const onClusterWaveChange: Trigger = ({ releases }, enqueue) => {
+/** Enqueues the Releases that wait for the changed one: other cluster waves, its children, and peers in a handover. */
+export const onReleaseProgress: Trigger = ({ releases, inventories, peers }, enqueue) => {
+  peers.enqueue = (key) => enqueue.add(key);
   const enqueueHigherWaves = (lower: Release): void => {
     for (const other of releasesInLaterWaves(releases, lower)) {
       if (other.spec.clusterWave > lower.spec.clusterWave) enqueue.add(keyOf(other));
@@ -21,9 +26,19 @@ export const onClusterWaveChange: Trigger = ({ releases }, enqueue) => {
       if (isTerminating && other.spec.clusterWave < higher.spec.clusterWave) enqueue.add(keyOf(other));
     }
   };
+  const enqueueChildren = (parent: Release): void => {
+    for (const entry of managedEntries(inventories.get(keyOf(parent)))) {
+      const key = keyOf({ metadata: entry });
+      const isChild = entry.group === GROUP && entry.kind === "Release" && key !== keyOf(parent);
+      if (isChild && releases.get(key)) enqueue.add(key);
+    }
+  };
   return [releases.addHandler({
     onUpdate(old, release) {
-      if (appliedOrHealthyChanged(old, release)) enqueueHigherWaves(release);
+      if (release.status?.sourceRender && applyChanged(old, release)) enqueueChildren(release);
+      if (!appliedOrHealthyChanged(old, release)) return;
+      enqueueHigherWaves(release);
+      peers.recordStatusChange(keyOf(release));
     },
     onDelete(release) {
       enqueueHigherWaves(release);
@@ -32,38 +47,27 @@ export const onClusterWaveChange: Trigger = ({ releases }, enqueue) => {
   })];
 };
 
+/** Enqueues the Releases that wait for each other through `spec.dependsOn`, also across shards. */
 export const onDependencyChange: Trigger = (deps, enqueue) => {
   if (deps.foreign) deps.foreign.enqueue = (key) => enqueue.add(key);
-  return [
-    enqueueOnDependencyChange(relatedReleases(deps), (key) => enqueue.add(key)),
-    ...deps.peers.sets ? [deps.peers.sets.follow((key) => enqueue.add(key))] : [],
-  ];
-};
-
-/** Enqueues the Releases that a Release manages in the hub. */
-export const onParentApply: Trigger = ({ releases, inventories }, enqueue) => [releases.addHandler({
-  onUpdate(old, parent) {
-    if (!parent.status?.sourceRender || !applyChanged(old, parent)) return;
-    for (const entry of managedEntries(inventories.get(keyOf(parent)))) {
-      const key = keyOf({ metadata: entry });
-      const isChild = entry.group === GROUP && entry.kind === "Release" && key !== keyOf(parent);
-      if (isChild && releases.get(key)) enqueue.add(key);
-    }
-  },
-})];
-
-/**
- * Enqueues the Releases that wait for a peer before they prune or take over an object. `PeerReleases` tracks these
- * waits. This trigger reports status changes to it, and reconciles report their renders and handovers directly.
- */
-export const onHandoverProgress: Trigger = ({ releases, peers }, enqueue) => {
-  peers.enqueue = (key) => enqueue.add(key);
+  const releases = relatedReleases(deps);
+  const enqueueDependents = (release: Release, old?: Release): void => {
+    const dependents = releasesDependingOn(releases, release);
+    if (dependents.length === 0 || (old && !readinessChanged(old, release))) return;
+    for (const dependent of dependents) enqueue.add(keyOf(dependent));
+  };
   return [releases.addHandler({
-    onUpdate(old, release) {
-      if (appliedOrHealthyChanged(old, release)) peers.recordStatusChange(keyOf(release));
+    onAdd: (release) => enqueueDependents(release),
+    onUpdate: (old, release) => enqueueDependents(release, old),
+    onDelete(release) {
+      enqueueDependents(release);
+      for (const key of dependencyKeys(release)) if (releases.get(key)?.metadata.deletionTimestamp) enqueue.add(key);
     },
   })];
 };
+
+export const onSetProgress: Trigger = ({ peers: { sets } }, enqueue) =>
+  sets ? [sets.follow((key) => enqueue.add(key))] : [];
 
 export const onRestore: Trigger = ({ releases }, enqueue) => [releases.addHandler({
   onUpdate(old, release) {

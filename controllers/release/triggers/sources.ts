@@ -8,47 +8,42 @@ import {
 } from "../../../shared/api/mod.ts";
 import { type Informer, keyOf } from "../../../shared/kube/client/mod.ts";
 import { releasesReadingFrom, releasesUsingSource } from "../../../shared/release/common/indexes.ts";
-import type { ReconcilerDeps } from "../context.ts";
 import { enqueueChangedFirst } from "./new_revision.ts";
 import { dependenciesChanged, entryChanged, sourceChanged } from "./predicates.ts";
 import type { Trigger } from "./types.ts";
 
 type Source = GitRepository | HelmRegistry | OCIRegistry;
 
-export const onArtifactChange: Trigger = (deps, enqueue) => {
-  const { repositories } = deps;
+/** Enqueues the users of a source when it has a new artifact, has fetched dependencies or has handled a sync request. */
+export const onSourceChange: Trigger = (deps, enqueue) => {
   const add = (releases: Release[]): void => releases.forEach((release) => enqueue.add(keyOf(release)));
-  return [
-    repositories.addHandler({
-      onAdd: (source) => add(listUsers(deps, repositories, source)),
+  function follow<T extends Source>(
+    sources: Informer<T>,
+    compare: (old: T, source: T, users: Release[]) => void,
+  ): () => void {
+    const listUsers = (source: T): Release[] =>
+      releasesUsingSource(deps.releases, `${sources.resource.kind} ${keyOf(source)}`);
+    return sources.addHandler({
+      onAdd: (source) => add(listUsers(source)),
       onUpdate(old, source) {
-        if (!sourceChanged(old, source)) return;
-        void enqueueChangedFirst(deps, enqueue, listUsers(deps, repositories, source), old, source);
+        const users = listUsers(source);
+        compare(old, source, users);
+        const readers = users.flatMap((user) => [user, ...releasesReadingFrom(deps.releases, user)]);
+        add(readers.filter((release) => awaitsFetch(release, old) && !awaitsFetch(release, source)));
+        if (dependenciesChanged(old, source)) add(users.filter((user) => deps.waitingForCharts.has(keyOf(user))));
       },
-      onDelete: (source) => add(listUsers(deps, repositories, source)),
+      onDelete: (source) => add(listUsers(source)),
+    });
+  }
+  return [
+    follow(deps.repositories, (old, source, users) => {
+      if (sourceChanged(old, source)) void enqueueChangedFirst(deps, enqueue, users, old, source);
     }),
     ...Object.values(deps.registries).map((registries) =>
-      registries.addHandler({
-        onAdd: (source) => add(listUsers(deps, registries, source)),
-        onUpdate: (old, source) => add(listUsers(deps, registries, source).filter(entryChanged(old, source))),
-        onDelete: (source) => add(listUsers(deps, registries, source)),
-      })
+      follow(registries, (old, source, users) => add(users.filter(entryChanged(old, source))))
     ),
   ];
 };
-
-export const onFetchFinished: Trigger = (deps, enqueue) =>
-  onSourceUpdate(deps, (old, source, users) => {
-    for (const release of users().flatMap((user) => [user, ...releasesReadingFrom(deps.releases, user)])) {
-      if (awaitsFetch(release, old) && !awaitsFetch(release, source)) enqueue.add(keyOf(release));
-    }
-  });
-
-export const onRemoteDependencyChange: Trigger = (deps, enqueue) =>
-  onSourceUpdate(deps, (old, source, users) => {
-    if (!dependenciesChanged(old, source)) return;
-    for (const key of users().map(keyOf)) if (deps.waitingForCharts.has(key)) enqueue.add(key);
-  });
 
 /**
  * Enqueues a Release when a ConfigMap or Secret that it references changes. Only the callback is set here, because
@@ -58,18 +53,3 @@ export const onReferenceChange: Trigger = ({ references }, enqueue) => {
   references.enqueue = (key) => enqueue.add(key);
   return [];
 };
-
-function onSourceUpdate(
-  deps: ReconcilerDeps,
-  handle: (old: Source, source: Source, users: () => Release[]) => void,
-): (() => void)[] {
-  return [deps.repositories, ...Object.values(deps.registries)].map((sources) =>
-    sources.addHandler({
-      onUpdate: (old: Source, source: Source) => handle(old, source, () => listUsers(deps, sources, source)),
-    })
-  );
-}
-
-function listUsers(deps: ReconcilerDeps, { resource }: Pick<Informer<Source>, "resource">, source: Source): Release[] {
-  return releasesUsingSource(deps.releases, `${resource.kind} ${keyOf(source)}`);
-}
