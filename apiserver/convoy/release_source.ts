@@ -64,7 +64,8 @@ export function releaseSourceRead(api: () => ApiHandler): ReadHandler {
         spec: { suspend, ...images && { url } },
         status: {
           observedGeneration: status?.observedGeneration,
-          conditions: images && ready && [{ type: ready.type, observedGeneration: ready.observedGeneration }],
+          conditions: ready &&
+            [{ type: ready.type, status: ready.status, observedGeneration: ready.observedGeneration }],
           artifact: status?.artifact && { revision: status.artifact.revision },
           artifacts: status?.artifacts?.filter((a) =>
             requested.some((one) => a.name === one?.name && a.reference === one.reference)
@@ -73,7 +74,8 @@ export function releaseSourceRead(api: () => ApiHandler): ReadHandler {
               name,
               reference,
               revision,
-              ...images && { reason, message },
+              reason,
+              ...images && { message },
             })),
         },
       };

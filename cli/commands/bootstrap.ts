@@ -4,6 +4,7 @@ import {
   type Release,
   RELEASE_INVENTORIES,
   type ReleaseInventory,
+  RELEASES,
   releaseSpec,
 } from "../../shared/api/mod.ts";
 import { hasReason, ignoreNotFound } from "../../shared/kube/client/mod.ts";
@@ -13,9 +14,10 @@ import { type BootstrapFlags, buildAccess, buildRoot, markAdoptable } from "../c
 import { buildSource, type NewSource } from "../create/objects.ts";
 import { addCommand, type CommandHelp } from "../common/help.ts";
 import { serializeManifests, UsageError } from "../common/output.ts";
-import { addChangeOptions, type ChangeOptions } from "./change.ts";
+import { addChangeOptions, type ChangeOptions, sendPatch } from "./change.ts";
 import { createRelease, FIELD_MANAGER, type NewRelease, waitForCreated } from "./create_release.ts";
 import { addConnectOptions, type CommandIo, type Print } from "./shared.ts";
+import { deleteUnusedSource, findOwnSource } from "../create/adopt_source.ts";
 
 interface BootstrapOptions extends ChangeOptions, BootstrapFlags {
   rbac: boolean;
@@ -38,7 +40,8 @@ export function addBootstrap(program: Command, io: CommandIo): void {
     .description(
       "Create a root Release that applies a Git directory to Convoy's own API server, with its GitRepository and " +
         `the ServiceAccount ${HUB_SERVICE_ACCOUNT} that it acts as, and wait for its rollout. ` +
-        "The command can be run again. It changes an existing Release only to correct the source of one that has never rendered anything, and does not write to Git.",
+        "If the directory has a GitRepository for the same branch, the root then uses that one. " +
+        "The command can be run again. It otherwise changes an existing Release only to correct the source of one that has never rendered anything, and does not write to Git.",
     )
     .argument("[name]", "name of the root Release", "fleet")
     .requiredOption("--git <url>", "URL of a Git repository")
@@ -79,13 +82,33 @@ export function addBootstrap(program: Command, io: CommandIo): void {
           io,
         );
         if (!wait) return;
-        const result = await waitForCreated(api, release, { ...options, alternative: "or pass --no-wait" }, io);
+        const result = await waitAndAdopt(api, release, source.object.metadata.name, options, io);
         const inventory = await api.client.get<ReleaseInventory>(RELEASE_INVENTORIES, release.metadata);
         const counts = [...Map.groupBy(managedEntries(inventory), ({ kind }) => kind)]
           .map(([kind, entries]) => `${kind}: ${entries.length}`).sort();
         io.print(`${result}\nobjects: ${counts.join(", ")}`);
       });
     });
+}
+
+/** Waits for the root, and lets it share the directory's GitRepository with its children, so that one fetch serves all. */
+async function waitAndAdopt(
+  api: ApiConnection,
+  release: Release,
+  created: string,
+  options: BootstrapOptions,
+  io: CommandIo,
+): Promise<string> {
+  const waiting = { ...options, alternative: "or pass --no-wait" };
+  const result = await waitForCreated(api, release, waiting, io);
+  const target = { resource: RELEASES, namespace: api.namespace, name: release.metadata.name };
+  const repository = await findOwnSource(api, await api.client.get<Release>(RELEASES, target), created);
+  if (!repository) return result;
+  const change = { uid: release.metadata.uid, spec: { source: { git: { repository } } } };
+  const adopted = await waitForCreated(api, await sendPatch<Release>(api.client, target, change, options), waiting, io);
+  io.print(`gitrepository "${repository}" adopted`);
+  io.print(`gitrepository "${created}" ${await deleteUnusedSource(api, created) ? "deleted" : "kept for other users"}`);
+  return adopted;
 }
 
 async function exportObjects(name: string, source: NewSource, options: BootstrapOptions): Promise<string> {

@@ -15,7 +15,7 @@ import { rollBackSets } from "./set/pin.ts";
 import { addStepOption, RELEASES_OR_SETS, selectsSets, type StepOptions } from "../set/selection.ts";
 import { runTargetAction } from "../common/target_action.ts";
 import { addTargetArguments, parseSelection, type SelectOptions, type Target } from "../common/targets.ts";
-import { checkHealth } from "../wait/health.ts";
+import { checkHealth } from "../wait/rollout.ts";
 import { poll, type Progress, ReleaseDeletedError, rereadRelease } from "../wait/poll.ts";
 import { createWaveReporter } from "../wait/waves.ts";
 import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from "./change.ts";

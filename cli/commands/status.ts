@@ -13,7 +13,7 @@ import { addCommand, type CommandHelp } from "../common/help.ts";
 import { parseFormat, serialize, UsageError } from "../common/output.ts";
 import { buildPipeline, formatPipeline } from "../explain/set_pipeline.ts";
 import { addTargetArguments, parseSelection, type SelectOptions } from "../common/targets.ts";
-import { readSourceState } from "../wait/source_state.ts";
+import { readSources } from "../wait/sources.ts";
 import { addConnectOptions, type CommandIo } from "./shared.ts";
 
 interface StatusOptions extends ConnectOptions, SelectOptions {
@@ -77,7 +77,7 @@ export function addStatus(program: Command, { print, printError, clock }: Comman
             const warn = (): void =>
               printError("warning: objects are not shown, because you may not get releaseinventories");
             const details = await readReleaseDetails(api, target.name, warn);
-            const report = buildReleaseReport(details, await readSourceState(api.client, details.release), flag);
+            const report = buildReleaseReport(details, await readSources(api.client, details.release), flag);
             print(isData ? serialize(report, format) : formatReleaseReport(report, wide));
           } else {
             const namespace = allNamespaces ? undefined : api.namespace;

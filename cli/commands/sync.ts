@@ -22,7 +22,7 @@ import { formatTitle, runTargetAction } from "../common/target_action.ts";
 import { addTargetArguments, isSingleName, parseSelection, type SelectOptions } from "../common/targets.ts";
 import { isMovingName } from "../wait/revision.ts";
 import { waitForRollout } from "../wait/rollout.ts";
-import { readSourceState, type SourceState } from "../wait/source_state.ts";
+import { readSources, type Sources } from "../wait/sources.ts";
 import { addChangeOptions, type ChangeOptions, sendAction, toWaitOptions } from "./change.ts";
 import { addOverrideOption } from "./freeze.ts";
 import { printRequestPreview } from "./preview/preview_request.ts";
@@ -86,7 +86,7 @@ export function addSync(program: Command, io: CommandIo): void {
       if (revision !== undefined && (revision === "" || options.confirmPrune)) {
         throw new UsageError("Invalid --revision: it must not be empty, and cannot be used with --confirm-prune");
       }
-      const sources = new Map<string, SourceState | undefined>();
+      const sources = new Map<string, Sources | undefined>();
       const fetchesNewest = options.fetch && revision === undefined && !options.confirmPrune;
       await withConnection(options, io.clock, (api) => {
         const members = new MemberFetcher(api.client);
@@ -128,7 +128,7 @@ export function addSync(program: Command, io: CommandIo): void {
             if (!sources.has(key)) {
               sources.set(
                 key,
-                await readSourceState(api.client, requested).catch(() => undefined),
+                await readSources(api.client, requested).catch(() => undefined),
               );
             }
             const paused = sources.get(key)?.pauseWarning;

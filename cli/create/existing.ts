@@ -1,6 +1,7 @@
 /** Finds the existing objects that a new Release can use. @module */
 import {
   CLUSTERS,
+  followsSameRef,
   type GitRepository,
   type HelmRegistry,
   ORIGINAL_REPOSITORY_ANNOTATION,
@@ -12,6 +13,7 @@ import { listAll } from "../common/list_all.ts";
 import { UsageError } from "../common/output.ts";
 import { formatNames } from "../../shared/base/format/mod.ts";
 import type { NewSource } from "./objects.ts";
+import { getOwner, OWNER_ANNOTATION } from "../../shared/cluster/target/mod.ts";
 
 type Source = GitRepository & HelmRegistry;
 
@@ -82,6 +84,11 @@ export async function findMatchingSource(
     !spec.include && !spec.exclude && (!wanted.insecure || spec.insecure) &&
     (!wanted.secretRef || spec.secretRef?.name === wanted.secretRef.name);
   const sources = await Array.fromAsync(listAll<Source>(client, resource, { namespace }));
+  // A root that has adopted its directory's GitRepository keeps it, even if Git spells its settings differently.
+  const used = sources.find(({ metadata }) => metadata.name === preferred);
+  const owner = used && getOwner(used);
+  const isAdopted = owner?.uid && owner.release === object.metadata.annotations?.[OWNER_ANNOTATION];
+  if (isAdopted && followsSameRef(used, { spec: wanted as Source["spec"] })) return preferred;
   const names = sources.filter(matches).map(({ metadata }) => metadata.name);
   if (names.length === 0 && sources.some(({ metadata }) => metadata.name === name)) {
     throw new Error(

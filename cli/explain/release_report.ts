@@ -14,7 +14,7 @@ import {
 } from "../../shared/api/state/mod.ts";
 import { formatObjectRef } from "../../shared/status/inventory/mod.ts";
 import { formatRows } from "../common/output.ts";
-import type { SourceState } from "../wait/source_state.ts";
+import type { Sources } from "../wait/sources.ts";
 import { type NamespaceFlag, type NextStep, suggestNextSteps } from "./next_steps.ts";
 import { isUnhealthy, type ReleaseDetails, type ShownHook, type ShownObject } from "./objects.ts";
 
@@ -51,7 +51,7 @@ const MAX_OBJECTS = 20;
 
 export function buildReleaseReport(
   details: ReleaseDetails,
-  sourceState: SourceState | undefined,
+  sourceState: Sources | undefined,
   flag: NamespaceFlag,
 ): ReleaseReport {
   const { release, conditions, objects, hooks } = details;

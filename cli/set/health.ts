@@ -13,7 +13,7 @@ import {
 import { formatNames } from "../../shared/base/format/mod.ts";
 import type { KubeClient } from "../../shared/kube/client/mod.ts";
 import { ignoreForbidden } from "../common/forbidden.ts";
-import { checkHealth } from "../wait/health.ts";
+import { checkHealth } from "../wait/rollout.ts";
 import type { Progress } from "../wait/poll.ts";
 import { listMembers } from "./client.ts";
 import { describeMissingClusters } from "./progress.ts";

@@ -19,8 +19,8 @@ import { readRender } from "../commands/preview/compare.ts";
 import { releasePath } from "../commands/shared.ts";
 import type { ApiConnection } from "../common/connect.ts";
 import { rereadRelease } from "../wait/poll.ts";
-import { evaluateRollout } from "../wait/rollout.ts";
-import { readSourceState } from "../wait/source_state.ts";
+import { evaluateRollout } from "../wait/evaluate.ts";
+import { readSources } from "../wait/sources.ts";
 import type { Part, Step } from "./adapter.ts";
 import { findDifference } from "./comparison.ts";
 import { planObserveOnly } from "./observe_only.ts";
@@ -160,7 +160,7 @@ function awaitRollout(api: ApiConnection, release: Release, reason: string | und
       ? `Sync Release ${keyOf(release)} at the compared revision, and wait for its rollout`
       : `Wait for the rollout of Release ${keyOf(release)}`,
     async advance(signal) {
-      const source = await readSourceState(api.client, release, signal);
+      const source = await readSources(api.client, release, signal);
       const current = await rereadRelease(api.client, release, signal);
       if (isSynced || !isObserving(current)) {
         // Under manual sync, a newer commit stays pending and does not concern the takeover.

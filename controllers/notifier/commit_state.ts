@@ -2,26 +2,34 @@
 import {
   checkSourceGrant,
   getPullRequestRef,
-  getRestoreState,
   GIT_REPOSITORIES,
   type GitRepository,
   type GrantLister,
-  listSourceUses,
+  matchesRevision,
   type Notification,
   type NotificationStatus,
   parseCommit,
   type Release,
   RELEASE_SET,
   type ReleaseSet,
-  type SourceInput,
   sourceObjectKey,
 } from "../../shared/api/mod.ts";
-import { activePin, findReleaseStep, findRevisions, isCurrent, readSetVerdict } from "../../shared/api/state/mod.ts";
-import { type Informer, keyOf, type Resource } from "../../shared/kube/client/mod.ts";
+import {
+  activePin,
+  findReleaseStep,
+  findRevisions,
+  type Input,
+  isCurrent,
+  listFileInputs,
+  readProgress,
+  readReleaseState,
+  readSetVerdict,
+} from "../../shared/api/state/mod.ts";
+import { keyOf, type Resource } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { sha256 } from "../../shared/hub/mod.ts";
 import { formatCount, formatNames } from "../../shared/base/format/mod.ts";
-import { type BranchInput, listBranchInputs } from "./branch_inputs.ts";
+import { type BranchInput, type BranchLookup, groupBranchInputs } from "./branch_inputs.ts";
 import { NotificationFailure } from "./failure.ts";
 import { isSelected } from "./selection.ts";
 import { isFailedResult, readSignals, type Staleness } from "./signals.ts";
@@ -38,10 +46,7 @@ export interface CommitSummary {
   description: string;
 }
 
-export interface CommitInputs {
-  repositories: Pick<Informer<GitRepository>, "get">;
-  /** Returns the ReleaseSet that a Release belongs to. */
-  findSet(release: Release): ReleaseSet | undefined;
+export interface CommitInputs extends BranchLookup {
   /** Returns the Releases with `spec.hub` that are in the namespace, or that apply one of its Releases or ReleaseSets. */
   listParents(namespace: string): Release[];
   listGrants: GrantLister;
@@ -70,8 +75,7 @@ export async function planCommitStatus(
   const { status } = notification;
   const repository = getFollowedRepository(inputs, notification);
   const sha = parseCommit(repository.status?.artifact?.revision);
-  const listRead = (release: Release): BranchInput[] =>
-    listBranchInputs(inputs.repositories, release, inputs.findSet(release), repository);
+  const listRead = (release: Release): BranchInput[][] => groupBranchInputs(inputs, release, repository);
   const isUser = (release: Release): boolean => listRead(release).length > 0;
   const releases = all.filter((release) =>
     isSelected(notification, release) && deploysCommits(release) && !getPullRequestRef(release) && isUser(release) &&
@@ -97,7 +101,8 @@ export async function planCommitStatus(
 
   const byProgress = Map.groupBy(releases, (release): Progress => {
     const set = inputs.findSet(release);
-    const progress = readBranchProgress(inputs, release, listRead(release), sha);
+    const results = listRead(release).map((group) => readGroupProgress(inputs, release, group, sha));
+    const progress = WORST_FIRST.find((progress) => results.includes(progress))!;
     const verdict = set && readSetProgress(release, set, sha);
     return verdict === "Failed" || (verdict && progress === "Succeeded") ? verdict : progress;
   });
@@ -112,10 +117,9 @@ export async function planCommitStatus(
   return state === known?.state ? undefined : { commit: { ...known, sha, state, target }, description };
 }
 
-function hasApplied(release: Release, read: readonly SourceInput[], sha: string): boolean {
-  const applied = findCondition(release.status?.conditions, "Applied");
-  return applied?.status === "True" && isCurrent(applied, release) && !getRestoreState(release) &&
-    read.every(({ field }) => parseCommit(release.status!.source?.[field]) === sha);
+function hasApplied(release: Release, groups: readonly Input[][], sha: string): boolean {
+  return readReleaseState(release).conditions.Applied.current?.status === "True" &&
+    groups.every((group) => group.some(({ applied }) => parseCommit(applied) === sha));
 }
 
 /** Whether a set no longer selects the Release and keeps it, so that it gets no further commit. */
@@ -181,58 +185,36 @@ export function summarizeProgress(
   return { state: isSettled ? before : "Pending", description: `Rolling out to ${total}` };
 }
 
-/** The commit must arrive through each GitRepository. */
-function readBranchProgress(
-  inputs: CommitInputs,
-  release: Release,
-  read: readonly BranchInput[],
-  sha: string,
-): Progress {
-  const results = [...Map.groupBy(read, ({ followed }) => followed)].map(([followed, own]) => {
-    const progress = readProgress(
-      inputs,
-      release,
-      own,
-      sha,
-      hasSameFiles(release, inputs.findSet(release), followed, sha),
-    );
-    // A second GitRepository may already have the next commit, which must not reopen this one.
-    return progress === "Waiting" && parseCommit(followed.status?.artifact?.revision) !== sha ? "Unverified" : progress;
-  });
-  return WORST_FIRST.find((progress) => results.includes(progress))!;
+function readGroupProgress(inputs: CommitInputs, release: Release, group: BranchInput[], sha: string): Progress {
+  const input = group.find(({ selected }) => parseCommit(selected) === sha) ?? group[0]!;
+  const { use, followed } = input;
+  const isUnchanged = hasSameFiles(use, inputs.findSet(use), followed, sha);
+  const snapshot = inputs.repositories.get(sourceObjectKey(use))?.spec.ref?.commit ?? input.applied;
+  const progress = readCommitProgress(inputs, release, input, isUnchanged && snapshot ? snapshot : sha);
+  // A second GitRepository may already have the next commit, which must not reopen this one.
+  return progress === "Waiting" && parseCommit(followed.status?.artifact?.revision) !== sha ? "Unverified" : progress;
 }
 
-/**
- * @param read the inputs from one repository. A set updates them together, but only those whose files have changed
- * @param isUnchanged whether the commit has the same files for the Release as the one that it has deployed
- */
-export function readProgress(
-  inputs: CommitInputs,
-  release: Release,
-  read: readonly SourceInput[],
-  sha: string,
-  isUnchanged = false,
-): Progress {
+/** Combines the progress of a commit with the current health of the Release. */
+export function readCommitProgress(inputs: CommitInputs, release: Release, input: Input, sha: string): Progress {
+  const { state, cause, rollout } = readProgress(release, input, sha);
   const { Failed, Degraded } = readSignals(release, inputs.heartbeats);
-  const { status } = release;
-  const applied = findCondition(status?.conditions, "Applied");
-  const isDeployed = isUnchanged || read.some(({ field }) => parseCommit(status?.source?.[field]) === sha);
-  const isAttempted = isDeployed || read.some(({ attempted }) => parseCommit(attempted) === sha);
-  // SourceFailed is caused by the commit, such as by a missing path, only if the fetch itself has succeeded.
-  const isFetched = read.some(({ use }) => use === release) &&
-    listSourceUses(release).every((use) =>
-      findCondition(inputs.repositories.get(sourceObjectKey(use))?.status?.conditions, "Ready")?.status === "True"
+  if (state === "Succeeded" && Failed.absent) return "Succeeded";
+  if (state === "Succeeded") return Degraded.present ? "Degraded" : "Unverified";
+  // A rollout that timed out during an outage has failed, although it can still finish.
+  const hasFailed = state === "Failed" || (state === "Held" && isFailedResult(rollout?.result ?? ""));
+  const isUnrelated = cause?.reason === "SourceFailed" && !lacksFiles(inputs, release, input);
+  if (hasFailed && Failed.present && !isUnrelated) return "Failed";
+  const isDeployed = release.status?.source && matchesRevision(input.applied ?? input.selected, sha);
+  return isDeployed ? "Unverified" : "Waiting";
+}
+
+/** Whether SourceFailed is caused by a new commit of the input, such as by a missing path, and not by a fetch. */
+function lacksFiles({ repositories }: CommitInputs, release: Release, { use, selected, applied }: Input): boolean {
+  return use === release && selected !== applied &&
+    listFileInputs(release).every(({ use }) =>
+      findCondition(repositories.get(sourceObjectKey(use))?.status?.conditions, "Ready")?.status === "True"
     );
-  // RolloutSucceeded can still describe an earlier commit.
-  const hasFailed = applied?.status === "False"
-    ? isAttempted && (applied.reason !== "SourceFailed" || isFetched && !isDeployed)
-    : isDeployed || read.some(({ field }) => parseCommit(status?.history?.at(-1)?.[field]) === sha);
-  if (Failed.present && hasFailed) return "Failed";
-  if (!isDeployed) return "Waiting";
-  if (Failed.absent) return "Succeeded";
-  return Degraded.present && findCondition(status?.conditions, "RolloutSucceeded")?.status === "True"
-    ? "Degraded"
-    : "Unverified";
 }
 
 /** Returns what a set knows about the commit that the conditions of its Release do not show: a check or a rollback. */
@@ -264,12 +246,12 @@ function hasSameFiles(
 function closeCommit(
   commit: Commit,
   releases: readonly Release[],
-  listRead: (release: Release) => SourceInput[],
+  listRead: (release: Release) => Input[][],
 ): CommitUpdate {
   const results = releases.map((release) => {
-    const read = listRead(release);
+    const groups = listRead(release);
     return release.status?.history?.findLast((entry) =>
-      read.every(({ field }) => parseCommit(entry[field]) === commit.sha)
+      groups.every((group) => group.some(({ read }) => parseCommit(read(entry)) === commit.sha))
     )?.result ?? "";
   });
   const failed = results.filter(isFailedResult).length;

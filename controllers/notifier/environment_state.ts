@@ -1,18 +1,75 @@
 /** Derives the status of a pull request's head commit from the Releases of its environment. @module */
-import { getHeadCommit, listSourceInputs, type Release, sourceObjectKey } from "../../shared/api/mod.ts";
-import { activePin, isCurrent } from "../../shared/api/state/mod.ts";
+import {
+  getHeadCommit,
+  type GitRepository,
+  type Notification,
+  type PullRequestsStatus,
+  type Release,
+  type ReleaseSet,
+  sourceObjectKey,
+} from "../../shared/api/mod.ts";
+import { activePin, isCurrent, listInputs, readSelectedProgress } from "../../shared/api/state/mod.ts";
 import {
   type Commit,
   type CommitInputs,
   type CommitSummary,
   deploysCommits,
   type Progress,
-  readProgress,
+  readCommitProgress,
   summarizeIncomplete,
   summarizeProgress,
 } from "./commit_state.ts";
-import type { EnvironmentMember } from "./environment_members.ts";
+import { maySelect, type MemberInputs, outlineSet } from "./set_outline.ts";
 import { readSignals } from "./signals.ts";
+import { ResolutionCache, resolveSet } from "../../shared/releaseset/resolve/mod.ts";
+import { keyOf } from "../../shared/kube/client/mod.ts";
+
+interface EnvironmentMember {
+  /** The number of the pull request. */
+  number: number;
+  set: ReleaseSet;
+  /** Absent if the set exceeds a limit, so that its Releases are unknown. */
+  cluster?: string;
+}
+
+/** For each listing, by the UID of the set. */
+const caches = new WeakMap<PullRequestsStatus, Map<string, ResolutionCache>>();
+
+/** Returns the desired Releases that the Notification selects, whether or not they exist. */
+export async function listEnvironmentMembers(
+  inputs: MemberInputs,
+  notification: Notification,
+  repository: GitRepository,
+  listing: PullRequestsStatus,
+): Promise<EnvironmentMember[]> {
+  const sets = inputs.listSets(notification.metadata.namespace!).filter((set) => deploysPullRequests(set, repository));
+  const view = { ...inputs.hub, repositories: { get: () => repository }, pullRequests: listing };
+  const source = { git: { repository: repository.metadata.name } };
+  const members = sets.map(async (set): Promise<EnvironmentMember[]> => {
+    const result = await resolveSet(view, outlineSet(set, () => ({ source })), { cache: getCache(set, listing) });
+    if ("error" in result) return listing.items.map(({ number }) => ({ number, set }));
+    const { resolved, desired } = result;
+    if (typeof desired === "string") return resolved.items!.map(({ head }) => ({ number: head!.number, set }));
+    const itemsByName = Map.groupBy(resolved.items!, ({ name }) => name);
+    return desired.filter((release) => maySelect(notification, set, release)).flatMap(({ cluster, item, content }) =>
+      ("digest" in content ? [content] : itemsByName.get(item!)!)
+        .map(({ head }) => ({ number: head!.number, set, cluster: cluster.metadata.name }))
+    );
+  });
+  return (await Promise.all(members)).flat();
+}
+
+function deploysPullRequests({ metadata, spec }: ReleaseSet, source: GitRepository): boolean {
+  if (!spec.items?.pullRequests || metadata.deletionTimestamp || spec.template.spec.observeOnly) return false;
+  const { namespace = metadata.namespace, repository } = spec.items.pullRequests;
+  return `${namespace}/${repository}` === keyOf(source);
+}
+
+function getCache({ metadata: { uid = "" } }: ReleaseSet, listing: PullRequestsStatus): ResolutionCache {
+  const known = caches.get(listing) ?? new Map<string, ResolutionCache>();
+  if (!known.has(uid)) caches.set(listing, known.set(uid, new ResolutionCache()));
+  return known.get(uid)!;
+}
 
 /**
  * Returns undefined if the pull request has no environment.
@@ -41,13 +98,13 @@ export function readEnvironmentState(
 
 function readHeadProgress(inputs: CommitInputs, release: Release, sha: string): Progress {
   if (getHeadCommit(release) !== sha) return "Waiting";
-  const read = listSourceInputs(release).slice(0, 1).filter(({ use }) =>
+  const input = listInputs(release, inputs.releases).find(({ use }) =>
     use.spec.source.git && inputs.repositories.get(sourceObjectKey(use))?.spec.ref?.commit === sha
   );
-  if (read.length > 0) return readProgress(inputs, release, read, sha);
+  if (input) return readCommitProgress(inputs, release, input, sha);
   // With another source, the commit is only in the spec, for example as an image tag.
   if (activePin(release) || release.spec.suspend) return "Waiting";
   const { Failed } = readSignals(release, inputs.heartbeats);
-  if (isCurrent(Failed.present, release)) return "Failed";
+  if (isCurrent(Failed.present, release) && readSelectedProgress(release).state !== "RollingOut") return "Failed";
   return Failed.absent ? "Succeeded" : "Unverified";
 }

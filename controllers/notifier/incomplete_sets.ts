@@ -1,6 +1,7 @@
 /** Finds the ReleaseSets that have yet to create a Release for the commits of a GitRepository. @module */
 import {
   type Cluster,
+  followsSameRef,
   type GitRepository,
   type Notification,
   parseCommit,
@@ -12,7 +13,6 @@ import { isCurrent } from "../../shared/api/state/mod.ts";
 import type { JsonObject } from "../../shared/base/json/mod.ts";
 import { releaseName } from "../../shared/hub/mod.ts";
 import { type DesiredRelease, ResolutionCache, resolveSet } from "../../shared/releaseset/resolve/mod.ts";
-import { followsSameRef } from "./branch_inputs.ts";
 import { maySelect, maySelectSet, type MemberInputs, outlineSet } from "./set_outline.ts";
 
 /** Whether a GitRepository gets the commits. The namespace defaults to that of the set. */

@@ -17,8 +17,7 @@ import { findPullRequestPlan, listPullRequestPlans } from "../../shared/api/plan
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { sha256 } from "../../shared/hub/mod.ts";
 import { type CommitInputs, getFollowedRepository, getTargetDigest } from "./commit_state.ts";
-import { listEnvironmentMembers } from "./environment_members.ts";
-import { readEnvironmentState } from "./environment_state.ts";
+import { listEnvironmentMembers, readEnvironmentState } from "./environment_state.ts";
 import type { MemberInputs } from "./set_outline.ts";
 
 export interface PullRequestInputs extends CommitInputs, MemberInputs {

@@ -65,6 +65,7 @@ async function run(ctx: RoleContext): Promise<void> {
   const reconciler = new NotificationReconciler(ctx, {
     hub: { ...viewHub({ ...ctx, repositories, listGrants }), listClusters: () => [...clusters.list()] },
     notifications,
+    releases,
     repositories,
     findSet: ({ metadata: { namespace, labels } }) =>
       labels?.[RELEASE_SET] ? sets.byIndex(BY_LABEL, `${namespace}/${labels[RELEASE_SET]}`)[0] : undefined,

@@ -1,14 +1,6 @@
 /** The first step of a reconcile: gathers the Release, its inventory and its pending requests. @module */
-import {
-  awaitsFetch,
-  FINALIZER,
-  listAllUses,
-  listGenerators,
-  type Release,
-  RELEASES,
-  SYNC_REQUESTED_AT,
-} from "../../shared/api/mod.ts";
-import { getPinnedImage, selectMode } from "../../shared/api/state/mod.ts";
+import { awaitsFetch, FINALIZER, type Release, RELEASES, SYNC_REQUESTED_AT } from "../../shared/api/mod.ts";
+import { getPinnedImage, listInputs, selectMode } from "../../shared/api/state/mod.ts";
 import { equalJson } from "../../shared/base/json/mod.ts";
 import { keyOf } from "../../shared/kube/client/mod.ts";
 import { membershipWriter } from "../../shared/status/inventory/mod.ts";
@@ -100,13 +92,11 @@ export async function load(
  * request. Acting on the new one earlier would reapply the previous revision and retry its failed hooks.
  */
 function getSyncRequest(deps: ReconcilerDeps, release: Release): string | undefined {
-  const { spec } = release;
-  const images = spec.images?.filter(({ name }) => !getPinnedImage(release, name));
-  // No source is fetched for a generator that lacks a Grant.
-  const generators = listGenerators(deps.releases, release).filter((generator) => !checkGrants(deps, generator));
-  const isWaiting = [...listAllUses({ ...release, spec: { ...spec, images } }), ...generators].some((use) =>
-    awaitsFetch(release, getSourceObject(deps, use))
-  );
+  const isWaiting = listInputs(release, deps.releases).some(({ kind, use, image }) => {
+    // No source is fetched for a pinned image, or for a generator that lacks a Grant.
+    const isExempt = image ? getPinnedImage(release, image.name) : kind === "Generator" && checkGrants(deps, use);
+    return !isExempt && awaitsFetch(release, getSourceObject(deps, use));
+  });
   return isWaiting ? release.status?.handledSyncRequest : release.metadata.annotations?.[SYNC_REQUESTED_AT];
 }
 

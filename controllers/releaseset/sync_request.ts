@@ -5,6 +5,7 @@ import {
   type GrantLister,
   HELM_REGISTRIES,
   type HelmRegistry,
+  listSetFetches,
   OCI_REGISTRIES,
   type OCIRegistry,
   type Release,
@@ -15,7 +16,6 @@ import {
 import type { Informer } from "../../shared/kube/client/mod.ts";
 import { findCondition } from "../../shared/kube/controller/mod.ts";
 import { findListingFailure, findUsableSource } from "../../shared/releaseset/resolve/mod.ts";
-import { listFetchesWithImages } from "../../shared/hub/source_use/mod.ts";
 
 type Source = GitRepository | HelmRegistry | OCIRegistry;
 
@@ -47,7 +47,7 @@ export function readSyncRequest(
   const request = set.metadata.annotations?.[SYNC_REQUESTED_AT];
   if (!request || request === set.status?.lastSyncRequest) return undefined;
   let error: string | undefined;
-  for (const fetch of listFetchesWithImages(set, listMembers)) {
+  for (const fetch of listSetFetches(set, listMembers)) {
     const { kind, key, id } = fetch;
     const [namespace = "", name = ""] = key.split("/");
     const sources: Pick<Informer<Source>, "get"> = kind === "GitRepository" ? deps.repositories : deps.registries[kind];

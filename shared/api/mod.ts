@@ -32,6 +32,8 @@ export * from "./queries/environments.ts";
 export * from "./queries/pull_requests.ts";
 export * from "./queries/requested_artifact.ts";
 export * from "./queries/references.ts";
+export * from "./queries/same_ref.ts";
+export * from "./queries/source_uses.ts";
 export * from "./queries/images.ts";
 export type { FollowedImage } from "./kinds/release_images.ts";
 export * from "./kinds/grant.ts";

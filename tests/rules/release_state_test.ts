@@ -6,7 +6,8 @@ import { withStaleColumns } from "../../apiserver/middleware/stale_results.ts";
 import { createTableFormat } from "../../apiserver/ui/app/fleet/model.ts";
 import { buildReleaseReport, formatReleaseReport } from "../../cli/explain/release_report.ts";
 import { allConditionsTrue } from "../../cli/demo/live_table.ts";
-import { evaluateRollout } from "../../cli/wait/rollout.ts";
+import { evaluateRollout } from "../../cli/wait/evaluate.ts";
+import { readSources } from "../../cli/wait/sources.ts";
 import { exportReleaseConditions } from "../../controllers/common/mod.ts";
 import { type CommitInputs, planCommitStatus } from "../../controllers/notifier/commit_state.ts";
 import { readMemberState } from "../../shared/releaseset/members/member_state.ts";
@@ -121,7 +122,7 @@ async function readDecisions(release: Release, heartbeats: HeartbeatMonitor, rev
     [release],
     async () => [],
   );
-  const source = { title: "apps", revision, suspended: false, stale: false };
+  const source = await readSources({ get: async () => repository } as never, release);
   return [
     reached ?? "waits",
     member.isHeld ? "Held" : member.health + (isRolledOut ? "+" : ""),

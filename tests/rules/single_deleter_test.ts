@@ -7,8 +7,12 @@ const GUARD = "shared/cluster/deletion/guard.ts";
 /** These API clients only send or forward delete requests and do not decide what to delete. */
 const PLUMBING = /^shared\/(kube\/client\/|cluster\/target\/(guarded_client|background|confine|hub)\.ts$)/;
 
-/** These files delete objects on Convoy's own API server or in its store, with a resource that is not a constant. */
-const OWN_API_CLIENTS: readonly string[] = ["controllers/releaseset/members.ts", "apiserver/aggregated/kubeconfigs.ts"];
+/** These files delete objects on Convoy's own API server or in its store. */
+const OWN_API_CLIENTS: readonly string[] = [
+  "controllers/releaseset/members.ts",
+  "apiserver/aggregated/kubeconfigs.ts",
+  "cli/create/adopt_source.ts",
+];
 
 /** `convoy switch --finish` deletes only the stopped objects of Argo CD and Flux, which no Release manages. */
 const TOOL_REMOVAL = /^cli\/switch\/\w+\/remove\.ts$/;

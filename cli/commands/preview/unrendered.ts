@@ -9,7 +9,12 @@ import {
   SET_UPDATED_AT,
 } from "../../../shared/api/mod.ts";
 import { describeMissingPreview, readAwaitedRevision } from "../../../shared/api/preview/mod.ts";
-import { haveSameImages, isCurrent } from "../../../shared/api/state/mod.ts";
+import {
+  getSelectedRevisions,
+  hasUnappliedAttempt,
+  haveSameRevisions,
+  isCurrent,
+} from "../../../shared/api/state/mod.ts";
 import { hasReason, type KubeClient } from "../../../shared/kube/client/mod.ts";
 
 /** Describes what is newer than the Release's latest Render and how to see it, or returns undefined if nothing is. */
@@ -42,9 +47,8 @@ export async function describeUnrendered(client: KubeClient, release: Release): 
   if (!isCurrent(status, { metadata: { generation } })) return "its newest spec has not been rendered yet. Try again";
   const isFailed = applied?.reason === "RenderFailed" || applied?.reason === "SourceFailed";
   // The latest Render is newer than the deployed one if its apply has failed or is still running.
-  const isRendered = [status.source, activeRender(status)].some((one) =>
-    one?.revision === (status.attemptedRevision ?? deployed) && haveSameImages(one?.images, status.attemptedImages)
-  );
+  const isRendered = !hasUnappliedAttempt(status) ||
+    haveSameRevisions(activeRender(status), getSelectedRevisions(status)!);
   const isBehind = applied?.status !== "True" && !isRendered;
   return isFailed || isBehind ? `its newest revision has no Render: ${applied?.message}. ${hint}` : undefined;
 }

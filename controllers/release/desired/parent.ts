@@ -9,17 +9,24 @@
  *
  * @module
  */
-import { listSourceUses } from "../../../shared/api/mod.ts";
 import { getOwner } from "../../../shared/cluster/target/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import { listGeneratedReferences } from "../../../shared/render/inputs/mod.ts";
 import { getRelease } from "../../../shared/hub/mod.ts";
-import { type Child, findGeneratorWait, findParentWait, type ParentDeps } from "../../../shared/hub/parent/mod.ts";
-import { sourceOverlap } from "../../../shared/hub/source_use/mod.ts";
+import {
+  type Child,
+  findGeneratorWait,
+  findParentWait,
+  type ParentDeps,
+  type ParentWait,
+} from "../../../shared/hub/parent/mod.ts";
 import { Blocked } from "../../../shared/release/common/blocked.ts";
 import { FAST_POLL_MS, SLOW_POLL_MS } from "../../../shared/release/common/requeue.ts";
 import type { Uses } from "../context.ts";
-import type { FoundSource } from "../../../shared/release/render/source.ts";
+import { type FoundSource, getRevisions } from "../../../shared/release/render/source.ts";
+import { listFileInputs, type Revisions } from "../../../shared/api/state/mod.ts";
+import { sharesRevisions } from "../../../shared/hub/source_use/mod.ts";
+import type { Release } from "../../../shared/api/mod.ts";
 
 const BRIEF_POLL_MS = 500;
 
@@ -45,8 +52,7 @@ export async function checkParents(
   const isNew = !isDeployed(ctx, found);
   const references = await ctx.referenceOwners.listManaged(release);
   const own = isNew && getOwner(release) ? [{ kind: "Release" as const, object: release }] : [];
-  const revisions = [found.artifact.revision, found.values?.revision];
-  const reads = listSourceUses(release).map((use, index) => ({ use, revision: revisions[index] }));
+  const reads = listFileInputs(release).map(({ use, read }) => ({ use, revision: read(getRevisions(found)) }));
   const unready = isNew ? await checkTemplate(ctx, found, reads) : undefined;
   if (unready) return unready;
   for (const managed of [...own, ...references]) {
@@ -55,18 +61,10 @@ export async function checkParents(
     // A trigger enqueues this Release only for the parent that owns it, and only within one shard. Any other parent has
     // to be polled more often.
     const isWatched = wait.parent.metadata.uid === getOwner(release)?.uid && releases.get(keyOf(wait.parent));
-    const requeueAfter = isWatched ? SLOW_POLL_MS : wait.isBrief ? BRIEF_POLL_MS : FAST_POLL_MS;
-    return new (wait.isBrief ? ParentPending : Blocked)("WaitingForDependency", wait.message, requeueAfter);
+    return toBlocked(wait, isWatched ? SLOW_POLL_MS : undefined);
   }
   const generating = await findGeneratorWait(ctx, release, reads);
-  if (generating) {
-    const { message, isBrief } = generating;
-    return new (isBrief ? ParentPending : Blocked)(
-      "WaitingForDependency",
-      message,
-      isBrief ? BRIEF_POLL_MS : FAST_POLL_MS,
-    );
-  }
+  if (generating) return toBlocked(generating);
   const hasManagedValues = references.length > 0 || listGeneratedReferences(release).length > 0;
   return { hasManagedValues, mayHaveNewValues: isNew && hasManagedValues };
 }
@@ -81,9 +79,8 @@ export async function confirmValues(
   current: FoundSource | Blocked,
 ): Promise<Blocked | undefined> {
   if (current instanceof Blocked) return current;
-  if (current.artifact.revision !== found.artifact.revision || current.values?.revision !== found.values?.revision) {
-    const message = "Waiting for the ConfigMaps and Secrets of a new commit";
-    return new ParentPending("WaitingForDependency", message, BRIEF_POLL_MS);
+  if (!hasFiles(ctx.release, getRevisions(current), found)) {
+    return toBlocked({ message: "Waiting for the ConfigMaps and Secrets of a new commit", isBrief: true });
   }
   const parents = await checkParents(ctx, found);
   return parents instanceof Blocked ? parents : undefined;
@@ -96,7 +93,7 @@ export async function confirmValues(
  */
 async function checkTemplate(
   ctx: ParentContext,
-  { artifact, values }: FoundSource,
+  found: FoundSource,
   reads: Child["reads"],
 ): Promise<Blocked | undefined> {
   const { release, status: { source }, signal } = ctx;
@@ -106,32 +103,31 @@ async function checkTemplate(
   const owner = getOwner(set);
   const parent = owner && await getRelease(ctx, owner.release, signal);
   const sharesSource = parent &&
-    reads.some(({ use }) =>
-      listSourceUses(parent).some((other) => ["object", "ref"].includes(sourceOverlap(use, other, ctx) ?? ""))
-    );
-  const hasNewFiles = source?.revision !== artifact.revision || source.valuesRevision !== values?.revision;
+    reads.some(({ use }) => listFileInputs(parent).some((input) => sharesRevisions(use, input.use, ctx)));
+  const hasNewFiles = !hasFiles(release, source, found);
   if (!(sharesSource || sets.sharesItemFiles(set, release)) || (!hasNewFiles && sets.isForced(release))) {
     return undefined;
   }
   const wait = sharesSource &&
     await findParentWait(ctx, { kind: "ReleaseSet", object: set, readerUid: release.metadata.uid, reads });
-  if (wait) {
-    const { message } = wait;
-    return wait.isBrief
-      ? new ParentPending("WaitingForDependency", message, BRIEF_POLL_MS)
-      : new Blocked("WaitingForDependency", message, FAST_POLL_MS);
-  }
+  if (wait) return toBlocked(wait);
   const behind = hasNewFiles && await sets.describeBehind(release, release, true);
   if (!behind) return undefined;
-  return new Blocked(
-    "WaitingForDependency",
-    `Waiting for the template of ${artifact.revision}: ${behind}`,
-    SLOW_POLL_MS,
-  );
+  const message = `Waiting for the template of ${found.artifact.revision}: ${behind}`;
+  return toBlocked({ message, isBrief: false }, SLOW_POLL_MS);
+}
+
+function toBlocked({ message, isBrief }: Omit<ParentWait, "parent">, requeueAfter?: number): Blocked {
+  if (isBrief) return new ParentPending("WaitingForDependency", message, requeueAfter ?? BRIEF_POLL_MS);
+  return new Blocked("WaitingForDependency", message, requeueAfter ?? FAST_POLL_MS);
 }
 
 /** Whether these files are applied with the current spec already. */
-function isDeployed({ release, status }: ParentContext, { artifact, values }: FoundSource): boolean {
-  return status.source?.digest === artifact.digest && status.source.revision === artifact.revision &&
-    status.source.valuesRevision === values?.revision && status.appliedGeneration === release.metadata.generation;
+function isDeployed({ release, status }: ParentContext, found: FoundSource): boolean {
+  return status.source?.digest === found.artifact.digest && hasFiles(release, status.source, found) &&
+    status.appliedGeneration === release.metadata.generation;
+}
+
+function hasFiles(release: Release, record: Revisions | undefined, found: FoundSource): boolean {
+  return listFileInputs(release).every(({ read }) => read(record) === read(getRevisions(found)));
 }

@@ -1,6 +1,6 @@
 /** Selects the Render to apply and prepares its objects. @module */
 import type { Release, ReleaseInventory } from "../../../shared/api/mod.ts";
-import { activePin, type AppliedReason, isCurrent, toImageRevisions } from "../../../shared/api/state/mod.ts";
+import { activePin, type AppliedReason, isCurrent } from "../../../shared/api/state/mod.ts";
 import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { ArtifactPendingError } from "../../../shared/render/artifact/mod.ts";
 import { isPrerequisite, selectManagedObjects } from "../../../shared/render/pipeline/mod.ts";
@@ -18,7 +18,7 @@ import {
   isRollbackTarget,
   type SettledState,
 } from "../../../shared/release/desired/desired_state.ts";
-import { currentArtifact } from "../../../shared/release/render/source.ts";
+import { currentArtifact, getRevisions } from "../../../shared/release/render/source.ts";
 import { type ApplyItem, resolveItems } from "../../../shared/release/desired/items.ts";
 import { findLegacySyncHooks } from "../../../shared/release/desired/legacy_hooks.ts";
 import { ParentPending } from "./parent.ts";
@@ -35,6 +35,7 @@ export async function selectRender(
 ): Promise<Selection<DesiredState | SettledState>> {
   const { release, status, wallTime } = ctx;
   const found = currentArtifact(ctx);
+  const failedPolls = found instanceof Blocked ? [] : found.failedPolls;
   // Read before the values, so that they are never older than these revisions.
   const attemptedGenerators = getGeneratorRevisions(ctx, release);
   const isReapplied = isSyncRequested(ctx) || cluster.change !== undefined ||
@@ -51,20 +52,21 @@ export async function selectRender(
   try {
     const candidate = await preferredCandidate(ctx, isReapplied);
     const settled = candidate instanceof ParentPending && !isReapplied && findStillSettled(ctx, cluster);
-    if (settled) return { subject: settled, attempt: { rereadAfter: candidate.requeueAfter } };
-    const isSource = !(found instanceof Blocked) && !activePin(release, wallTime);
+    if (settled) return { subject: settled, attempt: { failedPolls, rereadAfter: candidate.requeueAfter } };
     const attempt = {
-      attemptedRevision: isSource ? found.artifact.revision : undefined,
-      attemptedValuesRevision: isSource ? found.values?.revision : undefined,
-      attemptedImages: isSource ? toImageRevisions(found.images) : undefined,
+      attempted: found instanceof Blocked || activePin(release, wallTime) ? undefined : getRevisions(found),
       attemptedGenerators,
+      failedPolls,
       inputs: candidate instanceof Blocked ? undefined : candidate.inputs,
     };
     return { ...await select(candidate), attempt };
   } catch (error) {
     if (!(error instanceof ArtifactPendingError) || found instanceof Blocked) throw error;
     const applied = isReapplied ? undefined : appliedCandidate(ctx, found);
-    return { ...await select(applied ?? awaitArtifact(release, error)), attempt: { rereadAfter: error.retryMs } };
+    return {
+      ...await select(applied ?? awaitArtifact(release, error)),
+      attempt: { failedPolls, rereadAfter: error.retryMs },
+    };
   }
 }
 

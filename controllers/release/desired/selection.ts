@@ -1,14 +1,13 @@
 /** The result of selecting what a reconcile acts on. @module */
-import type { ImageRevisions } from "../../../shared/api/state/mod.ts";
+import type { Revisions } from "../../../shared/api/state/mod.ts";
 import type { Blocked } from "../../../shared/release/common/blocked.ts";
 
 /** Describes the pinned or newest Render, whether or not it can be applied. */
 export interface Attempt {
-  /** The source revision that the controller tried to render. */
-  attemptedRevision?: string | undefined;
-  attemptedValuesRevision?: string | undefined;
-  attemptedImages?: ImageRevisions | undefined;
+  /** The revisions that the controller tried to render. */
+  attempted?: Revisions | undefined;
   attemptedGenerators?: Record<string, string> | undefined;
+  failedPolls?: readonly string[] | undefined;
   /** Identifies the inputs of that Render. */
   inputs?: string | undefined;
   /** The delay in ms after which the source must be read again. */

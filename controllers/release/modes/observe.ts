@@ -102,7 +102,7 @@ async function selectObserved(ctx: ReconcileContext): Promise<Observed | Blocked
 
 async function observe(ctx: ReconcileContext, { target, rendered, objects }: Observed): Promise<Outcome> {
   const { release, writer } = ctx;
-  const { renderRef, revision, images, digest, notes } = rendered;
+  const { renderRef, revision, digest, notes } = rendered;
   const result = await catchTargetErrors(release, async (): Promise<Outcome | Blocked> => {
     const items = await resolveItems(
       selectManagedObjects(objects),
@@ -124,12 +124,7 @@ async function observe(ctx: ReconcileContext, { target, rendered, objects }: Obs
     const blocked = describeObservation(release, `; comparing ${formatCount(items.length, "object")} of ${revision}`);
     if (digest === undefined) return { blocked, next, notes };
     const sourceRender = { ...pickRevisions(rendered), renderRef };
-    const attempt = {
-      attemptedRevision: revision,
-      attemptedValuesRevision: rendered.valuesRevision,
-      attemptedImages: images,
-    };
-    return { blocked, next, notes, ...attempt, sourceRender };
+    return { blocked, next, notes, attempted: pickRevisions(rendered), sourceRender };
   });
   return { ...result instanceof Blocked ? { blocked: result } : result, isSyncHandled: true };
 }

@@ -34,6 +34,7 @@ import type { Outcome } from "./outcome.ts";
 import { endRemediation, recordRemediation } from "./remediation.ts";
 import { deriveRolloutSucceeded } from "./rollout_condition.ts";
 import { recordRunningVersion } from "./versions.ts";
+import { withFailedPolls } from "../../../shared/api/state/mod.ts";
 
 /** Limits the size of `status.warnings`. */
 const MAX_WARNINGS = 20;
@@ -98,14 +99,16 @@ function recordSource(
   outcome: Outcome,
   inventory: ReleaseInventory | undefined,
 ): void {
-  const { attemptedRevision, notes, sourceRender, checkpoint } = outcome;
+  const { attempted, attemptedGenerators, notes, sourceRender, checkpoint } = outcome;
   if ("next" in outcome) status.next = outcome.next;
   if (sourceRender) status.sourceRender = hasChildren(release, inventory) ? sourceRender : undefined;
-  if (notes) status.warnings = notes.slice(0, MAX_WARNINGS).map((note) => note.slice(0, MAX_WARNING_LENGTH));
-  if (attemptedRevision !== undefined && !checkpoint) {
-    const { attemptedValuesRevision, attemptedImages, attemptedGenerators } = outcome;
-    Object.assign(status, { attemptedRevision, attemptedValuesRevision, attemptedImages, attemptedGenerators });
+  const warnings = withFailedPolls(notes ?? status.warnings, outcome.failedPolls);
+  if (status.warnings || warnings.length > 0) {
+    status.warnings = warnings.slice(0, MAX_WARNINGS).map((note) => note.slice(0, MAX_WARNING_LENGTH));
   }
+  if (!attempted || checkpoint) return;
+  const { revision: attemptedRevision, valuesRevision: attemptedValuesRevision, images: attemptedImages } = attempted;
+  Object.assign(status, { attemptedRevision, attemptedValuesRevision, attemptedImages, attemptedGenerators });
 }
 
 /**

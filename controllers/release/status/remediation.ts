@@ -143,7 +143,7 @@ export function cancelSchedule({ remediation }: ReleaseStatus): void {
 
 function describeFailure(
   builder: StatusBuilder,
-  { blocked, inputs, attemptedRevision }: Outcome,
+  { blocked, inputs, attempted }: Outcome,
   verdict: RolloutVerdict | undefined,
 ): Remediation {
   const { release, status, now } = builder;
@@ -158,7 +158,7 @@ function describeFailure(
     revision,
     ...before,
     // A later commit may produce the same Render. Record the newest inputs and revision, so that they count as failed.
-    ...(inputs && !blocked ? { inputs: inputsDigest(release, inputs), revision: attemptedRevision ?? revision } : {}),
+    ...(inputs && !blocked ? { inputs: inputsDigest(release, inputs), revision: attempted?.revision ?? revision } : {}),
     renderRef,
     settings: rolloutSettingsDigest(release),
     reason,

@@ -7,18 +7,18 @@
 import { getRestoreState, type Release, SYNC_REQUESTED_AT } from "../../../shared/api/mod.ts";
 import {
   activePin,
-  haveSameImages,
+  getSelectedRevisions,
+  haveSameRevisions,
   isCurrent,
   reasonHas,
   selectMode,
-  toImageRevisions,
 } from "../../../shared/api/state/mod.ts";
 import { sleep } from "../../../shared/base/runtime/mod.ts";
 import { findCondition, setCondition } from "../../../shared/kube/controller/mod.ts";
 import { Blocked } from "../../../shared/release/common/blocked.ts";
 import { StatusWriter } from "../common/status_writer.ts";
 import type { ReconcileContext, ReconcilerDeps } from "../context.ts";
-import { currentArtifact } from "../../../shared/release/render/source.ts";
+import { currentArtifact, getRevisions } from "../../../shared/release/render/source.ts";
 
 const DELAY_MS = 5_000;
 
@@ -88,8 +88,7 @@ function hasPendingChange(deps: ReconcilerDeps, release: Release): boolean {
   if (status.observedGeneration !== metadata.generation) return true;
   const found = currentArtifact({ ...deps, release });
   if (found instanceof Blocked || activePin(release, deps.clock.now())) return false;
-  return found.artifact.revision !== status.attemptedRevision ||
-    !haveSameImages(toImageRevisions(found.images), status.attemptedImages) ||
+  return !haveSameRevisions(getSelectedRevisions(status), getRevisions(found)) ||
     metadata.annotations?.[SYNC_REQUESTED_AT] !== status.handledSyncRequest;
 }
 

@@ -6,7 +6,6 @@ import { findCondition } from "../../../shared/kube/controller/mod.ts";
 import { describeChange } from "../../../shared/release/diff/mod.ts";
 import { Blocked } from "../../../shared/release/common/blocked.ts";
 import type { ReconcileContext } from "../context.ts";
-import { currentArtifact } from "../../../shared/release/render/source.ts";
 import type { DesiredState } from "../../../shared/release/desired/desired_state.ts";
 import type { Selection } from "../desired/selection.ts";
 import { listSteps, type Step } from "./steps.ts";
@@ -50,14 +49,12 @@ export class ReleaseTracer {
 
   #recordRender(ctx: ReconcileContext, { subject, attempt }: Selection<unknown>, end: number): void {
     const { release, status } = ctx;
-    const revision = attempt?.attemptedRevision;
+    const revision = attempt?.attempted?.revision;
     const isFailure = subject instanceof Blocked && ["RenderFailed", "EmptyRender"].includes(subject.reason);
     const { rendered } = subject as Partial<DesiredState>;
     if (revision === undefined || (!rendered && !isFailure)) return;
     const result = rendered ? "Succeeded" : (subject as Blocked).reason;
-    const found = currentArtifact(ctx);
-    const change = rendered ??
-      { revision, valuesRevision: found instanceof Blocked ? undefined : found.values?.revision };
+    const change = rendered ?? attempt!.attempted!;
     const id = `${revision} ${change.valuesRevision} ${rendered?.renderRef ?? result}`;
     const previous = this.#renders.get(keyOf(release));
     this.#renders.set(keyOf(release), id);

@@ -3,6 +3,7 @@ import {
   getSourceRef,
   listGeneratorNames,
   listGenerators,
+  listSetFetches,
   listSourceUses,
   pendingFetchRequest,
   pendingSetFetch,
@@ -17,7 +18,6 @@ import {
 import type { Enqueue } from "../../../shared/kube/controller/mod.ts";
 import type { Informer } from "../../../shared/kube/client/mod.ts";
 import { setLabel } from "../../../shared/hub/mod.ts";
-import { listFetchesWithImages } from "../../../shared/hub/source_use/mod.ts";
 import { listReleaseArtifacts, type LocatedArtifact } from "./artifact_requests.ts";
 import type { MayUseSource } from "./source_grants.ts";
 
@@ -97,9 +97,7 @@ export class SyncRequests {
         metadata.namespace === namespace && metadata.labels?.[RELEASE_SET] === label
       );
     };
-    return listFetchesWithImages(set, listMembers).filter(({ kind, key }) =>
-      kind === this.kind && this.mayUse(set, key)
-    );
+    return listSetFetches(set, listMembers).filter(({ kind, key }) => kind === this.kind && this.mayUse(set, key));
   }
 
   /** Returns one fetch request for each source of the Releases that generate values for `reader`. */

@@ -1,8 +1,6 @@
 /** Finds the GitRepositories that receive a merge, and fetches it for each with its own filters and credentials. @module */
-import type { Dependency, GitRepository } from "../../../shared/api/mod.ts";
+import { type Dependency, getNamedRef, type GitRepository, isSameRemote } from "../../../shared/api/mod.ts";
 import { isCurrent } from "../../../shared/api/state/mod.ts";
-import { equalJson } from "../../../shared/base/json/mod.ts";
-import { normalizeGitUrl } from "../../../shared/base/net/mod.ts";
 import { keyOf } from "../../../shared/kube/client/mod.ts";
 import type { ArtifactRef } from "../../../shared/render/artifact/mod.ts";
 import type { ChangedRepository } from "../../common/mod.ts";
@@ -40,7 +38,7 @@ export class MergedRepositories {
       holds: [
         ...holds,
         ...repository.spec.suspend ? ["is suspended (spec.suspend)"] : [],
-        ...this.#isSameRemote(repository.spec.url) ? [] : [OTHER_URL],
+        ...isSameRemote(repository.spec.url, this.planned.spec.url) ? [] : [OTHER_URL],
       ]
         .map((hold) => `${getSourceId(repository)} ${hold}`),
     };
@@ -49,13 +47,8 @@ export class MergedRepositories {
   /** Whether a remote was resolved from the branch that receives the merge. */
   isMergedBranch(entry: Dependency): boolean {
     const url = getCloneUrl(entry);
-    return url !== undefined && this.#isSameRemote(url) &&
+    return url !== undefined && isSameRemote(url, this.planned.spec.url) &&
       `refs/heads/${parseRevision(entry.revision ?? "").name}` === this.change.ref;
-  }
-
-  #isSameRemote(url: string): boolean {
-    const planned = this.planned.spec.url;
-    return (normalizeGitUrl(url) ?? url) === (normalizeGitUrl(planned) ?? planned);
   }
 
   /** Only the commit reveals a mirror, or another host name of the same server. */
@@ -68,12 +61,12 @@ export class MergedRepositories {
   async #receivesMerge(repository: GitRepository, existing: GitRepository | undefined): Promise<boolean> {
     const { planned, change } = this;
     const { spec: { url, ref = {} }, status } = repository;
-    if (!this.#isSameRemote(url) && !this.#hasSameRevision(repository)) return false;
-    const hasSameRef = equalJson(ref, planned.spec.ref ?? {});
+    if (!isSameRemote(url, this.planned.spec.url) && !this.#hasSameRevision(repository)) return false;
+    const named = getNamedRef(repository);
+    const hasSameRef = named === getNamedRef(planned);
     if (hasSameRef && keyOf(repository) === keyOf(planned)) return true;
-    if (ref.commit || ref.tag || ref.name?.startsWith("refs/tags/")) return false;
+    if (ref.commit || named?.startsWith("refs/tags/")) return false;
     if (hasSameRef || ref.semver) return hasSameRef;
-    const named = ref.branch ? `refs/heads/${ref.branch}` : ref.name;
     const ready = status?.conditions?.find(({ type }) => type === "Ready");
     const observed = ready?.status === "True" && isCurrent(ready, repository) ? status?.observedRef : undefined;
     return change.ref === (named ?? observed ?? (await this.fetcher.fetchRef(repository, existing ?? repository)).ref);

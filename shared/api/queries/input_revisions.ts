@@ -1,4 +1,5 @@
 /** Compares and describes the revisions of the inputs of a Render. @module */
+import type { ReleaseStatus } from "../kinds/release_status.ts";
 import { removeImageName } from "./images.ts";
 
 /** `NAME:TAG@DIGEST` of each followed image, by its name in `spec.images`. */
@@ -14,6 +15,24 @@ export interface Revisions {
 /** Returns only the revisions, without unset fields. */
 export function pickRevisions({ revision, valuesRevision, images }: Revisions): Revisions {
   return { revision, ...valuesRevision && { valuesRevision }, ...images && { images } };
+}
+
+/** Returns the revisions that the conditions describe: those of the pin, or else the last that the controller tried. */
+export function getSelectedRevisions(status: ReleaseStatus = {}): Revisions | undefined {
+  const { pin, renders = [], source, attemptedRevision: revision, attemptedImages: images } = status;
+  if (pin) {
+    const row = renders.findLast((row) => row.renderRef === pin.renderRef || row.revision === pin.revision);
+    return pin.revision ? { ...row, revision: pin.revision } : row;
+  }
+  // Earlier versions did not record every attempt.
+  if (revision === undefined) return source;
+  return { revision, valuesRevision: status.attemptedValuesRevision ?? source?.valuesRevision, images };
+}
+
+/** Whether the controller has tried revisions other than those of the last complete apply. */
+export function hasUnappliedAttempt(status: ReleaseStatus | undefined): boolean {
+  const selected = getSelectedRevisions(status);
+  return selected !== undefined && !status!.pin && !haveSameRevisions(status!.source, selected);
 }
 
 export function haveSameRevisions(

@@ -12,7 +12,8 @@
  */
 import { createHash } from "node:crypto";
 import { getItemsRepository } from "../queries/environments.ts";
-import { listSourceUses } from "../queries/references.ts";
+import { requestedImage } from "../queries/images.ts";
+import { listSourceUses } from "../queries/source_uses.ts";
 import { type RequestedArtifact, requestedArtifact } from "../queries/requested_artifact.ts";
 import { FETCH_REQUESTED_AT, SYNC_REQUESTED_AT } from "../resources.ts";
 import type { GitRepository, HelmRegistry, OCIRegistry, Release, ReleaseSet } from "../kinds/types.ts";
@@ -91,6 +92,7 @@ export function listSetFetches(set: ReleaseSet, listMembers: () => readonly Rele
   }
   for (const use of spec.strategy.commits === "Follow" ? listMembers().flatMap(listSourceUses) : []) {
     add(use.spec.source.namespace, requestedArtifact(use.spec) ?? use.spec.source.git!.repository);
+    for (const image of use.spec.images ?? []) add(use.spec.source.namespace, requestedImage(image));
   }
   // The status does not list a repository that has never been fetched.
   const { git, namespace } = spec.template.spec.source;

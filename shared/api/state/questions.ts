@@ -1,5 +1,5 @@
 /** The questions that readers ask about a Release. Every intended difference between their answers is in this file. @module */
-import { haveSameImages } from "../queries/input_revisions.ts";
+import { hasUnappliedAttempt } from "../queries/input_revisions.ts";
 import { reasonHas } from "./applied_reasons.ts";
 import { activePin } from "./expiry.ts";
 import { isCurrent } from "./is_current.ts";
@@ -81,10 +81,7 @@ export function hadRolledOut(state: ReleaseState): boolean {
 
 /** Whether the controller has read a revision that is not the one of the last completed apply. */
 function hasUndeployedRevision({ release }: ReleaseState): boolean {
-  const { attemptedRevision, attemptedImages, source, pin } = release.status ?? {};
-  return findPendingRevision(release) !== undefined ||
-    (!pin && attemptedRevision !== undefined &&
-      (attemptedRevision !== source?.revision || !haveSameImages(attemptedImages, source.images)));
+  return findPendingRevision(release) !== undefined || hasUnappliedAttempt(release.status);
 }
 
 /** Whether the workloads run and are known to be healthy. Workloads that are scaled to zero prove nothing. */

@@ -1,5 +1,5 @@
 /** Reads the state of a Release from its spec and status. @module */
-import { haveSameImages } from "../queries/input_revisions.ts";
+import { hasUnappliedAttempt } from "../queries/input_revisions.ts";
 import { activeRender, appliedRender } from "../queries/active_render.ts";
 import { RESTORED } from "../metadata_keys.ts";
 import type { Release } from "../kinds/types.ts";
@@ -116,7 +116,5 @@ export function findPendingRevision({ status }: Release): string | undefined {
   const isHeld = status.conditions?.some(({ type, status, reason }) =>
     type === "Applied" && (status === "False" || reason === "WaitingForDependency")
   );
-  const isNew = status.attemptedRevision !== status.source.revision ||
-    !haveSameImages(status.attemptedImages, status.source.images);
-  return isHeld && !status.pin && isNew ? status.attemptedRevision : undefined;
+  return isHeld && hasUnappliedAttempt(status) ? status.attemptedRevision : undefined;
 }

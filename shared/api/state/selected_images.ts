@@ -2,6 +2,8 @@
 import type { FollowedImage } from "../kinds/release_images.ts";
 import type { OCIRegistry, Release } from "../kinds/types.ts";
 import { getImageName, parseImageRevision, requestedImage } from "../queries/images.ts";
+import { findArtifactEntry } from "../queries/requested_artifact.ts";
+import { outlastsFailure } from "./failed_polls.ts";
 import { isCurrent } from "./is_current.ts";
 import { findChangedImages, type ImageRevisions } from "../queries/input_revisions.ts";
 
@@ -11,6 +13,8 @@ export interface SelectedImage extends Pick<FollowedImage, "name" | "replaces" |
   image: string;
   tag: string;
   digest: string;
+  /** Why the registry's last poll has failed. It is not an input of the render. */
+  failedPoll?: string;
 }
 
 /** Why an image has no usable selection. */
@@ -39,43 +43,45 @@ export function selectImages(
   return missing.find(({ isPending }) => !isPending) ?? missing[0] ?? results as SelectedImage[];
 }
 
-function selectImage(
+export function selectImage(
   release: Release,
   followed: FollowedImage,
   registry: OCIRegistry | undefined,
 ): SelectedImage | MissingSelection {
-  const { name, replaces, assign, useDigest } = followed;
-  const title = `OCIRegistry ${release.spec.source.namespace ?? release.metadata.namespace}/${followed.registry}`;
+  const { metadata, spec, status } = release;
+  const { name, repository, replaces, assign, useDigest } = followed;
+  const select = (revision: string): SelectedImage => ({
+    name,
+    ...parseImageRevision(revision),
+    replaces,
+    assign,
+    useDigest,
+  });
+  const title = `OCIRegistry ${spec.source.namespace ?? metadata.namespace}/${followed.registry}`;
   if (!registry) {
     return { isPending: false, message: `${title} not found: create it or correct the registry of image ${name}` };
   }
-  const revision = getPinnedImage(release, name) ?? readEntry(release, followed, registry, title);
-  if (typeof revision !== "string") return revision;
-  return { name, ...parseImageRevision(revision), replaces, assign, useDigest };
-}
-
-function readEntry(
-  { status }: Release,
-  image: FollowedImage,
-  registry: OCIRegistry,
-  title: string,
-): string | MissingSelection {
-  const { name, reference } = requestedImage(image);
-  const { artifacts, conditions } = registry.status ?? {};
-  const { revision, reason, message = "" } = artifacts?.find((a) => a.name === name && a.reference === reference) ?? {};
-  const { suspend } = registry.spec;
+  const pinned = getPinnedImage(release, name);
+  if (pinned) return select(pinned);
+  const { suspend, url } = registry.spec;
+  const entry = findArtifactEntry(registry.status, requestedImage(followed));
+  // Grants are checked against the current URL, so a selection from an earlier one must not be used.
+  const revision = entry?.revision?.startsWith(`${getImageName(url, repository)}:`) ? entry.revision : undefined;
   // Only the condition shows that every entry was resolved with the current URL and signature checks.
-  const isResolved = isCurrent(conditions?.find(({ type }) => type === "Ready"), registry);
-  if (reason !== undefined && (isResolved || suspend)) {
-    return { isPending: false, message: `Image ${image.name}: ${title}: ${reason}: ${message}` };
+  const isResolved = isCurrent(registry.status?.conditions?.find(({ type }) => type === "Ready"), registry);
+  if (entry?.reason !== undefined && (isResolved || suspend)) {
+    const message = `Image ${name}: ${title}: ${entry.reason}: ${entry.message ?? ""}`;
+    // A rejected signature is that of a newer tag, because the registry removes a selection that is not trusted.
+    const reason = entry.reason.startsWith("Signature") ? undefined : entry.reason;
+    const isKept = outlastsFailure({ revision, reason }, status, ({ images }) => images?.[name]);
+    return isKept ? { ...select(revision!), failedPoll: message } : { isPending: false, message };
   }
   // A suspension is a change of the spec that the registry never observes. It keeps what the Release has already seen.
   const seen = [status?.source?.images, status?.next?.images, status?.attemptedImages];
-  const isUsable = isResolved || suspend && seen.some((images) => images?.[image.name] === revision);
-  // Grants are checked against the current URL, so a selection from an earlier one must not be used.
-  if (isUsable && revision?.startsWith(`${getImageName(registry.spec.url, name)}:`)) return revision;
+  const isUsable = isResolved || suspend && seen.some((images) => images?.[name] === revision);
+  if (revision && isUsable) return select(revision);
   const cause = suspend ? ", and it is suspended (spec.suspend)" : "";
-  return { isPending: true, message: `${title} has not selected a tag for image ${image.name} yet${cause}` };
+  return { isPending: true, message: `${title} has not selected a tag for image ${name} yet${cause}` };
 }
 
 /** Returns the selections as the status records them, or undefined if there are none. */

@@ -3,6 +3,5 @@
  * from combining one commit's files with another commit's spec.
  * @module
  */
-export { findGeneratorWait, getGeneratorRevisions } from "./generators.ts";
-export { findParentWait, type ParentWait } from "./wait.ts";
+export { findGeneratorWait, findParentWait, getGeneratorRevisions, type ParentWait } from "./wait.ts";
 export type { Child, ParentDeps } from "./types.ts";

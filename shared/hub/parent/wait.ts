@@ -1,13 +1,14 @@
-/** Decides whether a child has to wait for the Release that manages it. @module */
-import { listSourceUses, type Release } from "../../api/mod.ts";
-import { selectMode } from "../../api/state/mod.ts";
+/** Decides whether a child has to wait for the Release that manages it, or that generates its values. @module */
+import { listGenerators, type Release } from "../../api/mod.ts";
+import { listFileInputs, selectMode } from "../../api/state/mod.ts";
 import { getOwner } from "../../cluster/target/mod.ts";
 import { keyOf, type KubeObject } from "../../kube/client/mod.ts";
 import { findCondition } from "../../kube/controller/mod.ts";
 import { getRelease } from "../get_release.ts";
-import { isSameRevision, sourceOverlap } from "../source_use/mod.ts";
+import { getSourceArtifact, isSameRevision, sharesRevisions, sourceOverlap } from "../source_use/mod.ts";
 import type { Child, ParentDeps } from "./types.ts";
 import { describeUnapplied, isListed } from "./unapplied.ts";
+import { findGeneratedObject, listGeneratedReferences, ValuesPendingError } from "../../render/inputs/mod.ts";
 
 /** Limits the search for Releases that manage each other. */
 const MAX_DEPTH = 10;
@@ -28,30 +29,31 @@ export async function findParentWait(deps: ParentDeps, child: Child): Promise<Pa
 
 /** Like {@link findParentWait}, for a parent that is already known. */
 export async function describeWait(deps: ParentDeps, child: Child, parent: Release): Promise<ParentWait | undefined> {
-  const { sourceRender, conditions, attemptedRevision, pin } = parent.status ?? {};
-  const rendered = [sourceRender?.revision, sourceRender?.valuesRevision];
-  const shared = child.reads.flatMap(({ use, revision }) =>
-    listSourceUses(parent).map((other, index) => ({
-      overlap: sourceOverlap(use, other, deps),
-      revision,
-      isRendered: revision === rendered[index] ||
-        isSameRevision({ digest: "", revision: rendered[index] }, { revision }),
+  const { sourceRender, conditions, pin } = parent.status ?? {};
+  const shared = child.reads.filter(({ revision }) => revision !== undefined).flatMap((read) =>
+    listFileInputs(parent).filter(({ use }) => sharesRevisions(read.use, use, deps)).map((input) => ({
+      ...read,
+      input,
     }))
-  ).filter(({ overlap, revision }) => revision !== undefined && (overlap === "object" || overlap === "ref"));
+  );
   if (shared.length === 0) return undefined;
 
-  const unrendered = shared.find(({ isRendered }) => !isRendered);
+  const unrendered = shared.find(({ input, revision }) => {
+    const rendered = input.read(sourceRender);
+    return rendered !== revision && !isSameRevision({ digest: "", revision: rendered }, { revision });
+  });
   const cause = unrendered ? `has not rendered ${unrendered.revision}` : await describeUnapplied(deps, child, parent);
   if (!cause) return undefined;
   const applied = findCondition(conditions, "Applied");
   const state = applied && applied.status !== "True" ? ` (Applied is ${applied.status}, ${applied.reason})` : "";
+  const isUnread = unrendered !== undefined && unrendered.input.selected !== unrendered.revision &&
+    sourceOverlap(unrendered.use, unrendered.input.use, deps) === "object";
   const isReader = child.readerUid === child.object.metadata.uid;
   const subject = isReader ? `this ${child.kind}` : `${child.kind} ${child.object.metadata.name}`;
   return {
     parent,
     message: `Waiting for Release ${keyOf(parent)}, which manages ${subject} and ${cause}${state}`,
-    isBrief: unrendered?.overlap === "object" && applied?.status === "True" && !pin &&
-      attemptedRevision !== unrendered.revision,
+    isBrief: isUnread && applied?.status === "True" && !pin,
   };
 }
 
@@ -74,4 +76,40 @@ async function findParent(deps: ParentDeps, { object, readerUid }: Child): Promi
     child = parent;
   }
   return ancestors[0];
+}
+
+/** Returns the fetched revision of each generator's source by the generator's name, or undefined if there is none. */
+export function getGeneratorRevisions(deps: ParentDeps, release: Release): Record<string, string> | undefined {
+  const entries = listGenerators(deps.releases, release).flatMap((generator) => {
+    const revision = getSourceArtifact(generator, deps)?.revision;
+    return revision ? [[generator.metadata.name, revision]] : [];
+  });
+  return entries.length > 0 ? Object.fromEntries(entries) : undefined;
+}
+
+/**
+ * Returns the wait, unless each generator has rendered its newest revision and the revisions in `reads` that it shares,
+ * and has applied the generated object. Reading the values reports the other reasons why an object is not available.
+ */
+export async function findGeneratorWait(
+  deps: ParentDeps,
+  release: Release,
+  reads: Child["reads"],
+): Promise<ParentWait | undefined> {
+  for (const reference of listGeneratedReferences(release)) {
+    const generator = await getRelease(deps, `${release.metadata.namespace}/${reference.generatedBy}`, deps.signal);
+    if (!generator) continue;
+    const found = await findGeneratedObject(deps.client, release, reference, generator);
+    if (found instanceof Error && !(found instanceof ValuesPendingError)) continue;
+    const name = found instanceof Error ? reference.name : found.metadata.name;
+    const wait = await describeWait(deps, {
+      kind: reference.kind,
+      object: { metadata: { namespace: reference.clusterNamespace!, name } },
+      readerUid: release.metadata.uid,
+      // A chart from a registry shares no source with the generator, but still must not get ahead of it.
+      reads: [...reads, { use: generator, revision: getSourceArtifact(generator, deps)?.revision }],
+    }, generator);
+    if (wait) return wait;
+  }
+  return undefined;
 }

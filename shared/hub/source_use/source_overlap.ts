@@ -2,17 +2,17 @@
 import {
   findArtifactEntry,
   followedArtifact,
+  followsSameRef,
   getEnvironment,
   getSourceRef,
   type GitRepository,
+  isSameRemote,
   ORIGINAL_REPOSITORY_ANNOTATION,
   parseCommit,
   type Release,
   requestedArtifact,
   sourceObjectKey,
 } from "../../api/mod.ts";
-import { canonicalJson } from "../../base/json/mod.ts";
-import { normalizeGitUrl } from "../../base/net/mod.ts";
 import { getSourceObject, type SourceDeps, sourceKey } from "./source_object.ts";
 
 /**
@@ -27,43 +27,32 @@ export type SourceOverlap = "object" | "ref" | "remote";
 /** Returns undefined if no revision can move an object between the Releases, as with charts or two pull requests. */
 export function sourceOverlap(a: Release, b: Release, sources: SourceDeps): SourceOverlap | undefined {
   if (a.spec.source.chart || b.spec.source.chart || getEnvironment(a) !== getEnvironment(b)) return undefined;
-  const requested = followedArtifact(a.spec);
-  const other = followedArtifact(b.spec);
-  if (requested?.kind !== other?.kind || requested?.name !== other?.name || requested?.reference !== other?.reference) {
-    return undefined;
-  }
+  const [own, other] = [a, b].map(({ spec }) => followedArtifact(spec));
+  if (own?.name !== other?.name || own?.reference !== other?.reference) return undefined;
   if (sourceKey(a) === sourceKey(b)) {
     return a.spec.source.oci?.resolved || b.spec.source.oci?.resolved ? "ref" : "object";
   }
-  const [one, two] = [a, b].map((release) =>
-    requested ? getRegistryAddress(release, sources) : getRepositoryAddress(release, sources)
-  );
-  if (!one || !two || one.remote !== two.remote) return undefined;
-  return one.ref === two.ref ? "ref" : "remote";
+  const [one, two] = [a, b].map((release) => getSourceObject(sources, release));
+  if (!one || !two || !isSameRemote(one.spec.url, two.spec.url)) return undefined;
+  return followsSameRef(getOriginal(a, sources) ?? one, getOriginal(b, sources) ?? two) ? "ref" : "remote";
 }
 
-function getRegistryAddress(release: Release, sources: SourceDeps) {
-  const found = getSourceObject(sources, release);
-  return found && { remote: normalizeRemote(found.spec.url), ref: "" };
+/** Whether the sources of two Releases get the same revisions. */
+export function sharesRevisions(a: Release, b: Release, sources: SourceDeps): boolean {
+  return (sourceOverlap(a, b, sources) ?? "remote") !== "remote";
 }
 
-function getRepositoryAddress(release: Release, sources: SourceDeps) {
-  const named = getRepository(release, sources);
-  if (!named) return undefined;
-  const { namespace } = getSourceRef(release);
-  const original = named.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
-  const followed = original && sources.repositories.get(`${namespace}/${original}`) || named;
-  return { remote: normalizeRemote(named.spec.url), ref: canonicalJson(followed.spec.ref ?? null) };
+/** Returns the GitRepository of which the Release's source is a ReleaseSet's snapshot. */
+function getOriginal(release: Release, sources: SourceDeps): GitRepository | undefined {
+  const name = getRepository(release, sources)?.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
+  return name ? sources.repositories.get(`${getSourceRef(release).namespace}/${name}`) : undefined;
 }
 
 function getRepository(release: Release, { repositories }: SourceDeps): GitRepository | undefined {
   return release.spec.source.git && repositories.get(sourceObjectKey(release));
 }
 
-export function getSourceArtifact(
-  release: Release,
-  sources: SourceDeps,
-): { digest?: string | undefined; revision?: string | undefined } | undefined {
+export function getSourceArtifact(release: Release, sources: SourceDeps): ArtifactId | undefined {
   const requested = requestedArtifact(release.spec);
   if (!requested) return getRepository(release, sources)?.status?.artifact;
   return findArtifactEntry(sources.registries[requested.kind].get(sourceObjectKey(release))?.status, requested);
@@ -73,11 +62,6 @@ export function getSourceArtifact(
 export function isPartial(release: Release, sources: SourceDeps): boolean {
   const found = getRepository(release, sources);
   return release.spec.source.git !== undefined && (!found || Boolean(found.spec.include || found.spec.exclude));
-}
-
-/** Reduces a URL to host and path, ignoring scheme, user, port and `.git`. A registry's URL may have no path. */
-function normalizeRemote(url: string): string {
-  return normalizeGitUrl(url) ?? URL.parse(url)?.hostname.toLowerCase() ?? url;
 }
 
 interface ArtifactId {

@@ -13,16 +13,17 @@ import {
   isPartial,
   isSameRevision,
   type SourceDeps,
+  sourceKey,
   type SourceOverlap,
   sourceOverlap,
 } from "../../hub/source_use/mod.ts";
-import { type Followed, isSameSource, listFollowed, readHead, type SetOrder } from "../../releaseset/order/mod.ts";
+import { type Followed, getFollowed, isSameSource, type SetOrder } from "../../releaseset/order/mod.ts";
 import {
   activeRender,
   getRestoreState,
+  listAllUses,
   listGenerators,
-  listImageUses,
-  listSourceUses,
+  matchesRevision,
   type Release,
   type ReleaseInventory,
 } from "../../api/mod.ts";
@@ -34,9 +35,15 @@ import { managedEntries, type ManagedEntry } from "../../status/inventory/mod.ts
 import type { WriteThroughCache } from "../../status/release/mod.ts";
 import { releasesOfTenant } from "../common/indexes.ts";
 import { isDeletedOrRetired } from "../common/queries.ts";
-import { activePin, type AppliedReason, isCurrent } from "../../api/state/mod.ts";
-import { lagsBehindSharedImage } from "./shared_images.ts";
-import { hasOtherValuesCommit } from "./shared_values.ts";
+import {
+  activePin,
+  type AppliedReason,
+  type Input,
+  isCurrent,
+  listInputs,
+  readFetch,
+  type Revisions,
+} from "../../api/state/mod.ts";
 
 /** The reason why a peer has not rolled out a revision. Only `NotReadYet` is expected to resolve within moments. */
 export type PeerDelayReason =
@@ -155,8 +162,7 @@ export class PeerReleases {
           (this.isInBacklog(other, seen) || (!other.spec.pin && this.hasUnattemptedRevision(other))))
       );
     }
-    const uses = [...listSourceUses(release), ...listImageUses(release)];
-    const isSuspended = uses.some((use) => getSourceObject(this.deps.sources, use)?.spec.suspend);
+    const isSuspended = listAllUses(release).some((use) => getSourceObject(this.deps.sources, use)?.spec.suspend);
     return applied.reason === "Progressing" && !isSuspended;
   }
 
@@ -165,19 +171,22 @@ export class PeerReleases {
   }
 
   /**
-   * Whether a Release is still at another revision of the source that both read, so that its status is outdated. A pinned
-   * Release is never behind.
+   * Whether `other` has yet to apply a revision of something that both Releases read, so that its status is outdated.
+   * A pinned Release is never behind.
    */
-  isBehind(
-    other: Release,
-    release: Release,
-    rendered: { digest?: string; revision: string },
-    wallTime: number,
-  ): boolean {
+  isBehind(other: Release, release: Release, rendered: Revisions & { digest?: string }, wallTime: number): boolean {
     if (rendered.digest === undefined || activePin(other, wallTime)) return false;
-    return hasOtherValuesCommit(other, release, rendered) || this.#lagsBehindSnapshot(other, release) ||
-      lagsBehindSharedImage(this.deps.sources, other, release) ||
-      (this.sourceOverlap(release, other) === "object" && !isSameRevision(other.status?.source, rendered));
+    const { releases, sources } = this.deps;
+    const lags = (own: Input, theirs: Input): boolean => {
+      if (!isSameSource(getFollowed(sources, own.use), getFollowed(sources, theirs.use))) return false;
+      const commit = own.use.spec.source.git && sourceKey(own.use) === sourceKey(theirs.use) && own.read(rendered);
+      if (commit) return !matchesRevision(theirs.applied, commit);
+      // A set or an image policy can select another revision for each. Revisions have no order, so only the newest counts.
+      const source = getSourceObject(sources, theirs.use);
+      return theirs.applied !== (source ? readFetch(theirs, source).revision : own.read(rendered));
+    };
+    const inputs = listInputs(other, releases);
+    return listInputs(release, releases).some((own) => inputs.some((theirs) => lags(own, theirs)));
   }
 
   /**
@@ -188,27 +197,12 @@ export class PeerReleases {
     const { sets, sources } = this.deps;
     const other = peer.release;
     if (!sets || !peer.lastRendered || !this.isUpToDate(peer)) return false;
-    const [own] = listFollowed(sources, release);
-    const [theirs] = listFollowed(sources, other);
-    if (!sets.haveSameHead(own!, theirs!)) return false;
+    const own = getFollowed(sources, release);
+    const theirs = getFollowed(sources, other);
+    if (!sets.haveSameHead(own, theirs)) return false;
     return sets.findSet(other)
-      ? !await sets.describeBehind(other, release, !isSameSource(own!, theirs!))
-      : !isFixed(other, theirs!);
-  }
-
-  /**
-   * Whether `other` may be older than the snapshot at which a ReleaseSet holds the Release's source. Revisions cannot
-   * be ordered, so if `other` follows that source directly, it counts as current only at the source's newest revision.
-   */
-  #lagsBehindSnapshot(other: Release, release: Release): boolean {
-    const { sources } = this.deps;
-    const uses = listSourceUses(release);
-    const fixed = listFollowed(sources, release).filter((source, i) => isFixed(uses[i]!, source));
-    const { revision, valuesRevision } = other.status?.source ?? {};
-    return listFollowed(sources, other).some((source, i) =>
-      fixed.some((own) => isSameSource(own, source)) && !isFixed(listSourceUses(other)[i]!, source) &&
-      readHead(sources, source) !== [revision, valuesRevision][i]
-    );
+      ? !await sets.describeBehind(other, release, !isSameSource(own, theirs))
+      : !isFixed(other, theirs);
   }
 
   isPartial(release: Release): boolean {

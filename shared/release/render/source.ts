@@ -5,6 +5,8 @@ import {
   getValuesUse,
   type GitRepository,
   type HelmRegistry,
+  listAllUses,
+  listGeneratorNames,
   matchesRevision,
   type OCIRegistry,
   type Release,
@@ -16,6 +18,7 @@ import {
 import {
   findUnnamedImages,
   isCurrent,
+  outlastsFailure,
   pickRevisions,
   type Revisions,
   type SelectedImage,
@@ -51,6 +54,8 @@ export interface FoundSource {
   values?: ArtifactRef;
   /** The selections of `spec.images`. Unset if there are none. */
   images?: readonly SelectedImage[];
+  /** The errors of the registries whose earlier revision is used. */
+  failedPolls?: readonly string[];
 }
 
 /** A source that is ready to be rendered. */
@@ -80,7 +85,10 @@ export function findSource(release: Release, sources: Sources, isUrlLimited = fa
   const files = findFiles(release, sources, isUrlLimited);
   if (files instanceof Blocked || !release.spec.images?.length) return files;
   const images = selectImages(release, ({ registry }) => sources.registry("OCIRegistry", registry) as OCIRegistry);
-  if (Array.isArray(images)) return { ...files, images };
+  if (Array.isArray(images)) {
+    const failedPolls = [...files.failedPolls ?? [], ...images.flatMap(({ failedPoll }) => failedPoll ?? [])];
+    return { ...files, failedPolls, images: images.map(({ failedPoll: _, ...image }) => image) };
+  }
   return images.isPending
     ? new Blocked("Progressing", images.message)
     : new Blocked("SourceFailed", images.message + describeApplied(release));
@@ -106,12 +114,9 @@ function findFiles(release: Release, sources: Sources, isUrlLimited: boolean): F
 }
 
 function findArtifact(release: Release, sources: Sources, isUrlLimited: boolean, field: string): FoundSource | Blocked {
-  const { git, oci } = release.spec.source;
+  const { git } = release.spec.source;
   const requested = requestedArtifact(release.spec);
-  if (requested) {
-    const artifact = findInRegistry(release, requested, sources, isUrlLimited);
-    return artifact instanceof Blocked ? artifact : { artifact, path: oci?.path ?? "." };
-  }
+  if (requested) return findInRegistry(release, requested, sources, isUrlLimited);
   const name = sourceObjectKey(release);
   const found = sources.repository(git!.repository);
   if (!found) {
@@ -137,7 +142,8 @@ function findInRegistry(
   requested: RequestedArtifact,
   sources: Sources,
   isUrlLimited: boolean,
-): ArtifactRef | Blocked {
+): FoundSource | Blocked {
+  const { oci } = release.spec.source;
   const { kind, registry, name, reference } = requested;
   const title = `${kind} ${sourceObjectKey(release)}`;
   const found = sources.registry(kind, registry);
@@ -146,14 +152,21 @@ function findInRegistry(
     return new Blocked("SourceFailed", `${title} not found: create it or correct spec.source.${field}.registry`);
   }
   const entry = findArtifactEntry(found.status, requested);
-  if (entry?.reason !== undefined && isCurrent(found.status, found)) {
-    return new Blocked("SourceFailed", `${title}: ${entry.reason}: ${entry.message ?? ""}${describeApplied(release)}`);
+  const hasFailed = entry?.reason !== undefined && isCurrent(found.status, found);
+  const failure = `${title}: ${entry?.reason}: ${entry?.message ?? ""}`;
+  // Like a branch, a tag that is the only input defines the whole desired state, which is now unknown.
+  const isOnlyTag = oci && !oci.semver && listAllUses(release).length === 1 && listGeneratorNames(release).length === 0;
+  // The earlier revision may come from an earlier URL, which the Grant does not allow.
+  const mayBeDenied = isUrlLimited && found.metadata.generation !== 1;
+  if (hasFailed && (isOnlyTag || mayBeDenied || !outlastsFailure(entry, release.status, ({ revision }) => revision))) {
+    return new Blocked("SourceFailed", failure + describeApplied(release));
   }
   const { digest, revision, lastUpdateTime, url } = entry ?? {};
   if (digest === undefined || revision === undefined || isTooOld(found, release, isUrlLimited)) {
     return new Blocked("Progressing", `Waiting for ${title} to fetch ${name} ${reference}${describeSuspension(found)}`);
   }
-  return toArtifactRef({ digest, revision, url, lastUpdateTime: lastUpdateTime ?? "" });
+  const artifact = toArtifactRef({ digest, revision, url, lastUpdateTime: lastUpdateTime ?? "" });
+  return { artifact, path: oci?.path ?? ".", ...hasFailed && { failedPolls: [failure] } };
 }
 
 function toArtifactRef({ digest, revision, lastUpdateTime, url }: ArtifactRef): ArtifactRef {

@@ -7,28 +7,29 @@ import {
   findArtifactEntry,
   followedArtifact,
   getSourceRef,
-  listSourceUses,
   ORIGINAL_REPOSITORY_ANNOTATION,
   type Release,
   type ReleaseSet,
   type ReleaseSetStatus,
 } from "../../api/mod.ts";
 import type { SourceDeps } from "../../hub/source_use/mod.ts";
+import { listFileInputs } from "../../api/state/mod.ts";
 
 /** An entry of a set's `status.sources`, with its namespace. */
 export type Followed = NonNullable<ReleaseSetStatus["sources"]>[number] & { namespace: string };
 
-/** Returns one entry for each of `listSourceUses`. */
-export function listFollowed({ repositories }: SourceDeps, release: Release): Followed[] {
-  return listSourceUses(release).map((use) => {
-    const { namespace, name } = getSourceRef(use);
-    const artifact = followedArtifact(use.spec);
-    if (artifact) {
-      return { kind: artifact.kind, namespace, name, artifact: artifact.name, reference: artifact.reference };
-    }
-    const original = repositories.get(`${namespace}/${name}`)?.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
-    return { kind: "GitRepository", namespace, name: original ?? name };
-  });
+/** Returns the sources whose files the Release renders. */
+export function listFollowed(sources: SourceDeps, release: Release): Followed[] {
+  return listFileInputs(release).map(({ use }) => getFollowed(sources, use));
+}
+
+/** @param use a Release, or the view of one of its inputs */
+export function getFollowed({ repositories }: SourceDeps, use: Release): Followed {
+  const { namespace, name } = getSourceRef(use);
+  const artifact = followedArtifact(use.spec);
+  if (artifact) return { kind: artifact.kind, namespace, name, artifact: artifact.name, reference: artifact.reference };
+  const original = repositories.get(`${namespace}/${name}`)?.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
+  return { kind: "GitRepository", namespace, name: original ?? name };
 }
 
 /** Adds the set's namespace to the sources that its status lists. */

@@ -3,5 +3,5 @@
  * they are up to date. These modules answer that from the set, for the Releases that come after them.
  * @module
  */
-export { type Followed, isSameSource, listFollowed, readHead } from "./followed.ts";
+export { type Followed, getFollowed, isSameSource, listFollowed } from "./followed.ts";
 export { type FutureRelease, SetOrder, type SetOrderDeps } from "./set_order.ts";

@@ -27,7 +27,15 @@ import { releaseName, setLabel } from "../../hub/mod.ts";
 import { type HubDeps, loadRevision, type PinnedRelease, type SetRevision } from "../resolve/mod.ts";
 import { isSameRevision, type SourceDeps } from "../../hub/source_use/mod.ts";
 import { listEnvironmentReleases } from "./environment.ts";
-import { type Followed, getItemsSource, isSameSource, listFollowed, qualify, readHead } from "./followed.ts";
+import {
+  type Followed,
+  getFollowed,
+  getItemsSource,
+  isSameSource,
+  listFollowed,
+  qualify,
+  readHead,
+} from "./followed.ts";
 import { findRequiredRevision, type Position } from "./required_revision.ts";
 
 const BY_LABEL = "set-order-by-label";
@@ -193,8 +201,8 @@ export class SetOrder {
 
   /** Whether a commit or an artifact of the Release's source can change the set. */
   sharesSource(set: ReleaseSet, release: Release): boolean {
-    const [source] = listFollowed(this.deps, release);
-    return source!.kind !== "HelmRegistry" && listSetSources(set).some((other) => this.haveSameHead(source!, other));
+    const source = getFollowed(this.deps, release);
+    return source.kind !== "HelmRegistry" && listSetSources(set).some((other) => this.haveSameHead(source, other));
   }
 
   /** Whether a commit that the Release reads can also change the data of the set's items. */

@@ -41,4 +41,9 @@ Deno.test("sync fetches the generator's commit, and sync and wait succeed only w
 
   await system.repository.commit({ "README.md": "No value changes." });
   assert.equal(await convoy("sync", "web", "--wait"), "three");
+
+  assert.equal(await convoy("wait", "web", "--revision", await system.repository.head()), "three");
+  await system.repository.commit(generate("four"));
+  await convoy("sync", "gitrepo/apps", "--wait");
+  assert.equal(await convoy("wait", "web", "--revision", "1.0.0"), "four");
 });

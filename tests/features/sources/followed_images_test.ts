@@ -115,7 +115,7 @@ Deno.test("a new tag rolls out, appears in the history, and stays put under a pi
 
   await f.convoy(`pin web --revision ${await f.system.repository.head()} --wait`);
   const third = f.push("1.2.0");
-  assert.match(await f.convoy("sync web --wait", 1), /is pinned to a Render without image web 1\.2\.0/);
+  assert.match(await f.convoy("sync web --wait", 1), /is pinned to main@\S+ and lacks image web 1\.2\.0/);
   await f.untilNext(third);
   assert.match(await f.convoy("status web"), /Pinned,Behind[^]*with image web 1\.2\.0@\S+ is pending/);
   await f.convoy(`pin web --revision ${await f.system.repository.head()} --wait`);

@@ -1,9 +1,8 @@
 /** Tests Release states that are too short-lived to observe reliably in a running system. */
 import assert from "node:assert/strict";
-import { type Release, SYNC_REQUESTED_AT } from "../../shared/api/mod.ts";
-import { matchesRevision } from "../../shared/api/mod.ts";
-import { evaluateRollout, type Expectation } from "./rollout.ts";
-import type { SourceState } from "./source_state.ts";
+import { matchesRevision, type Release, SYNC_REQUESTED_AT } from "../../shared/api/mod.ts";
+import { evaluateRollout, type Expectation } from "./evaluate.ts";
+import type { SourceState } from "./sources.ts";
 
 const OLD = `main@sha1:${"a".repeat(40)}`;
 const NEW = `main@sha1:${"b".repeat(40)}`;
@@ -14,7 +13,7 @@ interface State {
   metadata?: object;
   spec?: object;
   status?: object;
-  source?: Partial<SourceState>;
+  source?: object;
 }
 
 /** Evaluates a Release that has rolled out OLD, with the given differences. */
@@ -36,8 +35,8 @@ function evaluate(state: State, expected: Expectation = {}): string {
       ...state.status,
     },
   } as unknown as Release;
-  const source = { title: "GitRepository apps", revision: OLD, suspended: false, stale: false, ...state.source };
-  const result = evaluateRollout(release, source, expected);
+  const source = { title: "GitRepository apps", revision: OLD, object: { spec: {} }, ...state.source } as SourceState;
+  const result = evaluateRollout(release, { generators: new Map(), states: new Map([["revision", source]]) }, expected);
   return "failed" in result ? result.failed : Object.keys(result)[0]!;
 }
 
@@ -47,7 +46,7 @@ Deno.test("evaluateRollout(): results that predate the spec, the sync request or
     assert.equal(evaluate({ ...old, metadata: { generation: 2 } }), "pending");
     assert.equal(evaluate({ ...old, metadata: { annotations: { [SYNC_REQUESTED_AT]: "now" } } }), "pending");
     assert.equal(evaluate({ ...old, source: { revision: NEW } }), "pending");
-    assert.equal(evaluate({ ...old, source: { stale: true } }), "pending");
+    assert.equal(evaluate({ ...old, source: { pending: "not fetched" } }), "pending");
     assert.equal(evaluate(old, { revision: NEW }), "pending");
     const queued = { ...old, applied: "Unknown WaitingForClusterWave", status: { attemptedRevision: NEW } };
     assert.equal(evaluate(queued, { revision: NEW }), "pending");
@@ -67,7 +66,10 @@ Deno.test("evaluateRollout(): names the cause of a delay", () => {
 Deno.test("evaluateRollout(): fails when waiting cannot help", () => {
   assert.match(evaluate({ applied: "Unknown Suspended" }), /not applied: Suspended/);
   assert.match(evaluate({ spec: { desiredState: "Suspended" } }), /scaled to zero/);
-  assert.match(evaluate({ source: { suspended: true } }, { newest: true }), /apps: it is suspended/);
+  assert.match(
+    evaluate({ source: { object: { spec: { suspend: true } } } }, { newest: true }),
+    /apps: it is suspended/,
+  );
   assert.match(evaluate({ applied: "False ClusterNotFound" }, { revision: NEW }), /ClusterNotFound/);
   const missing = { applied: "False SourceFailed", spec: { source: { chart: { version: "9.0.0" } } } };
   assert.match(evaluate(missing, { revision: "9.0.0" }), /SourceFailed/);

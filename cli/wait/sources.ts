@@ -1,0 +1,94 @@
+/** Reads what the sources of a Release's inputs have fetched. @module */
+import {
+  followsSameRef,
+  getSourceRef,
+  type GitRepository,
+  listGeneratorNames,
+  ORIGINAL_REPOSITORY_ANNOTATION,
+  type Release,
+  RELEASE_SET,
+  RELEASE_SETS,
+  RELEASES,
+  type ReleaseSet,
+  requestedArtifact,
+  type SourceRef,
+} from "../../shared/api/mod.ts";
+import { activePin, type Fetch, listInputs, readFetch } from "../../shared/api/state/mod.ts";
+import { keyOf, type KubeClient } from "../../shared/kube/client/mod.ts";
+import { ifReadable, readSource } from "../common/read_source.ts";
+
+export interface SourceState extends Fetch {
+  /** Kind and name, for messages. */
+  title: string;
+  ref: SourceRef;
+  /** A user who may not read the source gets only some fields, without the address. */
+  object: GitRepository;
+  /** The revision that the Release's ReleaseSet follows, if it has the same files for the Release as `revision`. */
+  equivalentRevision?: string | undefined;
+}
+
+/** Omits the sources and generators that do not exist or that the user may not read. */
+export interface Sources {
+  generators: Map<string, Release>;
+  /** By the label of the input. */
+  states: Map<string, SourceState>;
+  /** Set if a user paused a source. */
+  pauseWarning?: string | undefined;
+}
+
+/** @param cache shares the source objects between several Releases */
+export async function readSources(
+  client: KubeClient,
+  release: Release,
+  signal: AbortSignal = new AbortController().signal,
+  cache: Map<string, GitRepository | undefined> = new Map(),
+): Promise<Sources> {
+  const sources: Sources = { generators: new Map(), states: new Map() };
+  for (const name of listGeneratorNames(release)) {
+    const generator = await ifReadable(client.get<Release>(RELEASES, { ...release.metadata, name }, { signal }));
+    if (generator) sources.generators.set(keyOf(generator), generator);
+  }
+  for (const input of listInputs(release, sources.generators)) {
+    const ref = getSourceRef(input.use);
+    const key = JSON.stringify([ref, requestedArtifact(input.use.spec), input.image]);
+    if (!cache.has(key)) cache.set(key, await readSource(client, input, signal));
+    const object = cache.get(key);
+    if (!object) continue;
+    const title = `${ref.resource.kind} ${ref.name}`;
+    const followed = object.metadata.annotations?.[ORIGINAL_REPOSITORY_ANNOTATION];
+    const equivalentRevision = followed && await readSetRevision(client, input.use, followed, signal);
+    sources.states.set(input.label, { ...readFetch(input, object), title, ref, object, equivalentRevision });
+    // A ReleaseSet manages its own copies of a repository.
+    if (!object.spec.suspend || followed) continue;
+    const unpause = `convoy unpause ${ref.resource.kind.toLowerCase()}/${ref.name} -n ${ref.namespace}`;
+    sources.pauseWarning ??= `${title} is paused, so no new revision is fetched until "${unpause}"`;
+  }
+  return sources;
+}
+
+/** Whether the sources are two GitRepositories that get the same commits. */
+export function areTwins(a: SourceState | undefined, b: SourceState | undefined): boolean {
+  if (a?.object.kind !== "GitRepository" || b?.object.kind !== "GitRepository") return false;
+  return keyOf(a.object) !== keyOf(b.object) && followsSameRef(a.object, b.object);
+}
+
+/** A set keeps a Release at an older commit while its files are unchanged. Returns the commit that the set checked. */
+async function readSetRevision(
+  client: KubeClient,
+  release: Release,
+  repository: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { metadata: { namespace = "", labels }, spec } = release;
+  const name = labels?.[RELEASE_SET];
+  // A pinned Render of the same files can predate the template that the commit brought.
+  if (activePin(release)) return undefined;
+  // A set does not compare values files outside the Release's path.
+  if (!name || spec.render.helm?.valuesFiles?.some((file) => file.includes(".."))) return undefined;
+  const { status } = await ifReadable(client.get<ReleaseSet>(RELEASE_SETS, { namespace, name }, { signal })) ?? {};
+  const isWaiting = status?.conditions?.some((c) => c.reason === "WaitingForSource");
+  if (!status?.clusters || isWaiting || status.unmatched || status.clusters.updated < status.clusters.total) {
+    return undefined;
+  }
+  return status.sources?.find((s) => s.kind === "GitRepository" && s.name === repository)?.revision;
+}

@@ -1,0 +1,70 @@
+/** Decides how far a revision of an input has come. docs/reference/revisions.md has the table. @module */
+import type { Release } from "../kinds/types.ts";
+import { getSelectedRevisions, haveSameRevisions } from "../queries/input_revisions.ts";
+import { describeRemediation } from "../queries/remediation.ts";
+import { matchesRevision } from "../queries/revision.ts";
+import type { Input } from "./inputs.ts";
+import { findRolloutResult, hasRolledOut } from "./questions.ts";
+import { readReleaseState } from "./release_state.ts";
+import type { HistoryEntry } from "../history/mod.ts";
+
+export interface RevisionProgress {
+  state: "Waiting" | "Held" | "RollingOut" | "Succeeded" | "Failed" | "Superseded";
+  /** The condition or the result that explains the state. Unset until the controller has handled the current spec. */
+  cause?: { type: string; reason: string; message: string } | undefined;
+  /** The last rollout that was started with the revision. */
+  rollout?: HistoryEntry | undefined;
+}
+
+/** @param revision a full revision, a hash or its prefix, or a version */
+export function readProgress(release: Release, input: Input, revision: string): RevisionProgress {
+  const { history = [], next, pin, observedSince } = release.status ?? {};
+  const applied = readReleaseState(release).conditions.Applied.current;
+  const matches = (candidate: string | undefined): boolean => matchesRevision(candidate, revision);
+  const rollout = history.findLast((entry) => matches(input.read(entry)));
+  if (!applied) return { state: "Waiting", rollout };
+  // A later revision that starts no rollout leaves the objects of this one in place.
+  const isInPlace = rollout !== undefined && rollout === history.at(-1) && applied.status !== "False" && !observedSince;
+  if (isInPlace && isWithheld(release) && !matches(input.read(next))) return readLastRollout(release, rollout);
+  if (matches(input.selected)) return { ...readSelectedProgress(release), rollout };
+  if (pin) return { state: "Held", cause: { type: "Pin", reason: "Pinned", message: "spec.pin is set" }, rollout };
+  if (isInPlace) return { ...readSelectedProgress(release), rollout };
+  if (matches(input.read(next))) return { state: "Held", cause: applied, rollout };
+  return { state: rollout ? "Superseded" : "Waiting", cause: applied, rollout };
+}
+
+/** Returns the progress that the selected revisions of all inputs share. */
+export function readSelectedProgress(release: Release): RevisionProgress {
+  const { source, history, remediation } = release.status ?? {};
+  const state = readReleaseState(release);
+  const applied = state.conditions.Applied.current;
+  const selected = getSelectedRevisions(release.status);
+  if (!applied) return { state: "Waiting" };
+  if (remediation?.nextRetryAt && remediation.revision === selected?.revision && !isWithheld(release)) {
+    const message = `${describeRemediation(release)}; ${remediation.reason}: ${remediation.message}`;
+    return { state: "RollingOut", cause: { type: "Remediation", reason: "Retrying", message } };
+  }
+  if (applied.status === "False") return { state: "Failed", cause: applied };
+  const isApplied = applied.status === "True";
+  if (!isApplied && applied.reason !== "Progressing") return { state: "Held", cause: applied };
+  // Until the rollout of these revisions starts, RolloutSucceeded describes the previous one.
+  const hasStarted = selected !== undefined && haveSameRevisions(isApplied ? source : history?.at(-1), selected);
+  if (!hasStarted) return { state: "RollingOut", cause: applied };
+  const result = findRolloutResult(state);
+  if (result?.status === "False") return { state: "Failed", cause: result };
+  return { state: hasRolledOut(state) ? "Succeeded" : "RollingOut", cause: isApplied && result ? result : applied };
+}
+
+/** Whether a newer Render waits for a sync or the end of a freeze. Only the history then describes the active one. */
+export function isWithheld(release: Release): boolean {
+  const reason = readReleaseState(release).conditions.Applied.current?.reason;
+  return reason === "WaitingForSync" || (reason === "Frozen" && release.status!.next !== undefined);
+}
+
+/** Returns the progress that the last entry of the history records. */
+export function readLastRollout({ status }: Release, rollout: HistoryEntry): RevisionProgress {
+  const { result, renderRef, revision, message = revision } = rollout;
+  const cause = { type: "RolloutSucceeded", reason: result, message };
+  if (result === "Progressing") return { state: "RollingOut", cause, rollout };
+  return { state: result === "Succeeded" && renderRef === status?.renderRef ? "Succeeded" : "Failed", cause, rollout };
+}
