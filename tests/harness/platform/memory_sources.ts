@@ -48,6 +48,7 @@ export class MemorySources implements Sources {
   readonly #branches: (Published & { parent: Files })[] = [];
   unlimitedFetches = 0;
   #isDown = false;
+  #failing: readonly string[] = [];
 
   constructor(usesRegistries: boolean) {
     const plan = createPlanRole((ctx) =>
@@ -88,6 +89,10 @@ export class MemorySources implements Sources {
     this.#isDown = isDown;
   }
 
+  setFailing(names: readonly string[]): void {
+    this.#failing = names;
+  }
+
   #publish(name: string, version: string, files: Files, algorithm: string): string {
     const all = this.#published.get(name) ?? [];
     const hash = createHash(algorithm).update(`${name} ${all.length}`).digest("hex");
@@ -99,6 +104,7 @@ export class MemorySources implements Sources {
   #find(name: string, reference = ""): Published {
     this.#checkHost();
     if (this.#isDown) throw new SourceFailure("FetchFailed", "Cannot fetch: the connection was refused");
+    if (this.#failing.includes(name)) throw new SourceFailure("NotFound", `Cannot fetch ${name}: not found`);
     const all = this.#published.get(name)!;
     return [...all, ...this.#branches].find(({ hash, version }) => reference.endsWith(hash) || reference === version) ??
       all.at(-1)!;

@@ -34,6 +34,8 @@ export interface Sources {
   /** Adds a tag, and returns the image as `NAME:TAG@DIGEST`. */
   pushImage(name: string, tag: string): string;
   setDown?(isDown: boolean): void;
+  /** Makes the requests for exactly these charts and images fail. */
+  setFailing?(names: readonly string[]): void;
   /** The number of fetches that ran without a host limit. */
   unlimitedFetches?: number;
 }

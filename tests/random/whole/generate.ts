@@ -33,6 +33,7 @@ const CHANCES: Partial<Record<Trait, number>> = {
   limited: 0.2,
   crowded: 0.05,
   traced: 0.3,
+  twin: 0.12,
 };
 
 const SET_CHANCES: Record<typeof SET_TRAITS[number], number> = {

@@ -18,7 +18,15 @@ import { GRANT } from "./actions/fleet.ts";
 import { buildListing, installPreviews } from "./install_previews.ts";
 import type { App, Content } from "./model/app.ts";
 import { STAGES } from "./model/cluster.ts";
-import { ANNEX_SIDES, buildOwner, SOURCE, TARGET_NAMESPACE, WIDGET_DEFINITION, WIDGETS } from "./model/fixtures.ts";
+import {
+  ANNEX_SIDES,
+  buildOwner,
+  SOURCE,
+  TARGET_NAMESPACE,
+  TWIN,
+  WIDGET_DEFINITION,
+  WIDGETS,
+} from "./model/fixtures.ts";
 import { listSteps } from "./model/steps.ts";
 import { EDITOR, OUTSIDER, PROCESSES } from "../../harness/full_installation.ts";
 import type { World } from "./world.ts";
@@ -84,6 +92,7 @@ export async function install(world: World): Promise<void> {
     ...sources.specs.git,
     ...world.gitHost && { pullRequests: buildListing(world) },
   });
+  if (world.has("twin")) await create(GIT_REPOSITORIES, TWIN, { ...sources.specs.git, ref: undefined });
   if (world.gitHost) {
     await createSecret("git-host", { token: "dummy" });
     await installPreviews(world);

@@ -4,6 +4,11 @@ import { runScript } from "./run.ts";
 import { parseScript } from "./script.ts";
 
 const SCRIPTS = {
+  "a commit status waits for a Release that reads only values from the branch":
+    "app a; app b values; sleep 18; pause b; commit b:values; sleep 18",
+  "a commit status waits for a Release of a second GitRepository":
+    "app a; app b twin; sleep 18; commit b:syntax; sleep 18",
+  "a commit is deployed while the polls of a chart and an image fail": "app a values tagged; sleep 18; badpoll a",
   "a restored Release is not Applied without an object that was pruned after the backup":
     "app b set; sleep 30; backup; commit b:extra; sleep 30; restore",
   "a cluster wave does not wait for a child that its parent is about to prune":

@@ -125,8 +125,10 @@ export function readNotification(world: World, { path, text }: { path: string; t
   if (state === "success") {
     const [, namespace, ...rest] = path.split("/");
     const revision = rest.at(-1);
-    return world.releases.filter(({ app }) => app.isInGit && app.namespace === namespace)
-      .map((release) => ({ reporter: "commit status", release, revision, says: ["hasRunUnlessExcluded"] }));
+    const commit = world.commits.find(({ id }) => id === revision);
+    // No Release can have run a commit that is not on the branch.
+    return (commit?.affected ?? world.releases).filter(({ app }) => app.namespace === namespace)
+      .map((release) => ({ reporter: "commit status", release, revision, commit, says: ["hasRunUnlessExcluded"] }));
   }
   const successes = data?.groups.filter(({ event, recovered }) =>
     event === "Succeeded" || event === "Failed" && recovered

@@ -6,6 +6,7 @@ import type { Prediction } from "./checks/predictions.ts";
 import type { App, Content, Draft, Trait } from "./model/app.ts";
 import { ClusterModel } from "./model/cluster.ts";
 import type { Change } from "./model/cluster_reader.ts";
+import { Commit } from "./model/commit.ts";
 import { listVersions, type Version } from "./model/expected.ts";
 import { buildFiles, buildRepository, type Files } from "./model/fixtures.ts";
 import { Metrics } from "./model/metrics.ts";
@@ -57,6 +58,7 @@ export class World {
   readonly writes: string[] = [];
   /** The newest commit of the branch `main`. */
   headCommit = "";
+  readonly commits: Commit[] = [];
   /** The last step during which a fault was active. */
   lastFaultStep = -1;
   /** The step that revoked the tenants' Grant. */
@@ -336,6 +338,8 @@ export class World {
     );
     const id = this.headCommit = await sources.commit(this.buildRepository({ contents: inGit }));
     for (const [app, value] of inGit) app.revisions.push({ id, step, value });
+    const values = new Map(this.apps.map((app) => [app, app.values.at(-1)!.value]));
+    this.commits.push(new Commit(id, step, { contents: inGit, values }, this.commits.at(-1), this.releases));
   }
 
   /** Publishes a higher tag of the image that the application follows. */

@@ -12,9 +12,10 @@ import {
 import { hasReason, type Resource } from "../../../../shared/kube/client/mod.ts";
 import { type App, type Content, type Defect, DEFECTS, type Draft, getFolder, type Settings } from "../model/app.ts";
 import { formatPassword } from "../model/expected.ts";
-import { buildOwner, SOURCE } from "../model/fixtures.ts";
+import { buildOwner, SOURCE, TWIN } from "../model/fixtures.ts";
 import { buildOverrideEntries } from "../model/set_spec.ts";
 import { DELETION_DELAY_MS } from "../model/steps.ts";
+import { listTrueConditions } from "../reporters.ts";
 import type { World } from "../world.ts";
 import { type Action, allowDeletion, onApp } from "./action.ts";
 
@@ -72,7 +73,9 @@ function limitEdit(app: App, before: Content, after: Content, cluster: string | 
 /** Annotates a source as a webhook does. */
 export async function announce(world: World, kind: Resource): Promise<void> {
   const body = { metadata: { annotations: { [FETCH_REQUESTED_AT]: `step ${world.step}` } } };
-  await world.convoy.client.patch(kind, { namespace: "default", name: SOURCE }, { type: "merge", body });
+  for (const name of kind === GIT_REPOSITORIES && world.has("twin") ? [SOURCE, TWIN] : [SOURCE]) {
+    await world.convoy.client.patch(kind, { namespace: "default", name }, { type: "merge", body });
+  }
 }
 
 /** Applies the words of the form `APP:EDIT[:CLUSTER]` to the newest files. */
@@ -136,6 +139,10 @@ export async function applyInputs(world: World, app: App): Promise<void> {
   const stringData = { password: formatPassword(app.secret.at(-1)!.value) };
   if (app.has("configmap")) await world.apply(CONFIG_MAPS, { ...head, kind: "ConfigMap", data });
   if (app.has("secret")) await world.apply(SECRETS, { ...head, kind: "Secret", stringData });
+}
+
+function mayFailPolls(app: App): boolean {
+  return app.has("values") || (app.has("tagged") && app.isInGit);
 }
 
 function isSiblingPaused(world: World, { name }: App): boolean {
@@ -202,6 +209,33 @@ export const CHANGES: Record<string, Action> = {
       touch(world, app);
       world.pushImage(app);
       if (!polled) await announce(world, OCI_REGISTRIES);
+    },
+  }),
+
+  /** Makes a commit while the polls for the application's chart and image fail. That excuses no delay. */
+  badpoll: onApp({
+    weight: 8,
+    suits: mayFailPolls,
+    async run(world, app) {
+      const { sources } = world.platform;
+      if (!mayFailPolls(app) || !sources.setFailing) return;
+      const release = world.listReleases(app)[0]!;
+      const isDeployed = (): boolean => {
+        const newest = world.findNewest(app);
+        return newest !== undefined && release.contains(newest);
+      };
+      const isAlone = !app.dependency && app.clusterWave === 0 && !app.has("set") && !world.hasRoot;
+      const isFree = !release.isHeld && !app.currentSettings.isManual && !world.mayBeFrozen(release);
+      const isDue = isAlone && isFree && world.isCalm(120_000) && world.isResponsive(release) && isDeployed() &&
+        !app.head.value.defect && listTrueConditions(world.readRelease(release)).includes("RolloutSucceeded");
+      sources.setFailing([app.name, `${app.name}-agent`]);
+      await world.runUntil(() => false, 18_000);
+      await publishDraft(world, draftCommit(world, [`${app.name}:${app.isInGit ? "own" : "values"}`]), false);
+      if (!await world.runUntil(isDeployed, 35_000) && isDue) {
+        world.report({ rule: "progress/poll", message: `a failed poll keeps a commit from ${release.name}`, release });
+      }
+      sources.setFailing([]);
+      await world.runUntil(() => false, 18_000);
     },
   }),
 

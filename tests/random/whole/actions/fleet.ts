@@ -1,7 +1,7 @@
 /** Actions on ReleaseSets, the root Release, Grants and the existence of Releases. @module */
 import { API_VERSION, GRANTS, RELEASES } from "../../../../shared/api/mod.ts";
 import { checkClaims, type Claim } from "../checks/claims.ts";
-import { buildOwner, SOURCE, TARGET_NAMESPACE } from "../model/fixtures.ts";
+import { buildOwner, SOURCE, TARGET_NAMESPACE, TWIN } from "../model/fixtures.ts";
 import { readAppliedReason } from "../reporters.ts";
 import { type Action, allowDeletion, listExisting, maybeWait, onApp, onRelease } from "./action.ts";
 import { changeSettings } from "./changes.ts";
@@ -14,7 +14,9 @@ export const GRANT = {
     namespaces: ["team"],
     clusters: { selector: {} },
     targetNamespaces: [TARGET_NAMESPACE],
-    sources: ["GitRepository", "HelmRegistry", "OCIRegistry"].map((kind) => ({ kind, name: SOURCE })),
+    sources: ["GitRepository", "HelmRegistry", "OCIRegistry"].flatMap((kind) =>
+      [SOURCE, TWIN].map((name) => ({ kind, name }))
+    ),
   },
 };
 

@@ -1,4 +1,5 @@
 /** Check 1: whatever reports a success is true of the cluster. @module */
+import type { Commit } from "../model/commit.ts";
 import { formatObjects, type Version } from "../model/expected.ts";
 import { isMutated, PATCH_NAMES, type ReleaseModel, type Snapshot } from "../model/release.ts";
 import type { World } from "../world.ts";
@@ -14,6 +15,8 @@ export interface Claim {
   release: ReleaseModel;
   /** The revision as the reporter names it. */
   revision: string | undefined;
+  /** Set if the report is about a commit, which the Release can read through any input. */
+  commit?: Commit | undefined;
   says: readonly Statement[];
   /** A stored condition is not marked as stale while its loop is down. */
   isStored?: boolean;
@@ -98,9 +101,9 @@ const STATEMENTS = {
   hasRun: ({ release, versions }) => !hasRun(release, versions) && "the revision has never run there",
 
   /** A commit status leaves out the Releases that are observe-only, retired or missing, unless a set has yet to create them. */
-  hasRunUnlessExcluded({ world, release, versions, revision }) {
+  hasRunUnlessExcluded({ world, release, versions, commit }) {
     const { app } = release;
-    const step = app.findRevision(revision)?.step ?? Infinity;
+    const step = commit?.step ?? Infinity;
     const isAwaited = !release.hasExisted && !world.readRelease(release) && world.readSet(app) !== undefined &&
       !app.hasLostCluster && !app.isRenamed && !app.currentSettings.observeOnly;
     const isAbsent = release.lastAbsentStep >= step && !isAwaited;
@@ -160,7 +163,9 @@ export function checkClaims(world: World, claims: readonly Claim[], madeAt = wor
     world.reporters.add(reporter);
     const snapshots = lagMs === 0 ? [release.live] : release.since(madeAt - lagMs);
     const revision = release.app.findRevision(claim.revision);
-    const versions = world.listVersions(release.app).filter((version) => release.app.isAt(version.revision, revision));
+    const versions = world.listVersions(release.app).filter((version) =>
+      claim.commit?.isIn(version, release) ?? release.app.isAt(version.revision, revision)
+    );
     const deployed = versions.filter((version) => snapshots.some(({ objects }) => release.contains(version, objects)));
     // The objects that an empty Render has yet to prune are not subject to its health or its mutations.
     const isEmpty = deployed.length > 0 && deployed.every(({ settings }) => settings.isRemoved);

@@ -119,10 +119,10 @@ function listUnready(
   return world.releases.filter((other) => isRequired(other) && !hasPreceded(world, other, release, version));
 }
 
-/** Whether `other` has been healthy and, if both follow the Git repository, has run the version's commit or a later one. */
+/** Whether `other` has been healthy and, if both use one GitRepository, has run the version's commit or a later one. */
 function hasPreceded(world: World, other: ReleaseModel, release: ReleaseModel, version: Version): boolean {
   if (other.lastObservedStep >= 0 || world.readRelease(other)?.spec.observeOnly) return true;
-  const needsCommit = other.app.isInGit && release.app.isInGit &&
+  const needsCommit = other.app.isInGit && release.app.isInGit && other.app.has("twin") === release.app.has("twin") &&
     Math.max(other.lastPinnedStep, other.lastStepPinnedStep) < version.revision.step;
   return world.listVersions(other.app).some((candidate) =>
     (!needsCommit || candidate.revision.step >= version.revision.step) && other.hasRun(candidate)

@@ -8,6 +8,7 @@ export const TRAITS = {
   helm: "is a chart with values files outside its path",
   jsonnet: "imports a Jsonnet library outside its path",
   values: "is a chart in a HelmRegistry whose values files are in Git",
+  twin: "reads Git through a second GitRepository of the same branch",
   tagged: "follows the tags of an image in an OCIRegistry",
   configmap: "reads a value from a ConfigMap",
   sibling: "reads a value from a ConfigMap that another Release applies from the same commit",
@@ -230,7 +231,7 @@ export class App {
     exclude("mapped", "follow", "sibling");
     if (traits.has("mapped")) traits.add("configmap");
     exclude("child", "values", "chart", "oci", "tenant");
-    exclude("item", "sibling");
+    exclude("item", "sibling", "twin");
     exclude("set", "generated");
     if (traits.has("generated")) traits.add("sibling");
     exclude("sibling", "values", "chart", "oci", "tenant", "configmap");

@@ -10,6 +10,7 @@ export type Files = Record<string, string>;
 export const TARGET_NAMESPACE = "shop";
 /** The name of the GitRepository, the HelmRegistry and the OCIRegistry. */
 export const SOURCE = "apps";
+export const TWIN = "twin";
 /** The suffixes of the two Releases of an annex. */
 export const ANNEX_SIDES = ["left", "right"] as const;
 export const WIDGETS: Resource = {
@@ -201,7 +202,7 @@ function buildRender(app: App, settings: Settings): object {
     valuesFrom: references.map((reference) => ({ ...reference, targetPath: reference.key })),
     ignoreMissingValuesFiles: true,
     ...app.has("values")
-      ? { valuesRepository: SOURCE, valuesFiles: [`$values/values/${app.name}.yaml`] }
+      ? { valuesRepository: app.has("twin") ? TWIN : SOURCE, valuesFiles: [`$values/values/${app.name}.yaml`] }
       : { valuesFiles: [`${root}${shared}/values.yaml`, `${root}${shared}/override.yaml`] },
   };
   return {
@@ -223,7 +224,7 @@ export function buildOwner(app: App, settings: Settings): KubeObject {
     ? { chart: { registry: SOURCE, name, version: "1.x" } }
     : app.has("oci")
     ? { oci: { registry: SOURCE, repository: name, tag: "latest", path } }
-    : { git: { repository: SOURCE, path } };
+    : { git: { repository: app.has("twin") ? TWIN : SOURCE, path } };
   const spec = {
     source: { ...source, ...shared },
     render: buildRender(app, settings),
